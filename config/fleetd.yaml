@@ -38,6 +38,23 @@ node:
   http-plain-from: []
   # Requests to the HTTP API per minute for each API key or certificate. A fifth of them may arrive at once.
   http-rate: 60000
+  # Let clients of other sites change jobs, queues, schedules, triggers and nodes here (`--site`) on the word of their site. With false, they
+  # need an API key of the first site, and a machine stolen elsewhere cannot make such changes. Use the same value on all nodes of a site.
+  trust-sites: true
+
+# The OpenID provider at which people sign in. Use the same section on all nodes of a site. `robot.tls` and `robot.proxy` apply to its requests.
+oidc:
+  # Address of the provider, with https.
+  issuer: null
+  # The client that the provider has for this site. Its redirect address is `/auth/callback` at the address that browsers use.
+  client-id: null
+  client-secret: null
+  # Scopes to request besides `openid`. Some providers send groups only with the scope `groups`.
+  scopes: [email, profile]
+  # The claim with the groups of a person, or a path such as `realm_access.roles`.
+  groups-claim: groups
+  # The first entry with a group of the person applies, such as {group: shop-team, role: developer, namespaces: [shop]}.
+  roles: []
 
 robot:
   # Tags that workflows can require, at most 64. (--tag, FLEET_TAG)

@@ -1,6 +1,7 @@
 //! Fleets of real nodes: they join, run jobs, and are killed, frozen, wiped and restarted. One judge checks the results
 //! of clients and the requests of jobs against the guarantees.
 
+mod access;
 mod across_sites;
 mod approvals;
 mod catalog;

@@ -11,7 +11,8 @@ const STRING: i32 = 9;
 /// `LABEL_REPEATED` of a field's descriptor.
 const REPEATED: i32 = 3;
 /// Messages with a secret. `src/pb.rs` implements their `Debug`.
-const WITH_SECRET: [&str; 5] = [
+const WITH_SECRET: [&str; 6] = [
+    ".fleet.v1.ProviderCode",
     ".fleet.v1.TriggerSettings",
     ".fleet.v1.CreateKeyResponse",
     ".fleet.v1.PutUserResponse",
@@ -20,10 +21,12 @@ const WITH_SECRET: [&str; 5] = [
 ];
 /// Requests whose first text is a secret, which no log may have.
 const SECRET_FIRST: [&str; 1] = [".fleet.v1.JoinRequest"];
-const FILES: [&str; 11] = [
+const FILES: [&str; 13] = [
     "fleet/v1/fleet.proto",
     "fleet/v1/approval.proto",
     "fleet/v1/key.proto",
+    "fleet/v1/lease.proto",
+    "fleet/v1/policy.proto",
     "fleet/v1/queue.proto",
     "fleet/v1/schedule.proto",
     "fleet/v1/trigger.proto",

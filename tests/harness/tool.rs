@@ -40,17 +40,28 @@ impl Output {
 pub(crate) struct Operator {
     endpoint: String,
     credential: Option<PathBuf>,
+    key: Option<String>,
 }
 
 impl Operator {
     /// An operator at the node with this endpoint, or at the first one that responds of several separated by commas.
     pub(crate) fn at(endpoint: String) -> Self {
-        Self { endpoint, credential: None }
+        Self { endpoint, credential: None, key: None }
     }
 
     /// The same operator with the credential in `file`.
     pub(crate) fn with_credential(&self, file: PathBuf) -> Self {
-        Self { endpoint: self.endpoint.clone(), credential: Some(file) }
+        Self { endpoint: self.endpoint.clone(), credential: Some(file), key: None }
+    }
+
+    /// The same operator with an API key.
+    pub(crate) fn with_key(&self, key: &str) -> Self {
+        Self { endpoint: self.endpoint.clone(), credential: None, key: Some(key.to_owned()) }
+    }
+
+    /// Creates an API key with these flags, and returns it.
+    pub(crate) async fn create_key(&self, name: &str, flags: &[&str]) -> String {
+        text(&self.json(&[&["key", "create", name], flags].concat()).await["key"])
     }
 
     /// The command line `fleetctl --endpoint … arguments`, ready to run.
@@ -62,6 +73,7 @@ impl Operator {
         }
         command.args(arguments);
         command.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default()).stdin(Stdio::null());
+        command.envs(self.key.iter().map(|key| ("FLEET_API_KEY", key)));
         command.current_dir(env!("CARGO_MANIFEST_DIR"));
         command
     }
@@ -129,6 +141,15 @@ pub(crate) fn text(value: &Value) -> String {
 pub(crate) async fn send(port: u16, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> (u16, Value) {
     let response = tcp(port, &local_request(method, path, headers, body)).await.expect("the node responds");
     json_of(http_response(&response).expect("it is HTTP"))
+}
+
+/// Waits until the HTTP port serves the API.
+pub(crate) async fn until_api(port: u16) {
+    until("the API", START_BOUND, || async {
+        let response = send(port, "GET", "/api/v1/auth/me", &[], "").await;
+        if response.0 == 503 { Err(format!("{response:?}")) } else { Ok(()) }
+    })
+    .await;
 }
 
 /// A response whose body is JSON, or a string.

@@ -8,13 +8,14 @@ use tokio::net::TcpListener;
 use tokio::process::Command;
 
 use crate::harness::cluster::{Cluster, START_BOUND};
-use crate::harness::tool::{Operator, send};
+use crate::harness::raw::tcp;
+use crate::harness::tool::{Operator, send, text, until_api};
 use crate::harness::workflows::set_only;
 use crate::operator::needs::is_installed;
 
 /// What the page tries. It reports each result to its own server.
 const SCRIPT: &str = r#"
-const post = (path, body, more) => fetch(api + path, {method: 'POST', body, ...more});
+const post = (path, body, more) => fetch(api + path, {method: 'POST', credentials: 'include', body, ...more});
 const socket = () => new Promise((open, closed) => {
   const socket = new WebSocket(api.replace('http', 'ws') + '/ws/jobs');
   socket.onopen = open;
@@ -33,7 +34,7 @@ const tries = {
   json: () => post('/api/v1/jobs', job, {headers: {'Content-Type': 'application/json'}}),
   assistant: () => post('/mcp?allow=job.submit', call, {mode: 'no-cors'}),
   beacon: async () => navigator.sendBeacon(api + '/api/v1/jobs', job),
-  read: () => fetch(api + '/api/v1/status').then(response => response.text()),
+  read: () => fetch(api + '/api/v1/status', {credentials: 'include'}).then(response => response.text()),
   socket,
   form,
 };
@@ -44,8 +45,8 @@ onload = async () => {
 };
 "#;
 
-/// Serves `page` until the browser reports the results.
-async fn results(listener: TcpListener, page: &str) -> Value {
+/// Serves `page` until the browser reports the results. The browser sends the `cookie` to all ports of this machine.
+async fn results(listener: TcpListener, page: &str, cookie: &str) -> Value {
     loop {
         let (mut stream, _) = listener.accept().await.expect("a connection");
         let mut request = Vec::new();
@@ -59,11 +60,12 @@ async fn results(listener: TcpListener, page: &str) -> Value {
             }
         };
         let head = format!(
-            "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nConnection: close\r\nContent-Length: {}",
+            "HTTP/1.1 200 OK\r\nSet-Cookie: {cookie}; Path=/\r\nContent-Type: text/html\r\nConnection: close\r\nContent-Length: {}",
             page.len()
         );
         stream.write_all(format!("{head}\r\n\r\n{page}").as_bytes()).await.expect("it reads");
         if let Some((_, body)) = text.strip_prefix("POST /done").and_then(|rest| rest.split_once("\r\n\r\n")) {
+            assert!(text.contains(cookie), "the browser has the cookie: {text}");
             return serde_json::from_str(body).expect("JSON");
         }
     }
@@ -75,8 +77,32 @@ async fn page_of_another_origin_cannot_use_a_development_fleet() {
         return;
     }
     let cluster = Cluster::start("op-browser", 1, 4).await;
-    let (port, operator) = (cluster.nodes[0].http_port, Operator::at(cluster.nodes[0].endpoint()));
+    let operator = Operator::at(cluster.nodes[0].endpoint());
     operator.until_accepted(&["queue", "create", "orders"]).await;
+    try_from_another_origin(&cluster, &operator, "other=1", &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn page_of_another_origin_cannot_use_a_session() {
+    if !is_installed("chromium") {
+        return;
+    }
+    let cluster = Cluster::start_secured("op-browser-session", 1, 4).await;
+    let port = cluster.nodes[0].http_port;
+    let admin = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
+    let password = admin.json(&["user", "create", "ann", "--role", "operator"]).await["password"].take();
+    until_api(port).await;
+    let body = json!({ "username": "ann", "password": password }).to_string();
+    let token = text(&send(port, "POST", "/api/v1/auth/login", &[], &body).await.1["token"]);
+    let cookie = format!("fleet-session-{port}={token}");
+    let read = format!("GET /api/v1/jobs HTTP/1.0\r\nHost: 127.0.0.1:{port}\r\nCookie: {cookie}\r\n\r\n");
+    assert!(tcp(port, read.as_bytes()).await.expect("it responds").starts_with(b"HTTP/1.0 200"), "the cookie is valid");
+    try_from_another_origin(&cluster, &admin, &cookie, &[("X-API-Key", &token)]).await;
+}
+
+/// Opens the page in a browser with `cookie`. A program with `headers` has the same rights.
+async fn try_from_another_origin(cluster: &Cluster, operator: &Operator, cookie: &str, headers: &[(&str, &str)]) {
+    let port = cluster.nodes[0].http_port;
     // An HTML form adds the `=`.
     let file = String::from_utf8(set_only()).expect("text");
     let job = json!({ "file": file, "input": "=" }).to_string();
@@ -96,16 +122,21 @@ async fn page_of_another_origin_cannot_use_a_development_fleet() {
         "--no-sandbox",
         "--disable-gpu",
         "--no-first-run",
+        "--disable-background-networking",
+        "--disable-component-update",
+        "--disable-sync",
+        "--disable-quic",
         &format!("--user-data-dir={profile}"),
     ]);
     let _browser = browser.arg(address).stderr(Stdio::null()).kill_on_drop(true).spawn().expect("it starts");
-    let results = tokio::time::timeout(START_BOUND, results(listener, &page)).await.expect("the page reports in time");
+    let results =
+        tokio::time::timeout(START_BOUND, results(listener, &page, cookie)).await.expect("the page reports in time");
     for name in ["json", "read", "socket"] {
         assert_eq!(results[name], "refused", "{results}");
     }
     let jobs = operator.json(&["job", "list"]).await;
     assert_eq!(jobs["jobs"], json!([]), "{results}");
     // The same request from a program is accepted, so only the origin was the reason.
-    let accepted = send(port, "POST", "/api/v1/jobs", &[], &job).await;
+    let accepted = send(port, "POST", "/api/v1/jobs", headers, &job).await;
     assert_eq!(accepted.0, 200, "{accepted:?}");
 }

@@ -13,7 +13,7 @@ fn page() -> String {
 }
 
 /// The blocks of code in `language`.
-fn blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
+pub(super) fn blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
     let start = format!("```{language}\n");
     page.split(start.as_str()).skip(1).filter_map(|rest| rest.split("```").next()).collect()
 }

@@ -1,7 +1,6 @@
 //! API keys, users and the audit log: what callers may do with `fleetctl` and over HTTP, and who did what.
 
-use std::process::Command;
-
+use fleet_api::credential::write_private;
 use fleet_api::pb::v1;
 use fleet_api::tls::{ALPN_PEER, ClientTls, Trust};
 use fleet_core::ErrorKind;
@@ -20,8 +19,7 @@ const REVOKED_WITHIN: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// `fleetctl arguments` with an API key.
 fn with_key(operator: &Operator, key: &str, arguments: &[&str]) -> Output {
-    let mut command: Command = operator.command(arguments);
-    command.env("FLEET_API_KEY", key).output().expect("fleetctl can be started").into()
+    operator.with_key(key).command(arguments).output().expect("fleetctl can be started").into()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -33,7 +31,7 @@ async fn keys_have_their_role_on_every_node_until_they_are_revoked() {
     let admin = anywhere.with_credential(cluster.credential_file());
 
     let created = admin.json(&["key", "create", "ci", "--role", "viewer"]).await;
-    assert_eq!(keys(&created), "key keyId name role kind state createdAt expiresAt");
+    assert_eq!(keys(&created), "key keyId name role kind state createdAt expiresAt lastUsedAt scope");
     let (viewer, id) = (text(&created["key"]), text(&created["keyId"]));
     let operator = text(&admin.json(&["key", "create", "deploy", "--role", "operator", "--ttl", "1h"]).await["key"]);
     for node in &cluster.nodes {
@@ -91,7 +89,7 @@ async fn keys_have_their_role_on_every_node_until_they_are_revoked() {
 
 /// A workflow with one approval.
 fn asks() -> Vec<u8> {
-    document("asks", &json!([{ "ask": { "call": "approval", "with": { "title": "Go on?" } } }]))
+    document("asks", &json!([{ "ask": { "call": "approval", "with": { "title": "Go on?", "by": "finance" } } }]))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -104,20 +102,21 @@ async fn approvals_are_decided_only_by_people_who_may() {
     let admin_there = other.with_credential(cluster.credential_file());
     admin.json(&["role", "create", "finance", "--allow", "approval.*,job.get"]).await;
     let boss = text(&admin_there.json(&["key", "create", "boss", "--role", "finance"]).await["key"]);
-    let viewer = text(&admin_there.json(&["key", "create", "intern", "--role", "viewer"]).await["key"]);
+    let intern = text(&admin_there.json(&["key", "create", "intern", "--role", "approver"]).await["key"]);
     let client = cluster.client();
 
     // Decided through the node that does not lead, so that the leader must verify the caller itself.
     let job = submit(&client, asks()).await;
     until_state(&client, &job, "awaiting_approval").await;
-    assert_eq!(with_key(&other, &viewer, &["approval", "grant", &job]).code, Some(5));
+    assert!(with_key(&other, &intern, &["approval", "grant", &job]).stderr.contains("not one of the approvers"));
+    assert_eq!(with_key(&other, &intern, &["approval", "grant", &job, "--override"]).code, Some(5));
     let stolen = ClientTls {
         certificate: Some(raw::certificate_of_node(&cluster.nodes[1].data_dir)),
         ..ClientTls::new(Trust::Shown)
     };
     let channel = raw::channel(&stolen, ALPN_PEER, &cluster.nodes[0].endpoint()).await.expect("it is a node's");
     let decision = v1::DecideApprovalRequest { approval: job.clone(), action: 1, ..Default::default() };
-    let key = v1::CreateKeyRequest { name: "thief".to_owned(), role: "admin".to_owned(), ttl_ms: None };
+    let key = v1::CreateKeyRequest { name: "thief".to_owned(), role: "admin".to_owned(), ..Default::default() };
     for (method, message) in [("DecideApproval", decision.encode_to_vec()), ("CreateKey", key.encode_to_vec())] {
         let path = format!("/fleet.v1.Fleet/{method}");
         let refused = raw::post(&channel, &path, raw::GRPC, raw::frame(&message)).await.expect_err(method);
@@ -191,10 +190,16 @@ async fn rotated_key_is_valid_during_the_overlap() {
     let operator = Operator::at(cluster.nodes[0].endpoint());
     let admin = operator.with_credential(cluster.credential_file());
     let old = admin.json(&["key", "create", "ci", "--role", "viewer"]).await;
-    let new = admin.json(&["key", "rotate", &text(&old["keyId"]), "--overlap", "2s"]).await;
+    let new = admin.json(&["key", "rotate", &text(&old["keyId"]), "--overlap", "1h"]).await;
     assert_eq!((&new["name"], &new["role"]), (&json!("ci"), &json!("viewer")));
     let code = |key: &Value| with_key(&operator, &text(&key["key"]), &["job", "list"]).code;
     assert_eq!((code(&old), code(&new)), (Some(0), Some(0)));
+    until("the use of the new key to be listed", START_BOUND, || async {
+        let listed = admin.json(&["key", "list"]).await;
+        if listed["keys"][0]["lastUsedAt"].is_string() { Ok(()) } else { Err(listed.to_string()) }
+    })
+    .await;
+    admin.json(&["key", "rotate", &text(&old["keyId"]), "--overlap", "1s"]).await;
     until("the old key to end", START_BOUND, || async {
         if code(&old) == Some(5) { Ok(()) } else { Err("it is still valid".to_owned()) }
     })
@@ -207,6 +212,24 @@ async fn rotated_key_is_valid_during_the_overlap() {
     let revoke = ["key", "revoke", &own];
     let refused = admin.run(&revoke).await;
     assert!(refused.code != Some(0) && refused.stderr.contains("the only one that may manage"), "{refused:?}");
-    admin.json(&["key", "create", "successor", "--role", "admin"]).await;
-    assert_eq!(admin.run(&revoke).await.code, Some(0));
+    let file = cluster.root().join("successor.json");
+    write_private(&file, admin.must(&["key", "rotate", &own]).await.as_bytes()).expect("it is written");
+    let successor = operator.with_credential(file);
+    successor.must(&revoke).await;
+    until("the old certificate to end", START_BOUND, || async {
+        let output = admin.run(&["whoami"]).await;
+        if output.code == Some(5) { Ok(()) } else { Err(format!("{output:?}")) }
+    })
+    .await;
+    assert_eq!(successor.json(&["whoami"]).await["role"], "admin");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn operator_can_revoke_the_own_certificate() {
+    let cluster = Cluster::start_secured("op-own-certificate", 1, 4).await;
+    let admin = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
+    let own = text(&admin.json(&["key", "list"]).await["keys"][0]["keyId"]);
+    let successor = admin.with_key(&admin.create_key("successor", &["--role", "admin"]).await);
+    admin.must(&["key", "revoke", &own]).await;
+    assert_eq!(successor.json(&["key", "list"]).await["keys"][1]["state"], "revoked");
 }

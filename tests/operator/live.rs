@@ -1,33 +1,48 @@
 //! Live updates: every change reaches clients of any node, also after the failure of a node, and over WebSockets.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::jobs::{submit, until_state};
 use crate::harness::raw::{http_response, tcp};
-use crate::harness::tool::Operator;
+use crate::harness::tool::{Operator, until_api};
 use crate::harness::wait::until;
-use crate::harness::workflows::set_only;
+use crate::harness::workflows::{document, set_only};
 
 /// A connection that receives server-sent events.
-struct Live {
+pub(super) struct Live {
     stream: TcpStream,
-    received: String,
+    pub(super) received: String,
 }
 
 impl Live {
     async fn open(port: u16, query: &str, last: Option<&str>) -> Self {
         let last = last.map(|id| format!("Last-Event-ID: {id}\r\n")).unwrap_or_default();
         let request = format!("GET /api/v1/live{query} HTTP/1.1\r\nHost: 127.0.0.1\r\n{last}\r\n");
+        Self::send(port, &request).await
+    }
+
+    async fn send(port: u16, request: &str) -> Self {
         let mut stream = TcpStream::connect(("127.0.0.1", port)).await.expect("the node listens");
         stream.write_all(request.as_bytes()).await.expect("it reads");
         Self { stream, received: String::new() }
     }
 
+    /// A stream or, below `/ws/`, a WebSocket with an API key.
+    pub(super) async fn with_key(port: u16, path: &str, key: &str) -> Self {
+        let socket = "Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==";
+        let connection = if path.starts_with("/ws/") { socket } else { "close" };
+        Self::send(
+            port,
+            &format!("GET {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nX-API-Key: {key}\r\nConnection: {connection}\r\n\r\n"),
+        )
+        .await
+    }
+
     /// Reads until an event has `part`. Returns the id of this event.
-    async fn until(&mut self, part: &str) -> Option<String> {
+    pub(super) async fn until(&mut self, part: &str) -> Option<String> {
         let reading = async {
             loop {
                 if let Some(event) = self.received.split("\n\n").find(|event| event.contains(part)) {
@@ -107,18 +122,58 @@ async fn callers_with_too_many_requests_must_wait() {
     let cluster = Cluster::start_secured("op-rates", 1, 4).await;
     let port = cluster.nodes[0].http_port;
     let request = b"GET /api/v1/openapi.json HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n";
-    until("the API", START_BOUND, || async {
-        let response = tcp(port, request).await.map_err(|error| error.to_string())?;
-        match http_response(&response)?.0 {
-            429 => Ok(()),
-            status => Err(format!("status {status}")),
-        }
+    let response = until("a refusal", START_BOUND, || async {
+        let response = String::from_utf8(tcp(port, request).await?).expect("text").to_lowercase();
+        if response.starts_with("http/1.1 429") { Ok(response) } else { Err("it was accepted".to_owned()) }
     })
     .await;
-    let response = String::from_utf8(tcp(port, request).await.expect("it responds")).expect("text").to_lowercase();
     for part in ["retry-after: 1", "x-ratelimit-limit: 100", "x-ratelimit-remaining: 0", "more than 100 requests"] {
         assert!(response.contains(part), "{part}: {response}");
     }
     let body: Value = serde_json::from_str(response.split_once("\r\n\r\n").expect("a body").1).expect("JSON");
     assert_eq!(body["status"], 429);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn output_and_alerts_are_sent_until_the_key_is_revoked() {
+    let mut cluster = Cluster::new_secured("op-log-sockets", 4);
+    let config = cluster.write_config("robot: {allow: {shell: true}}");
+    cluster.add_node(&["--config", &config]).await;
+    let port = cluster.nodes[0].http_port;
+    let admin = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
+    let key = admin.create_key("screen", &["--role", "viewer"]).await;
+    until_api(port).await;
+    let (mut all, mut alerts) =
+        (Live::with_key(port, "/ws/logs", &key).await, Live::with_key(port, "/api/v1/live?kind=alert", &key).await);
+    all.until("101 Switching").await;
+    alerts.until("event: reset").await;
+
+    let signal = cluster.root().join("go");
+    let command = format!("echo early-line; until [ -e {} ]; do sleep 0.1; done; echo late-line", signal.display());
+    let job =
+        admin.submit(&document("prints", &json!([{ "print": { "run": { "shell": { "command": command } } } }]))).await;
+    all.until("early-line").await;
+    let mut one = Live::with_key(port, &format!("/ws/logs?job={job}"), &key).await;
+    std::fs::write(signal, "").expect("it is written");
+    all.until("late-line").await;
+    one.until("the job has ended").await;
+    for live in [&all, &one] {
+        assert_eq!(
+            ["early-line", "late-line"].map(|line| live.received.matches(line).count()),
+            [1, 1],
+            "{}",
+            live.received
+        );
+    }
+    for kind in ["shop.order", "fleet.alert.firing"] {
+        admin.must(&["event", "publish", kind]).await;
+    }
+    alerts.until("fleet.alert.firing").await;
+    assert!(!alerts.received.contains("shop.order"), "{}", alerts.received);
+
+    let id = admin.with_key(&key).json(&["whoami"]).await["keyId"].take();
+    admin.must(&["key", "revoke", id.as_str().expect("an id")]).await;
+    all.until("the API key was revoked").await;
+    // The last chunk of a response.
+    alerts.until("\r\n0\r\n\r\n").await;
 }

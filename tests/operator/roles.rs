@@ -1,25 +1,31 @@
-//! Every method and every role, over gRPC, HTTP and the protocol of assistants: the answers are those of the table of methods.
+//! Every method with every role and kind of scope, over gRPC, HTTP and the protocol of assistants: the answers are those of the table of methods.
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use fleet_api::methods::{Access, Method, Rules};
+use fleet_api::methods::{Access, Method, Rules, Scoping};
 use fleet_api::roles::Role;
 use fleet_api::status::{error_of, failure_in};
 use fleet_api::{ClientOptions, FleetClient};
-use fleet_core::ErrorKind;
+use fleet_core::{Error, ErrorKind};
 use http_body_util::Full;
 use serde_json::{Value, json};
 use tonic::body::Body;
 use tonic::codegen::http::Request;
 
-use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::cluster::Cluster;
 use crate::harness::raw::{GRPC, frame};
-use crate::harness::tool::{Operator, send, text};
-use crate::harness::wait::until;
+use crate::harness::tool::{Operator, send, text, until_api};
 
 /// Operations without an end.
 const STREAMS: [&str; 2] = ["watch", "job_watch"];
+
+const SCOPES: [&[&str]; 4] = [&[], &["--namespaces", "shop"], &["--queues", "orders"], &["--sites", "default"]];
+
+/// Whether a refusal is about the method, and not about the object in the request. `scopes.rs` tests objects.
+fn is_about_method(message: &str) -> bool {
+    !message.contains("` is outside your scope")
+}
 
 /// An operation of the HTTP API.
 struct Operation {
@@ -49,11 +55,11 @@ fn operations(document: &Value) -> Vec<Operation> {
 }
 
 /// The error of a call of `method` with an empty message.
-async fn refusal(client: &FleetClient, method: Method) -> Option<ErrorKind> {
+async fn refusal(client: &FleetClient, method: Method) -> Option<Error> {
     let request = Request::post(method.path()).header("content-type", GRPC).header("te", "trailers");
     let request = request.body(Body::new(Full::new(Bytes::from(frame(&[]))))).expect("it is valid");
     let response = client.forward(request).await;
-    failure_in(response.headers()).map(|status| error_of(&status).kind)
+    failure_in(response.headers()).map(|status| error_of(&status))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -61,18 +67,15 @@ async fn every_role_may_do_what_the_table_of_methods_says() {
     let cluster = Cluster::start_secured("op-roles", 1, 4).await;
     let (port, endpoint) = (cluster.nodes[0].http_port, cluster.nodes[0].endpoint());
     let admin = Operator::at(endpoint.clone()).with_credential(cluster.credential_file());
-    until("the API", START_BOUND, || async {
-        match send(port, "GET", "/api/v1/openapi.json", &[], "").await {
-            (200, _) => Ok(()),
-            other => Err(format!("{other:?}")),
-        }
-    })
-    .await;
+    until_api(port).await;
     let operations = operations(&send(port, "GET", "/api/v1/openapi.json", &[], "").await.1);
     assert!(operations.len() > 70, "{}", operations.len());
-    for role in Role::ALL {
-        let name = role.as_str();
-        let key = text(&admin.json(&["key", "create", name, "--role", name]).await["key"]);
+    let holders = Role::ALL.into_iter().flat_map(|role| SCOPES.map(|scope| (role, scope)));
+    for (role, scope) in holders.filter(|(role, scope)| *role != Role::Admin || scope.is_empty()) {
+        let name = format!("{} {}", role.as_str(), scope.join(" "));
+        let key = admin.create_key(&name, &[&["--role", role.as_str()], scope].concat()).await;
+        let has_site = scope.first().is_none_or(|flag| *flag == "--sites");
+        let allows = |rules: Rules| role.allows(rules) && (has_site || rules.scoping != Scoping::Refused);
         let by_key = [("X-API-Key", key.as_str())];
         let options = ClientOptions {
             endpoints: vec![endpoint.clone()],
@@ -82,19 +85,25 @@ async fn every_role_may_do_what_the_table_of_methods_says() {
         };
         let client = FleetClient::new(options).expect("a client");
         for method in Method::ALL.iter().filter(|method| method.rules().access != Access::Node) {
-            let is_refused = refusal(&client, *method).await == Some(ErrorKind::PermissionDenied);
-            assert_eq!(is_refused, !role.allows(method.rules()), "{name}: {method:?}");
+            let is_refused = refusal(&client, *method)
+                .await
+                .is_some_and(|error| error.kind == ErrorKind::PermissionDenied && is_about_method(&error.message));
+            assert_eq!(is_refused, !allows(method.rules()), "{name}: {method:?}");
         }
         for Operation { id, verb, path, rules } in &operations {
             let path = format!("/api/v1{path}").replace(['{', '}'], "");
             let (status, answer) = send(port, verb, &path, &by_key, "").await;
-            assert_eq!(status == 403, !role.allows(*rules), "{name}: {id}: {status} {answer}");
+            assert_eq!(
+                status == 403 && is_about_method(&answer.to_string()),
+                !allows(*rules),
+                "{name}: {id}: {status} {answer}"
+            );
         }
         let asks = json!({ "jsonrpc": "2.0", "id": 1, "method": "tools/list" }).to_string();
         let (_, tools) = send(port, "POST", "/mcp", &by_key, &asks).await;
         let tools = tools["result"]["tools"].as_array().unwrap_or_else(|| panic!("{name}: {tools}"));
         let mut found: Vec<String> = tools.iter().map(|tool| text(&tool["name"])).collect();
-        let readable = operations.iter().filter(|one| one.rules.access == Access::Read && role.allows(one.rules));
+        let readable = operations.iter().filter(|one| one.rules.access == Access::Read && allows(one.rules));
         let mut expected: Vec<String> = readable.map(|one| one.id.clone()).collect();
         found.sort();
         expected.sort();

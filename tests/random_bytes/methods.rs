@@ -80,7 +80,8 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::FleetRevokeToken => v1::RevokeTokenRequest { token_id: text("0123456789abcdef") }.encode_to_vec(),
         // A lifetime of a millisecond, so that no key stays valid.
         Method::FleetCreateKey => {
-            v1::CreateKeyRequest { name: text("noise"), role: text("viewer"), ttl_ms: Some(1) }.encode_to_vec()
+            v1::CreateKeyRequest { name: text("noise"), role: text("viewer"), ttl_ms: Some(1), scope: None }
+                .encode_to_vec()
         }
         Method::FleetRevokeKey => v1::RevokeKeyRequest { key_id: text("0123456789abcdef") }.encode_to_vec(),
         Method::FleetRotateKey => v1::RotateKeyRequest { key_id: job, ..Default::default() }.encode_to_vec(),
@@ -89,7 +90,17 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         }
         Method::FleetDeleteRole => v1::DeleteRoleRequest { name: text("silence") }.encode_to_vec(),
         Method::FleetPutUser => v1::PutUserRequest { name: text("nobody"), ..Default::default() }.encode_to_vec(),
-        Method::FleetLogIn => v1::LogInRequest { user: text("nobody"), password: text("none") }.encode_to_vec(),
+        Method::FleetLogIn => {
+            v1::LogInRequest { user: text("nobody"), password: text("none"), provider: None }.encode_to_vec()
+        }
+        Method::FleetLogOut | Method::FleetGetProvider | Method::FleetGetCaller | Method::FleetListPolicies => {
+            Vec::new()
+        }
+        Method::FleetPutPolicy | Method::FleetDeletePolicy => {
+            v1::DeletePolicyRequest { namespace: text("noise"), capability: text("shell") }.encode_to_vec()
+        }
+        Method::FleetClaimJob => v1::ClaimJobRequest { worker: text("noise"), ..Default::default() }.encode_to_vec(),
+        Method::FleetControlLease => v1::ControlLeaseRequest { job, action: 2, ..Default::default() }.encode_to_vec(),
         Method::FleetListAudit => v1::ListAuditRequest { after: 3, limit: 7, latest: true }.encode_to_vec(),
         Method::FleetVerifyAudit => v1::VerifyAuditRequest { local_only: true, last: 3 }.encode_to_vec(),
         Method::PeerKeepAudit => peer::AuditBatch { batch: 1, entries: vec![FORMAT, 0], start: 1 }.encode_to_vec(),

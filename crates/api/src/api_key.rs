@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use tonic::metadata::AsciiMetadataValue;
 
 use crate::roles::Rights;
+use crate::scope::Scope;
 
 /// The header of every key. Its type tells keys from other tokens.
 const HEADER: &str = r#"{"typ":"fleet","alg":"ES256"}"#;
@@ -48,6 +49,9 @@ pub struct Grant {
     /// The actions of a role that only the site has.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     actions: Vec<String>,
+    /// The objects to which the role applies.
+    #[serde(default, skip_serializing_if = "Scope::is_unlimited")]
+    scope: Scope,
     /// For a session: how often the user's password had been changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     session: Option<u32>,
@@ -66,12 +70,12 @@ impl Grant {
         allowed: Allowed,
         (from, until): (Timestamp, Timestamp),
     ) -> Self {
-        let (role, actions, session) = match allowed {
-            Allowed::Rights(rights) => (Some(rights.role), rights.actions, None),
-            Allowed::Session(changes) => (None, Vec::new(), Some(changes)),
+        let (role, actions, scope, session) = match allowed {
+            Allowed::Rights(rights) => (Some(rights.role), rights.actions, rights.scope, None),
+            Allowed::Session(changes) => (None, Vec::new(), Scope::default(), Some(changes)),
         };
         let (iss, iat, exp) = (root.to_string(), from.0 / 1_000, until.0.div_ceil(1_000));
-        Self { iss, serial, name, role, actions, session, iat, exp }
+        Self { iss, serial, name, role, actions, scope, session, iat, exp }
     }
 
     /// SHA-256 of the fleet's root certificate.
@@ -88,7 +92,11 @@ impl Grant {
     /// `Unauthenticated` if it has neither a role nor a session.
     pub fn allowed(&self) -> Result<Allowed, Error> {
         match (&self.role, self.session) {
-            (Some(role), None) => Ok(Allowed::Rights(Rights { role: role.clone(), actions: self.actions.clone() })),
+            (Some(role), None) => Ok(Allowed::Rights(Rights {
+                role: role.clone(),
+                actions: self.actions.clone(),
+                scope: self.scope.clone(),
+            })),
             (None, Some(changes)) => Ok(Allowed::Session(changes)),
             _ => Err(invalid()),
         }
@@ -190,7 +198,7 @@ mod tests {
     use super::*;
 
     fn grant() -> Grant {
-        let rights = Rights { role: "operator".to_owned(), actions: Vec::new() };
+        let rights = Rights { role: "operator".to_owned(), ..Rights::default() };
         let times = (Timestamp(1_000), Timestamp(5_001));
         Grant::new(Digest::of(b"root"), "0a1b".to_owned(), "ci".to_owned(), Allowed::Rights(rights), times)
     }

@@ -26,7 +26,7 @@ use tonic::transport::{Channel, Endpoint, Uri};
 use crate::cut::CutStream;
 use crate::platform;
 use crate::reach::first_to_finish;
-use crate::tls::{ClientTls, Trust, error_of_tls, is_revoked_here};
+use crate::tls::{ALPN_HTTP, ClientTls, Trust, error_of_tls, is_revoked_here};
 
 /// Timeout for a new connection: TCP, TLS and the first byte from the node.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -73,6 +73,11 @@ impl Connector {
     pub fn new(tls: ClientTls, alpn: &[u8], established: Established) -> Result<Self, Error> {
         let config = Arc::new(tls.config(alpn)?);
         Ok(Self { tls, config, established, timeout: CONNECT_TIMEOUT, silence_max: SILENCE_MAX })
+    }
+
+    /// A connector with the same credential, for HTTP.
+    pub(crate) fn for_http(&self) -> Result<Self, Error> {
+        Self::new(self.tls.clone(), ALPN_HTTP, Established::Handshake)
     }
 
     /// The same connector with another connect timeout.

@@ -23,6 +23,7 @@ mod platform;
 mod reach;
 pub mod revocation;
 pub mod roles;
+pub mod scope;
 pub mod status;
 pub mod tls;
 pub mod validity;

@@ -21,6 +21,19 @@ pub struct Rules {
     pub is_mutating: bool,
     /// Whether programs call it so often that the audit log counts its calls instead of listing them.
     pub is_frequent: bool,
+    /// What a caller who is limited to namespaces or queues may do with it.
+    pub scoping: Scoping,
+}
+
+/// What a caller who is limited to namespaces or queues may do with a method.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scoping {
+    /// Nothing: it affects the whole site.
+    Refused,
+    /// Everything: it has no data of a namespace or queue.
+    Shared,
+    /// Call it for objects in the scope. `services/scoped` has the checks.
+    ByObject,
 }
 
 /// What a method does, for the rules of roles.
@@ -69,19 +82,19 @@ impl Method {
 /// The rules of each method, in the order of the protocol. A row without a flag denies what the flag would allow.
 #[rustfmt::skip]
 const RULES: [(Method, Rules); Method::ALL.len()] = [
-    (Method::FleetSubmit, change("job.submit").by_nodes().mutating().frequent()),
-    (Method::FleetGetJob, read("job.get").by_nodes().remote()),
-    (Method::FleetListJobs, read("job.list").by_nodes().remote()),
-    (Method::FleetWatchJob, read("job.watch").by_nodes()),
-    (Method::FleetGetJournal, read("job.journal").by_nodes().remote()),
-    (Method::FleetGetLogs, read("job.logs").by_nodes().remote()),
-    (Method::FleetGetLiveLogs, read("job.logs").by_nodes().remote()),
-    (Method::FleetControlJob, change("job.control").by_nodes().remote().mutating()),
-    (Method::FleetRetryJob, change("job.retry").by_nodes().remote().mutating()),
-    (Method::FleetListNodes, read("node.list").remote()),
+    (Method::FleetSubmit, change("job.submit").by_nodes().mutating().frequent().scoped()),
+    (Method::FleetGetJob, read("job.get").by_nodes().remote().scoped()),
+    (Method::FleetListJobs, read("job.list").by_nodes().remote().scoped()),
+    (Method::FleetWatchJob, read("job.watch").by_nodes().scoped()),
+    (Method::FleetGetJournal, read("job.journal").by_nodes().remote().scoped()),
+    (Method::FleetGetLogs, read("job.logs").by_nodes().remote().scoped()),
+    (Method::FleetGetLiveLogs, read("job.logs").by_nodes().remote().scoped()),
+    (Method::FleetControlJob, change("job.control").by_nodes().remote().mutating().scoped()),
+    (Method::FleetRetryJob, change("job.retry").by_nodes().remote().mutating().scoped()),
+    (Method::FleetListNodes, read("node.list").remote().shared()),
     (Method::FleetDrainNode, change("node.drain").by_nodes().remote().mutating()),
     (Method::FleetRemoveNode, admin("node.remove").by_nodes().decides_membership().mutating()),
-    (Method::FleetListSites, read("site.list")),
+    (Method::FleetListSites, read("site.list").shared()),
     // The leader must see the operator's own certificate, so no node forwards the call.
     (Method::FleetRemoveSite, admin("site.remove").decides_membership().mutating()),
     (Method::FleetRecoverSite, admin("site.recover").decides_membership().mutating()),
@@ -94,42 +107,50 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetRevokeKey, admin("key.revoke").by_nodes().proven().decides_membership().mutating()),
     (Method::FleetRotateKey, admin("key.rotate").by_nodes().proven().decides_membership().mutating()),
     (Method::FleetPutRole, admin("role.set").by_nodes().proven().decides_membership().mutating()),
-    (Method::FleetListRoles, read("role.list").by_nodes()),
+    (Method::FleetListRoles, read("role.list").by_nodes().shared()),
     (Method::FleetDeleteRole, admin("role.delete").by_nodes().proven().decides_membership().mutating()),
     (Method::FleetPutUser, admin("user.set").by_nodes().proven().decides_membership().mutating()),
     (Method::FleetListUsers, admin("user.list").by_nodes().proven().decides_membership()),
     (Method::FleetLogIn, anyone("user.login").by_nodes().mutating()),
+    (Method::FleetLogOut, anyone("user.logout").by_nodes().proven().mutating()),
+    (Method::FleetGetProvider, anyone("user.login").by_nodes()),
+    (Method::FleetGetCaller, anyone("user.whoami")),
+    (Method::FleetPutPolicy, admin("policy.set").by_nodes().proven().decides_membership().mutating()),
+    (Method::FleetListPolicies, read("policy.list").by_nodes()),
+    (Method::FleetDeletePolicy, admin("policy.delete").by_nodes().proven().decides_membership().mutating()),
     (Method::FleetListAudit, admin("audit.list").by_nodes().proven().decides_membership()),
     (Method::FleetVerifyAudit, admin("audit.verify").by_nodes().decides_membership()),
-    (Method::FleetGetStatus, read("fleet.status").by_nodes().remote()),
-    (Method::FleetRunDoctor, read("fleet.doctor").by_nodes()),
+    (Method::FleetGetStatus, read("fleet.status").by_nodes().remote().shared()),
+    (Method::FleetRunDoctor, read("fleet.doctor").by_nodes().shared()),
     (Method::FleetPublishEvent, change("event.publish").by_nodes().mutating().frequent()),
     (Method::FleetPublishEvents, change("event.publish").by_nodes().mutating().frequent()),
     (Method::FleetListEvents, read("event.list").by_nodes().remote()),
     (Method::FleetSubscribe, change("subscription.set").by_nodes().mutating()),
     (Method::FleetListSubscriptions, read("subscription.list").by_nodes()),
-    (Method::FleetPutQueue, change("queue.set").by_nodes().remote().mutating()),
-    (Method::FleetListQueues, read("queue.list").by_nodes().remote()),
-    (Method::FleetControlQueue, change("queue.control").by_nodes().remote().mutating()),
-    (Method::FleetAddJobs, change("queue.add").by_nodes().remote().mutating().frequent()),
-    (Method::FleetChangeJobs, change("job.change").by_nodes().remote().mutating()),
-    (Method::FleetPutSchedule, change("schedule.set").by_nodes().remote().mutating()),
-    (Method::FleetListSchedules, read("schedule.list").by_nodes().remote()),
-    (Method::FleetControlSchedule, change("schedule.control").by_nodes().remote().mutating()),
-    (Method::FleetListTicks, read("schedule.list").by_nodes().remote()),
+    (Method::FleetPutQueue, change("queue.set").by_nodes().remote().mutating().scoped()),
+    (Method::FleetListQueues, read("queue.list").by_nodes().remote().scoped()),
+    (Method::FleetControlQueue, change("queue.control").by_nodes().remote().mutating().scoped()),
+    (Method::FleetAddJobs, change("queue.add").by_nodes().remote().mutating().frequent().scoped()),
+    (Method::FleetChangeJobs, change("job.change").by_nodes().remote().mutating().scoped()),
+    (Method::FleetPutSchedule, change("schedule.set").by_nodes().remote().mutating().scoped()),
+    (Method::FleetListSchedules, read("schedule.list").by_nodes().remote().scoped()),
+    (Method::FleetControlSchedule, change("schedule.control").by_nodes().remote().mutating().scoped()),
+    (Method::FleetListTicks, read("schedule.list").by_nodes().remote().scoped()),
     (Method::FleetPutTrigger, change("trigger.set").by_nodes().remote().mutating()),
     (Method::FleetListTriggers, read("trigger.list").by_nodes().remote()),
     (Method::FleetControlTrigger, change("trigger.control").by_nodes().remote().mutating()),
     (Method::FleetFireTrigger, change("trigger.fire").by_nodes().mutating().frequent()),
-    (Method::FleetListApprovals, read("approval.list").by_nodes().remote()),
+    (Method::FleetListApprovals, read("approval.list").by_nodes().remote().scoped()),
     // The site that has the approval verifies the caller itself: a stolen node must not decide.
-    (Method::FleetDecideApproval, change("approval.decide").by_nodes().remote().proven().mutating()),
+    (Method::FleetDecideApproval, change("approval.decide").by_nodes().remote().proven().mutating().scoped()),
+    (Method::FleetClaimJob, change("lease.claim").by_nodes().mutating().frequent().scoped()),
+    (Method::FleetControlLease, change("lease.control").by_nodes().mutating().frequent().scoped()),
     (Method::AdmissionJoin, anyone("node.join").by_nodes().mutating()),
-    (Method::CatalogDeploy, change("workflow.deploy").mutating()),
-    (Method::CatalogListWorkflows, read("workflow.list")),
-    (Method::CatalogGetWorkflow, read("workflow.get")),
-    (Method::CatalogDeleteWorkflow, change("workflow.delete").mutating()),
-    (Method::CatalogCheckFiles, read("workflow.check")),
+    (Method::CatalogDeploy, change("workflow.deploy").mutating().scoped()),
+    (Method::CatalogListWorkflows, read("workflow.list").scoped()),
+    (Method::CatalogGetWorkflow, read("workflow.get").scoped()),
+    (Method::CatalogDeleteWorkflow, change("workflow.delete").mutating().scoped()),
+    (Method::CatalogCheckFiles, read("workflow.check").shared()),
     (Method::OutboxList, read("outbox.list").by_nodes()),
     (Method::OutboxAbandon, change("outbox.abandon").by_nodes().mutating()),
     (Method::OutboxRecall, change("outbox.recall").by_nodes().mutating()),
@@ -167,11 +188,12 @@ const fn row(action: &'static str, access: Access) -> Rules {
         is_proven: false,
         is_mutating: false,
         is_frequent: false,
+        scoping: Scoping::Refused,
     }
 }
 
 const fn anyone(action: &'static str) -> Rules {
-    row(action, Access::Anyone)
+    row(action, Access::Anyone).shared()
 }
 
 const fn read(action: &'static str) -> Rules {
@@ -209,6 +231,14 @@ impl Rules {
 
     const fn mutating(self) -> Self {
         Self { is_mutating: true, ..self }
+    }
+
+    const fn shared(self) -> Self {
+        Self { scoping: Scoping::Shared, ..self }
+    }
+
+    const fn scoped(self) -> Self {
+        Self { scoping: Scoping::ByObject, ..self }
     }
 
     const fn frequent(self) -> Self {

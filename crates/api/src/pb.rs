@@ -56,6 +56,13 @@ impl fmt::Debug for v1::LogInResponse {
     }
 }
 
+/// Without the code and the verifier.
+impl fmt::Debug for v1::ProviderCode {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ProviderCode").finish_non_exhaustive()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::v1;

@@ -1,13 +1,14 @@
 //! Roles: the actions that the holder of an API key may do. Pure.
 
-use crate::methods::{Access, Method, Rules};
+use crate::methods::{Access, Method, Rules, Scoping};
+use crate::scope::Scope;
 
 /// Actions of developers besides reading.
-const DEVELOPER: [&str; 7] =
-    ["job.*", "workflow.*", "schedule.*", "trigger.*", "event.*", "queue.add", "outbox.recall"];
+const DEVELOPER: [&str; 8] =
+    ["job.*", "workflow.*", "schedule.*", "trigger.*", "event.*", "queue.add", "outbox.recall", "lease.*"];
 /// All actions of programs that feed the fleet or report to it.
-const ROBOT: [&str; 7] =
-    ["job.submit", "job.get", "job.watch", "queue.add", "event.publish", "trigger.fire", "workflow.get"];
+const ROBOT: [&str; 8] =
+    ["job.submit", "job.get", "job.watch", "queue.add", "event.publish", "trigger.fire", "workflow.get", "lease.*"];
 
 /// Actions with which a caller could get all others. Only the role `admin` has them.
 const GRANTING: [&str; 5] = ["key.create", "key.rotate", "role.set", "token.create", "user.set"];
@@ -75,16 +76,26 @@ impl Role {
 }
 
 /// What the holder of a key may do.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rights {
     /// Name of the role.
     pub role: String,
     /// The actions of a role that only the site has; empty for a [`Role`].
     pub actions: Vec<String>,
+    /// The objects to which the role applies.
+    pub scope: Scope,
 }
 
 impl Rights {
-    /// Whether they include a method with these `rules`.
+    /// Whether the scope leaves any use of a method with these `rules`.
+    pub fn reach(&self, rules: Rules) -> bool {
+        match rules.access {
+            Access::Admin => self.scope.is_unlimited(),
+            _ => rules.scoping != Scoping::Refused || self.scope.has_whole_sites(),
+        }
+    }
+
+    /// Whether the role includes a method with these `rules`.
     pub fn allow(&self, rules: Rules) -> bool {
         match rules.access {
             Access::Anyone => true,
@@ -139,7 +150,7 @@ mod tests {
             assert!(actions.iter().any(|action| action == allowed), "{role:?} may do {allowed}");
             assert!(!actions.iter().any(|action| action == refused), "{role:?} may not do {refused}");
             assert_eq!(Role::from_name(role.as_str()), Some(role));
-            let rights = Rights { role: role.as_str().to_owned(), actions: Vec::new() };
+            let rights = Rights { role: role.as_str().to_owned(), ..Rights::default() };
             for method in Method::ALL {
                 assert_eq!(rights.allow(method.rules()), role.allows(method.rules()), "{role:?} {method:?}");
             }
@@ -151,7 +162,11 @@ mod tests {
 
     #[test]
     fn roles_of_a_site_have_exactly_their_actions() {
-        let rights = Rights { role: "cleaner".to_owned(), actions: vec!["queue.*".to_owned(), "job.list".to_owned()] };
+        let rights = Rights {
+            role: "cleaner".to_owned(),
+            actions: vec!["queue.*".to_owned(), "job.list".to_owned()],
+            ..Rights::default()
+        };
         let allowed: Vec<&str> = Method::ALL
             .iter()
             .map(|method| method.rules())
@@ -161,7 +176,7 @@ mod tests {
         assert_eq!(allowed, ["job.list", "queue.set", "queue.list", "queue.control", "queue.add"]);
         assert_eq!(matching("job.fly"), Vec::<String>::new());
         assert_eq!(matching("peer.*"), Vec::<String>::new(), "calls between nodes");
-        let unknown = Rights { role: "king".to_owned(), actions: Vec::new() };
+        let unknown = Rights { role: "king".to_owned(), ..Rights::default() };
         assert!(!unknown.allow(Method::FleetListJobs.rules()));
     }
 }

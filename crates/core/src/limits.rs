@@ -204,5 +204,9 @@ pub const TIME_LIMITS_PER_ENTRY_MAX: usize = 1_000;
 pub const FORM_DATA_BYTES_MAX: usize = 256 * KIB;
 /// Most API keys of a site, also of its users, and of its roles.
 pub const ACCESS_ROWS_MAX: usize = 10_000;
+/// Policies of a site.
+pub const POLICIES_MAX: usize = 256;
+/// Namespaces that one policy counts in a period. Jobs of further ones wait for the next period.
+pub const POLICY_NAMESPACES_MAX: usize = 1_000;
 /// Most entries of a site's audit log; the oldest are deleted first.
 pub const AUDIT_ENTRIES_MAX: u64 = 500_000;

@@ -10,6 +10,7 @@ mod credentials;
 mod digest;
 mod digest_call;
 mod hosts;
+pub(crate) mod json_client;
 mod nearby;
 pub(crate) mod proxy;
 pub(crate) mod request;

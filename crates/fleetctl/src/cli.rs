@@ -8,8 +8,8 @@ use clap::{Args, Parser, Subcommand};
 use clap_complete::Shell;
 
 use crate::commands::{
-    approval, audit, deadletter, event, job, key, node, outbox, queue, role, schedule, site, token, trigger, user,
-    workflow,
+    approval, audit, deadletter, event, job, key, node, open, outbox, policy, queue, role, schedule, site, token,
+    trigger, user, workflow,
 };
 use crate::input::{parse_duration, parse_moment, parse_priority};
 use crate::render::Format;
@@ -135,6 +135,15 @@ pub(crate) enum Command {
     /// List the roles of keys and users, and create further ones
     #[command(subcommand)]
     Role(role::Command),
+    /// Limit how many jobs of a namespace start, and when
+    #[command(subcommand)]
+    Policy(policy::Command),
+    /// Show your name, role and scope
+    Whoami,
+    /// Open the fleet in a browser, with your credential
+    ///
+    /// Serves the HTTP API and its page on this machine until Ctrl-C. The link works once, within a minute.
+    Open(open::Flags),
     /// Show and check who changed what
     #[command(subcommand)]
     Audit(audit::Command),

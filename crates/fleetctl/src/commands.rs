@@ -13,11 +13,14 @@ pub(crate) mod key;
 mod logs;
 mod mcp;
 pub(crate) mod node;
+pub(crate) mod open;
 pub(crate) mod outbox;
+pub(crate) mod policy;
 pub(crate) mod queue;
 pub(crate) mod role;
 mod run;
 pub(crate) mod schedule;
+mod scope;
 mod selection;
 pub(crate) mod site;
 mod status;
@@ -28,6 +31,7 @@ pub(crate) mod trigger;
 pub(crate) mod user;
 mod validate;
 mod version;
+mod whoami;
 pub(crate) mod workflow;
 
 use std::io::{self, IsTerminal};
@@ -69,6 +73,9 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
                 Command::Role(command) => role::run(&session, command).await,
                 Command::Audit(command) => audit::run(&session, command).await,
                 Command::Mcp(flags) => mcp::run(&session, &flags).await,
+                Command::Policy(command) => policy::run(&session, command).await,
+                Command::Open(flags) => open::run(&session, &flags).await,
+                Command::Whoami => whoami::run(&session).await,
                 Command::Top => top::run(&session).await,
                 Command::Doctor => doctor::run(&session).await,
                 _ => status::run(&session).await,

@@ -154,11 +154,10 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
         sites,
         home,
         reserve_bytes: settings.reserve_bytes,
-        request_rate: settings.http_rate,
         standing: standing.clone(),
         restart,
     };
-    let (running, api) = serve(&parts, listener, enrolled.foundation.as_ref(), around).await?;
+    let (running, api) = serve(settings, &parts, listener, enrolled.foundation.as_ref(), around).await?;
     let (state, states) = watch::channel(NodeState::Starting);
     let (load, loads) = watch::channel(Load::default());
     parts.standing.up(NodeFacts::new(&parts, settings.reserve_bytes, states.clone(), loads), parts.events(), api);
@@ -190,6 +189,7 @@ async fn enroll_unless_stopped(
 
 /// Starts to serve other nodes, and founds the site if that is this node's task. Returns the HTTP API for the plain port.
 async fn serve(
+    settings: &Settings,
     parts: &Parts,
     listener: Listener,
     foundation: Option<&Foundation>,
@@ -197,7 +197,7 @@ async fn serve(
 ) -> Result<(RunningListener, HttpRoutes), Error> {
     let runtimes = Runtimes { client: Handle::current(), peer: around.peer.clone() };
     let serving = async {
-        let (services, api) = parts.services()?;
+        let (services, api) = parts.services(settings)?;
         let running = listener.start(services, &runtimes)?;
         founding::found_site(parts, foundation, &around.settings).await?;
         Ok((running, api))

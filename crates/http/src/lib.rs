@@ -12,6 +12,7 @@ pub mod rate;
 mod response;
 mod routes;
 mod server;
+pub mod session;
 
 pub use certificate::ServerFiles;
 pub use events::EventDoor;

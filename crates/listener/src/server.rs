@@ -91,7 +91,7 @@ pub(super) async fn serve_http(
 /// `routes` for the callers on a connection of `identity`. A request can have an API key, and each path may have its own access
 /// rule, so both are checked for each request.
 pub fn for_caller(routes: Router, remote: Remote, keys: KeyVerifier) -> Router {
-    Router::new().fallback(move |mut request: Request| {
+    let routes = Router::new().fallback(move |mut request: Request| {
         let (path, reads) = (request.uri().path(), request.method().is_safe());
         let checked = keys
             .caller(&remote.identity, request.headers())
@@ -106,5 +106,6 @@ pub fn for_caller(routes: Router, remote: Remote, keys: KeyVerifier) -> Router {
             Err(refusal) => fleet_http::refusing(&refusal),
         };
         allowed.call(request)
-    })
+    });
+    fleet_http::session::with_cookies(routes)
 }

@@ -13,6 +13,7 @@ mod handle;
 pub mod link;
 pub mod links;
 pub mod placement;
+pub mod policies;
 pub mod ports;
 pub mod queue;
 pub mod quotas;

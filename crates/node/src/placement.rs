@@ -14,6 +14,7 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use fleet_core::{JobId, NodeId, SessionId, Timestamp};
+use fleet_store::record::EXTERNAL_TAG;
 use fleet_workflow::{SECRET_WORD, hosts};
 
 use crate::queue::{ClassKey, Queue, QueuedJob};
@@ -95,6 +96,7 @@ impl fmt::Display for UnplacedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NoRobot => f.write_str("no robot is connected"),
+            Self::TagMissing(tag) if tag == EXTERNAL_TAG => f.write_str("waits for an external worker to claim it"),
             Self::TagMissing(tag) => write!(f, "no robot has the tag `{tag}`"),
             Self::NotAllowed(capability) => match capability.split_once(':') {
                 Some(("http", host)) => {

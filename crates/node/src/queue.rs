@@ -24,6 +24,8 @@ pub struct ClassKey {
     pub needs: Arc<Needs>,
     /// Whether they start, for the first time or after a failure. Otherwise they continue, and no rate delays them.
     pub is_start: bool,
+    /// Whether they start for the first time. Policies apply only then.
+    pub is_first: bool,
 }
 
 impl Ord for ClassKey {
@@ -33,7 +35,7 @@ impl Ord for ClassKey {
         by_priority
             .then_with(|| names.cmp(&(&other.queue, &other.workflow)))
             .then_with(|| self.needs.cmp(&other.needs))
-            .then_with(|| self.is_start.cmp(&other.is_start))
+            .then_with(|| (self.is_start, self.is_first).cmp(&(other.is_start, other.is_first)))
     }
 }
 

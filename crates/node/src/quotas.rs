@@ -17,6 +17,7 @@ use fleet_core::limits::PRIORITY_MAX;
 use fleet_core::{JobId, Timestamp};
 use fleet_store::record::{Queue, Rate};
 
+use crate::policies::{Delay, Policies};
 use crate::queue::{ClassKey, QueuedJob};
 
 /// Most groups of starts in one period.
@@ -35,6 +36,8 @@ pub enum StartRule {
     Rate(Rate),
     /// Most running jobs with the same key.
     PerKey(u32),
+    /// A policy of the site.
+    Policy(Delay),
 }
 
 impl StartRule {
@@ -44,6 +47,7 @@ impl StartRule {
             Self::Paused => {
                 return write!(f, "queue {queue} is paused; resume it with `fleetctl queue resume {queue}`");
             }
+            Self::Policy(delay) => return write!(f, "{delay}"),
             Self::Running(max) => (max, "at the same time".to_owned(), "--concurrency N"),
             Self::PerWorkflow(max) => (max, "of a workflow at the same time".to_owned(), "--per-workflow N"),
             Self::PerKey(max) => (max, "with the same key at the same time".to_owned(), "--per-key N"),
@@ -66,6 +70,8 @@ pub struct Quotas {
     /// Only queues with a rule about starts.
     queues: BTreeMap<String, QueueQuota>,
     jobs: HashMap<JobId, CountedJob>,
+    /// The rules of the site for namespaces.
+    pub policies: Policies,
 }
 
 /// A queue's rules and numbers.
@@ -119,6 +125,12 @@ impl Quotas {
 
     /// The rule that keeps `job` from starting at `now`; `None` if it may start.
     pub fn rule_against(&self, class: &ClassKey, job: &QueuedJob, now: Timestamp) -> Option<StartRule> {
+        if class.is_first && !self.policies.is_empty() {
+            let namespace = class.workflow.split('/').next().unwrap_or_default();
+            if let Some(delay) = self.policies.delay(namespace, &class.needs.capabilities, now) {
+                return Some(StartRule::Policy(delay));
+            }
+        }
         let quota = self.queues.get(&*class.queue)?;
         let rules = &quota.queue.rules;
         if quota.queue.is_paused {

@@ -17,7 +17,14 @@ fn job(number: u64) -> JobId {
 
 fn class(workflow: u8) -> ClassKey {
     let workflow = Arc::from(format!("test/{workflow}"));
-    ClassKey { priority: 10, queue: Arc::from(QUEUE), workflow, needs: Arc::new(Needs::default()), is_start: true }
+    ClassKey {
+        priority: 10,
+        queue: Arc::from(QUEUE),
+        workflow,
+        needs: Arc::new(Needs::default()),
+        is_start: true,
+        is_first: true,
+    }
 }
 
 fn queued(number: u64, key: u8) -> QueuedJob {

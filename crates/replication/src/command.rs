@@ -7,6 +7,7 @@
 mod access;
 mod action;
 mod batch;
+mod lease;
 mod managing;
 mod moving;
 mod outcome;
@@ -19,6 +20,7 @@ pub use action::{
     SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, TokenGrant, TrustEntry,
 };
 pub use batch::{Batch, BatchError};
+pub use lease::{LeaseChange, LeaseCommand};
 pub use managing::{ApprovalCommand, QueueCommand, ScheduleCommand, TriggerCommand};
 pub use moving::{Arriving, Moving, Report};
 pub use outcome::Outcome;

@@ -23,10 +23,12 @@ mod events;
 mod expulsion;
 mod forget;
 mod holder;
+mod leases;
 mod lifecycle;
 mod mirrors;
 mod moves;
 mod node;
+mod policies;
 mod queues;
 mod registry;
 mod release;
@@ -154,6 +156,7 @@ fn apply_one(scope: &mut Scope<'_, '_>, action: &Action) -> Result<Outcome, Halt
         Action::Trigger(command) => triggers::apply(scope, command),
         Action::Approval(command) => approvals::apply(scope, command),
         Action::Access(command) => access::apply(scope, command),
+        Action::Lease(command) => leases::apply(scope, command),
     }
 }
 

@@ -10,6 +10,7 @@ use fleet_api::methods::Method;
 use fleet_api::pb::v1::catalog_client::CatalogClient;
 use fleet_api::pb::v1::fleet_client::FleetClient;
 use fleet_api::pb::v1::outbox_client::OutboxClient;
+use fleet_api::scope::Scope;
 use fleet_api::status::error_of;
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, SiteName};
@@ -24,6 +25,9 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// The pause between two attempts where the site does not name one.
 const PAUSE: Duration = Duration::from_millis(100);
 
+/// Interval at which a stream checks that its caller was not revoked.
+const CHECK_EVERY: Duration = Duration::from_secs(1);
+
 /// The services, as one caller sees them. They check what the caller may do.
 pub type Transport = BoxCloneSyncService<HttpRequest<Body>, HttpResponse<Body>, Infallible>;
 
@@ -34,7 +38,12 @@ pub struct Calls {
     /// The site that must handle the calls. `None` means the site of the node.
     site: Option<AsciiMetadataValue>,
     check: Arc<Check>,
+    scope: Arc<Scope>,
+    note: Option<Arc<Note>>,
 }
+
+/// Notes a refused request in the audit log.
+type Note = dyn Fn(Method, &Error) + Send + Sync;
 
 /// Whether the caller may call a method.
 type Check = dyn Fn(Method) -> Result<(), Error> + Send + Sync;
@@ -42,7 +51,41 @@ type Check = dyn Fn(Method) -> Result<(), Error> + Send + Sync;
 impl Calls {
     /// Calls through `transport`. `check` returns whether the caller may call a method; the services check it again.
     pub fn new(transport: Transport, check: impl Fn(Method) -> Result<(), Error> + Send + Sync + 'static) -> Self {
-        Self { transport, site: None, check: Arc::new(check) }
+        Self { transport, site: None, check: Arc::new(check), scope: Arc::default(), note: None }
+    }
+
+    /// The same for a caller with this `scope`. The services apply it to calls, this crate only to live updates.
+    #[must_use]
+    pub fn with_scope(self, scope: Scope) -> Self {
+        Self { scope: Arc::new(scope), ..self }
+    }
+
+    /// The same, where `note` learns of requests that are refused before they reach the services.
+    #[must_use]
+    pub fn with_refusals(self, note: impl Fn(Method, &Error) + Send + Sync + 'static) -> Self {
+        Self { note: Some(Arc::new(note)), ..self }
+    }
+
+    pub(crate) fn scope(&self) -> Arc<Scope> {
+        Arc::clone(&self.scope)
+    }
+
+    /// As [`Self::check`], for a request that the caller has made.
+    pub(crate) fn admit(&self, method: Method) -> Result<(), Error> {
+        self.check(method).inspect_err(|refusal| self.note.iter().for_each(|note| note(method, refusal)))
+    }
+
+    /// Completes when the caller may no longer call `method`.
+    pub(crate) fn refused(&self, method: Method) -> impl Future<Output = Error> + Send + use<> {
+        let check = Arc::clone(&self.check);
+        async move {
+            loop {
+                tokio::time::sleep(CHECK_EVERY).await;
+                if let Err(refusal) = check(method) {
+                    return refusal;
+                }
+            }
+        }
     }
 
     /// Whether the caller may call `method`.

@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 use axum::body::Bytes;
+use fleet_api::scope::Scope;
 use fleet_core::{JobId, NodeId};
 use futures_util::Stream;
 use futures_util::stream::unfold;
@@ -29,18 +30,20 @@ const ALIVE_EVERY: Duration = Duration::from_secs(15);
 /// What clients can follow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Kind {
+pub enum Kind {
     /// Jobs.
     Job,
     /// Nodes.
     Node,
     /// Approvals.
     Approval,
+    /// Events about alerts.
+    Alert,
 }
 
 impl Kind {
     /// All variants.
-    pub(crate) const ALL: [Self; 3] = [Self::Job, Self::Node, Self::Approval];
+    pub(crate) const ALL: [Self; 4] = [Self::Job, Self::Node, Self::Approval, Self::Alert];
 
     /// Its name in events and parameters.
     pub(crate) const fn as_str(self) -> &'static str {
@@ -48,6 +51,7 @@ impl Kind {
             Self::Job => "job",
             Self::Node => "node",
             Self::Approval => "approval",
+            Self::Alert => "alert",
         }
     }
 }
@@ -59,18 +63,28 @@ pub enum Subject {
     Job(JobId),
     /// A node.
     Node(NodeId),
-    /// An event about an approval, by its place; any other event is no change.
-    Approval(u64),
+    /// An event, by its place. Only those about approvals and alerts are changes.
+    Event(u64),
 }
 
 impl Subject {
-    const fn kind(self) -> Kind {
-        match self {
-            Self::Job(_) => Kind::Job,
-            Self::Node(_) => Kind::Node,
-            Self::Approval(_) => Kind::Approval,
-        }
+    const fn may_be(self, kind: Kind) -> bool {
+        matches!(
+            (self, kind),
+            (Self::Job(_), Kind::Job) | (Self::Node(_), Kind::Node) | (Self::Event(_), Kind::Approval | Kind::Alert)
+        )
     }
+}
+
+/// A changed object.
+#[derive(Debug)]
+pub struct Description {
+    /// What it is.
+    pub kind: Kind,
+    /// The object as lists return it.
+    pub json: String,
+    /// The workflow, queue and site of its job, if it belongs to one.
+    pub owner: Option<[String; 3]>,
 }
 
 /// The place of a change in the site's log.
@@ -114,11 +128,19 @@ struct Change {
     /// `None` if the log does not have the change.
     place: Option<Place>,
     /// The server-sent event; `None` if there is nothing to show.
-    text: OnceLock<Option<Bytes>>,
+    text: OnceLock<Option<Shown>>,
+}
+
+/// A change as clients receive it.
+struct Shown {
+    /// `None` if all clients receive it.
+    kind: Option<Kind>,
+    owner: Option<[String; 3]>,
+    event: Bytes,
 }
 
 /// Returns the JSON object for a subject; `None` if it no longer exists or is no change for clients.
-type Render = dyn Fn(Subject) -> Option<String> + Send + Sync;
+type Render = dyn Fn(Subject) -> Option<Description> + Send + Sync;
 
 /// The changes. Cheap to clone.
 #[derive(Clone)]
@@ -145,7 +167,8 @@ impl FeedWriter {
 
     /// Notes that any object may have changed. Returns whether the feed still exists.
     pub fn reset(&self) -> bool {
-        self.add(Change { subject: None, place: None, text: OnceLock::from(Some(reset(&Kind::ALL, None))) })
+        let shown = Shown { kind: None, owner: None, event: reset(&Kind::ALL, None) };
+        self.add(Change { subject: None, place: None, text: OnceLock::from(Some(shown)) })
     }
 
     fn add(&self, change: Change) -> bool {
@@ -169,7 +192,7 @@ impl FeedWriter {
 
 impl Feed {
     /// An empty feed, whose changes `render` describes.
-    pub fn new(render: impl Fn(Subject) -> Option<String> + Send + Sync + 'static) -> Self {
+    pub fn new(render: impl Fn(Subject) -> Option<Description> + Send + Sync + 'static) -> Self {
         let news = broadcast::Sender::new(KEPT_MAX);
         Self { shared: Arc::new(Shared { kept: Mutex::default(), news, render: Box::new(render) }) }
     }
@@ -181,7 +204,12 @@ impl Feed {
 
     /// Changes of these `kinds` as server-sent events: those after `last`, or from now on. The first event names the kinds
     /// whose changes the client may have missed.
-    pub(crate) fn follow(&self, kinds: Vec<Kind>, last: Option<Place>) -> impl Stream<Item = Bytes> + Send + use<> {
+    pub(crate) fn follow(
+        &self,
+        kinds: Vec<Kind>,
+        scope: Arc<Scope>,
+        last: Option<Place>,
+    ) -> impl Stream<Item = Bytes> + Send + use<> {
         let kept = self.shared.kept.lock().unwrap_or_else(PoisonError::into_inner);
         let known = last.filter(|last| kept.front().and_then(|first| first.place).is_some_and(|first| first <= *last));
         let after = |change: &&Arc<Change>| known.is_some_and(|known| change.place.is_some_and(|place| place > known));
@@ -192,7 +220,8 @@ impl Feed {
         let first = (!missed.is_empty()).then(|| reset(&missed, place));
         let news = self.shared.news.subscribe();
         drop(kept);
-        let reader = Reader { shared: Arc::downgrade(&self.shared), kinds, known, first, waiting, news: Some(news) };
+        let reader =
+            Reader { shared: Arc::downgrade(&self.shared), kinds, scope, known, first, waiting, news: Some(news) };
         unfold(reader, Reader::next)
     }
 }
@@ -202,6 +231,7 @@ struct Reader {
     /// A client must not keep the feed, and with it the store, open.
     shared: Weak<Shared>,
     kinds: Vec<Kind>,
+    scope: Arc<Scope>,
     /// The last change that the client has received on another node, which may be ahead of this one.
     known: Option<Place>,
     first: Option<Bytes>,
@@ -230,35 +260,39 @@ impl Reader {
                     }
                 },
             };
-            let is_wanted = change.subject.is_none_or(|subject| self.kinds.contains(&subject.kind()));
+            let is_wanted = change.subject.is_none_or(|subject| self.kinds.iter().any(|kind| subject.may_be(*kind)));
             // The client has read the nodes from this node after it connected.
-            let is_node = change.subject.is_some_and(|subject| subject.kind() == Kind::Node);
+            let is_node = change.subject.is_some_and(|subject| subject.may_be(Kind::Node));
             let is_known = !is_node && change.place.is_some_and(|place| self.known.is_some_and(|known| place <= known));
             if is_wanted
                 && !is_known
-                && let Some(text) = change.text(&self.shared.upgrade()?.render)
+                && let Some(shown) = change.shown(&self.shared.upgrade()?.render)
+                && shown.kind.is_none_or(|kind| self.kinds.contains(&kind))
+                && shown.owner.as_ref().is_none_or(|[workflow, queue, site]| self.scope.has_jobs(workflow, queue, site))
             {
-                return Some((text, self));
+                return Some((shown.event.clone(), self));
             }
         }
     }
 }
 
 impl Change {
-    fn text(&self, render: &Render) -> Option<Bytes> {
+    fn shown(&self, render: &Render) -> Option<&Shown> {
         let make = || {
             let subject = self.subject?;
-            match render(subject) {
-                Some(text) if text.len() <= TEXT_BYTES_MAX => {
-                    let id = self.place.map(|place| format!("id: {place}\n")).unwrap_or_default();
-                    Some(format!("event: {}\n{id}data: {text}\n\n", subject.kind().as_str()).into())
-                }
+            let Some(Description { kind, json, owner }) = render(subject) else {
                 // A node without a description was removed.
-                None if subject.kind() != Kind::Node => None,
-                _ => Some(reset(&[subject.kind()], self.place)),
-            }
+                let removed = || Shown { kind: Some(Kind::Node), owner: None, event: reset(&[Kind::Node], self.place) };
+                return subject.may_be(Kind::Node).then(removed);
+            };
+            let id = self.place.map(|place| format!("id: {place}\n")).unwrap_or_default();
+            let event = match json.len() <= TEXT_BYTES_MAX {
+                true => format!("event: {}\n{id}data: {json}\n\n", kind.as_str()).into(),
+                false => reset(&[kind], self.place),
+            };
+            Some(Shown { kind: Some(kind), owner, event })
         };
-        self.text.get_or_init(make).clone()
+        self.text.get_or_init(make).as_ref()
     }
 }
 
@@ -285,10 +319,11 @@ mod tests {
 
     /// A feed whose changes are described by a number.
     fn feed() -> Feed {
-        Feed::new(|subject| match subject {
-            Subject::Job(job) => Some(job.as_bytes()[0].to_string()),
-            Subject::Node(node) => (node.as_bytes()[0] == 1).then(|| "0".to_owned()),
-            Subject::Approval(_) => None,
+        let described = |kind, number: u8| Description { kind, json: number.to_string(), owner: None };
+        Feed::new(move |subject| match subject {
+            Subject::Job(job) => Some(described(Kind::Job, job.as_bytes()[0])),
+            Subject::Node(node) => (node.as_bytes()[0] == 1).then(|| described(Kind::Node, 0)),
+            Subject::Event(_) => None,
         })
     }
 
@@ -303,25 +338,28 @@ mod tests {
     #[tokio::test]
     async fn client_continues_after_its_last_change_on_any_node() {
         let feed = feed();
-        let (writer, from_start) = (feed.writer(), feed.follow(vec![Kind::Job], None));
+        let (writer, from_start) = (feed.writer(), feed.follow(vec![Kind::Job], Arc::default(), None));
         for index in [4, 5, 6] {
             writer.push(job(u8::try_from(index).expect("small")), place(index));
         }
         writer.push(Subject::Node(NodeId::from_bytes([1; 16])), None);
-        writer.push(Subject::Approval(1), place(7));
+        writer.push(Subject::Event(1), place(7));
         let jobs = ["event: job id: 1-4-0 data: 4", "event: job id: 1-5-0 data: 5", "event: job id: 1-6-0 data: 6"];
         assert_eq!(received(from_start), [&["event: reset data: [\"job\"]"], &jobs[..]].concat());
-        assert_eq!(received(feed.follow(vec![Kind::Job], place(5))), jobs[2..]);
-        let ahead = feed.follow(vec![Kind::Job], place(9));
+        assert_eq!(received(feed.follow(vec![Kind::Job], Arc::default(), place(5))), jobs[2..]);
+        let ahead = feed.follow(vec![Kind::Job], Arc::default(), place(9));
         writer.push(job(8), place(8));
         writer.push(job(9), place(10));
         assert_eq!(received(ahead), ["event: job id: 1-10-0 data: 9"], "the other node was ahead");
         for unknown in [place(3), Some(Place { epoch: 2, index: 5, part: 0 })] {
-            assert_eq!(received(feed.follow(vec![Kind::Job], unknown)), ["event: reset id: 1-10-0 data: [\"job\"]"]);
+            assert_eq!(
+                received(feed.follow(vec![Kind::Job], Arc::default(), unknown)),
+                ["event: reset id: 1-10-0 data: [\"job\"]"]
+            );
         }
-        let nodes = received(feed.follow(vec![Kind::Job, Kind::Node], place(10)));
+        let nodes = received(feed.follow(vec![Kind::Job, Kind::Node], Arc::default(), place(10)));
         assert_eq!(nodes, ["event: reset id: 1-10-0 data: [\"node\"]"], "the log has no states of nodes");
-        let nodes = feed.follow(vec![Kind::Node], place(90));
+        let nodes = feed.follow(vec![Kind::Node], Arc::default(), place(90));
         writer.push(Subject::Node(NodeId::from_bytes([1; 16])), place(11));
         writer.push(Subject::Node(NodeId::from_bytes([2; 16])), place(12));
         let expected =
@@ -332,7 +370,7 @@ mod tests {
     #[tokio::test]
     async fn slow_client_is_disconnected_with_a_reason() {
         let feed = feed();
-        let (writer, slow) = (feed.writer(), feed.follow(vec![Kind::Job], None));
+        let (writer, slow) = (feed.writer(), feed.follow(vec![Kind::Job], Arc::default(), None));
         for index in 0..=KEPT_MAX as u64 {
             writer.push(job(1), place(index));
         }

@@ -7,7 +7,9 @@
 mod calls;
 mod feed;
 mod input;
+mod legacy;
 mod live;
+mod logs;
 mod mcp;
 mod openapi;
 mod operation;
@@ -15,11 +17,15 @@ mod operations;
 mod origin;
 mod page;
 mod plain;
+mod relay;
 mod router;
+mod sign_in;
 mod socket;
 
 pub use calls::{Calls, Transport};
-pub use feed::{Feed, FeedWriter, Place, Subject};
+pub use feed::{Description, Feed, FeedWriter, Kind, Place, Subject};
 pub use mcp::{Assistant, Reply};
 pub use plain::plain_routes;
+pub use relay::Relay;
 pub use router::{PREFIX, routes};
+pub use sign_in::challenge;

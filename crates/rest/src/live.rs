@@ -45,6 +45,7 @@ pub(crate) async fn job(calls: Calls, which: Which, headers: &HeaderMap) -> Resu
     }
     let calls = if which.site.0.is_empty() { calls } else { calls.at_site(&which.site.0)? };
     let changes = calls.fleet(FleetClient::watch_job, v1::WatchJobRequest { job: which.job, tasks: true }).await?;
+    let changes = changes.take_until(calls.refused(Method::FleetWatchJob));
     // After an error, the client connects again.
     let events = changes.scan((), |(), change| ready(change.ok().and_then(|change| event(&change).ok())));
     Ok(Sse::new(events.map(Ok::<_, Infallible>)).keep_alive(KeepAlive::default()).into_response())
@@ -84,7 +85,8 @@ pub(crate) fn all(feed: &Feed, calls: &Calls, selection: Selection, headers: &He
         calls.check(Method::FleetListJobs)?;
     }
     let last = headers.get(LAST_EVENT_ID).and_then(|id| id.to_str().ok()?.parse().ok());
-    let events = feed.follow(kinds, last).map(Ok::<_, Infallible>);
+    let refused = calls.refused(kinds.first().copied().map_or(Method::FleetListJobs, method));
+    let events = feed.follow(kinds, calls.scope(), last).take_until(refused).map(Ok::<_, Infallible>);
     let headers = [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-cache")];
     Ok((headers, Body::from_stream(events)).into_response())
 }
@@ -95,5 +97,6 @@ pub(crate) fn method(kind: Kind) -> Method {
         Kind::Job => Method::FleetListJobs,
         Kind::Node => Method::FleetListNodes,
         Kind::Approval => Method::FleetListApprovals,
+        Kind::Alert => Method::FleetListEvents,
     }
 }

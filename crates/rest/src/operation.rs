@@ -17,8 +17,8 @@ use crate::calls::Calls;
 /// The parameter that selects another site.
 const SITE: &str = "site";
 
-/// Operations that no command of `fleetctl` has.
-const WITHOUT_COMMAND: [&str; 2] = ["login", "job wait"];
+/// The beginnings of the names of operations that no command of `fleetctl` has.
+const WITHOUT_COMMAND: [&str; 4] = ["login", "logout", "lease", "job wait"];
 
 /// The HTTP method of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,7 +113,7 @@ impl Operation {
 
     /// The command that does the same, if there is one.
     pub(crate) fn command(&self) -> Option<String> {
-        (!WITHOUT_COMMAND.contains(&self.name)).then(|| format!("fleetctl {}", self.name))
+        (!WITHOUT_COMMAND.iter().any(|start| self.name.starts_with(start))).then(|| format!("fleetctl {}", self.name))
     }
 
     /// The name as one word, for programs.

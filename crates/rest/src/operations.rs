@@ -7,7 +7,9 @@ mod events;
 mod filter;
 mod jobs;
 mod keys;
+mod leases;
 mod nodes;
+mod policies;
 mod queues;
 mod schedules;
 mod sites;
@@ -45,6 +47,8 @@ fn collect() -> Vec<Operation> {
         tokens::operations(),
         keys::operations(),
         users::operations(),
+        policies::operations(),
+        leases::operations(),
         audit::operations(),
         status::operations(),
     ];
@@ -66,7 +70,8 @@ mod tests {
     use crate::openapi::{document, is_required, parameters};
 
     /// Methods without an operation.
-    const WITHOUT: [(Method, &str); 4] = [
+    const WITHOUT: [(Method, &str); 5] = [
+        (Method::FleetGetProvider, "the page `/auth/oidc` calls it"),
         (Method::FleetGetLogs, "`GetLiveLogs` returns more"),
         (Method::FleetPublishEvents, "`/events` outside the API takes batches"),
         (Method::FleetFireTrigger, "nodes call it for webhooks"),

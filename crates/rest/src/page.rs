@@ -1,4 +1,4 @@
-//! A page with all operations, for people.
+//! Pages for people: their frame, and the page with all operations.
 
 use std::fmt::Write;
 
@@ -14,11 +14,23 @@ use crate::router::PREFIX;
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
 const STYLE: &str = "body{font:16px/1.5 system-ui,sans-serif;max-width:60rem;margin:2rem auto;padding:0 1rem}\
     code{font-family:ui-monospace,monospace}h2{font-size:1rem;margin:2.5rem 0 0}table{border-collapse:collapse}\
-    td{padding:.2rem 1rem .2rem 0;vertical-align:top}:root{color-scheme:light dark}";
+    td{padding:.2rem 1rem .2rem 0;vertical-align:top}:root{color-scheme:light dark}\
+    label,input{display:block}input,button{font:inherit;padding:.4rem .8rem;margin-bottom:1rem}\
+    [role=alert]{border-left:4px solid #d33;padding-left:1rem}";
 
 /// The page, ready to be sent.
 #[derive(Clone)]
 pub(crate) struct Page(String);
+
+impl Page {
+    /// A page with `title` and the HTML in `body`.
+    pub(crate) fn new(title: &'static str, body: &str) -> Self {
+        Self(format!(
+            "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport content=\"width=device-width\">\
+             <title>{title}</title><style>{STYLE}</style><h1>{title}</h1>{body}"
+        ))
+    }
+}
 
 impl IntoResponse for Page {
     fn into_response(self) -> Response {
@@ -30,9 +42,8 @@ impl IntoResponse for Page {
 /// The page about `operations`.
 pub(crate) fn page(operations: &[Operation]) -> Page {
     let mut html = format!(
-        "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport content=\"width=device-width\">\
-         <title>Fleet HTTP API</title><style>{STYLE}</style><h1>Fleet HTTP API</h1>\
-         <p>For programs: <a href=\"{PREFIX}/openapi.json\">openapi.json</a>"
+        "<p><a href=\"{PREFIX}/auth/me\">Your role</a> · <a href=\"{PREFIX}/status\">Status</a> · \
+         <a href=\"{PREFIX}/jobs\">Jobs</a> · For programs: <a href=\"{PREFIX}/openapi.json\">openapi.json</a>"
     );
     for operation in operations {
         let path = format!("{} {PREFIX}{}", verb(operation.verb).to_uppercase(), operation.path);
@@ -55,7 +66,7 @@ pub(crate) fn page(operations: &[Operation]) -> Page {
         }
         html.push_str("</table>");
     }
-    Page(html)
+    Page::new("Fleet HTTP API", &html)
 }
 
 fn write_all(html: &mut String, parts: &[&str]) {
@@ -63,7 +74,7 @@ fn write_all(html: &mut String, parts: &[&str]) {
 }
 
 /// `text` without characters that have a meaning in HTML.
-fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for character in text.chars() {
         match character {

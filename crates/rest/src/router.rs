@@ -21,7 +21,7 @@ use crate::live;
 use crate::operation::{Operation, Verb, parse, schema};
 use crate::origin::other_page;
 use crate::page::{self, Page};
-use crate::{mcp, openapi, operations, socket};
+use crate::{mcp, openapi, operations, sign_in, socket};
 
 /// The start of all paths.
 pub const PREFIX: &str = "/api/v1";
@@ -34,7 +34,7 @@ static DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| openapi::document(operations
 static PAGE: LazyLock<Page> = LazyLock::new(|| page::page(operations::all()));
 
 /// Creates the calls of the sender of a request, from the extensions of the request.
-type Caller = Arc<dyn Fn(&Extensions) -> Calls + Send + Sync>;
+pub(crate) type Caller = Arc<dyn Fn(&Extensions) -> Calls + Send + Sync>;
 
 /// All routes. `caller` creates the calls of the sender of a request, from the extensions of the request. `feed` has the
 /// changes for live clients.
@@ -62,14 +62,10 @@ pub fn routes(caller: impl Fn(&Extensions) -> Calls + Send + Sync + 'static, fee
         }
     };
     let (selection, callers) = (Arc::new(schema::<live::Selection>()), Arc::clone(&caller));
-    let mut outside = Router::new().route(mcp::PATH, post(assist));
-    for (path, kind) in socket::PATHS {
-        let (feed, caller) = (feed.clone(), Arc::clone(&caller));
-        let open = move |request: Request| {
-            std::future::ready(socket::open(&feed, &caller(request.extensions()), kind, request))
-        };
-        outside = outside.route(path, get(open));
-    }
+    let outside = Router::new()
+        .route(mcp::PATH, post(assist))
+        .merge(socket::routes(&caller, &feed))
+        .merge(sign_in::routes(Arc::clone(&caller)));
     let follow = move |query: Query<Vec<Parameter>>, request: Request| {
         let followed = input(&selection, [], query.0, b"").and_then(|selection| {
             live::all(&feed, &callers(request.extensions()), parse(selection.into())?, request.headers())
@@ -106,7 +102,7 @@ async fn check_page(request: Request, next: Next) -> Response {
     }
 }
 
-fn filter(verb: Verb) -> MethodFilter {
+pub(crate) fn filter(verb: Verb) -> MethodFilter {
     match verb {
         Verb::Get => MethodFilter::GET,
         Verb::Post => MethodFilter::POST,
@@ -126,7 +122,7 @@ async fn answer(
     let (head, body) = request.into_parts();
     let calls = caller(&head.extensions);
     // Refused before the body is read.
-    calls.check(operation.method)?;
+    calls.admit(operation.method)?;
     let body = if operation.verb == Verb::Get { Bytes::new() } else { read(body).await? };
     let mut input = input(&operation.input, own(path, operation.path), query, &body)?;
     if let Some((name, _)) = input.iter().find(|(_, value)| value.is_null() && operation.verb == Verb::Patch) {
@@ -145,12 +141,12 @@ async fn answer(
 }
 
 /// The parameters in `path` that belong to `template`. Other routers on the way may have added more.
-fn own(path: &RawPathParams, template: &str) -> Vec<Parameter> {
+pub(crate) fn own(path: &RawPathParams, template: &str) -> Vec<Parameter> {
     let own = path.iter().filter(|(name, _)| template.contains(&format!("{{{name}}}")));
     own.map(|(name, text)| (name.to_owned(), text.to_owned())).collect()
 }
 
-async fn read(body: Body) -> Result<Bytes, Error> {
+pub(crate) async fn read(body: Body) -> Result<Bytes, Error> {
     let refused = |message: String| Error::new(ErrorKind::InvalidInput, message);
     match tokio::time::timeout(HTTP_BODY_TIMEOUT, to_bytes(body, GRPC_MESSAGE_BYTES_MAX)).await {
         Ok(Ok(bytes)) => Ok(bytes),

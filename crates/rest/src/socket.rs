@@ -1,15 +1,19 @@
-//! The changes of `live` over WebSockets, one JSON object per message. `ping` is answered with `pong`.
+//! The changes of `live` and the output of `logs` over WebSockets, one JSON object per message. `ping` is answered with `pong`.
 
 use std::sync::{Arc, LazyLock};
 
+use axum::Router;
 use axum::body::{Body, Bytes};
-use axum::extract::Request;
+use axum::extract::{Request, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use fleet_api::methods::Method;
 use fleet_core::limits::{HTTP_CONNECTION_LIFE_MAX, HTTP_CONNECTIONS_MAX};
 use fleet_core::text::cut;
 use fleet_core::{Error, ErrorKind};
 use fleet_http::problem;
+use futures_util::stream::BoxStream;
 use futures_util::{SinkExt, Stream, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
@@ -23,9 +27,10 @@ use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig
 use crate::calls::Calls;
 use crate::feed::{Feed, Kind};
 use crate::live::method;
+use crate::logs;
+use crate::router::Caller;
+use crate::sign_in::field;
 
-/// The paths and what their clients receive.
-pub(crate) const PATHS: [(&str, Kind); 2] = [("/ws/jobs", Kind::Job), ("/ws/robots", Kind::Node)];
 /// Longest message of a client. Clients only send `ping`.
 const MESSAGE_BYTES_MAX: usize = 4_096;
 /// Longest reason that a frame can have.
@@ -35,9 +40,29 @@ static OPEN: LazyLock<Arc<Semaphore>> = LazyLock::new(|| Arc::new(Semaphore::new
 
 type Socket = WebSocketStream<TokioIo<Upgraded>>;
 
-/// Accepts a socket. A caller without the right to read the objects learns it from the code with which the socket is closed,
+/// The routes of all sockets.
+pub(crate) fn routes(caller: &Caller, feed: &Feed) -> Router {
+    let changes = |kind: Kind| {
+        get(move |State((caller, feed)): State<(Caller, Feed)>, request: Request| async move {
+            let calls = caller(request.extensions());
+            open(&calls, method(kind), feed.follow(vec![kind], calls.scope(), None).boxed(), request)
+        })
+    };
+    let logs = |State((caller, feed)): State<(Caller, Feed)>, request: Request| async move {
+        let calls = caller(request.extensions());
+        let job = field(request.uri().query().unwrap_or_default().as_bytes(), "job");
+        open(&calls, Method::FleetGetLiveLogs, logs::follow(&feed, calls.clone(), job), request)
+    };
+    Router::new()
+        .route("/ws/jobs", changes(Kind::Job))
+        .route("/ws/robots", changes(Kind::Node))
+        .route("/ws/logs", get(logs))
+        .with_state((Arc::clone(caller), feed.clone()))
+}
+
+/// Accepts a socket for `events`. A caller without the right to read the objects learns it from the code with which the socket is closed,
 /// because browsers hide the status of the response.
-pub(crate) fn open(feed: &Feed, calls: &Calls, kind: Kind, request: Request) -> Response {
+fn open(calls: &Calls, method: Method, events: BoxStream<'static, Bytes>, request: Request) -> Response {
     let key = request.headers().get(header::SEC_WEBSOCKET_KEY).map(|key| derive_accept_key(key.as_bytes()));
     let Some(accepted) = key else {
         let error = Error::new(ErrorKind::InvalidInput, "this path is for WebSockets");
@@ -46,7 +71,7 @@ pub(crate) fn open(feed: &Feed, calls: &Calls, kind: Kind, request: Request) -> 
     let Ok(permit) = Arc::clone(&OPEN).try_acquire_owned() else {
         return problem(&Error::new(ErrorKind::ResourceExhausted, "too many WebSockets are open"));
     };
-    let events = calls.check(method(kind)).map(|()| feed.follow(vec![kind], None));
+    let (checked, refused) = (calls.check(method), calls.refused(method));
     // The task ends with the socket, at the latest after the longest life of a connection.
     tokio::spawn(async move {
         let _permit = permit;
@@ -59,8 +84,11 @@ pub(crate) fn open(feed: &Feed, calls: &Calls, kind: Kind, request: Request) -> 
                 .read_buffer_size(MESSAGE_BYTES_MAX);
             let io = TokioIo::new(upgraded);
             let mut socket = WebSocketStream::from_raw_socket(io, Role::Server, Some(config)).await;
-            let end = match events {
-                Ok(events) => serve(&mut socket, events).await,
+            let end = match checked {
+                Ok(()) => tokio::select! {
+                    end = serve(&mut socket, events) => end,
+                    refusal = refused => Some((code(refusal.kind), refusal.message)),
+                },
                 Err(refusal) => Some((code(refusal.kind), refusal.message)),
             };
             let frame = end.map(|(code, reason)| CloseFrame {
@@ -103,6 +131,7 @@ async fn serve(socket: &mut Socket, events: impl Stream<Item = Bytes>) -> Option
                 None => return Some((4503, "this node is stopping".to_owned())),
                 Some(None) => Message::Ping(Bytes::new()),
                 Some(Some(("end", reason))) => return Some((CloseCode::Policy.into(), reason.to_owned())),
+                Some(Some(("done", reason))) => return Some((CloseCode::Normal.into(), reason.to_owned())),
                 Some(Some((name, data))) => Message::text(format!("{{\"type\":\"{name}\",\"data\":{data}}}")),
             },
         };
@@ -113,7 +142,7 @@ async fn serve(socket: &mut Socket, events: impl Stream<Item = Bytes>) -> Option
 }
 
 /// Name and data of a server-sent event; `None` for a sign of life.
-fn parts(event: &[u8]) -> Option<(&str, &str)> {
+pub(crate) fn parts(event: &[u8]) -> Option<(&str, &str)> {
     let text = std::str::from_utf8(event).ok()?;
     let line = |name: &str| text.lines().find_map(|line| line.strip_prefix(name));
     Some((line("event: ")?, line("data: ")?))

@@ -3,6 +3,7 @@
 
 mod child;
 mod queued;
+mod targets;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,6 +19,8 @@ use tokio::sync::Semaphore;
 
 use crate::InterpreterPort;
 use crate::kept::Kept;
+
+pub use targets::Targets;
 
 // The workflow language is independent of the other crates, so it has its own limit.
 const _: () = assert!(fleet_workflow::source::MAX_DEFINITION_BYTES == limits::DEFINITION_BYTES_MAX);
@@ -42,6 +45,7 @@ struct Definition {
     /// The definition as stored and run: JSON.
     json: Payload,
     digest: Digest,
+    targets: Targets,
 }
 
 /// Checks submit requests for one site, and the workflows that jobs start as child jobs. A cheap handle.
@@ -83,6 +87,15 @@ impl Intake {
         check_file(file)?;
         let file = file.to_vec();
         self.heavily(file.len(), move |intake| intake.definition(&file).map(|known| known.name.clone())).await
+    }
+
+    /// Where the workflow in `file` starts jobs.
+    ///
+    /// # Errors
+    /// As [`Self::take`].
+    pub async fn targets(&self, file: Vec<u8>) -> Result<Targets, Error> {
+        check_file(&file)?;
+        self.heavily(file.len(), move |intake| intake.definition(&file).map(|known| known.targets.clone())).await
     }
 
     /// What `find` returns for a workflow file.
@@ -190,6 +203,7 @@ impl Intake {
             capabilities: fleet_workflow::needs(&workflow),
             interpreter: workflow.interpreter,
             digest: Digest::of(&json),
+            targets: Targets::of(&workflow),
             json: Payload::from(json),
         })
     }

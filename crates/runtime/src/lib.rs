@@ -12,7 +12,8 @@ mod platform;
 mod workflows;
 
 pub use effects::EffectsPort;
-pub use intake::Intake;
+pub use fleet_effects::JsonClient;
+pub use intake::{Intake, Targets};
 pub use interpreter::InterpreterPort;
 pub use job_logs::JobLogs;
 pub use workflows::Workflows;

@@ -44,11 +44,11 @@ struct WrittenBlackout {
 
 /// The days and hours on which a schedule starts jobs.
 #[derive(Clone, Debug)]
-pub(crate) struct Calendar {
+pub struct Calendar {
     zone: TimeZone,
     /// Bits of the working days; bit 0 is Sunday.
     days: u64,
-    /// Working hours: the first minute, and the minute after the last.
+    /// Working hours: the first minute, and the minute after the last. At night, `closes` is before `opens`.
     opens: i16,
     closes: i16,
     holidays: BTreeSet<Date>,
@@ -59,6 +59,14 @@ pub(crate) struct Calendar {
 }
 
 impl Calendar {
+    /// Reads a calendar whose default zone is UTC.
+    ///
+    /// # Errors
+    /// If it is not valid.
+    pub fn from_json(json: &str) -> Result<Self, ScheduleError> {
+        Self::parse(json, &TimeZone::UTC)
+    }
+
     /// Reads a calendar whose default zone is `zone`.
     pub(crate) fn parse(json: &str, zone: &TimeZone) -> Result<Self, ScheduleError> {
         if json.len() > CALENDAR_BYTES_MAX {
@@ -122,8 +130,8 @@ impl Calendar {
     }
 
     /// `from` if the calendar is open then, or else the next time at which it opens. `None` if it stays closed for more
-    /// than [`CLOSED_MAX`] days and blackouts.
-    pub(crate) fn next_open(&self, from: Timestamp) -> Option<Timestamp> {
+    /// than 1,000 days and blackouts.
+    pub fn next_open(&self, from: Timestamp) -> Option<Timestamp> {
         let mut at = to_jiff(from)?;
         for _ in 0..CLOSED_MAX {
             if let Some((_, end)) = self.blackouts.iter().find(|(start, end)| (*start..*end).contains(&at)) {
@@ -132,7 +140,12 @@ impl Calendar {
             }
             let local = self.zone.to_datetime(at);
             let minute = i16::from(local.hour()) * 60 + i16::from(local.minute());
-            let opening = if !self.is_working_day(local.date()) || minute >= self.closes {
+            let is_at_night = self.closes < self.opens;
+            // A night belongs to the day on which it begins.
+            if is_at_night && minute < self.closes && self.is_working_day(local.date().yesterday().ok()?) {
+                return from_jiff(at);
+            }
+            let opening = if !self.is_working_day(local.date()) || !is_at_night && minute >= self.closes {
                 self.opening(local.date().tomorrow().ok()?)?
             } else if minute < self.opens {
                 self.opening(local.date())?
@@ -162,7 +175,7 @@ fn read_hours(text: &str) -> Result<(i16, i16), ScheduleError> {
     };
     let hours = text.split_once('-').and_then(|(opens, closes)| Some((minute_of_day(opens)?, minute_of_day(closes)?)));
     hours
-        .filter(|(opens, closes)| opens < closes)
+        .filter(|(opens, closes)| opens != closes && *opens < DAY_MINUTES)
         .ok_or_else(|| ScheduleError(format!("`{text}` is not working hours such as 08:00-17:30")))
 }
 
@@ -175,6 +188,17 @@ mod tests {
 
     fn time(text: &str) -> Timestamp {
         from_jiff(text.parse().expect(text)).expect(text)
+    }
+
+    #[test]
+    fn night_belongs_to_the_day_on_which_it_begins() {
+        let calendar = Calendar::from_json(r#"{"days": "fri", "hours": "22:00-06:00"}"#).unwrap();
+        let at = |time: &str| from_jiff(format!("2026-12-{time}:00Z").parse().unwrap());
+        for (from, open) in
+            [("11T05:00", "11T22:00"), ("11T23:00", "11T23:00"), ("12T05:59", "12T05:59"), ("12T06:00", "18T22:00")]
+        {
+            assert_eq!(calendar.next_open(at(from).unwrap()), at(open), "{from}");
+        }
     }
 
     #[test]
@@ -201,7 +225,7 @@ mod tests {
             ("[", "not valid"),
             (r#"{"day": "mon"}"#, "unknown field `day`"),
             (r#"{"days": "mo"}"#, "`MON-FRI`"),
-            (r#"{"hours": "17:00-08:00"}"#, "08:00-17:30"),
+            (r#"{"hours": "08:00-08:00"}"#, "08:00-17:30"),
             (r#"{"hours": "8-17"}"#, "08:00-17:30"),
             (r#"{"holidays": ["24.12."]}"#, "2026-12-24"),
             (r#"{"blackouts": [{"from": "soon", "to": "2026-01-01"}]}"#, "`soon` is not a time"),

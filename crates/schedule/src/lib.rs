@@ -12,6 +12,7 @@ mod zoned;
 
 use fleet_core::{Error, ErrorKind, Timestamp};
 
+pub use calendar::Calendar;
 pub use checking::problems;
 pub use recurrence::Recurrence;
 pub use zone::{format, zone_name};

@@ -1,10 +1,13 @@
-//! API keys, roles, users and the audit log of the site.
+//! API keys, roles, users, policies and the audit log of the site.
 //!
 //! Only the leader signs keys, because only voters have the key of the site's authority. The log has the description of each
 //! key, but not the key.
 
 pub(crate) mod audit;
+pub(crate) mod caller;
 pub(crate) mod keys;
+pub(crate) mod policies;
+pub(crate) mod provider;
 pub(crate) mod roles;
 pub(crate) mod users;
 

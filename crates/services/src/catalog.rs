@@ -20,6 +20,7 @@ use tonic::{Request, Response, Status};
 
 use super::fleet::FleetService;
 use super::page::{PAGE_ITEMS_MAX, Room, page_items};
+use crate::access::audit;
 
 /// Largest number of files in a deployment.
 const FILES_MAX: usize = 1_000;
@@ -199,7 +200,10 @@ fn done<T>(result: Result<T, Error>) -> Result<Response<T>, Status> {
 #[tonic::async_trait]
 impl CatalogApi for CatalogService {
     async fn deploy(&self, request: Request<v1::DeployRequest>) -> Result<Response<v1::DeployResponse>, Status> {
-        done(self.deploy_here(request.into_inner()).await)
+        let response = done(self.deploy_here(request.into_inner()).await)?;
+        Ok(audit::about(response, |deployed| {
+            deployed.workflows.iter().map(|one| one.workflow.as_str()).collect::<Vec<_>>().join(", ")
+        }))
     }
 
     async fn list_workflows(

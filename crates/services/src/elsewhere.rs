@@ -5,7 +5,7 @@
 //! A watch is a stream, so the called node follows the job itself, by such calls (`watch/there`).
 
 mod calls;
-mod message;
+pub(crate) mod message;
 mod rules;
 #[cfg(test)]
 mod tests;
@@ -94,7 +94,7 @@ impl OtherSites {
 ///
 /// # Errors
 /// `InvalidInput` if the name is malformed.
-fn other_site_meant(headers: &HeaderMap, own: &SiteName) -> Result<Option<SiteName>, Error> {
+pub(crate) fn other_site_meant(headers: &HeaderMap, own: &SiteName) -> Result<Option<SiteName>, Error> {
     let Some(named) = headers.get(SITE_HEADER) else { return Ok(None) };
     let wrong = |problem: String| Error::new(ErrorKind::InvalidInput, format!("call another site: {problem}"));
     let named: SiteName = named.to_str().unwrap_or_default().parse().map_err(wrong)?;
@@ -172,5 +172,12 @@ async fn pass_on(others: &OtherSites, site: &SiteName, request: Request<Body>) -
     };
     let message = only_message(request.into_body()).await?;
     let patience = timeout.map_or(PATIENCE_MAX, |timeout| timeout.min(PATIENCE_MAX));
-    others.ask_bytes(site, &Call { method, key, message: &message }, patience).await
+    // Only a site that demands the key receives it.
+    let call = Call { method, key: key.filter(|_| method.rules().is_proven), message: &message };
+    match others.ask_bytes(site, &call, patience).await {
+        Err(error) if error.kind == ErrorKind::Unauthenticated && call.key != key => {
+            others.ask_bytes(site, &Call { key, ..call }, patience).await
+        }
+        answer => answer,
+    }
 }

@@ -9,7 +9,7 @@ use fleet_gateway::{Site, read_failed};
 use fleet_membership::{MemberState, View};
 use fleet_replication::AppliedEntry;
 use fleet_replication::fsm::Event;
-use fleet_rest::{Feed, FeedWriter, Place, Subject};
+use fleet_rest::{Description, Feed, FeedWriter, Kind, Place, Subject};
 use fleet_store::record::Content;
 use fleet_store::state::events;
 use serde::Serialize;
@@ -20,6 +20,8 @@ use crate::fleet::FleetService;
 
 /// The start of the types of events about approvals.
 const APPROVAL: &str = "io.fleet.approval.";
+/// The same for alerts.
+const ALERT: &str = "fleet.alert.";
 
 /// Starts to follow the site of `fleet`. The task ends with the feed or the group.
 pub(crate) fn start(site: &Site, fleet: FleetService, nodes: watch::Receiver<Arc<View>>) -> Feed {
@@ -36,35 +38,41 @@ pub(crate) fn start(site: &Site, fleet: FleetService, nodes: watch::Receiver<Arc
     feed
 }
 
-/// The object that changed, as JSON.
-fn render(site: &Site, fleet: &FleetService, subject: Subject) -> Result<Option<String>, Error> {
-    match subject {
-        Subject::Job(job) => Ok(fleet.job_item(job)?.and_then(|job| json(&views::Job::from(&job)))),
+/// The object that changed.
+fn render(site: &Site, fleet: &FleetService, subject: Subject) -> Result<Option<Description>, Error> {
+    Ok(match subject {
+        Subject::Job(job) => fleet
+            .job_item(job)?
+            .and_then(|job| described(Kind::Job, &views::Job::from(&job), Some([job.workflow, job.queue, job.site]))),
         Subject::Node(node) => {
-            let nodes = fleet.nodes()?;
-            Ok(nodes.iter().find(|one| one.node_id == node.as_bytes()).and_then(|node| json(&views::Node::from(node))))
+            let found = fleet.nodes()?.into_iter().find(|one| one.node_id == node.as_bytes());
+            found.and_then(|node| described(Kind::Node, &views::Node::from(&node), None))
         }
-        Subject::Approval(place) => {
+        Subject::Event(place) => {
             let kept = events::after(&site.reader()?, None, place.saturating_sub(1), 1).map_err(read_failed)?;
-            let event = kept.into_iter().find(|(found, _)| *found == place).map(|(_, event)| event);
-            let approval = event
-                .filter(|event| event.type_name.starts_with(APPROVAL))
-                .and_then(|event| approval_in(&event.content));
-            let Some(approval) = approval else { return Ok(None) };
-            Ok(fleet.approval_item(approval)?.and_then(|approval| json(&views::Approval::from(&approval))))
+            let Some((_, event)) = kept.into_iter().find(|(found, _)| *found == place) else { return Ok(None) };
+            let of_type =
+                |start: &str| event.type_name.starts_with(start).then(|| cloud_event(&event.content)).flatten();
+            if let Some(alert) = of_type(ALERT) {
+                return Ok(described(Kind::Alert, &alert, None));
+            }
+            // Anybody can publish such an event, so only the approval itself is shown.
+            let id = of_type(APPROVAL).and_then(|event| event["data"]["approval"].as_str()?.parse::<JobId>().ok());
+            let approval = id.map_or(Ok(None), |id| fleet.approval_item(id))?;
+            approval.and_then(|one| {
+                described(Kind::Approval, &views::Approval::from(&one), Some([one.workflow, one.queue, one.site]))
+            })
         }
-    }
+    })
 }
 
-/// The approval that an event names. Anybody can publish such an event, so only the approval itself is shown.
-fn approval_in(event: &Content) -> Option<JobId> {
-    let Content::Inline(event) = event else { return None };
-    let event: Value = serde_json::from_slice(event.as_slice()).ok()?;
-    event["cloudEvent"]["data"]["approval"].as_str()?.parse().ok()
+fn cloud_event(kept: &Content) -> Option<Value> {
+    let Content::Inline(kept) = kept else { return None };
+    serde_json::from_slice::<Value>(kept.as_slice()).ok()?.get_mut("cloudEvent").map(Value::take)
 }
 
-fn json(view: &impl Serialize) -> Option<String> {
-    serde_json::to_string(view).ok()
+fn described(kind: Kind, view: &impl Serialize, owner: Option<[String; 3]>) -> Option<Description> {
+    Some(Description { kind, json: serde_json::to_string(view).ok()?, owner })
 }
 
 async fn follow(
@@ -109,7 +117,7 @@ fn push(feed: &FeedWriter, epoch: u64, entry: &AppliedEntry) -> bool {
         let subject = match event {
             Event::JobChanged { job, .. } | Event::MirrorChanged { job } => Subject::Job(*job),
             Event::NodeChanged { node } => Subject::Node(*node),
-            Event::EventKept { place } => Subject::Approval(*place),
+            Event::EventKept { place } => Subject::Event(*place),
             Event::StateReplaced => {
                 is_needed = feed.reset();
                 continue;

@@ -28,6 +28,7 @@ pub mod recovery;
 mod registry;
 mod removal;
 mod routes;
+mod scoped;
 mod site_removal;
 mod tasks;
 mod tokens;
@@ -35,6 +36,7 @@ mod watch;
 
 pub use access::SiteUsers;
 pub use access::keys::{end_rotated, note_certificate};
+pub use access::provider::{GroupRole, Provider, ProviderSettings};
 pub use convert::current_profile;
 pub use events::{Events, TASK_EVENTS_WAITING_MAX};
 pub use fleet::FleetServiceParts;

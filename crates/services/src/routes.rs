@@ -41,6 +41,7 @@ use crate::hooks::Hooks;
 use crate::outbox::OutboxService;
 use crate::output::ProcessOutput;
 use crate::peer::PeerService;
+use crate::scoped::{Scoped, Sources};
 
 /// Requests per minute and address from callers without a credential. They can only sign in.
 const STRANGERS_PER_MINUTE: u32 = 100;
@@ -63,6 +64,8 @@ pub struct ServiceParts {
     pub keys: KeyVerifier,
     /// Requests to the HTTP API per minute for each caller with a credential.
     pub request_rate: u32,
+    /// Whether clients of other sites may make changes here without an API key.
+    pub trusts_sites: bool,
 }
 
 /// The services by protocol.
@@ -85,7 +88,7 @@ impl ServiceParts {
     /// # Errors
     /// If the catalog's service cannot be created.
     pub fn routes(self) -> Result<ServiceRoutes, Error> {
-        let Self { fleet: parts, trust, home, catalog, gossip_keys, events, keys, request_rate } = self;
+        let Self { fleet: parts, trust, home, catalog, gossip_keys, events, keys, request_rate, trusts_sites } = self;
         let audit: Arc<dyn AuditLog> = Arc::new(Auditor::start(parts.site.clone()));
         let (site, node, own_site) = (parts.site.clone(), parts.node.clone(), parts.identity.site.clone());
         let links = parts.other_sites.clone();
@@ -113,18 +116,22 @@ impl ServiceParts {
         let peer = PeerServer::new(PeerService::new(site, node, gossip_keys, trust, output))
             .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
-        let fleet = FleetServer::new(service)
+        let fleet = FleetServer::new(service.clone())
             .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
-        let verify = Box::new(move |key: Option<&str>| keys.client(key));
-        links.serve(SiteTopic::Client, Arc::new(ClientCalls::new(fleet.clone(), verify, Arc::clone(&audit))));
-        let fleet = ToMeantSite::new(own_site, sites, fleet);
+        let verifier = keys.clone();
+        let verify = Box::new(move |key: Option<&str>| verifier.client(key));
+        let fleet = ToMeantSite::new(own_site.clone(), sites, fleet);
+        let sources = Arc::new(Sources { site: own_site, service, fleet: Transport::new(fleet.clone()) });
+        let (fleet, outbox) = (Scoped(Arc::clone(&sources), fleet), Scoped(Arc::clone(&sources), outbox));
+        let remote = ClientCalls::new(fleet.clone(), verify, Arc::clone(&audit)).trusting(trusts_sites);
+        links.serve(SiteTopic::Client, Arc::new(remote));
         let client = Routes::new(fleet.clone())
             .add_service(outbox.clone())
             .add_service(admission.clone())
-            .add_service(catalog)
+            .add_service(Scoped(sources, catalog))
             .prepare();
-        let api = fleet_rest::routes(calls(client.clone(), Arc::clone(&audit)), feed);
+        let api = fleet_rest::routes(calls(client.clone(), keys, Arc::clone(&audit)), feed);
         let api = limited(api, request_rate);
         // To add an HTTP route for operators that is no part of the API, add its router to this list.
         let events = counted(fleet_http::events::routes(events), Method::FleetPublishEvent, &audit);
@@ -199,18 +206,31 @@ fn limited(routes: axum::Router, per_minute: u32) -> axum::Router {
 }
 
 /// Creates the calls of the sender of an HTTP request to `routes`. They pass the same access check as gRPC calls.
-fn calls(routes: Routes, audit: Arc<dyn AuditLog>) -> impl Fn(&Extensions) -> Calls + Send + Sync + 'static {
-    let services = AccessLayer::new(Protocol::Client, None).with_audit(Some(audit)).layer(routes);
+fn calls(
+    routes: Routes,
+    keys: KeyVerifier,
+    audit: Arc<dyn AuditLog>,
+) -> impl Fn(&Extensions) -> Calls + Send + Sync + 'static {
+    let services = AccessLayer::new(Protocol::Client, None).with_audit(Some(Arc::clone(&audit))).layer(routes);
+    let keys = Arc::new(keys);
     move |extensions| {
         let identity = PeerIdentity::of_request(extensions);
         let origin = Origin::of_request(extensions);
-        let caller = identity.clone();
+        let (caller, keys, scope) =
+            (identity.clone(), Arc::downgrade(&keys), identity.scope().cloned().unwrap_or_default());
+        let (audit, refused, source) = (Arc::clone(&audit), identity.clone(), origin.clone());
+        let note = move |method: Method, refusal: &Error| audit::refused(&audit, method, &refused, &source, refusal);
         let with_identity = move |mut request: Request<Body>| {
             request.extensions_mut().insert(identity.clone());
             request.extensions_mut().insert(origin.clone());
             request
         };
         let check = move |method: Method| {
+            // A stream must not keep the store open.
+            let keys = keys.upgrade().ok_or_else(|| Error::new(ErrorKind::Unavailable, "this node is stopping"))?;
+            if let PeerIdentity::Key(holder) = &caller {
+                keys.confirm(holder)?;
+            }
             let checked = access::check(Protocol::Client, method.path(), &caller);
             checked.map_err(|error| match error.kind {
                 ErrorKind::Unauthenticated => Error::new(error.kind, "a valid API key is required")
@@ -219,5 +239,7 @@ fn calls(routes: Routes, audit: Arc<dyn AuditLog>) -> impl Fn(&Extensions) -> Ca
             })
         };
         Calls::new(Transport::new(services.clone().map_request(with_identity)), check)
+            .with_scope(scope)
+            .with_refusals(note)
     }
 }

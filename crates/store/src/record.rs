@@ -16,6 +16,7 @@ pub mod known_site;
 pub mod lifecycle;
 pub mod moving;
 pub mod node;
+pub mod policy;
 pub mod queue;
 pub mod reason;
 pub mod schedule;
@@ -38,11 +39,12 @@ pub use known_site::{FoundingToken, RemovedSite, SiteRecord, Sweep};
 pub use lifecycle::{About, Audience, Milestone};
 pub use moving::{Arrival, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSite, Serial, Standing, Verdict};
 pub use node::{NodeCertificate, NodeProfile, NodeRecord, NodeStanding};
+pub use policy::{Policy, PolicyKey};
 pub use queue::{
     DEFAULT_QUEUE, FailedAttempt, Queue, QueueCounters, QueueRules, Rate, Resolution, ResolutionKind, Retries,
     RetryStart, ScheduledBy, Terms, TermsUse,
 };
-pub use reason::Reason;
+pub use reason::{EXTERNAL_TAG, Reason, WorkerLease};
 pub use schedule::{CatchUp, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, Schedule, SchedulePlan, Timing};
 pub use site::{Counters, Founding, Hold, Leadership, Site};
 pub use token::{Redemption, TokenId, TokenRecord};

@@ -103,15 +103,16 @@ pub fn check_http(path: &str, reads: bool, identity: &PeerIdentity) -> Result<()
 
 /// Whether `path` belongs to the API, which checks its callers itself.
 fn is_api(path: &str) -> bool {
-    ["/api/", "/ws/", "/mcp"].iter().any(|start| path.starts_with(start))
+    ["/api/", "/ws/", "/mcp", "/auth/"].iter().any(|start| path.starts_with(start))
 }
 
 /// Whether the `holder` of a key may call `method`.
 fn may(identity: &PeerIdentity, holder: &KeyHolder, method: Method) -> Result<(), Error> {
-    if holder.rights.allow(method.rules()) {
-        return Ok(());
-    }
     let (action, role) = (method.rules().action, &holder.rights.role);
+    if holder.rights.allow(method.rules()) {
+        let refusal = || holder.rights.scope.refusal(format_args!("{action} affects the whole site, so it"));
+        return if holder.rights.reach(method.rules()) { Ok(()) } else { Err(refusal()) };
+    }
     let message = format!("{identity} has the role {role}, which does not include {action}");
     Err(Error::new(ErrorKind::PermissionDenied, message)
         .with_next_step("`fleetctl role list` shows which role includes it."))
@@ -155,18 +156,34 @@ impl AccessLayer {
         let (extensions, path) = (request.extensions(), request.uri().path());
         let remote = extensions.get::<Remote>().map(|remote| &remote.identity);
         let known = remote.or_else(|| extensions.get()).unwrap_or(&PeerIdentity::Anonymous);
-        let Some(keys) = &self.keys else {
-            return check(self.protocol, path, known).map(|()| known.clone());
-        };
-        let caller = keys.caller(known, request.headers())?;
-        check(self.protocol, path, &caller)?;
+        let caller =
+            self.keys.as_ref().map_or_else(|| Ok(known.clone()), |keys| keys.caller(known, request.headers()))?;
+        let checked = check(self.protocol, path, &caller);
+        if let (Protocol::Client, Some(log), Some(method)) = (self.protocol, &self.audit, method) {
+            if let Err(refusal) = &checked {
+                audit::refused(log, method, &caller, &origin_of(extensions), refusal);
+            }
+            if let PeerIdentity::Key(holder) = &caller
+                && !holder.is_user
+            {
+                log.key_used(&holder.key.grant.serial);
+            }
+        }
+        checked?;
         let is_proven = method.is_some_and(|method| method.rules().is_proven);
-        if self.protocol == Protocol::Peer && is_proven {
+        if self.protocol == Protocol::Peer
+            && is_proven
+            && let Some(keys) = &self.keys
+        {
             let client = keys.client(key_in(request.headers()))?;
             return check(Protocol::Client, path, &client).map(|()| client);
         }
         Ok(caller)
     }
+}
+
+fn origin_of(extensions: &tonic::Extensions) -> Origin {
+    extensions.get::<Remote>().map_or_else(|| Origin::of_request(extensions), |remote| remote.origin.clone())
 }
 
 impl<S> Layer<S> for AccessLayer {
@@ -209,11 +226,10 @@ where
             Err(refusal) => return Either::Left(ready(Ok(status_of(&refusal).into_http()))),
         };
         let extensions = request.extensions();
-        let remote = extensions.get::<Remote>().map(|remote| {
+        if let Some(remote) = extensions.get::<Remote>() {
             remote.latest_key.note(&caller);
-            remote.origin.clone()
-        });
-        let origin = remote.unwrap_or_else(|| Origin::of_request(extensions));
+        }
+        let origin = origin_of(extensions);
         let audited = method.filter(|method| self.rules.protocol == Protocol::Client && method.rules().is_mutating);
         let noted = audited.zip(self.rules.audit.clone());
         let noted = noted.map(|(method, log)| audit::Call::new(log, method, &caller, &origin));
@@ -296,12 +312,12 @@ mod tests {
 
     /// The holder of a key with `role`.
     fn holder(role: Role) -> PeerIdentity {
-        let rights = Rights { role: role.as_str().to_owned(), actions: Vec::new() };
+        let rights = Rights { role: role.as_str().to_owned(), ..Rights::default() };
         let times = (Timestamp(0), Timestamp(9));
         let grant =
             Grant::new(Digest::of(b"root"), "01".to_owned(), "ci".to_owned(), Allowed::Rights(rights.clone()), times);
         let key = ApiKey::issue(grant, |_| Ok(Vec::new())).expect("a key");
-        PeerIdentity::Key(Arc::new(KeyHolder { key, rights, is_user: false }))
+        PeerIdentity::Key(Arc::new(KeyHolder { key, rights, is_user: false, signer: fleet_api::Signer::Root }))
     }
 
     #[test]

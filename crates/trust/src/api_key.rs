@@ -105,17 +105,37 @@ impl KeyVerifier {
     /// # Errors
     /// `Unauthenticated` if the key is invalid, of another fleet or site, expired or revoked.
     pub fn holder(&self, text: &str) -> Result<PeerIdentity, Error> {
-        let refused = |message: &str| Error::new(ErrorKind::Unauthenticated, message);
         let key: ApiKey = text.parse()?;
         if key.grant.root()? != Digest::of(&self.trust.root) {
             return Err(refused("the API key belongs to another fleet"));
         }
         // First what costs little: anybody can send an invented key.
+        self.check_time(&key)?;
+        let signer = self.signer(&key)?.ok_or_else(|| refused("the API key is not valid at this site"))?;
+        let (rights, is_user) = self.rights(&key, signer)?;
+        Ok(PeerIdentity::Key(Arc::new(KeyHolder { key, rights, is_user, signer })))
+    }
+
+    /// Whether a verified `holder` still has the same rights, for streams. It checks no signature, so it costs little.
+    ///
+    /// # Errors
+    /// As [`Self::holder`].
+    pub fn confirm(&self, holder: &KeyHolder) -> Result<(), Error> {
+        self.check_time(&holder.key)?;
+        let is_same = self.rights(&holder.key, holder.signer)?.0 == holder.rights;
+        if is_same { Ok(()) } else { Err(refused("your role or scope has changed").with_next_step("Connect again.")) }
+    }
+
+    fn check_time(&self, key: &ApiKey) -> Result<(), Error> {
         if self.trust.validity.now() > key.grant.not_after() {
             return Err(refused("the API key or the session has expired")
                 .with_next_step("Sign in again, or create a new key: `fleetctl key create`."));
         }
-        let signer = self.signer(&key)?.ok_or_else(|| refused("the API key is not valid at this site"))?;
+        Ok(())
+    }
+
+    /// What the holder of a key of `signer` may do here and now, and whether it is a user.
+    fn rights(&self, key: &ApiKey, signer: Signer) -> Result<(Rights, bool), Error> {
         if self.trust.revocations.cover_serial(signer, &key.grant.serial) {
             return Err(refused("the API key was revoked"));
         }
@@ -129,7 +149,10 @@ impl KeyVerifier {
             Allowed::Session(changes) => (self.users.rights(&key.grant.name, changes)?, true),
         };
         let rights = rights.ok_or_else(|| refused("the session has ended").with_next_step("Sign in again."))?;
-        Ok(PeerIdentity::Key(Arc::new(KeyHolder { key, rights, is_user })))
+        if !rights.scope.has_site(self.trust.own_site.as_str()) {
+            return Err(rights.scope.refusal(format_args!("site {}", self.trust.own_site)));
+        }
+        Ok((rights, is_user))
     }
 
     /// The authority that signed `key`; `None` if it is unknown at this site.
@@ -150,6 +173,10 @@ impl std::fmt::Debug for KeyVerifier {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("KeyVerifier").field("policy", &self.policy).finish_non_exhaustive()
     }
+}
+
+fn refused(message: &str) -> Error {
+    Error::new(ErrorKind::Unauthenticated, message)
 }
 
 /// The API key in `headers`. Either header can have a secret for something else, such as a webhook.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use fleet_api::methods::Method;
 use fleet_api::status::{error_of, failure_in, status_of};
 use fleet_core::limits::{GRPC_MESSAGE_BYTES_MAX, OBJECT_NAME_BYTES_MAX};
+use fleet_core::text::cut;
 use fleet_core::{Clock, Error, ErrorKind, SiteName, SystemClock};
 use fleet_store::record::AuditEntry;
 use futures_util::future::BoxFuture;
@@ -31,6 +32,22 @@ pub trait AuditLog: Send + Sync + 'static {
 
     /// Stores an entry. Completes when a majority of the site has it, or after a few seconds.
     fn store(&self, entry: AuditEntry) -> BoxFuture<'static, ()>;
+
+    /// Notes that a caller has used the API key with this serial number.
+    fn key_used(&self, _serial: &str) {}
+}
+
+/// The object of a call whose request does not begin with its name. A service adds it to the extensions of its response.
+#[derive(Clone, Debug)]
+pub struct Object(pub String);
+
+/// Counts a change that `caller` was not allowed to request.
+pub fn refused(log: &Arc<dyn AuditLog>, method: Method, caller: &PeerIdentity, origin: &Origin, refusal: &Error) {
+    if method.rules().is_mutating
+        && let Some(entry) = Call::new(Arc::clone(log), method, caller, origin).entry.take()
+    {
+        log.count(AuditEntry { outcome: refusal.kind.as_str().to_owned(), ..entry });
+    }
 }
 
 /// A call to note. If it is dropped before its end, as by a short deadline, its entry says that the outcome is unknown: the
@@ -125,6 +142,9 @@ where
         }
     };
     let response = inner.call(request).await?;
+    if let (Some(entry), Some(Object(object))) = (&mut call.entry, response.extensions().get()) {
+        entry.object = cut(object, OBJECT_NAME_BYTES_MAX).replace(char::is_control, " ");
+    }
     call.end(outcome(&response)).await;
     Ok(response)
 }

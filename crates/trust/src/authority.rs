@@ -6,9 +6,12 @@
 //! request; it is valid from the root's start of validity and not beyond the end of its issuer; a site's authority
 //! signs neither operators nor authorities.
 
+use crate::node_key::NodeKey;
+
 use std::time::Duration;
 
 use fleet_api::chain::{SiteFacts, site_authority_name};
+use fleet_api::credential::{Credential, FORMAT_VERSION};
 use fleet_api::identity::{CertificateFacts, CertificateName, RootFacts, Subject, root_name};
 use fleet_core::{Digest, Error, ErrorKind, FleetId, NodeId, SiteName, Timestamp};
 use rcgen::{
@@ -267,6 +270,29 @@ impl Authority {
         let facts = CertificateFacts::read(&leaf)?;
         let chain = std::iter::once(leaf).chain(self.chain.iter().cloned()).collect();
         Ok(Issued { chain, facts })
+    }
+
+    /// A new credential of an operator with these `endpoints`, and the facts of its certificate.
+    ///
+    /// # Errors
+    /// As [`Self::issue_admin`].
+    pub fn issue_credential(
+        &self,
+        endpoints: Vec<String>,
+        now: Timestamp,
+    ) -> Result<(Credential, CertificateFacts), Error> {
+        let (key, admin_id) = (NodeKey::generate()?, Uuid::now_v7());
+        let issued = self.issue_admin(&SigningRequest::parse(&key.signing_request()?)?, admin_id, now)?;
+        let credential = Credential {
+            version: FORMAT_VERSION,
+            fleet_id: self.fleet(),
+            admin_id,
+            ca: to_pem(std::slice::from_ref(self.root())),
+            certificate: to_pem(&issued.chain),
+            key: key.key_pem(),
+            endpoints,
+        };
+        Ok((credential, issued.facts))
     }
 }
 

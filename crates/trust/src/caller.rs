@@ -7,7 +7,8 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fleet_api::roles::Rights;
-use fleet_api::{ApiKey, CertificateFacts, Subject};
+use fleet_api::scope::Scope;
+use fleet_api::{ApiKey, CertificateFacts, Signer, Subject};
 use fleet_core::{Error, ErrorKind, NodeId, SiteName, Timestamp};
 use uuid::Uuid;
 
@@ -48,6 +49,8 @@ pub struct KeyHolder {
     pub rights: Rights,
     /// Whether this is a user who has signed in.
     pub is_user: bool,
+    /// The authority that signed the key.
+    pub signer: Signer,
 }
 
 /// Where a request comes from, for the audit log.
@@ -126,6 +129,14 @@ impl PeerIdentity {
     /// The identity of the sender of the request with these extensions.
     pub fn of_request(extensions: &tonic::Extensions) -> Self {
         extensions.get().cloned().unwrap_or(Self::Anonymous)
+    }
+
+    /// The scope of a caller who has a limited one.
+    pub fn scope(&self) -> Option<&Scope> {
+        match self {
+            Self::Key(holder) if !holder.rights.scope.is_unlimited() => Some(&holder.rights.scope),
+            _ => None,
+        }
     }
 
     /// The node, if the caller is a node of this site with a valid certificate.

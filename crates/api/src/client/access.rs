@@ -67,4 +67,24 @@ impl FleetClient {
     pub async fn verify_audit(&self, request: v1::VerifyAuditRequest) -> Result<v1::VerifyAuditResponse, Error> {
         self.call(Repeat::Safe, request, |mut stub, request| async move { stub.verify_audit(request).await }).await
     }
+
+    /// Returns the name, role and scope of the caller.
+    pub async fn get_caller(&self, request: v1::GetCallerRequest) -> Result<v1::Caller, Error> {
+        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.get_caller(request).await }).await
+    }
+
+    /// Creates or replaces a policy.
+    pub async fn put_policy(&self, request: v1::Policy) -> Result<v1::Policy, Error> {
+        self.call(Repeat::AtLeader, request, |mut stub, request| async move { stub.put_policy(request).await }).await
+    }
+
+    /// Returns the policies.
+    pub async fn list_policies(&self, request: v1::ListPoliciesRequest) -> Result<v1::ListPoliciesResponse, Error> {
+        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.list_policies(request).await }).await
+    }
+
+    /// Deletes a policy.
+    pub async fn delete_policy(&self, request: v1::DeletePolicyRequest) -> Result<v1::Policy, Error> {
+        self.call(Repeat::AtLeader, request, |mut stub, request| async move { stub.delete_policy(request).await }).await
+    }
 }

@@ -1,13 +1,17 @@
-//! Passes on the gRPC requests of other stubs, with the credential and the retries of this client.
+//! Passes on the requests of other stubs and of browsers, with the credential of this client.
 
+use std::sync::atomic::Ordering;
+
+use fleet_core::{Error, ErrorKind};
 use http_body_util::{BodyExt, Full};
 use tonic::Status;
 use tonic::body::Body;
-use tonic::codegen::http::{Request, Response};
+use tonic::codegen::http::{HeaderMap, Request, Response};
 use tower::ServiceExt;
 
 use super::FleetClient;
 use super::retry::Repeat;
+use crate::connect::NodeStream;
 use crate::status::{failure_in, status_of};
 
 impl FleetClient {
@@ -18,10 +22,7 @@ impl FleetClient {
             Ok(body) => body.to_bytes(),
             Err(status) => return status.into_http(),
         };
-        if let Some(key) = &self.shared.api_key {
-            // The characters of the key were checked when the client was created.
-            let _ = key.to_str().map(|key| key.parse().map(|key| head.headers.insert("authorization", key)));
-        }
+        self.add_key(&mut head.headers);
         let send = |channel: tonic::transport::Channel, timeout| {
             let request = Request::from_parts(head.clone(), Body::new(Full::new(body.clone())));
             async move {
@@ -35,5 +36,27 @@ impl FleetClient {
         };
         let response = Box::pin(self.run(Repeat::AtLeader, send)).await;
         response.unwrap_or_else(|error| status_of(&error).into_http())
+    }
+
+    /// Adds the API key of this client to `headers`, if it has one.
+    pub fn add_key(&self, headers: &mut HeaderMap) {
+        if let Some(key) = self.shared.api_key.as_ref().and_then(|key| key.to_str().ok()?.parse().ok()) {
+            headers.insert("authorization", key);
+        }
+    }
+
+    /// A connection for HTTP/1.1 to the first node that responds.
+    pub async fn connect_http(&self) -> Result<NodeStream, Error> {
+        let (connector, endpoints) = (self.shared.connector.for_http()?, &self.shared.endpoints);
+        let preferred = self.shared.preferred.load(Ordering::Relaxed);
+        let mut result = Err(Error::new(ErrorKind::InvalidInput, "the client has no endpoint"));
+        for (position, address) in endpoints.iter().enumerate().cycle().skip(preferred).take(endpoints.len()) {
+            result = connector.dial(address).await;
+            if result.is_ok() {
+                self.shared.preferred.store(position, Ordering::Relaxed);
+                break;
+            }
+        }
+        result
     }
 }

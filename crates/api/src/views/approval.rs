@@ -94,6 +94,7 @@ mod tests {
 
     fn approval() -> v1::Approval {
         v1::Approval {
+            queue: "default".to_owned(),
             approval_id: vec![1; 16],
             job_id: vec![2; 16],
             workflow: "shop/pay:1.0.0".to_owned(),

@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use super::{all, text, time};
 use crate::pb::v1;
+use crate::scope::Scope;
 
 /// An API key without its secret.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
@@ -17,6 +18,8 @@ pub struct Key {
     state: String,
     created_at: Option<String>,
     expires_at: Option<String>,
+    last_used_at: Option<String>,
+    scope: Scope,
 }
 
 impl From<&v1::Key> for Key {
@@ -29,6 +32,8 @@ impl From<&v1::Key> for Key {
             state: key.state.clone(),
             created_at: time(key.created_ms),
             expires_at: time(key.expires_ms),
+            last_used_at: time(key.used_ms),
+            scope: key.scope.clone().into(),
         }
     }
 }
@@ -120,12 +125,19 @@ pub struct User {
     role: String,
     disabled: bool,
     created_at: Option<String>,
+    scope: Scope,
 }
 
 impl From<&v1::User> for User {
     fn from(user: &v1::User) -> Self {
         let (name, role) = (user.name.clone(), user.role.clone());
-        Self { name, role, disabled: user.disabled, created_at: time(user.created_ms) }
+        Self {
+            name,
+            role,
+            disabled: user.disabled,
+            created_at: time(user.created_ms),
+            scope: user.scope.clone().into(),
+        }
     }
 }
 
@@ -170,6 +182,25 @@ impl From<&v1::LogInResponse> for Session {
     }
 }
 
+/// The caller of a request.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Caller {
+    name: String,
+    kind: String,
+    role: String,
+    scope: Scope,
+    expires_at: Option<String>,
+    key_id: Option<String>,
+}
+
+impl From<&v1::Caller> for Caller {
+    fn from(caller: &v1::Caller) -> Self {
+        let v1::Caller { name, kind, role, scope, expires_ms, key_id } = caller.clone();
+        Self { name, kind, role, scope: scope.into(), expires_at: time(expires_ms), key_id: text(&key_id) }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -182,6 +213,8 @@ mod tests {
     fn keys_have_all_their_members() {
         let text = str::to_owned;
         let key = v1::Key {
+            scope: None,
+            used_ms: 0,
             key_id: text("0a"),
             name: text("ci"),
             role: text("viewer"),
@@ -190,7 +223,7 @@ mod tests {
             state: text("valid"),
             kind: text("key"),
         };
-        let members = r#""keyId":"0a","name":"ci","role":"viewer","kind":"key","state":"valid","createdAt":"1970-01-01T00:00:01.000Z","expiresAt":"1970-01-01T00:00:02.000Z""#;
+        let members = r#""keyId":"0a","name":"ci","role":"viewer","kind":"key","state":"valid","createdAt":"1970-01-01T00:00:01.000Z","expiresAt":"1970-01-01T00:00:02.000Z","lastUsedAt":null,"scope":{"namespaces":[],"queues":[],"sites":[]}"#;
         assert_eq!(
             json(&Keys::from(&v1::ListKeysResponse { keys: vec![key.clone()] })),
             format!("{{\"keys\":[{{{members}}}]}}")
@@ -203,8 +236,8 @@ mod tests {
     #[test]
     fn users_and_roles_have_all_their_members() {
         let text = str::to_owned;
-        let user = v1::User { name: text("ann"), role: text("viewer"), disabled: true, created_ms: 1_000 };
-        let members = r#""name":"ann","role":"viewer","disabled":true,"createdAt":"1970-01-01T00:00:01.000Z""#;
+        let user = v1::User { scope: None, name: text("ann"), role: text("viewer"), disabled: true, created_ms: 1_000 };
+        let members = r#""name":"ann","role":"viewer","disabled":true,"createdAt":"1970-01-01T00:00:01.000Z","scope":{"namespaces":[],"queues":[],"sites":[]}"#;
         let users = v1::ListUsersResponse { users: vec![user.clone()] };
         assert_eq!(json(&Users::from(&users)), format!("{{\"users\":[{{{members}}}]}}"));
         for (password, shown) in [("", "null"), ("secret", "\"secret\"")] {

@@ -3,13 +3,20 @@
 use std::time::Duration;
 
 use clap::Subcommand;
+use fleet_api::FleetClient;
 use fleet_api::pb::v1;
+use fleet_api::tls::is_revoked_here;
 use fleet_api::views::{self, CreatedKey, Keys, RevokedKey};
+use fleet_core::Error;
 
+use super::scope::{self, ScopeFlags};
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};
 use crate::render;
 use crate::session::Session;
+
+/// The part of an id that the table shows.
+const ID_DIGITS: usize = 10;
 
 /// Commands of `key`.
 #[derive(Debug, Subcommand)]
@@ -27,10 +34,14 @@ pub(crate) enum Command {
         /// Lifetime of the key, such as 30d; at most 366 days
         #[arg(long, default_value = "90d", value_parser = parse_duration, value_name = "DURATION")]
         ttl: Duration,
+        #[command(flatten)]
+        scope: ScopeFlags,
     },
     /// List the API keys that the site has created, and the certificates of operators
     List,
     /// Create a key in place of another one, which is revoked later
+    ///
+    /// For a certificate, it prints a new credential file, which is valid for a year.
     Rotate {
         /// Id of the old key, from `key list`, or a unique prefix
         id: String,
@@ -51,8 +62,8 @@ pub(crate) enum Command {
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     let client = session.client();
     match command {
-        Command::Create { name, role, ttl } => {
-            let request = v1::CreateKeyRequest { name, role, ttl_ms: Some(milliseconds(ttl)) };
+        Command::Create { name, role, ttl, scope } => {
+            let request = v1::CreateKeyRequest { name, role, ttl_ms: Some(milliseconds(ttl)), scope: scope.given() };
             show(session, session.call(client.create_key(request)).await?)?;
         }
         Command::Rotate { id, overlap, ttl } => {
@@ -65,19 +76,29 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             render::data(session.format, &Keys::from(&response), || {
                 let rows = response.keys.iter().map(|key| {
                     let (name, role, kind) = (key.name.clone(), key.role.clone(), key.kind.clone());
-                    let expires = views::time(key.expires_ms).unwrap_or_default();
-                    vec![key.key_id.clone(), name, kind, role, key.state.clone(), expires.chars().take(10).collect()]
+                    let day = |ms| views::time(ms).unwrap_or_default().chars().take(10).collect();
+                    let (id, scope) = (key.key_id.chars().take(ID_DIGITS).collect(), scope::words(key.scope.as_ref()));
+                    vec![id, name, kind, role, key.state.clone(), day(key.expires_ms), day(key.used_ms), scope]
                 });
-                render::table(&["KEY", "NAME", "KIND", "ROLE", "STATE", "EXPIRES"], rows)
+                render::table(&["KEY", "NAME", "KIND", "ROLE", "STATE", "EXPIRES", "USED", "SCOPE"], rows)
             })?;
         }
         Command::Revoke { id } => {
-            let revoked = session.call(client.revoke_key(v1::RevokeKeyRequest { key_id: id })).await?;
+            let revoked = session.call(revoke(client, id)).await?;
             render::data(session.format, &RevokedKey::from(&revoked), String::new)?;
             render::say(&format!("Revoked key {}.", revoked.key_id));
         }
     }
     Ok(())
+}
+
+/// Revokes a key. The node closes the connections of a revoked certificate, also the one that waits for this response.
+async fn revoke(client: &FleetClient, id: String) -> Result<v1::RevokeKeyResponse, Error> {
+    let own = client.get_caller(v1::GetCallerRequest {}).await?.key_id;
+    match client.revoke_key(v1::RevokeKeyRequest { key_id: id.clone() }).await {
+        Err(error) if own.starts_with(&id) && is_revoked_here(&error) => Ok(v1::RevokeKeyResponse { key_id: own }),
+        result => result,
+    }
 }
 
 /// Prints a new key.

@@ -1,10 +1,13 @@
 //! The configuration file. Every key is read by name, all mistakes are collected, and remaining keys are unknown.
 
+mod oidc;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
 use fleet_effects::{ClientFiles, Proxy, TlsFiles};
+use fleet_services::ProviderSettings;
 use serde_json::{Map, Value};
 
 use super::settings::{LogFormat, RobotAllow};
@@ -40,6 +43,10 @@ pub struct FileConfig {
     pub http_plain_from: Vec<String>,
     /// `node.http-rate`
     pub http_rate: Option<u32>,
+    /// `node.trust-sites`
+    pub trusts_sites: Option<bool>,
+    /// `oidc`
+    pub provider: Option<ProviderSettings>,
     /// `robot.tags`
     pub tags: Vec<String>,
     /// `robot.slots`
@@ -111,7 +118,9 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     config.http_tls = read_http_tls(node.section("http-tls"));
     config.http_plain_from = node.strings("http-plain-from");
     config.http_rate = node.number("http-rate", 1, u64::from(u32::MAX)).and_then(|rate| u32::try_from(rate).ok());
+    config.trusts_sites = node.boolean("trust-sites");
     node.finish();
+    config.provider = oidc::read(top.section("oidc"));
     read_robot(top.section("robot"), &mut config);
     let mut store = top.section("store");
     config.reserve_bytes = store.number("reserve-bytes", 0, u64::MAX);

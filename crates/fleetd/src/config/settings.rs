@@ -8,6 +8,7 @@ use clap::Args;
 use fleet_core::{Error, ErrorKind, SiteName, limits};
 use fleet_effects::{Proxy, SPEAKS_KAFKA, TlsFiles};
 use fleet_node::placement::HOST_CAPABILITY;
+use fleet_services::ProviderSettings;
 use fleet_trust::identity::{is_host_port, is_plain};
 use fleet_workflow::SECRET_WORD;
 
@@ -199,6 +200,10 @@ pub struct Settings {
     pub http_plain_from: Vec<IpAddr>,
     /// Requests to the HTTP API per minute for each caller with a credential.
     pub http_rate: u32,
+    /// Whether clients of other sites may make changes here without an API key.
+    pub trusts_sites: bool,
+    /// The OpenID provider.
+    pub provider: Option<ProviderSettings>,
     /// Tags of the robot.
     pub tags: Vec<String>,
     /// Slots of the robot.
@@ -268,6 +273,8 @@ impl Settings {
             http_tls: file.http_tls,
             http_plain_from: parse_proxies(&file.http_plain_from, &mut problems),
             http_rate: file.http_rate.unwrap_or(limits::HTTP_REQUESTS_PER_MINUTE),
+            trusts_sites: file.trusts_sites.unwrap_or(true),
+            provider: file.provider.clone(),
             tags,
             slots: slots.unwrap_or(host.cores.saturating_mul(2).min(limits::SLOTS_MAX)),
             allow: if flags.dev { RobotAllow::everything() } else { file.allow.unwrap_or_default() },

@@ -12,7 +12,7 @@ use fleet_api::{PeerDialer, Revocations};
 use fleet_core::limits::JOB_LOGS_BYTES_MAX;
 use fleet_core::timing::Timing;
 use fleet_core::{Digest, Error, ErrorKind};
-use fleet_effects::{BaseEnvironment, Effects, Options, Proxies, SecretFiles, SecretVariables};
+use fleet_effects::{BaseEnvironment, Effects, JsonClient, Options, Proxies, SecretFiles, SecretVariables};
 use fleet_gateway::keeper::TrustKeeper;
 use fleet_gateway::{LinkPort, NetworkPort, Peers, Site, StoreMemory, read_failed, revoked};
 use fleet_http::ServerFiles;
@@ -26,7 +26,7 @@ use fleet_node::ports::Sites;
 use fleet_node::{Node, NodeConfig, NodePorts, SiteGroup};
 use fleet_replication::{Group, GroupConfig};
 use fleet_runtime::{EffectsPort, InterpreterPort, JobLogs, Workflows};
-use fleet_services::{Events, FleetServiceParts, ServiceParts, ServiceRoutes, SiteUsers};
+use fleet_services::{Events, FleetServiceParts, Provider, ServiceParts, ServiceRoutes, SiteUsers};
 use fleet_sites::{Home, SiteLinks};
 use fleet_store::Store;
 use fleet_store::record::Keyring;
@@ -80,8 +80,6 @@ pub(super) struct Parts {
     /// The information that other sites receive about this one.
     pub(super) home: Arc<dyn Home>,
     pub(super) reserve_bytes: u64,
-    /// Requests to the HTTP API per minute for each caller with a credential.
-    pub(super) request_rate: u32,
     /// The status of the process, as `/health` reports it.
     pub(super) standing: Standing,
     /// Set to true to restart the node.
@@ -99,7 +97,7 @@ pub(super) struct Tls {
 impl Parts {
     /// The services on 7000/tcp, and the routes of the HTTP port. Callers on this machine need an API key too, unless this is a
     /// development fleet.
-    pub(super) fn services(&self) -> Result<(Services, HttpRoutes), Error> {
+    pub(super) fn services(&self, settings: &Settings) -> Result<(Services, HttpRoutes), Error> {
         let keys = self.keys();
         let services = ServiceParts {
             fleet: FleetServiceParts {
@@ -118,6 +116,7 @@ impl Parts {
                 other_sites: self.sites.clone(),
                 catalogs: self.catalogs.clone(),
                 restart: self.restart.clone(),
+                provider: provider(settings)?,
             },
             trust: self.trust.clone(),
             home: Arc::clone(&self.home),
@@ -125,7 +124,8 @@ impl Parts {
             gossip_keys: self.gossip_keys.subscribe(),
             events: Arc::new(self.standing.clone()),
             keys: keys.clone(),
-            request_rate: self.request_rate,
+            request_rate: settings.http_rate,
+            trusts_sites: settings.trusts_sites,
         };
         let ServiceRoutes { client, http, api, peer, audit } = services.routes()?;
         let (actors, links) = mpsc::channel(ACTOR_LINKS_WAITING_MAX);
@@ -136,7 +136,8 @@ impl Parts {
             let caller = verifier.caller(&stranger, request.headers());
             identify(caller, request, next)
         }));
-        let routes = HttpRoutes { local, secure: http.clone(), keys: keys.clone() };
+        let routes =
+            HttpRoutes { local: fleet_http::session::with_cookies(local), secure: http.clone(), keys: keys.clone() };
         Ok((Services { client, http, peer, actors, keys, audit: Some(audit) }, routes))
     }
 
@@ -348,6 +349,14 @@ pub(super) async fn open_effects(
         effects.remove_left().await;
     }
     Ok(OpenedEffects { port: EffectsPort::new(effects, logs, workflows), guards_gone: gone.is_ok() })
+}
+
+/// The OpenID provider in the settings.
+fn provider(settings: &Settings) -> Result<Option<Arc<Provider>>, Error> {
+    let Some(provider) = settings.provider.clone() else { return Ok(None) };
+    let client = JsonClient::new(settings.tls.clone(), proxies(settings))
+        .map_err(|source| Error::new(ErrorKind::InvalidInput, "set up the OpenID provider").with_source(source))?;
+    Ok(Some(Provider::new(provider, client)))
 }
 
 /// The proxies in the settings, otherwise those in the environment of this process.

@@ -1,15 +1,10 @@
 //! The welcome text for the founder of a fleet: the credential, a join token and the join command. Founders of later
 //! sites do not get it.
 
-use fleet_api::Credential;
-use fleet_api::credential::FORMAT_VERSION;
 use fleet_api::pb::v1::CreateTokenRequest;
 use fleet_core::{Digest, Error};
 use fleet_services::create_token;
-use fleet_trust::authority::{SigningRequest, to_pem};
 use fleet_trust::identity::DataDir;
-use fleet_trust::node_key::NodeKey;
-use uuid::Uuid;
 
 use super::foundation::Foundation;
 use super::parts::{Parts, admin_file};
@@ -44,23 +39,11 @@ pub(super) async fn greet(parts: &Parts, settings: &Settings, directory: &DataDi
 async fn write_welcome(parts: &Parts, directory: &DataDir) -> Result<(), Error> {
     let identity = &parts.identity;
     let authority = parts.trust.authority(&parts.site.reader()?)?;
-    let key = NodeKey::generate()?;
-    let admin_id = Uuid::now_v7();
-    let request = SigningRequest::parse(&key.signing_request()?)?;
-    let issued = authority.issue_admin(&request, admin_id, parts.trust.now())?;
-    fleet_services::note_certificate(&parts.site, &issued.facts.serial, "admin.json", issued.facts.not_after).await?;
+    let (credential, facts) = authority.issue_credential(vec![identity.advertise.clone()], parts.trust.now())?;
+    fleet_services::note_certificate(&parts.site, &facts.serial, "admin.json", facts.not_after).await?;
     let root = Digest::of(authority.root());
     let request_of_token = CreateTokenRequest { uses: FIRST_JOINERS_MAX, ..CreateTokenRequest::default() };
     let token = create_token(&parts.site, identity, root, request_of_token).await?.token;
-    let credential = Credential {
-        version: FORMAT_VERSION,
-        fleet_id: identity.fleet_id,
-        admin_id,
-        ca: to_pem(std::slice::from_ref(authority.root())),
-        certificate: to_pem(&issued.chain),
-        key: key.key_pem(),
-        endpoints: vec![identity.advertise.clone()],
-    };
     let path = admin_file(directory);
     credential.write(&path)?;
     tell(&path.display().to_string(), &identity.advertise, &token);

@@ -85,6 +85,7 @@ impl LeaderState {
         };
         leader_state.read_site(reader)?;
         leader_state.read_queues(reader)?;
+        leader_state.read_policies(reader)?;
         Ok(leader_state)
     }
 
@@ -120,6 +121,7 @@ impl LeaderState {
         self.load_from = Some(None);
         self.timer_next = None;
         self.read_site(reader)?;
+        self.read_policies(reader)?;
         self.read_queues(reader)?;
         Ok(commands)
     }
@@ -180,6 +182,7 @@ impl LeaderState {
                 self.read_queues(reader)?;
                 Ok(Vec::new())
             }
+            Event::PoliciesChanged => self.read_policies(reader).map(|()| Vec::new()),
             Event::SchedulesChanged | Event::EventKept { .. } => {
                 self.schedules.note_change();
                 Ok(Vec::new())

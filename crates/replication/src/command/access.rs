@@ -1,7 +1,7 @@
-//! Commands about API keys, users, roles and the audit log.
+//! Commands about API keys, users, roles, policies and the audit log.
 
 use fleet_core::{Digest, NodeId};
-use fleet_store::record::{AccessKind, AuditEntry, Payload};
+use fleet_store::record::{AccessKind, AuditEntry, Payload, PolicyKey, Rate};
 use serde::{Deserialize, Serialize};
 
 /// A command about access.
@@ -36,4 +36,15 @@ pub enum AccessCommand {
         /// The entries, oldest first.
         entries: Vec<AuditEntry>,
     },
+    /// Creates or replaces a policy. Its counts stay if the period does.
+    PutPolicy {
+        /// Its namespace and capability.
+        key: PolicyKey,
+        /// Most starts per namespace.
+        quota: Option<Rate>,
+        /// The times at which jobs start.
+        calendar: Option<String>,
+    },
+    /// Deletes a policy.
+    DeletePolicy(PolicyKey),
 }

@@ -8,7 +8,8 @@ use fleet_store::record::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AccessCommand, ApprovalCommand, Moving, Publication, QueueCommand, ScheduleCommand, Taken, TriggerCommand,
+    AccessCommand, ApprovalCommand, LeaseCommand, Moving, Publication, QueueCommand, ScheduleCommand, Taken,
+    TriggerCommand,
 };
 
 /// The version of all commands in the first release. Every program knows them.
@@ -17,7 +18,7 @@ use super::{
 pub const BASELINE_VERSION: u32 = 13;
 /// The version that introduced [`Action::Continue`] and the commands about queues, schedules, triggers and approvals.
 pub const CONTINUE_VERSION: u32 = 14;
-/// The version that introduced [`Action::Access`].
+/// The version that introduced [`Action::Access`] and [`Action::Lease`].
 pub const ACCESS_VERSION: u32 = 15;
 
 /// The change that a command requests.
@@ -236,6 +237,8 @@ pub enum Action {
     Approval(Box<ApprovalCommand>),
     /// A command about API keys, users, roles and the audit log.
     Access(Box<AccessCommand>),
+    /// A command of a worker outside the fleet.
+    Lease(Box<LeaseCommand>),
 }
 
 impl Action {
@@ -246,7 +249,7 @@ impl Action {
             Self::Continue { .. } | Self::Queue(_) | Self::Schedule(_) | Self::Trigger(_) | Self::Approval(_) => {
                 CONTINUE_VERSION
             }
-            Self::Access(_) => ACCESS_VERSION,
+            Self::Access(_) | Self::Lease(_) => ACCESS_VERSION,
             Self::Record(records) => records.version(),
             _ => BASELINE_VERSION,
         }

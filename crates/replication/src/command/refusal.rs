@@ -297,6 +297,9 @@ pub enum Refusal {
         /// The first such schedule.
         schedule: String,
     },
+    /// A policy lets no further job of the namespace start in this period.
+    #[error("job {0} cannot start: the quota of its namespace is used up")]
+    QuotaUsed(JobId),
 }
 
 /// A kind of object that a site manages by name.
@@ -314,6 +317,8 @@ pub enum ManagedObject {
     User,
     /// A role.
     Role,
+    /// A policy.
+    Policy,
 }
 
 impl ManagedObject {
@@ -339,6 +344,7 @@ impl fmt::Display for ManagedObject {
             Self::Key => "API key",
             Self::User => "user",
             Self::Role => "role",
+            Self::Policy => "policy",
         })
     }
 }
@@ -370,6 +376,7 @@ impl Refusal {
             | Self::AttemptPassed { .. }
             | Self::StaleFence { .. }
             | Self::HolderMoved(_)
+            | Self::QuotaUsed(_)
             | Self::JournalGap { .. }
             | Self::DefinitionMissing(_)
             | Self::NodeDraining(_)

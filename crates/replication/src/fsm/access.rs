@@ -9,6 +9,7 @@ use fleet_store::record::{AccessKind, AccessRow, AuditEntry, AuditRow, AuditSend
 use fleet_store::state::access;
 use fleet_store::state::tables::{ACCESS, AUDIT, AUDIT_LOG, AUDITED};
 
+use super::policies;
 use super::scope::{Halt, Scope};
 use crate::command::{AccessCommand, ManagedObject, Outcome, Refusal};
 
@@ -20,6 +21,8 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &AccessCommand) -> Resul
             let is_removed = scope.transaction.remove(&ACCESS, &(kind.number(), name.clone()))?;
             if is_removed { Ok(Outcome::Done) } else { Err(object(*kind).unknown(name).into()) }
         }
+        AccessCommand::PutPolicy { key, quota, calendar } => policies::put(scope, key, *quota, calendar.clone()),
+        AccessCommand::DeletePolicy(key) => policies::delete(scope, key),
         AccessCommand::Audit { node, start, batch, entries } => {
             audit(scope, *node, AuditSender { start: *start, batch: *batch }, entries)
         }
@@ -28,7 +31,7 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &AccessCommand) -> Resul
 
 fn object(kind: AccessKind) -> ManagedObject {
     match kind {
-        AccessKind::Key => ManagedObject::Key,
+        AccessKind::Key | AccessKind::KeyUse => ManagedObject::Key,
         AccessKind::User => ManagedObject::User,
         AccessKind::Role => ManagedObject::Role,
     }

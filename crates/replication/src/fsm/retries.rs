@@ -63,7 +63,11 @@ pub(super) fn fault(
     failed: Option<u32>,
 ) -> Result<(), Halt> {
     let id = transition.id;
-    let retries = queues::terms(scope.transaction, id)?.unwrap_or_default().retries;
+    let mut retries = queues::terms(scope.transaction, id)?.unwrap_or_default().retries;
+    let has_journal = transition.job.worker_lease().is_none();
+    if !has_journal {
+        retries.from = RetryStart::Beginning;
+    }
     let failures = queues::terms_use(scope.transaction, id)?.failures + 1;
     let failed = failed.filter(|position| *position < transition.job.journal_length);
     let random = random_of(id, failures);
@@ -82,7 +86,9 @@ pub(super) fn fault(
     scope.transaction.put(&FAILED_ATTEMPTS, &(id, failures), &failure)?;
     // The robot has stopped these effects.
     transition.job.in_flight.clear();
-    transition.append(scope, &retried(attempt.failed, scope.now)?)?;
+    if has_journal {
+        transition.append(scope, &retried(attempt.failed, scope.now)?)?;
+    }
     if transition.job.stop == Some(StopCause::Pause) {
         transition.rest(JobState::Suspended, Some(Reason::PausedByOperator));
         return Ok(());

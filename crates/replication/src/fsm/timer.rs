@@ -8,7 +8,7 @@ use fleet_store::state::tables::TIMERS;
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use super::{approvals, children, events, terms, triggers};
+use super::{approvals, children, events, release, terms, triggers};
 use crate::command::Outcome;
 
 /// Queues the jobs whose timers are due at the time of the command, earliest first, up to a limit.
@@ -17,7 +17,14 @@ pub(super) fn fire(scope: &mut Scope<'_, '_>) -> Result<Outcome, Halt> {
     let mut jobs = 0;
     for job in due {
         let mut transition = Transition::load(scope, job)?;
-        transition.rest(JobState::Queued, None);
+        // The end of an earlier job may have changed this one.
+        if transition.job.wake_at.is_none() {
+            continue;
+        }
+        match transition.job.worker_lease() {
+            Some(_) => release::lose(scope, &mut transition)?,
+            None => transition.rest(JobState::Queued, None),
+        }
         transition.save(scope)?;
         jobs += 1;
     }

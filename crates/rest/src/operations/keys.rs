@@ -3,6 +3,7 @@
 use fleet_api::methods::Method;
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::fleet_client::FleetClient;
+use fleet_api::scope::Scope;
 use fleet_api::views::{CreatedKey, Keys, RevokedKey};
 use fleet_core::Error;
 use schemars::JsonSchema;
@@ -36,10 +37,13 @@ struct New {
     role: String,
     /// Lifetime of the key, milliseconds, at most 366 days. The default is 90 days.
     ttl_ms: Option<u64>,
+    /// The namespaces, queues and sites to which the role applies. The default is all.
+    scope: Option<Scope>,
 }
 
 async fn create(calls: Calls, new: New) -> Result<CreatedKey, Error> {
-    let request = v1::CreateKeyRequest { name: new.name, role: new.role, ttl_ms: new.ttl_ms };
+    let request =
+        v1::CreateKeyRequest { name: new.name, role: new.role, ttl_ms: new.ttl_ms, scope: new.scope.map(Into::into) };
     Ok(CreatedKey::from(&calls.fleet_once(FleetClient::create_key, request).await?))
 }
 

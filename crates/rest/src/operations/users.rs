@@ -3,7 +3,8 @@
 use fleet_api::methods::Method;
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::fleet_client::FleetClient;
-use fleet_api::views::{ChangedUser, DeletedRole, Role, Roles, Session, Users};
+use fleet_api::scope::Scope;
+use fleet_api::views::{Caller, ChangedUser, DeletedRole, Role, Roles, Session, Users};
 use fleet_core::Error;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -17,6 +18,8 @@ use crate::operation::Verb::{Delete, Get, Patch, Post, Put};
 pub(super) fn operations() -> Vec<Operation> {
     vec![
         Operation::new("login", Method::FleetLogIn, (Post, "/auth/login"), "Sign in with a password; the token is used like an API key for a day", log_in),
+        Operation::new("logout", Method::FleetLogOut, (Post, "/auth/logout"), "End all sessions of the calling user", log_out),
+        Operation::new("whoami", Method::FleetGetCaller, (Get, "/auth/me"), "Show the name, role and scope of the caller", caller),
         Operation::new("user list", Method::FleetListUsers, (Get, "/users"), "List the users of the site", list),
         Operation::new("user create", Method::FleetPutUser, (Post, "/users"), "Create a user; the password is shown only in this response", create),
         Operation::new("user set", Method::FleetPutUser, (Patch, "/users/{user}"), "Change the role of a user, or disable the user", set),
@@ -38,8 +41,17 @@ struct Credentials {
 }
 
 async fn log_in(calls: Calls, credentials: Credentials) -> Result<Session, Error> {
-    let request = v1::LogInRequest { user: credentials.username, password: credentials.password };
+    let request = v1::LogInRequest { user: credentials.username, password: credentials.password, provider: None };
     Ok(Session::from(&calls.fleet_once(FleetClient::log_in, request).await?))
+}
+
+async fn log_out(calls: Calls, _: Nothing) -> Result<Caller, Error> {
+    let user = caller(calls.clone(), Nothing {}).await?;
+    calls.fleet(FleetClient::log_out, v1::LogOutRequest {}).await.map(|_| user)
+}
+
+async fn caller(calls: Calls, _: Nothing) -> Result<Caller, Error> {
+    Ok(Caller::from(&calls.fleet(FleetClient::get_caller, v1::GetCallerRequest {}).await?))
 }
 
 async fn list(calls: Calls, _: Nothing) -> Result<Users, Error> {
@@ -52,11 +64,18 @@ struct New {
     name: String,
     /// Name of a role.
     role: String,
+    /// The namespaces, queues and sites to which the role applies. The default is all.
+    scope: Option<Scope>,
 }
 
 async fn create(calls: Calls, new: New) -> Result<ChangedUser, Error> {
-    let request =
-        v1::PutUserRequest { name: new.name, role: Some(new.role), create: true, ..v1::PutUserRequest::default() };
+    let request = v1::PutUserRequest {
+        name: new.name,
+        role: Some(new.role),
+        create: true,
+        scope: new.scope.map(Into::into),
+        ..v1::PutUserRequest::default()
+    };
     put(&calls, request).await
 }
 
@@ -68,11 +87,17 @@ struct Change {
     role: Option<String>,
     /// Whether the user cannot sign in. Also ends the sessions of the user.
     disabled: Option<bool>,
+    /// The namespaces, queues and sites to which the role applies. It replaces the whole scope.
+    scope: Option<Scope>,
 }
 
 async fn set(calls: Calls, change: Change) -> Result<ChangedUser, Error> {
-    let Change { user: name, role, disabled } = change;
-    put(&calls, v1::PutUserRequest { name, role, disabled, ..v1::PutUserRequest::default() }).await
+    let Change { user: name, role, disabled, scope } = change;
+    put(
+        &calls,
+        v1::PutUserRequest { name, role, disabled, scope: scope.map(Into::into), ..v1::PutUserRequest::default() },
+    )
+    .await
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -13,15 +13,15 @@ use std::time::Duration;
 use fleet_api::pb::{peer, v1};
 use fleet_api::status::error_of;
 use fleet_core::error::chain;
-use fleet_core::{Digest, Error, ErrorKind, NodeId};
+use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, SystemClock, Timestamp};
 use fleet_gateway::forward::until_led;
 use fleet_gateway::{Purpose, Site, read_failed};
 use fleet_replication::command::{ACCESS_VERSION, AccessCommand, Action};
 use fleet_store::record::AuditEntry;
 use fleet_store::state::{access, jobs};
-use fleet_trust::audit::AuditLog;
+use fleet_trust::audit::{AuditLog, Object};
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, join_all};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::MissedTickBehavior;
 
@@ -45,6 +45,10 @@ const COUNTED_MAX: usize = 1_000;
 const PATIENCE: Duration = Duration::from_secs(30);
 /// The pause after such an attempt.
 const PAUSE: Duration = Duration::from_secs(1);
+/// The action of notes about the use of a key. They travel like entries, but the leader stores them with the key.
+const KEY_USE: &str = "key.use";
+/// Interval at which a node reports the use of a key.
+const KEY_USE_EVERY: Duration = Duration::from_secs(3_600);
 /// Default number of listed entries.
 const PAGE_DEFAULT: u32 = 100;
 
@@ -59,6 +63,8 @@ type Equal = (String, String, String, String);
 pub(crate) struct Auditor {
     notes: mpsc::Sender<Note>,
     counted: Arc<Mutex<BTreeMap<Equal, AuditEntry>>>,
+    /// The keys whose use was reported, with the time for the next report.
+    used: Arc<Mutex<BTreeMap<String, Timestamp>>>,
 }
 
 impl Auditor {
@@ -67,7 +73,7 @@ impl Auditor {
         let (notes, received) = mpsc::channel(WAITING_MAX);
         let counted = Arc::default();
         tokio::spawn(run(site, received, Arc::clone(&counted)));
-        Self { notes, counted }
+        Self { notes, counted, used: Arc::default() }
     }
 }
 
@@ -83,6 +89,18 @@ impl AuditLog for Auditor {
         }
     }
 
+    fn key_used(&self, serial: &str) {
+        let (mut used, at) = (self.used.lock().unwrap_or_else(PoisonError::into_inner), SystemClock.now());
+        if used.get(serial).is_some_and(|next| at < *next) {
+            return;
+        }
+        used.retain(|_, next| at < *next);
+        let entry = AuditEntry { at, action: KEY_USE.to_owned(), object: serial.to_owned(), ..AuditEntry::default() };
+        if used.len() < WAITING_MAX && self.notes.try_send(Note(entry, None)).is_ok() {
+            used.insert(serial.to_owned(), at.saturating_add(KEY_USE_EVERY));
+        }
+    }
+
     fn store(&self, entry: AuditEntry) -> BoxFuture<'static, ()> {
         let (stored, told) = oneshot::channel();
         if self.notes.try_send(Note(entry, Some(stored))).is_err() {
@@ -92,6 +110,13 @@ impl AuditLog for Auditor {
         // An error means that the node is stopping.
         async move { drop(tokio::time::timeout(STORED_WITHIN, told).await) }.boxed()
     }
+}
+
+/// `response` with the `object` for the entry about its call.
+pub(crate) fn about<T>(mut response: tonic::Response<T>, object: impl FnOnce(&T) -> String) -> tonic::Response<T> {
+    let object = Object(object(response.get_ref()));
+    response.extensions_mut().insert(object);
+    response
 }
 
 fn lost(entries: u64) {
@@ -173,6 +198,13 @@ pub(crate) async fn keep(
 ) -> Result<(), Error> {
     if jobs::site(&site.reader()?).map_err(read_failed)?.gate < ACCESS_VERSION {
         return Ok(());
+    }
+    let (uses, entries): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| entry.action == KEY_USE);
+    let notes = uses.iter().map(|entry| super::keys::note_use(site, &entry.object, entry.at));
+    // A note fails if another node reports the same key at the same time.
+    let failure = join_all(notes).await.into_iter().filter_map(Result::err).find(|error| error.kind.is_retryable());
+    if failure.is_some() || entries.is_empty() {
+        return failure.map_or(Ok(()), Err);
     }
     let command = AccessCommand::Audit { node, start, batch, entries };
     site.propose(Action::Access(Box::new(command))).await.map(drop)

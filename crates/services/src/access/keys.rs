@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use fleet_api::api_key::Allowed;
 use fleet_api::pb::v1;
+use fleet_api::roles::Rights;
+use fleet_api::scope::Scope;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
 use fleet_gateway::keeper::{TrustKeeper, rows_of};
 use fleet_gateway::{Site, not_found, read_failed};
@@ -15,7 +17,7 @@ use fleet_store::state::access;
 use fleet_trust::api_key;
 use serde::{Deserialize, Serialize};
 
-use super::{change, put, roles, rows};
+use super::{change, put, roles, row, rows};
 
 /// The default lifetime.
 const LIFETIME_DEFAULT: Duration = Duration::from_secs(90 * 86_400);
@@ -28,6 +30,8 @@ const EXPIRED_KEPT: Duration = Duration::from_secs(30 * 86_400);
 /// Expired keys that are deleted when a key is created.
 const DELETED_AT_ONCE: usize = 10;
 const NAME_BYTES_MAX: usize = 63;
+/// Most addresses of nodes in a credential file.
+const ENDPOINTS_MAX: usize = 5;
 /// Hexadecimal digits of a complete serial number.
 const SERIAL_DIGITS: usize = 32;
 /// Interval at which the leader revokes rotated keys.
@@ -46,6 +50,8 @@ struct KeyRow {
     /// Whether it is the certificate of an operator.
     #[serde(default)]
     is_certificate: bool,
+    #[serde(default, skip_serializing_if = "Scope::is_unlimited")]
+    scope: Scope,
 }
 
 /// A key of the site.
@@ -78,6 +84,8 @@ impl Known {
             expires_ms: self.ends_ms(),
             state: state.to_owned(),
             kind: if self.value.is_certificate { "certificate" } else { "key" }.to_owned(),
+            scope: Some(self.value.scope.clone().into()),
+            used_ms: 0,
         }
     }
 }
@@ -92,7 +100,9 @@ pub(crate) async fn create(
     request: v1::CreateKeyRequest,
 ) -> Result<v1::CreateKeyResponse, Error> {
     let refused = |message: &str| Error::new(ErrorKind::InvalidInput, format!("create an API key: {message}"));
-    let v1::CreateKeyRequest { name, role, ttl_ms } = request;
+    let v1::CreateKeyRequest { name, role, ttl_ms, scope } = request;
+    let scope = Scope::from(scope);
+    scope.check(&role)?;
     // Names are sent in headers, which allow only ASCII.
     let is_printable = name.bytes().all(|byte| (b' '..=b'~').contains(&byte));
     if !(1..=NAME_BYTES_MAX).contains(&name.len()) || !is_printable {
@@ -103,13 +113,13 @@ pub(crate) async fn create(
         return Err(refused("it must be valid for 1 ms to 366 days"));
     }
     let state = site.current_reader().await?;
-    let rights = roles::rights(&state, &role)?;
+    let rights = Rights { scope: scope.clone(), ..roles::rights(&state, &role)? };
     let now = SystemClock.now();
     let times = (now, now.saturating_add(lifetime));
     let key = api_key::issue(&*keeper.authority(&state)?, &name, Allowed::Rights(rights), times)?;
     delete_expired(site, &state, now).await?;
     let (serial, expires_ms) = (key.grant.serial.clone(), key.grant.not_after().0);
-    let value = KeyRow { name, role, expires_ms, ends_ms: None, is_certificate: false };
+    let value = KeyRow { name, role, expires_ms, ends_ms: None, is_certificate: false, scope };
     put(site, (AccessKind::Key, &serial), &value, None).await?;
     let row = AccessRow { value: Payload::default(), created_at: now };
     let info = Known { serial, row, value, is_revoked: false }.described(now);
@@ -120,10 +130,12 @@ pub(crate) async fn create(
 async fn delete_expired(site: &Site, state: &StateReader, now: Timestamp) -> Result<(), Error> {
     let is_old = |key: &&Known| Timestamp(key.value.expires_ms).saturating_add(EXPIRED_KEPT) < now;
     for key in all(state)?.iter().filter(is_old).take(DELETED_AT_ONCE) {
-        match change(site, AccessCommand::Delete { kind: AccessKind::Key, name: key.serial.clone() }).await {
-            // Another call has deleted it.
-            Err(error) if error.kind == ErrorKind::NotFound => {}
-            result => result?,
+        for kind in [AccessKind::KeyUse, AccessKind::Key] {
+            match change(site, AccessCommand::Delete { kind, name: key.serial.clone() }).await {
+                // The key was never used, or another call has deleted it.
+                Err(error) if error.kind == ErrorKind::NotFound => {}
+                result => result?,
+            }
         }
     }
     Ok(())
@@ -141,8 +153,23 @@ pub(crate) async fn list(site: &Site, own: Option<(String, Timestamp)>) -> Resul
         note_certificate(site, &serial, "admin.json", not_after).await?;
     }
     let now = SystemClock.now();
-    let keys = all(&site.current_reader().await?)?.iter().map(|key| key.described(now)).collect();
-    Ok(v1::ListKeysResponse { keys })
+    let state = site.current_reader().await?;
+    let with_use = |key: &Known| {
+        let used_ms = row(&state, AccessKind::KeyUse, &key.serial)?.map_or(0, |(_, used_ms)| used_ms);
+        Ok(v1::Key { used_ms, ..key.described(now) })
+    };
+    Ok(v1::ListKeysResponse { keys: all(&state)?.iter().map(with_use).collect::<Result<_, Error>>()? })
+}
+
+/// Stores that the key `serial` was used, if this site has created it.
+pub(super) async fn note_use(site: &Site, serial: &str, at: Timestamp) -> Result<(), Error> {
+    let state = site.reader()?;
+    let known = row::<u64>(&state, AccessKind::KeyUse, serial)?;
+    if row::<KeyRow>(&state, AccessKind::Key, serial)?.is_none() || known.as_ref().is_some_and(|(_, ms)| *ms >= at.0) {
+        return Ok(());
+    }
+    drop(state);
+    put(site, (AccessKind::KeyUse, serial), &at.0, known.as_ref().map(|(row, _)| row)).await
 }
 
 /// Revokes the key whose id begins with `id`. It is no error if the key was revoked before. A complete id need not be known:
@@ -183,7 +210,7 @@ async fn revoke_serial(site: &Site, serial: &str) -> Result<(), Error> {
     site.propose(Action::PutTrust { rows: vec![row] }).await.map(drop)
 }
 
-/// Creates a key with the name and role of another one, which is revoked later.
+/// Creates a key or certificate with the name, role and scope of another one, which is revoked later.
 ///
 /// # Errors
 /// As [`create`] and [`revoke`].
@@ -197,14 +224,13 @@ pub(crate) async fn rotate(
         return Err(Error::new(ErrorKind::FailedPrecondition, format!("API key {} was revoked", old.serial))
             .with_next_step("Create a new one: `fleetctl key create`."));
     }
-    if old.value.is_certificate {
-        let message = format!("{} is a certificate, which cannot be replaced by an API key", old.value.name);
-        return Err(Error::new(ErrorKind::FailedPrecondition, message)
-            .with_next_step("Create an API key with `fleetctl key create`, then revoke the certificate."));
-    }
-    let new =
-        v1::CreateKeyRequest { name: old.value.name.clone(), role: old.value.role.clone(), ttl_ms: request.ttl_ms };
-    let created = create(site, keeper, new).await?;
+    let KeyRow { name, role, scope, is_certificate, .. } = old.value.clone();
+    let created = if is_certificate {
+        new_credential(site, keeper, &name).await?
+    } else {
+        create(site, keeper, v1::CreateKeyRequest { name, role, ttl_ms: request.ttl_ms, scope: Some(scope.into()) })
+            .await?
+    };
     let overlap = request.overlap_ms.map_or(OVERLAP_DEFAULT, Duration::from_millis);
     let ends = SystemClock.now().saturating_add(overlap).0;
     let ends_ms = Some(old.value.ends_ms.map_or(ends, |earlier| earlier.min(ends)));
@@ -215,13 +241,30 @@ pub(crate) async fn rotate(
     Ok(created)
 }
 
+/// A new credential file for an operator, with the addresses of the site's nodes.
+async fn new_credential(site: &Site, keeper: &TrustKeeper, name: &str) -> Result<v1::CreateKeyResponse, Error> {
+    let endpoints = site.nodes()?.into_iter().take(ENDPOINTS_MAX).map(|node| node.profile.address).collect();
+    let (credential, facts) = keeper.authority(&site.reader()?)?.issue_credential(endpoints, keeper.now())?;
+    note_certificate(site, &facts.serial, name, facts.not_after).await?;
+    let key = serde_json::to_string_pretty(&credential)
+        .map_err(|source| Error::new(ErrorKind::Internal, "write a credential").with_source(source))?;
+    Ok(v1::CreateKeyResponse { key, info: Some(find(&site.reader()?, &facts.serial)?.described(SystemClock.now())) })
+}
+
 /// Records the certificate of an operator, so that it is listed and can be revoked.
 ///
 /// # Errors
 /// If this node does not lead.
 pub async fn note_certificate(site: &Site, serial: &str, name: &str, not_after: Timestamp) -> Result<(), Error> {
     let role = fleet_api::roles::Role::Admin.as_str().to_owned();
-    let value = KeyRow { name: name.to_owned(), role, expires_ms: not_after.0, ends_ms: None, is_certificate: true };
+    let value = KeyRow {
+        name: name.to_owned(),
+        role,
+        expires_ms: not_after.0,
+        ends_ms: None,
+        is_certificate: true,
+        scope: Scope::default(),
+    };
     put(site, (AccessKind::Key, serial), &value, None).await
 }
 

@@ -17,10 +17,10 @@ use crate::fleet::is_name;
 /// `InvalidInput` if there is no such role.
 pub(super) fn rights(state: &StateReader, name: &str) -> Result<Rights, Error> {
     if Role::from_name(name).is_some() {
-        return Ok(Rights { role: name.to_owned(), actions: Vec::new() });
+        return Ok(Rights { role: name.to_owned(), ..Rights::default() });
     }
     match row::<Vec<String>>(state, AccessKind::Role, name)? {
-        Some((_, actions)) => Ok(Rights { role: name.to_owned(), actions }),
+        Some((_, actions)) => Ok(Rights { role: name.to_owned(), actions, ..Rights::default() }),
         None => Err(Error::new(ErrorKind::InvalidInput, format!("there is no role `{name}`"))
             .with_next_step("`fleetctl role list` shows all roles.")),
     }

@@ -1,4 +1,4 @@
-//! Users who sign in with a password. A session is a token of the site: it ends after a day, or when the password changes or
+//! Users who sign in with a password or at a provider. A session is a token of the site: it ends after a day, or when the password changes or
 //! the user is disabled.
 //!
 //! Invariant: the log has only Argon2id digests of passwords.
@@ -11,15 +11,18 @@ use argon2::Argon2;
 use fleet_api::api_key::Allowed;
 use fleet_api::pb::v1;
 use fleet_api::roles::Rights;
+use fleet_api::scope::Scope;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_gateway::keeper::TrustKeeper;
 use fleet_gateway::{Site, not_found};
 use fleet_store::record::AccessKind;
 use fleet_trust::api_key::{self, Users};
+use fleet_trust::caller::PeerIdentity;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
+use super::provider::Person;
 use super::{put, roles, row, rows};
 use crate::fleet::is_name;
 
@@ -43,7 +46,7 @@ const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
 const PASSWORD_CHARACTERS: usize = 20;
 
 /// A user, in the row with the name.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct UserRow {
     role: String,
@@ -53,6 +56,11 @@ struct UserRow {
     digest: [u8; 32],
     /// How often the sessions were ended.
     changes: u32,
+    #[serde(default, skip_serializing_if = "Scope::is_unlimited")]
+    scope: Scope,
+    /// The provider's id of a user without a password.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    subject: Option<String>,
 }
 
 /// The users of the site, for the checks of sessions.
@@ -64,9 +72,11 @@ impl Users for SiteUsers {
         let user = row::<UserRow>(&state, AccessKind::User, name)?.map(|(_, user)| user);
         let user = user.filter(|user| !user.is_disabled && user.changes == changes);
         // A role with users is deleted only if both happens at the same time.
-        user.map(|user| roles::rights(&state, &user.role)).transpose().map_err(|error| {
-            Error::new(ErrorKind::PermissionDenied, format!("user `{name}` has no role")).with_source(error)
-        })
+        user.map(|user| roles::rights(&state, &user.role).map(|rights| Rights { scope: user.scope, ..rights }))
+            .transpose()
+            .map_err(|error| {
+                Error::new(ErrorKind::PermissionDenied, format!("user `{name}` has no role")).with_source(error)
+            })
     }
 }
 
@@ -75,7 +85,7 @@ impl Users for SiteUsers {
 /// # Errors
 /// `InvalidInput` for a wrong name or role, `Conflict` or `NotFound` if the user exists or not.
 pub(crate) async fn set(site: &Site, request: v1::PutUserRequest) -> Result<v1::PutUserResponse, Error> {
-    let v1::PutUserRequest { name, role, disabled, create, reset } = request;
+    let v1::PutUserRequest { name, role, disabled, create, reset, scope } = request;
     let refused = |message: &str| Error::new(ErrorKind::InvalidInput, format!("set user `{name}`: {message}"));
     let state = site.current_reader().await?;
     if let Some(role) = &role {
@@ -92,10 +102,17 @@ pub(crate) async fn set(site: &Site, request: v1::PutUserRequest) -> Result<v1::
         }
         (None, true) => {
             let role = role.clone().ok_or_else(|| refused("a new user needs a role"))?;
-            UserRow { role, is_disabled: false, salt: [0; 16], digest: [0; 32], changes: 0 }
+            UserRow { role, ..UserRow::default() }
         }
     };
+    if user.subject.is_some() && (reset || role.is_some() || scope.is_some()) {
+        return Err(refused("password, role and scope come from the OpenID provider; you can only disable this user"));
+    }
     user.role = role.unwrap_or(user.role);
+    if scope.is_some() {
+        user.scope = scope.into();
+    }
+    user.scope.check(&user.role)?;
     user.is_disabled = disabled.unwrap_or(user.is_disabled);
     let mut password = String::new();
     if create || reset {
@@ -108,7 +125,8 @@ pub(crate) async fn set(site: &Site, request: v1::PutUserRequest) -> Result<v1::
     }
     put(site, (AccessKind::User, &name), &user, known.as_ref().map(|(row, _)| row)).await?;
     let created_ms = known.map_or_else(|| SystemClock.now().0, |(row, _)| row.created_at.0);
-    let user = v1::User { name, role: user.role, disabled: user.is_disabled, created_ms };
+    let user =
+        v1::User { name, role: user.role, disabled: user.is_disabled, created_ms, scope: Some(user.scope.into()) };
     Ok(v1::PutUserResponse { user: Some(user), password })
 }
 
@@ -123,8 +141,55 @@ pub(crate) async fn list(site: &Site) -> Result<v1::ListUsersResponse, Error> {
         role: user.role,
         disabled: user.is_disabled,
         created_ms: row.created_at.0,
+        scope: Some(user.scope.into()),
     };
     Ok(v1::ListUsersResponse { users: users.map(view).collect() })
+}
+
+/// Creates a session for a `person` whom the provider has confirmed. The user gets the current role and scope.
+///
+/// # Errors
+/// `PermissionDenied` if the user is disabled, or if the name belongs to another person.
+pub(crate) async fn admit(site: &Site, keeper: &TrustKeeper, person: Person) -> Result<v1::LogInResponse, Error> {
+    let Person { name, subject, role, scope } = person;
+    let state = site.current_reader().await?;
+    roles::rights(&state, &role)?;
+    let (known, user) = row::<UserRow>(&state, AccessKind::User, &name)?.unzip();
+    drop(state);
+    let refused = |why: &str| Error::new(ErrorKind::PermissionDenied, format!("user `{name}` {why}"));
+    let user = match user {
+        Some(user) if user.is_disabled => return Err(refused("is disabled")),
+        Some(user) if user.subject.as_ref() != Some(&subject) => return Err(refused("belongs to another account")),
+        user => UserRow { role, scope, subject: Some(subject), ..user.unwrap_or_default() },
+    };
+    put(site, (AccessKind::User, &name), &user, known.as_ref()).await?;
+    session(site, keeper, &name, &user)
+}
+
+fn session(site: &Site, keeper: &TrustKeeper, name: &str, user: &UserRow) -> Result<v1::LogInResponse, Error> {
+    let now = SystemClock.now();
+    let times = (now, now.saturating_add(SESSION));
+    let token = api_key::issue(&*keeper.authority(&site.reader()?)?, name, Allowed::Session(user.changes), times)?;
+    Ok(v1::LogInResponse { token: token.as_str().to_owned(), expires_ms: times.1.0 })
+}
+
+/// The name of the user who is the `caller`.
+///
+/// # Errors
+/// `Unauthenticated` for callers without a session.
+pub(crate) fn signed_in(caller: &PeerIdentity) -> Result<String, Error> {
+    match caller {
+        PeerIdentity::Key(holder) if holder.is_user => Ok(holder.key.grant.name.clone()),
+        _ => Err(Error::new(ErrorKind::Unauthenticated, format!("{caller} has no session"))),
+    }
+}
+
+/// Ends all sessions of the user `name`.
+pub(crate) async fn log_out(site: &Site, name: &str) -> Result<v1::LogOutResponse, Error> {
+    let found = row::<UserRow>(&site.current_reader().await?, AccessKind::User, name)?;
+    let (known, user) = found.ok_or_else(|| not_found("user", name))?;
+    put(site, (AccessKind::User, name), &UserRow { changes: user.changes + 1, ..user }, Some(&known)).await?;
+    Ok(v1::LogOutResponse {})
 }
 
 /// Signs users in. Only the leader does, and it counts failed attempts.
@@ -144,7 +209,7 @@ impl LogIns {
         keeper: &TrustKeeper,
         request: v1::LogInRequest,
     ) -> Result<v1::LogInResponse, Error> {
-        let v1::LogInRequest { user: name, password } = request;
+        let v1::LogInRequest { user: name, password, .. } = request;
         let wrong = || Error::new(ErrorKind::Unauthenticated, "the name or the password is wrong");
         if !is_name(&name) || password.len() > PASSWORD_BYTES_MAX {
             return Err(wrong());
@@ -167,10 +232,7 @@ impl LogIns {
             return Err(wrong());
         };
         self.failures.lock().unwrap_or_else(PoisonError::into_inner).remove(&name);
-        let now = SystemClock.now();
-        let times = (now, now.saturating_add(SESSION));
-        let token = api_key::issue(&*keeper.authority(&state)?, &name, Allowed::Session(user.changes), times)?;
-        Ok(v1::LogInResponse { token: token.as_str().to_owned(), expires_ms: times.1.0 })
+        session(site, keeper, &name, &user)
     }
 
     /// The time until `name` may try again.

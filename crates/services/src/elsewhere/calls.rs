@@ -3,7 +3,6 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use fleet_api::status::error_of;
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_node::ports::SiteServer;
 use fleet_store::record::Payload;
@@ -12,14 +11,12 @@ use fleet_trust::audit::{self, AuditLog};
 use fleet_trust::caller::{Origin, PeerIdentity};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use http_body_util::{BodyExt, Full};
-use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::{Method, Request, Response};
 use tonic::server::NamedService;
 use tower::{Service, ServiceExt};
 
-use super::message::{Call, body, only_message, read, refusal};
+use super::message::{Call, body, read, reply};
 
 /// Returns the client with this API key, for calls that a site must not believe another one.
 type VerifyClient = dyn Fn(Option<&str>) -> Result<PeerIdentity, Error> + Send + Sync;
@@ -29,12 +26,19 @@ pub(crate) struct ClientCalls<Inner> {
     inner: Inner,
     verify: Box<VerifyClient>,
     audit: Arc<dyn AuditLog>,
+    /// Whether the word of another site is enough for a change.
+    trusts_sites: bool,
 }
 
 impl<Inner> ClientCalls<Inner> {
     /// Passes them to `inner`. `verify` verifies clients, and `audit` receives notes about changes.
     pub(crate) fn new(inner: Inner, verify: Box<VerifyClient>, audit: Arc<dyn AuditLog>) -> Self {
-        Self { inner, verify, audit }
+        Self { inner, verify, audit, trusts_sites: true }
+    }
+
+    /// The same. Unless it `trusts_sites`, every change needs the API key of its client.
+    pub(crate) fn trusting(self, trusts_sites: bool) -> Self {
+        Self { trusts_sites, ..self }
     }
 
     /// The request in a call of another site, with its verified client if the method needs one, and the note about a change.
@@ -46,7 +50,13 @@ impl<Inner> ClientCalls<Inner> {
         tracing::debug!(site = %from, method = method.name(), "call from a client of another site");
         let mut request = call::<Inner>(method.name(), message)?;
         let log = method.rules().is_mutating.then(|| Arc::clone(&self.audit));
-        let noted = if method.rules().is_proven {
+        if log.is_some() && key.is_none() && !self.trusts_sites {
+            return Err(Error::new(ErrorKind::Unauthenticated, "the other site accepts changes only with an API key")
+                .with_next_step(
+                    "Use `--site` with an API key of the first site, or call a node of that site with `--endpoint`.",
+                ));
+        }
+        let noted = if method.rules().is_proven || key.is_some() {
             let client = (self.verify)(key)?;
             access::check(Protocol::Client, method.path(), &client)?;
             let noted = log.map(|log| audit::Call::new(log, method, &client, &Origin::default()));
@@ -74,13 +84,7 @@ where
                 Some(call) => audit::noted(call, inner, request).await,
                 None => inner.oneshot(request).await,
             };
-            let (head, body) = response.unwrap_or_else(|never| match never {}).into_parts();
-            refusal(&head.headers)?;
-            let collected = body.collect().await.map_err(|status: Status| error_of(&status))?;
-            if let Some(trailers) = collected.trailers() {
-                refusal(trailers)?;
-            }
-            only_message(Body::new(Full::new(collected.to_bytes()))).await.map(Payload)
+            reply(response.unwrap_or_else(|never| match never {})).await.map(Payload)
         }
         .boxed()
     }

@@ -32,10 +32,11 @@ pub(super) struct Call<'a> {
 pub(super) fn write(call: &Call<'_>) -> Payload {
     let name = call.method.name();
     let mut bytes = BytesMut::with_capacity(4 + name.len() + call.message.len());
-    bytes.put_u8(if call.method.rules().is_proven { FORMAT_PROVEN } else { FORMAT });
+    let is_proven = call.method.rules().is_proven || call.key.is_some();
+    bytes.put_u8(if is_proven { FORMAT_PROVEN } else { FORMAT });
     bytes.put_u8(u8::try_from(name.len()).unwrap_or(u8::MAX));
     bytes.put_slice(name.as_bytes());
-    if call.method.rules().is_proven {
+    if is_proven {
         let key = call.key.unwrap_or_default();
         bytes.put_u16(u16::try_from(key.len()).unwrap_or(u16::MAX));
         bytes.put_slice(key.as_bytes());
@@ -59,7 +60,7 @@ pub(super) fn read(message: &Payload) -> Result<Call<'_>, Error> {
         }
     };
     let method = method_of(std::str::from_utf8(named).map_err(|_| malformed("its method has no name"))?)?;
-    if method.rules().is_proven != (format == FORMAT_PROVEN) {
+    if method.rules().is_proven && format == FORMAT {
         return Err(malformed("it must have the API key of its caller"));
     }
     if format == FORMAT {
@@ -73,7 +74,7 @@ pub(super) fn read(message: &Payload) -> Result<Call<'_>, Error> {
 }
 
 /// The only message in `body`.
-pub(super) async fn only_message(body: Body) -> Result<Bytes, Error> {
+pub(crate) async fn only_message(body: Body) -> Result<Bytes, Error> {
     let wrong = || Error::new(ErrorKind::InvalidInput, "read the message of a call between sites");
     let body = Limited::new(body, PREFIX_BYTES + GRPC_MESSAGE_BYTES_MAX).collect().await;
     let mut bytes = body.map_err(|source| wrong().with_source(source))?.to_bytes();
@@ -89,7 +90,7 @@ pub(super) async fn only_message(body: Body) -> Result<Bytes, Error> {
 }
 
 /// `message` as the body of a gRPC request or response.
-pub(super) fn body(message: &[u8]) -> Full<Bytes> {
+pub(crate) fn body(message: &[u8]) -> Full<Bytes> {
     let mut bytes = BytesMut::with_capacity(PREFIX_BYTES + message.len());
     bytes.put_u8(0);
     bytes.put_u32(u32::try_from(message.len()).unwrap_or(u32::MAX));
@@ -98,12 +99,21 @@ pub(super) fn body(message: &[u8]) -> Full<Bytes> {
 }
 
 /// A successful response with `message`.
-pub(super) fn good(message: &[u8]) -> Response<Body> {
+pub(crate) fn good(message: &[u8]) -> Response<Body> {
     let mut trailers = HeaderMap::new();
     trailers.insert("grpc-status", HeaderValue::from_static("0"));
     let mut response = Response::new(Body::new(body(message).with_trailers(std::future::ready(Some(Ok(trailers))))));
     response.headers_mut().insert("content-type", HeaderValue::from_static("application/grpc"));
     response
+}
+
+/// The only message in the `response` of a service, or its error.
+pub(crate) async fn reply(response: Response<Body>) -> Result<Bytes, Error> {
+    let (head, body) = response.into_parts();
+    refusal(&head.headers)?;
+    let collected = body.collect().await.map_err(|status| error_of(&status))?;
+    collected.trailers().map_or(Ok(()), refusal)?;
+    only_message(Body::new(Full::new(collected.to_bytes()))).await
 }
 
 /// The error in `headers`, if any.

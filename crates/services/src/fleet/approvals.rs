@@ -5,15 +5,16 @@
 
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::fleet_client::FleetClient;
+use fleet_api::roles::Role;
 use fleet_core::limits::FORM_DATA_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, JobId, SiteName};
 use fleet_gateway::forward::answer;
 use fleet_gateway::{check_gate, not_found, read_failed};
 use fleet_replication::command::{Action, ApprovalCommand, Outcome};
 use fleet_store::StateReader;
-use fleet_store::record::{Approval, Content, Payload};
+use fleet_store::record::{Approval, Content, DEFAULT_QUEUE, Payload};
 use fleet_store::state::listing::Found;
-use fleet_store::state::{approvals as state, jobs};
+use fleet_store::state::{approvals as state, jobs, queues};
 use fleet_trust::caller::PeerIdentity;
 use fleet_workflow::machine::effect::approval::check_response;
 use prost::Message;
@@ -35,14 +36,14 @@ impl FleetService {
         &self,
         request: Request<v1::DecideApprovalRequest>,
     ) -> Result<Response<v1::DecideApprovalResponse>, Status> {
-        let (here, caller) = (self.clone(), caller_of(&request));
+        let (here, caller) = (self.clone(), PeerIdentity::of_request(request.extensions()));
         let local = |request| here.decide_here(caller, request);
         answer(&self.site, request, local, FleetClient::decide_approval).await
     }
 
     async fn decide_here(
         self,
-        caller: String,
+        caller: PeerIdentity,
         request: v1::DecideApprovalRequest,
     ) -> Result<v1::DecideApprovalResponse, Error> {
         let reader = self.site.current_reader().await?;
@@ -54,6 +55,7 @@ impl FleetService {
             v1::ApprovalAction::Deny => false,
             v1::ApprovalAction::Unspecified => return Err(refused("no decision was given".to_owned())),
         };
+        check_approver(&caller, approval.approvers(), request.r#override)?;
         if request.note.len() > NOTE_BYTES_MAX {
             return Err(refused(format!("the note is longer than {NOTE_BYTES_MAX} bytes")));
         }
@@ -67,7 +69,7 @@ impl FleetService {
         let command = ApprovalCommand::Decide {
             approval: id,
             is_granted,
-            by: caller,
+            by: name_of(&caller),
             note: request.note,
             data: Contents::new(self.site.clone()).store(data).await?,
             is_override: request.r#override,
@@ -161,7 +163,9 @@ impl FleetService {
     fn view_of(&self, reader: &StateReader, id: JobId, approval: &Approval) -> Result<v1::Approval, Error> {
         let spec = jobs::spec(reader, approval.job).map_err(read_failed)?;
         let workflow = spec.map(|spec| spec.workflow.to_string()).unwrap_or_default();
-        Ok(view(id, approval, workflow, &self.identity.site))
+        let terms = queues::terms(reader, approval.job).map_err(read_failed)?;
+        let queue = terms.map_or_else(|| DEFAULT_QUEUE.to_owned(), |terms| terms.queue);
+        Ok(v1::Approval { queue, ..view(id, approval, workflow, &self.identity.site) })
     }
 }
 
@@ -205,12 +209,28 @@ fn view(id: JobId, approval: &Approval, workflow: String, site: &SiteName) -> v1
         note: decision.map(|decision| decision.note.clone()).unwrap_or_default(),
         overridden: decision.is_some_and(|decision| decision.is_override),
         site: site.to_string(),
+        queue: String::new(),
     }
 }
 
+/// Refuses a key or user whose name and role are not among the `approvers`. Certificates have no name and may always decide.
+fn check_approver(caller: &PeerIdentity, approvers: &[String], is_override: bool) -> Result<(), Error> {
+    let PeerIdentity::Key(holder) = caller else { return Ok(()) };
+    let (name, role) = (&holder.key.grant.name, &holder.rights.role);
+    let is_named = approvers.is_empty() || approvers.iter().any(|one| one.eq_ignore_ascii_case(name) || one == role);
+    let message = match (is_override, Role::from_name(role)) {
+        (true, Some(Role::Operator | Role::Admin)) => return Ok(()),
+        (true, _) => format!("{caller} may not override an approval"),
+        (false, _) if is_named => return Ok(()),
+        (false, _) => format!("{caller} is not one of the approvers: {}", approvers.join(", ")),
+    };
+    Err(Error::new(ErrorKind::PermissionDenied, message)
+        .with_next_step("In an emergency, the roles `operator` and `admin` can decide with `--override`."))
+}
+
 /// The caller of a decision, for the history.
-fn caller_of<T>(request: &Request<T>) -> String {
-    match PeerIdentity::of_request(request.extensions()) {
+fn name_of(caller: &PeerIdentity) -> String {
+    match caller {
         PeerIdentity::Development => "operator".to_owned(),
         other => other.to_string(),
     }

@@ -27,7 +27,7 @@ const CONCURRENT_MAX: usize = 16;
 const CALL_TIME_MAX: Duration = Duration::from_secs(2);
 /// Errors per response.
 const ERRORS_MAX: usize = 5;
-/// The author of decisions. Until access control exists, callers have no names here.
+/// The author of decisions. The audit log has the name of the caller.
 const OPERATOR: &str = "operator";
 /// Path from which the id of a retry is derived. No task has it.
 const RETRY: &str = "retry";
@@ -207,7 +207,7 @@ fn refused(message: impl Into<String>) -> Error {
 }
 
 /// Refuses a request without an action, a change of all jobs, and a note that is too long, because each job keeps it.
-fn check(request: &v1::ChangeJobsRequest) -> Result<(), Error> {
+pub(crate) fn check(request: &v1::ChangeJobsRequest) -> Result<(), Error> {
     if request.jobs.len() > PAGE_ITEMS_MAX as usize {
         return Err(refused(format!("a call can name at most {PAGE_ITEMS_MAX} jobs")));
     }
@@ -226,6 +226,21 @@ fn check(request: &v1::ChangeJobsRequest) -> Result<(), Error> {
         }
         _ => Ok(()),
     }
+}
+
+/// The action and the main conditions of `request`, for the audit log.
+pub(super) fn described(request: &v1::ChangeJobsRequest) -> String {
+    let action = request.action().as_str_name().trim_start_matches("JOBS_ACTION_").to_lowercase();
+    let v1::JobFilter { states, workflow, queue, schedule, .. } = request.filter.clone().unwrap_or_default();
+    let conditions = [
+        ("state", states.join(",")),
+        ("workflow", workflow),
+        ("queue", queue),
+        ("schedule", schedule),
+        ("job", request.jobs.join(",")),
+    ];
+    let given = conditions.into_iter().filter(|(_, value)| !value.is_empty());
+    given.fold(action, |text, (name, value)| format!("{text} {name}={value}"))
 }
 
 #[cfg(test)]

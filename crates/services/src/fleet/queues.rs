@@ -159,6 +159,13 @@ impl FleetService {
         Ok(queue(&reader, if name.is_empty() { DEFAULT_QUEUE } else { name })?.rules)
     }
 
+    /// The file of the deployed workflow `namespace/name` or `namespace/name:version`.
+    pub(crate) async fn deployed_file(&self, workflow: &str) -> Result<Vec<u8>, Error> {
+        let (namespace, name, version) =
+            workflow_name(workflow).map_err(|reason| Error::new(ErrorKind::InvalidInput, reason))?;
+        Workflows::new(self.catalogs.catalog().clone(), self.intake.clone()).file(namespace, name, version).await
+    }
+
     /// The file of the workflow that a queue names.
     async fn workflow_of(&self, queue: &str, rules: &QueueRules) -> Result<Vec<u8>, Error> {
         let Some(workflow) = &rules.workflow else {
@@ -169,14 +176,12 @@ impl FleetService {
             );
             return Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step));
         };
-        let (namespace, name, version) =
-            workflow_name(workflow).map_err(|reason| Error::new(ErrorKind::InvalidInput, reason))?;
-        Workflows::new(self.catalogs.catalog().clone(), self.intake.clone()).file(namespace, name, version).await
+        self.deployed_file(workflow).await
     }
 }
 
 /// The queue called `name`. The default queue has no row until an operator changes it.
-fn queue(reader: &StateReader, name: &str) -> Result<Queue, Error> {
+pub(super) fn queue(reader: &StateReader, name: &str) -> Result<Queue, Error> {
     match queues::queue(reader, name).map_err(read_failed)? {
         Some(queue) => Ok(queue),
         None if name == DEFAULT_QUEUE => Ok(Queue::default()),

@@ -16,6 +16,8 @@ pub enum AccessKind {
     User = 1,
     /// A set of actions, by name.
     Role = 2,
+    /// The last use of an API key, by its id.
+    KeyUse = 3,
 }
 
 impl AccessKind {
@@ -35,7 +37,7 @@ pub struct AccessRow {
 }
 
 /// What a caller did.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditEntry {
     /// Time of the call, by the clock of the called node.
     pub at: Timestamp,

@@ -7,7 +7,7 @@ use fleet_core::{Digest, Fence, JobId, NodeId, SessionId, SiteName, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::content::Content;
-use super::reason::Reason;
+use super::reason::{Reason, WorkerLease};
 
 /// Identifies a command, so that repeats are recognized.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -262,6 +262,19 @@ impl Job {
             settled: None,
             handled: Vec::new(),
         }
+    }
+
+    /// The lease of the worker outside the fleet that has the job.
+    pub fn worker_lease(&self) -> Option<&WorkerLease> {
+        match &self.reason {
+            Some(Reason::Leased(lease)) if self.state == JobState::Waiting => Some(lease),
+            _ => None,
+        }
+    }
+
+    /// Whether a worker may claim the job, if it has the tag for that. A worker could not continue a journal.
+    pub fn is_claimable(&self) -> bool {
+        self.state == JobState::Queued && self.wake_at.is_none() && self.journal_length == 0
     }
 }
 

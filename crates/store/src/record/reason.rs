@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use fleet_core::{JobId, NodeId, SiteName, Timestamp};
+use fleet_core::{Fence, JobId, NodeId, SiteName, Timestamp};
 use serde::{Deserialize, Serialize};
 
 /// Why a job is queued, waiting or ended. Add new reasons at the end.
@@ -133,6 +133,22 @@ pub enum Reason {
         /// The maximum, milliseconds.
         max_ms: u64,
     },
+    /// A worker outside the fleet does its work. The job's timer is the end of the lease.
+    Leased(WorkerLease),
+}
+
+/// The tag of jobs that workers outside the fleet may claim.
+pub const EXTERNAL_TAG: &str = "external";
+
+/// The right of a worker outside the fleet to end a job.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WorkerLease {
+    /// The name that the worker gave.
+    pub worker: String,
+    /// The proof of the lease.
+    pub fence: Fence,
+    /// The last report of the worker; may be empty.
+    pub progress: String,
 }
 
 /// Characters of a title in the reason of a job, whose row is written often.
@@ -186,6 +202,8 @@ impl fmt::Display for Reason {
             }
             Self::NotStarted { due } => write!(f, "not started by {due}"),
             Self::NotEnded { due } => write!(f, "not finished by {due}"),
+            Self::Leased(lease) if lease.progress.is_empty() => write!(f, "runs at worker {}", lease.worker),
+            Self::Leased(lease) => write!(f, "runs at worker {}: {}", lease.worker, lease.progress),
             Self::RanTooLong { max_ms } => write!(f, "ran longer than {max_ms} ms"),
         }
     }

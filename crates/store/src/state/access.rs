@@ -1,7 +1,9 @@
-//! Queries about API keys, users, roles and the audit log.
+//! Queries about API keys, users, roles, policies and the audit log.
 
-use super::tables::{ACCESS, AUDIT, AUDIT_LOG};
-use crate::record::{AccessKind, AccessRow, AuditLog, AuditRow};
+use fleet_core::limits::POLICIES_MAX;
+
+use super::tables::{ACCESS, AUDIT, AUDIT_LOG, POLICIES};
+use crate::record::{AccessKind, AccessRow, AuditLog, AuditRow, Policy, PolicyKey};
 use crate::{Error, StateRead};
 
 /// The row of `kind` called `name`.
@@ -23,4 +25,9 @@ pub fn audit_log(state: &impl StateRead) -> Result<AuditLog, Error> {
 /// At most `limit` entries of the audit log with their numbers, after the number `after`.
 pub fn audit(state: &impl StateRead, after: u64, limit: usize) -> Result<Vec<(u64, AuditRow)>, Error> {
     state.scan(&AUDIT, &(), Some(&after), limit)
+}
+
+/// All policies, by namespace and capability.
+pub fn policies(state: &impl StateRead) -> Result<Vec<(PolicyKey, Policy)>, Error> {
+    state.scan(&POLICIES, &(), None, POLICIES_MAX)
 }

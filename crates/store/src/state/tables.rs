@@ -7,8 +7,8 @@ use crate::codec::Record;
 use crate::record::{
     AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, BlobUse, Content, DefinitionUse, Ending,
     EventLog, EventPlace, FailedAttempt, Job, JobSpec, JournalRecord, KeptEvent, Keyring, Listening, Move, NodeRecord,
-    Origin, Outgoing, Parent, Peer, Queue, QueueCounters, Redemption, RemovedSite, Resolution, Schedule, SeenFile,
-    Serial, Site, SiteRecord, Subscription, Terms, TermsUse, TokenRecord, Trigger, TrustRow,
+    Origin, Outgoing, Parent, Peer, Policy, PolicyKey, Queue, QueueCounters, Redemption, RemovedSite, Resolution,
+    Schedule, SeenFile, Serial, Site, SiteRecord, Subscription, Terms, TermsUse, TokenRecord, Trigger, TrustRow,
 };
 
 /// The row about the site.
@@ -140,9 +140,15 @@ pub const AUDIT: StateTable<u64, AuditRow> = StateTable::new(101, "audit");
 pub const AUDIT_LOG: StateTable<(), AuditLog> = StateTable::new(102, "audit_log");
 /// The last batch of audit entries that each node has sent.
 pub const AUDITED: StateTable<NodeId, AuditSender> = StateTable::new(103, "audited");
+/// Policies by namespace and capability.
+pub const POLICIES: StateTable<PolicyKey, Policy> = StateTable::new(104, "policies");
 
 impl Record for Site {
     const NAME: &'static str = "site";
+}
+
+impl Record for Policy {
+    const NAME: &'static str = "policy";
 }
 
 impl Record for Job {

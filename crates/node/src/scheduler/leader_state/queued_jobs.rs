@@ -7,7 +7,7 @@ use fleet_core::{Fence, JobId, NodeId, SessionId, Timestamp};
 use fleet_replication::command::Submission;
 use fleet_store::StateReader;
 use fleet_store::record::{Content, DEFAULT_QUEUE, Job, JobSpec, JobState, NodeStanding, Reason};
-use fleet_store::state::{jobs, queue, queues};
+use fleet_store::state::{access, jobs, queue, queues};
 use fleet_workflow::machine::retrying;
 
 use super::{LOAD_PAGE, LeaderState};
@@ -15,6 +15,7 @@ use crate::Error;
 use crate::placement::{
     INTERPRETER_CAPABILITY, Needs, PlannedAssignment, RobotView, UnplacedReason, has_ready_job, placement, unplaced,
 };
+use crate::policies::Policies;
 use crate::queue::{ClassKey, Queue, QueuedJob};
 use crate::quotas::{Quotas, StartRule};
 use crate::scheduler::robot_connections::RobotConnections;
@@ -23,6 +24,11 @@ use crate::scheduler::robot_connections::RobotConnections;
 const ASSIGNMENTS_MAX: usize = 512;
 
 impl LeaderState {
+    pub(super) fn read_policies(&mut self, reader: &StateReader) -> Result<(), Error> {
+        self.quotas.policies = Policies::new(access::policies(reader).map_err(Error::store("read the policies"))?);
+        Ok(())
+    }
+
     /// Reads the rules of the queues, and counts the running jobs for them.
     pub(super) fn read_queues(&mut self, reader: &StateReader) -> Result<(), Error> {
         self.quotas.set_rules(queues::all(reader).map_err(Error::store("read the queues"))?);
@@ -121,12 +127,13 @@ impl LeaderState {
         let is_known = self.proposing.contains_key(&job) || self.sessions.claim(job).is_some();
         if !is_loaded
             || is_known
+            || !self.quotas.policies.is_empty()
             || self.quotas.has_rules(DEFAULT_QUEUE)
             || has_ready_job(&self.queue, &self.quotas, now)
         {
             return None;
         }
-        let class = class_of(submission.priority, Arc::from(DEFAULT_QUEUE), submission.spec.clone(), true);
+        let class = class_of(submission.priority, Arc::from(DEFAULT_QUEUE), submission.spec.clone());
         let queued = QueuedJob { job, attempt: 0, last: None, created_at: now, key: None };
         let mut queue = Queue::default();
         queue.insert(&class, 0, queued);
@@ -163,7 +170,7 @@ impl LeaderState {
         // A limit ends by itself, but a missing robot does not.
         let is_busy = matches!(reason, UnplacedReason::Full | UnplacedReason::Next);
         Ok(Some(match rule {
-            Some(rule) if is_busy || rule == StartRule::Paused => {
+            Some(rule) if is_busy || matches!(rule, StartRule::Paused | StartRule::Policy(_)) => {
                 UnplacedReason::QueueRule { queue: class.queue.to_string(), rule }
             }
             _ => reason,
@@ -191,7 +198,7 @@ fn describe(reader: &StateReader, job: JobId, row: &Job) -> Result<Option<(Class
     let was_lost = matches!(row.reason, Some(Reason::RobotLost { .. }));
     let last = row.node.filter(|_| !was_lost);
     let queued = QueuedJob { job, attempt: row.attempt, last, created_at: row.created_at, key };
-    Ok(Some((class_of(row.priority, queue, spec, is_start), queued)))
+    Ok(Some((ClassKey { is_start, is_first, ..class_of(row.priority, queue, spec) }, queued)))
 }
 
 /// Whether the job failed, and its next attempt has not started yet.
@@ -202,9 +209,10 @@ fn is_retried(reader: &StateReader, job: JobId, row: &Job) -> Result<bool, Error
     Ok(matches!(event, Some(Content::Inline(event)) if retrying::is_retried(event.as_slice())))
 }
 
-fn class_of(priority: u8, queue: Arc<str>, spec: JobSpec, is_start: bool) -> ClassKey {
+/// The class of a new job.
+fn class_of(priority: u8, queue: Arc<str>, spec: JobSpec) -> ClassKey {
     let workflow = Arc::from(format!("{}/{}", spec.workflow.namespace, spec.workflow.name));
-    ClassKey { priority, queue, workflow, needs: Arc::new(needs_of(spec)), is_start }
+    ClassKey { priority, queue, workflow, needs: Arc::new(needs_of(spec)), is_start: true, is_first: true }
 }
 
 /// The requirements of a job.

@@ -1,0 +1,46 @@
+//! Leases of workers outside the fleet.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::{document, job_id, time};
+use crate::pb::v1;
+
+/// The right of a worker to end a job.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Lease {
+    job_id: Option<String>,
+    fence: String,
+    expires_at: Option<String>,
+    state: String,
+    attempt: u32,
+}
+
+impl From<&v1::Lease> for Lease {
+    fn from(lease: &v1::Lease) -> Self {
+        Self {
+            job_id: job_id(&lease.job_id),
+            fence: lease.fence.clone(),
+            expires_at: time(lease.expires_ms),
+            state: lease.state.clone(),
+            attempt: lease.attempt,
+        }
+    }
+}
+
+/// A claimed job. All members are `null` if no job waits.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct Claim {
+    lease: Option<Lease>,
+    input: Value,
+    definition: Value,
+}
+
+impl From<&v1::ClaimJobResponse> for Claim {
+    fn from(claim: &v1::ClaimJobResponse) -> Self {
+        let lease = claim.lease.as_ref().map(Lease::from);
+        Self { lease, input: document(&claim.input), definition: document(&claim.definition) }
+    }
+}

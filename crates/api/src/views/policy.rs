@@ -1,0 +1,47 @@
+//! Policies.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::{all, counts, document};
+use crate::pb::v1;
+
+/// Limits the starts of jobs.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Policy {
+    namespace: String,
+    capability: String,
+    quota: Option<u32>,
+    period_ms: Option<u64>,
+    calendar: Value,
+    started: BTreeMap<String, u64>,
+}
+
+impl From<&v1::Policy> for Policy {
+    fn from(policy: &v1::Policy) -> Self {
+        Self {
+            namespace: policy.namespace.clone(),
+            capability: policy.capability.clone(),
+            quota: policy.quota,
+            period_ms: policy.quota.map(|_| policy.period_ms),
+            calendar: document(policy.calendar.as_bytes()),
+            started: counts(&policy.started),
+        }
+    }
+}
+
+/// The policies of a site.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct Policies {
+    policies: Vec<Policy>,
+}
+
+impl From<&v1::ListPoliciesResponse> for Policies {
+    fn from(response: &v1::ListPoliciesResponse) -> Self {
+        Self { policies: all(&response.policies) }
+    }
+}

@@ -1,0 +1,86 @@
+//! Requests of the node itself to services that respond with JSON, with the certificates and proxies of its robot.
+//!
+//! Invariant: requests leave this machine only over TLS, and follow no redirects.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use fleet_core::error::chain;
+use fleet_core::text::cut;
+use reqwest::{Client, Url, header, redirect};
+use serde_json::Value;
+
+use super::tls::TlsClient;
+use crate::{Error, Proxies, TlsFiles};
+
+/// Three requests of a sign-in must fit into the deadline of a forwarded call.
+const TIMEOUT: Duration = Duration::from_secs(3);
+const RESPONSE_BYTES_MAX: usize = 1024 * 1024;
+/// The part of a refusal that an error shows.
+const EXCERPT_BYTES_MAX: usize = 200;
+
+/// The client. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct JsonClient(Client);
+
+impl JsonClient {
+    /// A client with these certificates and proxies.
+    ///
+    /// # Errors
+    /// If the certificates cannot be read.
+    pub fn new(files: TlsFiles, proxies: Proxies) -> Result<Self, Error> {
+        let builder = Client::builder()
+            .proxy(Arc::new(proxies).for_calls())
+            .tls_backend_preconfigured(TlsClient::with_files(&[], files)?.config(&["h2", "http/1.1"]))
+            .redirect(redirect::Policy::none())
+            .timeout(TIMEOUT);
+        builder.build().map(Self).map_err(Error::HttpClient)
+    }
+
+    /// Whether the client sends requests to `address`: it has `https`, or names this machine.
+    pub fn accepts(address: &str) -> bool {
+        let Ok(url) = Url::parse(address) else { return false };
+        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+        let is_local = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
+        url.scheme() == "https" || url.scheme() == "http" && is_local
+    }
+
+    /// Reads `address`, or posts a `form` to it.
+    ///
+    /// # Errors
+    /// The reason, for people.
+    pub async fn call(
+        &self,
+        address: &str,
+        authorization: Option<String>,
+        form: Option<String>,
+    ) -> Result<Value, String> {
+        if !Self::accepts(address) {
+            return Err(format!("{address} is not an address with https"));
+        }
+        let mut request = match form {
+            Some(form) => {
+                self.0.post(address).header(header::CONTENT_TYPE, "application/x-www-form-urlencoded").body(form)
+            }
+            None => self.0.get(address),
+        };
+        if let Some(authorization) = authorization {
+            request = request.header(header::AUTHORIZATION, authorization);
+        }
+        let mut response =
+            request.header(header::ACCEPT, "application/json").send().await.map_err(|error| chain(&error))?;
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(|error| chain(&error))? {
+            body.extend_from_slice(&chunk);
+            if body.len() > RESPONSE_BYTES_MAX {
+                return Err(format!("{address} responded with more than {RESPONSE_BYTES_MAX} bytes"));
+            }
+        }
+        if !response.status().is_success() {
+            let text = String::from_utf8_lossy(&body);
+            return Err(format!("{address} responded with {}: {}", response.status(), cut(&text, EXCERPT_BYTES_MAX)));
+        }
+        serde_json::from_slice(&body).map_err(|error| format!("{address} did not respond with JSON: {error}"))
+    }
+}

@@ -1,0 +1,62 @@
+//! Policies and their quotas.
+//!
+//! Invariant: a start is counted by the command that assigns the job. So quotas are exact across changes of the leader.
+
+use fleet_core::limits::{POLICIES_MAX, POLICY_NAMESPACES_MAX};
+use fleet_store::StateRead;
+use fleet_store::record::policy::applying;
+use fleet_store::record::{Policy, PolicyKey, Rate};
+use fleet_store::state::tables::POLICIES;
+use fleet_store::state::{access, jobs};
+
+use super::Event;
+use super::scope::{Halt, Scope};
+use super::transition::Transition;
+use crate::command::{ManagedObject, Outcome, Refusal};
+
+pub(super) fn put(
+    scope: &mut Scope<'_, '_>,
+    key: &PolicyKey,
+    quota: Option<Rate>,
+    calendar: Option<String>,
+) -> Result<Outcome, Halt> {
+    let known = scope.transaction.get(&POLICIES, key)?;
+    if known.is_none() && access::policies(scope.transaction)?.len() >= POLICIES_MAX {
+        return Err(Refusal::TooManyObjects { object: ManagedObject::Policy, max: POLICIES_MAX as u64 }.into());
+    }
+    let period = |quota: Option<Rate>| quota.map(|quota| quota.per_ms);
+    let counts = known.filter(|known| period(known.quota) == period(quota)).unwrap_or_default();
+    scope.transaction.put(&POLICIES, key, &Policy { quota, calendar, ..counts })?;
+    scope.emit(Event::PoliciesChanged);
+    Ok(Outcome::Done)
+}
+
+pub(super) fn delete(scope: &mut Scope<'_, '_>, key: &PolicyKey) -> Result<Outcome, Halt> {
+    if !scope.transaction.remove(&POLICIES, key)? {
+        return Ok(Outcome::Unchanged);
+    }
+    scope.emit(Event::PoliciesChanged);
+    Ok(Outcome::Done)
+}
+
+/// Counts the first start of a job, or refuses it. This must be the last check of a command.
+pub(super) fn count_start(scope: &mut Scope<'_, '_>, transition: &Transition) -> Result<(), Halt> {
+    let policies = if transition.job.attempt == 0 { access::policies(scope.transaction)? } else { Vec::new() };
+    if policies.is_empty() {
+        return Ok(());
+    }
+    let Some(spec) = jobs::spec(scope.transaction, transition.id)? else { return Ok(()) };
+    let namespace = &spec.workflow.namespace;
+    let quotas = || applying(&policies, namespace, &spec.capabilities).filter(|(_, policy)| policy.quota.is_some());
+    if quotas().any(|(_, policy)| policy.is_used_up(namespace, scope.now)) {
+        return Err(Refusal::QuotaUsed(transition.id).into());
+    }
+    for (key, mut policy) in quotas().cloned() {
+        policy.count(namespace, scope.now);
+        scope.transaction.put(&POLICIES, &key, &policy)?;
+        if policy.is_used_up(namespace, scope.now) || policy.started.len() >= POLICY_NAMESPACES_MAX {
+            scope.emit(Event::PoliciesChanged);
+        }
+    }
+    Ok(())
+}

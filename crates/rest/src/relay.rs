@@ -1,0 +1,154 @@
+//! Serves the pages and the API of a fleet on loopback, over the connection of a client. So a browser needs no certificate.
+//!
+//! Invariants: only the browser that redeemed the link is served. The link works once, and only through its button, so a
+//! preview does not use it up. The browser never receives the credential.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::http::{Method, StatusCode, header};
+use axum::response::{IntoResponse, Redirect, Response};
+use fleet_api::FleetClient;
+use fleet_core::{Error, ErrorKind};
+use fleet_http::session::{SESSION, cookie, is_same, protected};
+use fleet_http::{Bounds, problem};
+use hyper_util::rt::TokioIo;
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+use crate::origin::{other_machine, other_page};
+use crate::page::Page;
+use crate::sign_in::{HOME, error_page, field, redirect, secret};
+
+const LINK_PATH: &str = "/auth/link";
+const LINK_LIFETIME: Duration = Duration::from_secs(60);
+const CONNECTIONS_MAX: usize = 256;
+
+/// The server for one browser.
+pub struct Relay {
+    client: FleetClient,
+    link: Mutex<Link>,
+    session: String,
+    /// The connections to nodes. Each ends with its response or WebSocket.
+    tasks: Mutex<JoinSet<()>>,
+}
+
+/// The link with which a browser gets the session.
+struct Link {
+    code: String,
+    /// The end of its validity; `None` once it was used.
+    until: Option<Instant>,
+}
+
+impl Link {
+    fn new() -> Self {
+        Self { code: secret(), until: Some(Instant::now() + LINK_LIFETIME) }
+    }
+
+    fn accepts(&self, code: &str) -> bool {
+        self.until.is_some_and(|until| Instant::now() < until) && is_same(&self.code, code)
+    }
+}
+
+impl Relay {
+    /// A relay to the fleet of `client`, and the path of its link.
+    pub fn new(client: FleetClient) -> (Self, String) {
+        let link = Link::new();
+        let path = format!("{LINK_PATH}?code={}", link.code);
+        (Self { client, link: Mutex::new(link), session: secret(), tasks: Mutex::default() }, path)
+    }
+
+    /// Serves `listener` until it fails.
+    pub async fn serve(self, listener: TcpListener) -> std::io::Result<()> {
+        let routes = Router::new().fallback(answer).with_state(Arc::new(self));
+        let mut connections = JoinSet::new();
+        loop {
+            tokio::select! {
+                Some(_ended) = connections.join_next() => {}
+                accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => {
+                    let stop = std::future::pending();
+                    connections.spawn(fleet_http::connection(accepted?.0, routes.clone(), Bounds::default(), stop));
+                }
+            }
+        }
+    }
+
+    fn redeem(&self, request: Request) -> Response {
+        let head = request.into_parts().0;
+        let mut link = self.link.lock().unwrap_or_else(PoisonError::into_inner);
+        if !link.accepts(&field(head.uri.query().unwrap_or_default().as_bytes(), "code")) {
+            return refused("the link was used, or is older than a minute");
+        }
+        if head.method != Method::POST {
+            let form = "<p>This browser gets the rights of the credential that <code>fleetctl open</code> uses.\
+                <form method=post><button autofocus>Open Fleet</button></form>";
+            return Page::new("Sign in to Fleet", form).into_response();
+        }
+        link.until = None;
+        redirect(&head, (SESSION, &self.session), HOME)
+    }
+
+    async fn pass_on(&self, mut request: Request) -> Result<Response, Error> {
+        let failed = |source| Error::new(ErrorKind::Unavailable, "the node did not respond").with_source(source);
+        let stream = TokioIo::new(self.client.connect_http().await?);
+        let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await.map_err(failed)?;
+        // The response reports an error of its connection.
+        self.spawn(async move { drop(connection.with_upgrades().await) });
+        request.headers_mut().remove(header::COOKIE);
+        self.client.add_key(request.headers_mut());
+        let browser = hyper::upgrade::on(&mut request);
+        let mut response = sender.send_request(request).await.map_err(failed)?;
+        if response.status() == StatusCode::SWITCHING_PROTOCOLS {
+            let node = hyper::upgrade::on(&mut response);
+            self.spawn(async move {
+                let Ok((browser, node)) = tokio::try_join!(browser, node) else { return };
+                let _closed = tokio::io::copy_bidirectional(&mut TokioIo::new(browser), &mut TokioIo::new(node)).await;
+            });
+        }
+        Ok(response.map(Body::new))
+    }
+
+    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        let mut tasks = self.tasks.lock().unwrap_or_else(PoisonError::into_inner);
+        while tasks.try_join_next().is_some() {}
+        tasks.spawn(task);
+    }
+}
+
+async fn answer(State(relay): State<Arc<Relay>>, request: Request) -> Response {
+    let (headers, path) = (request.headers(), request.uri().path());
+    if let Some(reason) = other_machine(headers).or_else(|| other_page(request.method(), headers)) {
+        return problem(&Error::new(ErrorKind::PermissionDenied, reason));
+    }
+    if !cookie(SESSION, headers).is_some_and(|session| is_same(session, &relay.session)) {
+        return if path == LINK_PATH { relay.redeem(request) } else { refused("this browser has not used the link") };
+    }
+    // Especially not a webhook, which a link on any page could call.
+    if !path.starts_with("/api/") && !path.starts_with("/ws/") {
+        return Redirect::to(HOME).into_response();
+    }
+    let pass_on = |request| async { relay.pass_on(request).await.unwrap_or_else(|error| problem(&error)) };
+    protected(&relay.session, request, pass_on).await
+}
+
+fn refused(reason: &str) -> Response {
+    error_page(&Error::new(ErrorKind::Unauthenticated, reason).with_next_step("Run `fleetctl open` again."), "")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn link_expires_after_a_minute() {
+        let link = Link::new();
+        tokio::time::advance(Duration::from_secs(59)).await;
+        assert!(link.accepts(&link.code) && !link.accepts(""));
+        tokio::time::advance(Duration::from_secs(1)).await;
+        assert!(!link.accepts(&link.code));
+    }
+}

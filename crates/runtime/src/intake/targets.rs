@@ -1,0 +1,47 @@
+//! The namespaces, queue and site in which a workflow starts jobs, for the checks of scopes. Pure.
+
+use fleet_store::record::schedule::SCHEDULES_QUEUE;
+use fleet_workflow::Workflow;
+use fleet_workflow::dsl::call::Call;
+use fleet_workflow::dsl::call::function::Whereabouts;
+use fleet_workflow::dsl::run::{Run, RunTarget};
+use fleet_workflow::dsl::task::TaskKind;
+
+/// Where a workflow starts jobs.
+#[derive(Clone, Debug)]
+pub struct Targets {
+    /// The workflow, `namespace/name`.
+    pub workflow: String,
+    /// The namespaces of the workflows that it runs.
+    pub children: Vec<String>,
+    /// Whether it downloads functions while it runs. They could run any workflow.
+    pub loads_functions: bool,
+    /// The site that it names.
+    pub site: Option<String>,
+    /// The queue for the jobs of its schedule, if it has a schedule or names such a queue.
+    pub schedule_queue: Option<String>,
+}
+
+impl Targets {
+    pub(super) fn of(workflow: &Workflow) -> Self {
+        let (mut children, mut loads_functions) = (Vec::new(), false);
+        for task in workflow.all_tasks() {
+            match &task.kind {
+                TaskKind::Run(Run { target: RunTarget::Workflow(child), .. }) => children.push(child.namespace.clone()),
+                TaskKind::Call(Call::Function(call)) => {
+                    loads_functions |= matches!(call.whereabouts(), Whereabouts::File(_) | Whereabouts::Catalog { .. });
+                }
+                _ => {}
+            }
+        }
+        let document = &workflow.document;
+        let default_queue = workflow.schedule.as_ref().map(|_| SCHEDULES_QUEUE.to_owned());
+        Self {
+            workflow: format!("{}/{}", document.namespace, document.name),
+            children,
+            loads_functions,
+            site: document.fleet.site.clone(),
+            schedule_queue: document.fleet.schedule.queue.clone().or(default_queue),
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! Policies: set, list and delete. The scheduler and the state machine enforce them.
+
+use std::ops::RangeInclusive;
+
+use fleet_api::pb::v1;
+use fleet_core::limits::OBJECT_NAME_BYTES_MAX;
+use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_gateway::{Site, not_found, read_failed};
+use fleet_replication::command::AccessCommand;
+use fleet_schedule::Calendar;
+use fleet_store::record::policy::ANY;
+use fleet_store::record::{PolicyKey, Rate};
+use fleet_store::state::access;
+
+use super::change;
+use crate::fleet::is_name;
+
+/// The capabilities that name no host or secret.
+const CAPABILITIES: [&str; 9] =
+    [ANY, "container", "http", "kafka", "script", "script:js", "script:python", "secret", "shell"];
+/// From a second to 366 days.
+const PERIOD_MS: RangeInclusive<u64> = 1_000..=366 * 86_400_000;
+/// Every start of a job reads the policies.
+const CALENDAR_BYTES_MAX: usize = 4 * 1024;
+
+/// Creates or replaces a policy.
+pub(crate) async fn set(site: &Site, policy: v1::Policy) -> Result<v1::Policy, Error> {
+    check(&policy).map_err(|reason| Error::new(ErrorKind::InvalidInput, format!("set a policy: {reason}")))?;
+    let quota = policy.quota.map(|count| Rate { count, per_ms: policy.period_ms });
+    let calendar = Some(policy.calendar).filter(|calendar| !calendar.is_empty());
+    let key = (policy.namespace, policy.capability);
+    change(site, AccessCommand::PutPolicy { key: key.clone(), quota, calendar }).await?;
+    find(site, &key).await
+}
+
+fn check(policy: &v1::Policy) -> Result<(), String> {
+    let v1::Policy { namespace, capability, quota, period_ms, calendar, .. } = policy;
+    if namespace != ANY && !is_name(&namespace.to_ascii_lowercase()) {
+        return Err("the namespace must be the name of one, or `*` for each".to_owned());
+    }
+    let named = capability.strip_prefix("http:").or_else(|| capability.strip_prefix("secret:")).unwrap_or_default();
+    let is_plain = named.bytes().all(|byte| byte.is_ascii_graphic() && !b"*/".contains(&byte));
+    let has_name = is_plain && (1..=OBJECT_NAME_BYTES_MAX).contains(&named.len());
+    if !has_name && !CAPABILITIES.contains(&capability.as_str()) {
+        return Err(format!("the capability must be one of {}, http:HOST and secret:NAME", CAPABILITIES.join(", ")));
+    }
+    if quota.is_some() && !PERIOD_MS.contains(period_ms) {
+        return Err("the period of a quota must be from a second to 366 days".to_owned());
+    }
+    if calendar.len() > CALENDAR_BYTES_MAX {
+        return Err(format!("its calendar has at most {CALENDAR_BYTES_MAX} bytes"));
+    }
+    if calendar.is_empty() {
+        Ok(())
+    } else {
+        Calendar::from_json(calendar).map(drop).map_err(|error| error.to_string())
+    }
+}
+
+/// All policies with their counts.
+pub(crate) async fn list(site: &Site) -> Result<v1::ListPoliciesResponse, Error> {
+    let (rows, now) = (access::policies(&site.current_reader().await?).map_err(read_failed)?, SystemClock.now());
+    let policies = rows.into_iter().map(|((namespace, capability), policy)| v1::Policy {
+        namespace,
+        capability,
+        quota: policy.quota.map(|quota| quota.count),
+        period_ms: policy.quota.map_or(0, |quota| quota.per_ms),
+        started: policy.started_at(now).cloned().into_iter().flatten().collect(),
+        calendar: policy.calendar.unwrap_or_default(),
+    });
+    Ok(v1::ListPoliciesResponse { policies: policies.collect() })
+}
+
+/// Deletes a policy and returns it.
+pub(crate) async fn delete(site: &Site, request: v1::DeletePolicyRequest) -> Result<v1::Policy, Error> {
+    let key = (request.namespace, request.capability);
+    let policy = find(site, &key).await?;
+    change(site, AccessCommand::DeletePolicy(key)).await.map(|()| policy)
+}
+
+async fn find(site: &Site, (namespace, capability): &PolicyKey) -> Result<v1::Policy, Error> {
+    let mut policies = list(site).await?.policies.into_iter();
+    policies.find(|policy| policy.namespace == *namespace && policy.capability == *capability).ok_or_else(|| {
+        not_found("policy", &format!("{namespace} {capability}")).with_next_step("Run `fleetctl policy list` for all.")
+    })
+}

@@ -1,0 +1,115 @@
+//! The checks of scopes for workflows, queues and schedules.
+
+use fleet_api::methods::Method;
+use fleet_api::pb::v1;
+use fleet_core::{Error, ErrorKind};
+use fleet_runtime::Targets;
+use fleet_store::record::schedule::SCHEDULES_QUEUE;
+
+use super::{Answer, Call, or};
+use crate::elsewhere::other_site_meant;
+
+impl Call {
+    /// Checks a workflow file with the workflows that it runs. `None` if the request has no file.
+    pub(super) async fn file(&self, file: &[u8]) -> Result<Option<Targets>, Error> {
+        if file.is_empty() {
+            return Ok(None);
+        }
+        let targets = self.sources.service.intake.targets(file.to_vec()).await?;
+        self.namespace(&targets.workflow)?;
+        targets.children.iter().try_for_each(|namespace| self.namespace(namespace))?;
+        targets.site.iter().try_for_each(|site| self.site(site))?;
+        if targets.loads_functions && !self.scope.namespaces.is_empty() {
+            let refusal = self.scope.refusal("a downloaded function could run any workflow, so it");
+            return Err(refusal.with_next_step("Copy the function into `use.functions`."));
+        }
+        Ok(Some(targets))
+    }
+
+    /// All queues and sites share a namespace. So only a scope that names it may change its workflows.
+    pub(super) fn own_namespace(&self, workflow: &str) -> Result<(), Error> {
+        self.require(!self.scope.namespaces.is_empty(), "a change of the workflows in", workflow)?;
+        self.namespace(workflow)
+    }
+
+    pub(super) async fn deploy(&self, request: v1::DeployRequest) -> Result<(), Error> {
+        for file in &request.files {
+            let Some(targets) = self.file(file).await? else { continue };
+            self.own_namespace(&targets.workflow)?;
+            targets.schedule_queue.iter().try_for_each(|queue| self.queue(queue))?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn list_workflows(&self) -> Answer {
+        let is_own = |workflow: &v1::Workflow| self.scope.has_namespace(&workflow.namespace);
+        self.edited(&self.message, |page: &mut v1::ListWorkflowsResponse| page.workflows.retain(is_own)).await
+    }
+
+    /// All namespaces share a queue. So a scope with namespaces must name the queue to change it.
+    pub(super) fn own_queue(&self, name: &str) -> Result<(), Error> {
+        self.require(self.scope.has_whole_sites() || !self.scope.queues.is_empty(), "a change of queue", name)?;
+        self.queue(name)
+    }
+
+    pub(super) fn put_queue(&self, request: v1::PutQueueRequest) -> Result<(), Error> {
+        self.own_queue(&request.name)?;
+        request.rules.and_then(|rules| rules.workflow).map_or(Ok(()), |workflow| self.namespace(&workflow))
+    }
+
+    pub(super) async fn list_queues(&self) -> Answer {
+        let name = self.request::<v1::ListQueuesRequest>()?.name;
+        if !name.is_empty() {
+            self.queue(&name)?;
+        }
+        let is_own = |queue: &v1::Queue| self.scope.has_queue(&queue.name);
+        self.edited(&self.message, |page: &mut v1::ListQueuesResponse| page.queues.retain(is_own)).await
+    }
+
+    fn has_schedule(&self, schedule: &v1::Schedule) -> bool {
+        self.scope.has_jobs(&schedule.workflow, schedule.plan.as_ref().map_or("", |plan| plan.queue()), &schedule.site)
+    }
+
+    /// Refuses a schedule outside the scope. Returns whether the schedule exists.
+    pub(super) async fn schedule(&self, name: &str) -> Result<bool, Error> {
+        if name.is_empty() {
+            return Ok(false);
+        }
+        let request = v1::ListSchedulesRequest { name: name.to_owned(), ..v1::ListSchedulesRequest::default() };
+        let found: v1::ListSchedulesResponse = match self.read(Method::FleetListSchedules, request).await {
+            Err(error) if error.kind == ErrorKind::NotFound => return Ok(false),
+            found => found?,
+        };
+        self.require(found.schedules.iter().all(|schedule| self.has_schedule(schedule)), "schedule", name)?;
+        Ok(!found.schedules.is_empty())
+    }
+
+    pub(super) async fn put_schedule(&self, request: v1::PutScheduleRequest) -> Result<(), Error> {
+        let exists = self.schedule(&request.name).await?;
+        // The schedules of deployed workflows have such names.
+        if !exists && request.name.contains('/') {
+            self.namespace(&request.name)?;
+        }
+        let targets = self.file(&request.workflow).await?;
+        let (site, of_file) = targets.map(|targets| (targets.site, targets.schedule_queue)).unwrap_or_default();
+        // The service would send the request there, where the name may belong to another schedule.
+        let called =
+            other_site_meant(&self.head.headers, &self.sources.site)?.unwrap_or_else(|| self.sources.site.clone());
+        if let Some(site) = site.filter(|site| site != called.as_str()) {
+            return Err(Error::new(ErrorKind::InvalidInput, format!("the workflow runs at site {site}"))
+                .with_next_step(format!("Add `--site {site}`.")));
+        }
+        match request.plan.and_then(|plan| plan.queue).or(of_file) {
+            None if exists && !request.deployed && !request.create => Ok(()),
+            queue => self.queue(or(&queue.unwrap_or_default(), SCHEDULES_QUEUE)),
+        }
+    }
+
+    pub(super) async fn list_schedules(&self) -> Answer {
+        self.schedule(&self.request::<v1::ListSchedulesRequest>()?.name).await?;
+        self.edited(&self.message, |page: &mut v1::ListSchedulesResponse| {
+            page.schedules.retain(|one| self.has_schedule(one))
+        })
+        .await
+    }
+}

@@ -1,0 +1,136 @@
+//! People sign in with a password, at an OpenID provider, or with the link of `fleetctl open`.
+
+use std::path::PathBuf;
+use std::process::Stdio;
+
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::{Child, Command};
+
+use super::needs::{folder_with, is_installed};
+use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::tool::{Operator, text, until_api};
+
+/// `curl` with a file of cookies.
+struct Browser(PathBuf);
+
+#[derive(Debug)]
+struct Shown {
+    status: u16,
+    /// The address after all redirects.
+    address: String,
+    /// The headers of all responses, and the last body.
+    text: String,
+}
+
+impl Browser {
+    async fn open(&self, address: &str, flags: &[&str]) -> Shown {
+        let mut curl = Command::new("curl");
+        curl.args(["-siL", "--max-time", "40", "-w", "\n%{http_code} %{url_effective}", address]).args(flags);
+        let output = curl.arg("-b").arg(&self.0).arg("-c").arg(&self.0).output().await.expect("curl starts");
+        let output = String::from_utf8_lossy(&output.stdout);
+        let (text, (status, address)) =
+            output.rsplit_once('\n').and_then(|(text, end)| Some((text, end.split_once(' ')?))).expect("a summary");
+        Shown { status: status.parse().expect("a number"), address: address.to_owned(), text: text.to_owned() }
+    }
+
+    /// Posts to the API at `base`. That must need the CSRF token and the own origin.
+    async fn change(&self, base: &str, path: &str) {
+        let caller = self.open(&format!("{base}/api/v1/auth/me"), &[]).await;
+        let token =
+            caller.text.lines().find(|line| line.starts_with("x-csrf-token:")).unwrap_or_else(|| panic!("{caller:?}"));
+        for (flags, status) in [
+            (["-XPOST"].as_slice(), 403),
+            (&["-XPOST", "-H", "X-CSRF-Token: 0"], 403),
+            (&["-XPOST", "-H", token, "-H", "Origin: http://127.0.0.1:1"], 403),
+            (&["-XPOST", "-H", token], 200),
+        ] {
+            let shown = self.open(&format!("{base}/api/v1{path}"), flags).await;
+            assert_eq!(shown.status, status, "{flags:?}: {shown:?}");
+        }
+    }
+}
+
+/// Starts a server that prints its address.
+async fn start(command: &mut Command) -> (Child, String) {
+    let mut child = command.stdout(Stdio::piped()).kill_on_drop(true).spawn().expect("it starts");
+    let mut lines = BufReader::new(child.stdout.as_mut().expect("it is piped")).lines();
+    let line = tokio::time::timeout(START_BOUND, lines.next_line()).await.expect("it prints in time");
+    (child, line.expect("text").expect("a line"))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn password_and_link_give_a_browser_its_session() {
+    if !is_installed("curl") {
+        return;
+    }
+    let cluster = Cluster::start_secured("op-cookies", 1, 4).await;
+    let admin = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
+    let password = text(&admin.json(&["user", "create", "ann", "--role", "viewer"]).await["password"]);
+    until_api(cluster.nodes[0].http_port).await;
+    let (base, browser) = (format!("http://{}", cluster.nodes[0].http_address()), Browser(cluster.root().join("ann")));
+    let log_in = async |password: &str| {
+        browser.open(&format!("{base}/auth/login"), &["-d", &format!("username=ann&password={password}")]).await
+    };
+    assert_eq!(log_in("wrong").await.status, 401);
+    let shown = log_in(&password).await;
+    assert!(shown.status == 200 && shown.text.contains("HttpOnly; SameSite=Lax"), "{shown:?}");
+    browser.change(&base, "/auth/logout").await;
+    assert_eq!(browser.open(&format!("{base}/api/v1/jobs"), &[]).await.status, 401);
+    assert_eq!(log_in(&password).await.status, 200, "an ended session does not prevent a new one");
+
+    let key = admin.create_key("laptop", &["--role", "operator"]).await;
+    for caller in [admin.with_key(&key), admin] {
+        let (_relay, link) = start(&mut caller.command(&["open", "--no-browser"]).into()).await;
+        let base = link.split("/auth/").next().expect("an address");
+        assert!(browser.open(&link, &[]).await.text.contains("<button"));
+        assert_eq!(browser.open(&format!("{base}/api/v1/jobs"), &[]).await.status, 401, "only the button signs in");
+        let shown = browser.open(&link, &["-d", ""]).await;
+        assert!(shown.text.contains("Fleet HTTP API") && !shown.text.contains(&key), "{shown:?}");
+        assert_eq!(Browser(cluster.root().join("late")).open(&link, &["-d", ""]).await.status, 401);
+        browser.change(base, "/queues/default/pause").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn groups_at_a_real_provider_give_roles() {
+    let folder = folder_with("oidc-provider", "FLEET_OIDC_PROVIDER_DIR");
+    let Some(folder) = folder.filter(|_| is_installed("node") && is_installed("curl")) else { return };
+    let mut cluster = Cluster::new_secured("op-oidc", 4);
+    cluster.prepare_node(None);
+    let base = format!("http://{}", cluster.nodes[0].http_address());
+    let mut node = Command::new("node");
+    node.args(["--input-type=module", "-e", include_str!("provider.mjs")]).current_dir(folder);
+    let (_provider, issuer) = start(node.env("CALLBACK", format!("{base}/auth/callback"))).await;
+    let roles = "[{group: shop, role: developer, namespaces: [shop]}]";
+    let config = cluster.write_config(&format!(
+        "oidc: {{issuer: '{issuer}', client-id: fleet, client-secret: 'a+b/c d%', roles: {roles}}}"
+    ));
+    cluster.nodes[0].extra_arguments = vec!["--config".to_owned(), config];
+    cluster.start_node(0);
+    cluster.wait_until_serving(0).await;
+    until_api(cluster.nodes[0].http_port).await;
+
+    let (begin, me) = (format!("{base}/auth/oidc"), format!("{base}/api/v1/auth/me"));
+    let sign_in = async |name: &str| {
+        let browser = Browser(cluster.root().join(name));
+        let form = browser.open(&begin, &[]).await;
+        let consent = browser.open(&form.address, &["-d", &format!("prompt=login&login={name}&password=x")]).await;
+        (browser.open(&consent.address, &["-d", "prompt=consent"]).await, browser)
+    };
+    let (shown, browser) = sign_in("shop").await;
+    assert_eq!(shown.status, 200, "{shown:?}");
+    let caller = browser.open(&me, &[]).await.text;
+    assert!(
+        ["shop@example.com", "developer", r#""namespaces":["shop"]"#].iter().all(|part| caller.contains(part)),
+        "{caller}"
+    );
+
+    let (refused, guest) = sign_in("guest").await;
+    assert!(refused.status == 403 && refused.text.contains("no group of guest@example.com"), "{refused:?}");
+    assert!(guest.open(&refused.address, &[]).await.text.contains("invalid_grant"), "a code works once");
+    assert!(browser.open(&refused.address, &[]).await.text.contains("has not begun this sign-in"));
+
+    let admin = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
+    admin.must(&["user", "disable", "shop@example.com"]).await;
+    assert_eq!((browser.open(&me, &[]).await.status, browser.open(&begin, &[]).await.status), (401, 403));
+}
