@@ -21,7 +21,7 @@ use crate::live;
 use crate::operation::{Operation, Verb, parse, schema};
 use crate::origin::other_page;
 use crate::page::{self, Page};
-use crate::{mcp, openapi, operations, sign_in, socket};
+use crate::{legacy, mcp, openapi, operations, sign_in, socket};
 
 /// The start of all paths.
 pub const PREFIX: &str = "/api/v1";
@@ -64,6 +64,7 @@ pub fn routes(caller: impl Fn(&Extensions) -> Calls + Send + Sync + 'static, fee
     let (selection, callers) = (Arc::new(schema::<live::Selection>()), Arc::clone(&caller));
     let outside = Router::new()
         .route(mcp::PATH, post(assist))
+        .merge(legacy::routes(&caller))
         .merge(socket::routes(&caller, &feed))
         .merge(sign_in::routes(Arc::clone(&caller)));
     let follow = move |query: Query<Vec<Parameter>>, request: Request| {
@@ -124,6 +125,9 @@ async fn answer(
     // Refused before the body is read.
     calls.admit(operation.method)?;
     let body = if operation.verb == Verb::Get { Bytes::new() } else { read(body).await? };
+    if let Some(response) = legacy::instead_of(operation, &calls, &body).await {
+        return Ok(response);
+    }
     let mut input = input(&operation.input, own(path, operation.path), query, &body)?;
     if let Some((name, _)) = input.iter().find(|(_, value)| value.is_null() && operation.verb == Verb::Patch) {
         let error = Error::new(ErrorKind::InvalidInput, format!("{name}: `null` is not a value"));

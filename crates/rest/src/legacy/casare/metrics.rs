@@ -1,0 +1,124 @@
+//! The numbers and lists of the dashboard.
+
+use fleet_core::Error;
+use serde_json::{Value, json};
+
+use super::{STATUSES, native_workflow, now, robots, workflow_id};
+use crate::legacy::job::{ACTIVE, PENDING, WorkflowName, duration_ms, error_message};
+use crate::legacy::request::{Reply, Request, items, ok};
+
+/// Totals of the jobs that were submitted since midnight in UTC.
+#[derive(Clone, Copy, Default)]
+struct Today {
+    jobs: u32,
+    completed: u32,
+    failed: u32,
+    completed_ms: i64,
+}
+
+impl Today {
+    /// The totals of one robot or all. `None` if there are too many jobs to read.
+    async fn read(request: &Request, robot: Option<&Value>) -> Result<Option<Self>, Error> {
+        let mut today = Self::default();
+        let mut visit = |job: &Value| {
+            if robot.is_none_or(|robot| job["node"] == *robot) {
+                today.add(job);
+            }
+            true
+        };
+        let midnight = now().strftime("%Y-%m-%dT00:00:00Z").to_string();
+        Ok(request.scan("job", json!({ "since": midnight }), &mut visit).await?.then_some(today))
+    }
+
+    fn add(&mut self, job: &Value) {
+        self.jobs += 1;
+        match STATUSES.of(job) {
+            "completed" => {
+                self.completed += 1;
+                self.completed_ms += duration_ms(job).unwrap_or(0);
+            }
+            "failed" | "timeout" => self.failed += 1,
+            _ => {}
+        }
+    }
+
+    fn average_seconds(self) -> f64 {
+        self.completed_ms as f64 / 1000.0 / f64::from(self.completed.max(1))
+    }
+}
+
+pub(in crate::legacy) async fn fleet(request: Request) -> Reply {
+    let (status, nodes) = (request.run("status", json!({})).await?, request.run("node list", json!({})).await?);
+    let (nodes, today) = (items(&nodes["nodes"]), Today::read(&request, None).await?);
+    let robots = |wanted: &str| nodes.iter().filter(|node| robots::status(node) == wanted).count();
+    let jobs = |states: &[&str]| states.iter().filter_map(|state| status["jobs"][state].as_u64()).sum::<u64>();
+    ok(json!({
+        "total_robots": nodes.len(),
+        "active_robots": robots("busy"),
+        "idle_robots": robots("idle"),
+        "offline_robots": robots("offline"),
+        "total_jobs_today": today.map(|today| today.jobs),
+        "active_jobs": jobs(ACTIVE),
+        "queue_depth": jobs(PENDING),
+        "average_job_duration_seconds": today.map(Today::average_seconds),
+    }))
+}
+
+pub(in crate::legacy) async fn robots(request: Request) -> Reply {
+    ok(robots::selected(&request).await?.iter().map(robot_summary).collect())
+}
+
+pub(in crate::legacy) async fn robot(request: Request) -> Reply {
+    let mut robot = robot_summary(&robots::named(&request).await?);
+    let today = Today::read(&request, Some(&robot["robot_id"])).await?;
+    robot["memory_percent"] = Value::Null;
+    robot["jobs_completed_today"] = today.map(|today| today.completed).into();
+    robot["jobs_failed_today"] = today.map(|today| today.failed).into();
+    robot["average_job_duration_seconds"] = today.map(Today::average_seconds).into();
+    ok(robot)
+}
+
+fn robot_summary(robot: &Value) -> Value {
+    json!({
+        "robot_id": robot["robot_id"],
+        "hostname": robot["hostname"],
+        "status": robot["status"],
+        "cpu_percent": null,
+        "memory_mb": null,
+        "current_job_id": robot["current_job_ids"][0],
+        "last_heartbeat": null,
+    })
+}
+
+pub(in crate::legacy) async fn jobs(request: Request) -> Reply {
+    let workflow = request.optional("workflow_id")?.map(native_workflow);
+    let filter = json!({ "state": STATUSES.states(request.optional("status")?)?, "workflow": workflow });
+    let select = |job: &Value| Some(job_summary(job)).filter(|job| request.selects(job, &["robot_id"]));
+    ok(request.find("job", filter, request.limit(50)?, &select).await?.into())
+}
+
+pub(in crate::legacy) async fn job(request: Request) -> Reply {
+    let job = request.run("job get", json!({ "job": request.input["job"] })).await?;
+    let step =
+        |task: &Value| json!({ "node_id": task["name"], "status": task["state"], "duration_ms": duration_ms(task) });
+    let mut details = job_summary(&job);
+    details["claimed_at"] = job["startedAt"].clone();
+    details["error_message"] = error_message(&job).into();
+    details["error_type"] = job["error"]["type"].clone();
+    details["retry_count"] = job["failures"].clone();
+    details["node_executions"] = items(&job["tasks"]).iter().map(step).collect();
+    ok(details)
+}
+
+fn job_summary(job: &Value) -> Value {
+    json!({
+        "job_id": job["jobId"],
+        "workflow_id": workflow_id(job),
+        "workflow_name": WorkflowName::of(job).name,
+        "robot_id": job["node"],
+        "status": STATUSES.of(job),
+        "created_at": job["createdAt"],
+        "completed_at": job["endedAt"],
+        "duration_ms": duration_ms(job),
+    })
+}
