@@ -4,8 +4,9 @@ use std::process::Stdio;
 
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
+use tokio::task::JoinSet;
 
 use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::raw::tcp;
@@ -47,28 +48,31 @@ onload = async () => {
 
 /// Serves `page` until the browser reports the results. The browser sends the `cookie` to all ports of this machine.
 async fn results(listener: TcpListener, page: &str, cookie: &str) -> Value {
+    let head =
+        format!("HTTP/1.1 200 OK\r\nSet-Cookie: {cookie}; Path=/\r\nContent-Type: text/html\r\nConnection: close");
+    // Browsers also open connections that they never use.
+    let mut connections = JoinSet::new();
     loop {
-        let (mut stream, _) = listener.accept().await.expect("a connection");
-        let mut request = Vec::new();
-        let mut buffer = [0; 4_096];
-        let text = loop {
-            let length = stream.read(&mut buffer).await.expect("a request");
-            request.extend_from_slice(&buffer[..length]);
-            let text = String::from_utf8_lossy(&request).into_owned();
-            if length == 0 || text.starts_with("GET") && text.contains("\r\n\r\n") || text.ends_with('}') {
-                break text;
+        tokio::select! {
+            Ok((stream, _)) = listener.accept() => drop(connections.spawn(respond(stream, format!("{head}\r\n\r\n{page}")))),
+            Some(served) = connections.join_next() => {
+                let request = served.expect("it does not panic").unwrap_or_default();
+                if let Some((head, body)) = request.strip_prefix("POST /done").and_then(|rest| rest.split_once("\r\n\r\n")) {
+                    assert!(head.contains(cookie), "the browser has the cookie: {head}");
+                    return serde_json::from_str(body).expect("JSON");
+                }
             }
-        };
-        let head = format!(
-            "HTTP/1.1 200 OK\r\nSet-Cookie: {cookie}; Path=/\r\nContent-Type: text/html\r\nConnection: close\r\nContent-Length: {}",
-            page.len()
-        );
-        stream.write_all(format!("{head}\r\n\r\n{page}").as_bytes()).await.expect("it reads");
-        if let Some((_, body)) = text.strip_prefix("POST /done").and_then(|rest| rest.split_once("\r\n\r\n")) {
-            assert!(text.contains(cookie), "the browser has the cookie: {text}");
-            return serde_json::from_str(body).expect("JSON");
         }
     }
+}
+
+/// Sends `response`, and returns the request.
+async fn respond(mut stream: TcpStream, response: String) -> std::io::Result<String> {
+    let mut request = Vec::new();
+    let is_complete = |text: &[u8]| text.starts_with(b"GET") && text.ends_with(b"\r\n\r\n") || text.ends_with(b"}");
+    while !is_complete(&request) && stream.read_buf(&mut request).await? > 0 {}
+    stream.write_all(response.as_bytes()).await?;
+    Ok(String::from_utf8_lossy(&request).into_owned())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

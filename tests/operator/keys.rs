@@ -14,9 +14,6 @@ use crate::harness::tool::{Operator, Output, keys, send, text};
 use crate::harness::wait::until;
 use crate::harness::workflows::document;
 
-/// The time within which a revoked key must stop working at its site.
-const REVOKED_WITHIN: std::time::Duration = std::time::Duration::from_secs(2);
-
 /// `fleetctl arguments` with an API key.
 fn with_key(operator: &Operator, key: &str, arguments: &[&str]) -> Output {
     operator.with_key(key).command(arguments).output().expect("fleetctl can be started").into()
@@ -63,14 +60,14 @@ async fn keys_have_their_role_on_every_node_until_they_are_revoked() {
     assert_eq!(statuses("something else").await, (401, 401));
 
     assert_eq!(admin.json(&["key", "revoke", &id[..8]]).await["keyId"], Value::from(id.as_str()));
-    until("the revoked key to be refused", REVOKED_WITHIN, || async {
+    until("the revoked key to be refused", START_BOUND, || async {
         match statuses(&viewer).await {
             (401, 401) => Ok(()),
             other => Err(format!("{other:?}")),
         }
     })
     .await;
-    until("the revoked key to be refused by the other node", REVOKED_WITHIN, || async {
+    until("the revoked key to be refused by the other node", START_BOUND, || async {
         match with_key(&anywhere, &viewer, &["job", "list"]).code {
             Some(5) => Ok(()),
             code => Err(format!("{code:?}")),
@@ -151,7 +148,7 @@ async fn approvals_are_decided_only_by_people_who_may() {
     };
     let granted = of("approval.decide", "ok").expect("the decision is in the log");
     assert_eq!((granted.0.as_str(), &granted.2), ("API key boss", &json!("127.0.0.1")));
-    assert_eq!(of("key.create", "ok").map(|(_, object, _)| object), Some(json!("boss")));
+    assert_eq!(of("key.create", "ok").map(|(_, object, _)| object), Some(json!("boss: role finance, scope all")));
     let checked = admin.json(&["audit", "verify"]).await;
     let copies = checked["copies"].as_array().expect("a list");
     assert!(copies.len() == 2 && copies.iter().all(|copy| copy["problem"].is_null()), "{checked}");

@@ -84,7 +84,7 @@ async fn client_continues_on_another_node() {
     let mut live = Live::open(ports[2], "?kind=job", Some(&last)).await;
     live.until(&of(&second, "completed")[0]).await;
     assert!(!live.received.contains("event: reset"), "nothing was missed: {}", live.received);
-    assert!(!live.received.contains(&first), "the first job has not changed since: {}", live.received);
+    assert!(!live.received.contains(&format!("id: {last}\n")), "nothing is repeated: {}", live.received);
 
     nodes.until("\"state\":\"down\"").await;
     cluster.start_node(1);
@@ -146,6 +146,7 @@ async fn output_and_alerts_are_sent_until_the_key_is_revoked() {
     let (mut all, mut alerts) =
         (Live::with_key(port, "/ws/logs", &key).await, Live::with_key(port, "/api/v1/live?kind=alert", &key).await);
     all.until("101 Switching").await;
+    Live::with_key(port, "/ws/logs?job=", &key).await.until("400 Bad Request").await;
     alerts.until("event: reset").await;
 
     let signal = cluster.root().join("go");

@@ -1,7 +1,5 @@
 //! Every method with every role and kind of scope, over gRPC, HTTP and the protocol of assistants: the answers are those of the table of methods.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use fleet_api::methods::{Access, Method, Rules, Scoping};
 use fleet_api::roles::Role;
@@ -80,7 +78,6 @@ async fn every_role_may_do_what_the_table_of_methods_says() {
         let options = ClientOptions {
             endpoints: vec![endpoint.clone()],
             api_key: Some(key.parse().expect("a key")),
-            deadline: Duration::from_secs(2),
             ..ClientOptions::default()
         };
         let client = FleetClient::new(options).expect("a client");

@@ -105,7 +105,11 @@ async fn team_uses_only_its_own_objects() {
         caller.must(&words(&shop.fill(line))).await;
     }
     let child = json!({ "run": { "workflow": { "namespace": "bank", "name": "pay", "version": "1.0.0" } } });
+    admin.must(&["workflow", "deploy", &file(&cluster, "shop", "parent", &child)]).await;
+    admin.must(&words(&shop.fill("schedule create shop/pay FILE --every 1d --queue bank"))).await;
     for line in [
+        format!("submit {} --queue shop", file(&cluster, "shop", "outer", &json!({ "call": "parent:1.0.0@default" }))),
+        shop.fill("workflow deploy FILE"),
         format!("submit {} --queue shop", file(&cluster, "shop", "parent", &child)),
         format!(
             "submit {} --queue shop",
@@ -152,6 +156,17 @@ async fn session_has_the_current_scope_of_its_user() {
     }
     admin.must(&words("user set ann --sites plant")).await;
     refused(&ann, "job list").await;
+    admin.must(&words("user set ann --namespaces examples")).await;
+    let add = words("queue add default --workflow docs/examples/hello.yaml --data {} --idempotency-key k");
+    for caller in [&ann, &ann, &admin] {
+        caller.must(&add).await;
+    }
+    assert_eq!(
+        admin.json(&["job", "list"]).await["jobs"].as_array().map(Vec::len),
+        Some(3),
+        "each scope has its own ids"
+    );
+    ann.must(&words("workflow deploy docs/examples/hello.yaml")).await;
     admin.must(&words("user set ann --no-scope")).await;
     ann.must(&words("workflow deploy docs/examples/hello.yaml")).await;
 }

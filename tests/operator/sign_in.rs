@@ -63,8 +63,8 @@ async fn password_and_link_give_a_browser_its_session() {
     if !is_installed("curl") {
         return;
     }
-    let cluster = Cluster::start_secured("op-cookies", 1, 4).await;
-    let admin = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
+    let cluster = Cluster::start_secured("op-cookies", 2, 4).await;
+    let admin = Operator::at(cluster.nodes[1].endpoint()).with_credential(cluster.credential_file());
     let password = text(&admin.json(&["user", "create", "ann", "--role", "viewer"]).await["password"]);
     until_api(cluster.nodes[0].http_port).await;
     let (base, browser) = (format!("http://{}", cluster.nodes[0].http_address()), Browser(cluster.root().join("ann")));
@@ -78,7 +78,7 @@ async fn password_and_link_give_a_browser_its_session() {
     assert_eq!(browser.open(&format!("{base}/api/v1/jobs"), &[]).await.status, 401);
     assert_eq!(log_in(&password).await.status, 200, "an ended session does not prevent a new one");
 
-    let key = admin.create_key("laptop", &["--role", "operator"]).await;
+    let key = admin.create_key("laptop", &["--role", "admin"]).await;
     for caller in [admin.with_key(&key), admin] {
         let (_relay, link) = start(&mut caller.command(&["open", "--no-browser"]).into()).await;
         let base = link.split("/auth/").next().expect("an address");
@@ -88,6 +88,10 @@ async fn password_and_link_give_a_browser_its_session() {
         assert!(shown.text.contains("Fleet HTTP API") && !shown.text.contains(&key), "{shown:?}");
         assert_eq!(Browser(cluster.root().join("late")).open(&link, &["-d", ""]).await.status, 401);
         browser.change(base, "/queues/default/pause").await;
+        let keys = format!("{base}/api/v1/keys");
+        assert_eq!(browser.open(&keys, &[]).await.status, 200, "also through a node that does not lead");
+        browser.change(base, "/auth/logout").await;
+        assert_eq!(browser.open(&keys, &[]).await.status, 401);
     }
 }
 

@@ -66,6 +66,9 @@ fn next_step(error: &Error) -> Option<String> {
         }
         ErrorKind::DeadlineExceeded => "The request may still take effect. Check its result before you repeat it.",
         ErrorKind::ResourceExhausted => "Try again later.",
+        ErrorKind::Unauthenticated if error.message.ends_with("was revoked") => {
+            "Use the credential that has replaced it, or ask an administrator for a new one."
+        }
         ErrorKind::Unauthenticated => {
             "Copy `admin.json` from the data directory of the fleet's first node, and select it with `--credential FILE`."
         }

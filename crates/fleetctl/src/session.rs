@@ -21,7 +21,7 @@ const REFUSED_MAX: Duration = Duration::from_secs(1);
 /// The same for new work, which should survive the restart of a node.
 const RESTART_MAX: Duration = Duration::from_secs(5);
 
-/// The variable with an API key. It is used instead of the default credential file.
+/// The variable with an API key. It is used instead of a credential file, unless `--credential` names one.
 const API_KEY: &str = "FLEET_API_KEY";
 
 /// The context of every command that uses a fleet.
@@ -35,7 +35,8 @@ impl Session {
     /// Reads the credential, if one exists, and creates a client. Sends nothing yet.
     pub(crate) fn new(global: &Global) -> Result<Self, Error> {
         let home = std::env::var_os("HOME").map(PathBuf::from);
-        let api_key = std::env::var(API_KEY).ok().filter(|key| !key.is_empty() && global.credential.is_none());
+        let has_flag = global.credential != std::env::var_os("FLEET_CREDENTIAL").map(PathBuf::from);
+        let api_key = std::env::var(API_KEY).ok().filter(|key| !key.is_empty() && !has_flag);
         let api_key: Option<ApiKey> = api_key.map(|key| key.parse()).transpose()?;
         // The flag already has the value of the environment variable.
         let path = credential::locate(global.credential.as_deref(), None, home.as_deref());

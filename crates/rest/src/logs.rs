@@ -14,17 +14,20 @@ use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt};
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 
 use crate::calls::Calls;
 use crate::feed::{Feed, Kind};
-use crate::socket::parts;
+use crate::socket::{NORMAL, closing, code, parts};
 
 /// The pause after all followed jobs were read.
 const PAUSE: Duration = Duration::from_millis(500);
-/// Jobs that one client follows at the same time.
-const FOLLOWED_MAX: u32 = 256;
+/// Jobs of one client that run, or have ended and are not read yet. One more fits into a page of a list.
+const FOLLOWED_MAX: u32 = 999;
 /// Jobs whose output is not read now. A client remembers so many, to repeat no output.
 const RESTING_MAX: usize = 2_048;
+/// Reads of all clients at the same time.
+static READS: Semaphore = Semaphore::const_new(4);
 /// The states in which a job may print.
 const ACTIVE: [&str; 3] = ["assigned", "running", "stopping"];
 
@@ -36,8 +39,7 @@ pub(crate) fn follow(feed: &Feed, calls: Calls, job: String) -> BoxStream<'stati
         (!job.is_empty()).then(|| Followed { job, is_active: true, ..Followed::default() }).into_iter().collect();
     let reader = Reader { calls, changes, since_ms, jobs, resting: VecDeque::new(), turns: 0 };
     let read = |mut reader: Reader| async move {
-        let events =
-            reader.next().await.unwrap_or_else(|error| vec![event("end", &json!({ "reason": error.message }))]);
+        let events = reader.next().await.unwrap_or_else(|error| vec![closing(code(error.kind), &error.message)]);
         Some((stream::iter(events), reader))
     };
     stream::unfold(reader, read).flatten().boxed()
@@ -72,10 +74,17 @@ impl Reader {
             self.turns = self.jobs.len();
         }
         let Some(mut followed) = self.jobs.pop_front() else { return Ok(Vec::new()) };
-        let request = v1::GetLiveLogsRequest { job: followed.job.clone(), from: followed.from.take() };
-        let mut response = match self.calls.fleet(FleetClient::get_live_logs, request).await {
+        let request = v1::GetLiveLogsRequest { job: followed.job.clone(), from: followed.from.clone() };
+        let _turn = READS.acquire().await;
+        let mut response = match self.calls.fleet_once(FleetClient::get_live_logs, request).await {
             Err(error) if error.kind == ErrorKind::NotFound && self.changes.is_some() => {
                 v1::GetLiveLogsResponse { has_ended: true, ..Default::default() }
+            }
+            // The leader or the job's site may be back at the next turn.
+            Err(error) if error.kind.is_retryable() => {
+                self.turns -= 1;
+                self.jobs.push_back(followed);
+                return Ok(Vec::new());
             }
             response => response?,
         };
@@ -88,7 +97,7 @@ impl Reader {
         let described = |chunk: &v1::LogChunk| {
             let mut view = json!(views::LogChunk::from(chunk));
             view["jobId"] = json!(followed.job);
-            event("log", &view)
+            Bytes::from(format!("event: log\ndata: {view}\n\n"))
         };
         let mut events: Vec<Bytes> =
             chunks.iter().filter(|chunk| chunk.at_ms >= self.since_ms).map(described).collect();
@@ -96,7 +105,7 @@ impl Reader {
         if has_more || followed.is_active && !has_ended {
             self.jobs.push_back(followed);
         } else if self.changes.is_none() {
-            events.push(event("done", &json!({ "reason": "the job has ended" })));
+            events.push(closing(NORMAL, "the job has ended"));
         } else {
             self.resting.push_front(followed);
             self.resting.truncate(RESTING_MAX);
@@ -145,8 +154,4 @@ impl Reader {
 
 fn too_many() -> Error {
     Error::new(ErrorKind::ResourceExhausted, "too slow, or too many jobs: follow one with `?job=ID`")
-}
-
-fn event(name: &str, data: &Value) -> Bytes {
-    format!("event: {name}\ndata: {data}\n\n").into()
 }

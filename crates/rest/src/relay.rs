@@ -3,15 +3,18 @@
 //! Invariants: only the browser that redeemed the link is served. The link works once, and only through its button, so a
 //! preview does not use it up. The browser never receives the credential.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use axum::Router;
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
+use axum::{Json, Router};
 use fleet_api::FleetClient;
+use fleet_api::pb::v1;
+use fleet_api::views::Caller;
 use fleet_core::{Error, ErrorKind};
 use fleet_http::session::{SESSION, cookie, is_same, protected};
 use fleet_http::{Bounds, problem};
@@ -23,6 +26,7 @@ use tokio::time::Instant;
 use crate::origin::{other_machine, other_page};
 use crate::page::Page;
 use crate::sign_in::{HOME, error_page, field, redirect, secret};
+use crate::{PREFIX, operations};
 
 const LINK_PATH: &str = "/auth/link";
 const LINK_LIFETIME: Duration = Duration::from_secs(60);
@@ -33,6 +37,8 @@ pub struct Relay {
     client: FleetClient,
     link: Mutex<Link>,
     session: String,
+    /// Whether the browser has signed out.
+    has_ended: AtomicBool,
     /// The connections to nodes. Each ends with its response or WebSocket.
     tasks: Mutex<JoinSet<()>>,
 }
@@ -59,7 +65,16 @@ impl Relay {
     pub fn new(client: FleetClient) -> (Self, String) {
         let link = Link::new();
         let path = format!("{LINK_PATH}?code={}", link.code);
-        (Self { client, link: Mutex::new(link), session: secret(), tasks: Mutex::default() }, path)
+        (
+            Self {
+                client,
+                link: Mutex::new(link),
+                session: secret(),
+                has_ended: AtomicBool::new(false),
+                tasks: Mutex::default(),
+            },
+            path,
+        )
     }
 
     /// Serves `listener` until it fails.
@@ -93,8 +108,17 @@ impl Relay {
     }
 
     async fn pass_on(&self, mut request: Request) -> Result<Response, Error> {
-        let failed = |source| Error::new(ErrorKind::Unavailable, "the node did not respond").with_source(source);
-        let stream = TokioIo::new(self.client.connect_http().await?);
+        let path = request.uri().path().strip_prefix(PREFIX).unwrap_or_default().to_owned();
+        if request.method() == Method::POST && path == "/auth/logout" {
+            self.has_ended.store(true, Ordering::Relaxed);
+            return Ok(Json(Caller::from(&self.client.get_caller(v1::GetCallerRequest {}).await?)).into_response());
+        }
+        let failed = |source| {
+            Error::new(ErrorKind::Unavailable, "the node closed the connection")
+                .with_source(source)
+                .with_next_step("Check your credential with `fleetctl whoami`.")
+        };
+        let stream = TokioIo::new(self.client.connect_http(needs_leader(&path)).await?);
         let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await.map_err(failed)?;
         // The response reports an error of its connection.
         self.spawn(async move { drop(connection.with_upgrades().await) });
@@ -124,6 +148,9 @@ async fn answer(State(relay): State<Arc<Relay>>, request: Request) -> Response {
     if let Some(reason) = other_machine(headers).or_else(|| other_page(request.method(), headers)) {
         return problem(&Error::new(ErrorKind::PermissionDenied, reason));
     }
+    if relay.has_ended.load(Ordering::Relaxed) {
+        return refused("the session has ended");
+    }
     if !cookie(SESSION, headers).is_some_and(|session| is_same(session, &relay.session)) {
         return if path == LINK_PATH { relay.redeem(request) } else { refused("this browser has not used the link") };
     }
@@ -133,6 +160,12 @@ async fn answer(State(relay): State<Arc<Relay>>, request: Request) -> Response {
     }
     let pass_on = |request| async { relay.pass_on(request).await.unwrap_or_else(|error| problem(&error)) };
     protected(&relay.session, request, pass_on).await
+}
+
+/// Whether `path` is about objects for which only the leader accepts a certificate.
+fn needs_leader(path: &str) -> bool {
+    let mut proven = operations::all().iter().filter(|operation| operation.method.rules().is_proven);
+    proven.any(|operation| operation.path.split('/').nth(1) == path.split('/').nth(1))
 }
 
 fn refused(reason: &str) -> Response {

@@ -17,6 +17,8 @@ use futures_util::stream::BoxStream;
 use futures_util::{SinkExt, Stream, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use tokio::sync::Semaphore;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
@@ -26,19 +28,34 @@ use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig
 
 use crate::calls::Calls;
 use crate::feed::{Feed, Kind};
+use crate::input::{Text, input};
 use crate::live::method;
 use crate::logs;
+use crate::operation::{parse, schema};
 use crate::router::Caller;
-use crate::sign_in::field;
 
 /// Longest message of a client. Clients only send `ping`.
 const MESSAGE_BYTES_MAX: usize = 4_096;
 /// Longest reason that a frame can have.
 const REASON_BYTES_MAX: usize = 123;
+/// The code of a socket that has sent everything.
+pub(crate) const NORMAL: u16 = 1000;
 /// Open sockets.
 static OPEN: LazyLock<Arc<Semaphore>> = LazyLock::new(|| Arc::new(Semaphore::new(HTTP_CONNECTIONS_MAX)));
 
 type Socket = WebSocketStream<TokioIo<Upgraded>>;
+
+/// The parameters of `/ws/logs`.
+#[derive(Deserialize, JsonSchema)]
+struct LogFilter {
+    #[serde(default)]
+    job: Text,
+}
+
+/// The event that closes a socket.
+pub(crate) fn closing(code: u16, reason: &str) -> Bytes {
+    format!("event: close\ndata: {}\n\n", serde_json::json!([code, reason])).into()
+}
 
 /// The routes of all sockets.
 pub(crate) fn routes(caller: &Caller, feed: &Feed) -> Router {
@@ -50,8 +67,13 @@ pub(crate) fn routes(caller: &Caller, feed: &Feed) -> Router {
     };
     let logs = |State((caller, feed)): State<(Caller, Feed)>, request: Request| async move {
         let calls = caller(request.extensions());
-        let job = field(request.uri().query().unwrap_or_default().as_bytes(), "job");
-        open(&calls, Method::FleetGetLiveLogs, logs::follow(&feed, calls.clone(), job), request)
+        let query = form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes()).into_owned();
+        match input(&schema::<LogFilter>(), [], query, b"").and_then(|filter| parse(filter.into())) {
+            Ok(LogFilter { job }) => {
+                open(&calls, Method::FleetGetLiveLogs, logs::follow(&feed, calls.clone(), job.0), request)
+            }
+            Err(error) => problem(&error),
+        }
     };
     Router::new()
         .route("/ws/jobs", changes(Kind::Job))
@@ -109,10 +131,11 @@ fn open(calls: &Calls, method: Method, events: BoxStream<'static, Bytes>, reques
 }
 
 /// The code for a refused caller, as earlier systems used it.
-fn code(kind: ErrorKind) -> u16 {
+pub(crate) fn code(kind: ErrorKind) -> u16 {
     match kind {
         ErrorKind::Unauthenticated => 4001,
         ErrorKind::PermissionDenied => 4003,
+        ErrorKind::NotFound | ErrorKind::InvalidInput | ErrorKind::ResourceExhausted => CloseCode::Policy.into(),
         _ => 4503,
     }
 }
@@ -131,7 +154,7 @@ async fn serve(socket: &mut Socket, events: impl Stream<Item = Bytes>) -> Option
                 None => return Some((4503, "this node is stopping".to_owned())),
                 Some(None) => Message::Ping(Bytes::new()),
                 Some(Some(("end", reason))) => return Some((CloseCode::Policy.into(), reason.to_owned())),
-                Some(Some(("done", reason))) => return Some((CloseCode::Normal.into(), reason.to_owned())),
+                Some(Some(("close", end))) => return serde_json::from_str(end).ok(),
                 Some(Some((name, data))) => Message::text(format!("{{\"type\":\"{name}\",\"data\":{data}}}")),
             },
         };

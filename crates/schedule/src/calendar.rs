@@ -123,6 +123,11 @@ impl Calendar {
         Ok(local.to_zoned(self.zone.clone()).map_err(|_| wrong())?.timestamp())
     }
 
+    /// Whether its hours pass midnight.
+    pub fn is_at_night(&self) -> bool {
+        self.closes < self.opens
+    }
+
     fn is_working_day(&self, date: Date) -> bool {
         has(self.days, date.weekday().to_sunday_zero_offset())
             && !self.holidays.contains(&date)
@@ -140,7 +145,7 @@ impl Calendar {
             }
             let local = self.zone.to_datetime(at);
             let minute = i16::from(local.hour()) * 60 + i16::from(local.minute());
-            let is_at_night = self.closes < self.opens;
+            let is_at_night = self.is_at_night();
             // A night belongs to the day on which it begins.
             if is_at_night && minute < self.closes && self.is_working_day(local.date().yesterday().ok()?) {
                 return from_jiff(at);

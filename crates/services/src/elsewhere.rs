@@ -172,10 +172,10 @@ async fn pass_on(others: &OtherSites, site: &SiteName, request: Request<Body>) -
     };
     let message = only_message(request.into_body()).await?;
     let patience = timeout.map_or(PATIENCE_MAX, |timeout| timeout.min(PATIENCE_MAX));
-    // Only a site that demands the key receives it.
+    // Only a site that demands the key for a change receives it.
     let call = Call { method, key: key.filter(|_| method.rules().is_proven), message: &message };
     match others.ask_bytes(site, &call, patience).await {
-        Err(error) if error.kind == ErrorKind::Unauthenticated && call.key != key => {
+        Err(error) if error.kind == ErrorKind::Unauthenticated && method.rules().is_mutating && call.key != key => {
             others.ask_bytes(site, &Call { key, ..call }, patience).await
         }
         answer => answer,

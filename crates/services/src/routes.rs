@@ -233,8 +233,9 @@ fn calls(
             }
             let checked = access::check(Protocol::Client, method.path(), &caller);
             checked.map_err(|error| match error.kind {
-                ErrorKind::Unauthenticated => Error::new(error.kind, "a valid API key is required")
-                    .with_next_step("Send it as `Authorization: Bearer KEY` or `X-API-Key: KEY`."),
+                ErrorKind::Unauthenticated => Error::new(error.kind, "a valid API key is required").with_next_step(
+                    "Send it as `Authorization: Bearer KEY` or `X-API-Key: KEY`, or sign in at `/auth/login`.",
+                ),
                 _ => error,
             })
         };

@@ -86,7 +86,8 @@ async fn check(sources: Arc<Sources>, inner: Transport, scope: Scope, request: R
         Method::FleetGetLogs => call.about_job(|request: &mut v1::GetLogsRequest| &mut request.job).await,
         Method::FleetGetLiveLogs => call.about_job(|request: &mut v1::GetLiveLogsRequest| &mut request.job).await,
         Method::FleetControlJob => call.about_job(|request: &mut v1::ControlJobRequest| &mut request.job).await,
-        Method::FleetRetryJob => call.about_job(|request: &mut v1::RetryJobRequest| &mut request.job).await,
+        Method::FleetRetryJob => call.retry().await,
+        Method::FleetControlSchedule => call.control_schedule().await,
         Method::FleetControlLease => call.about_job(|request: &mut v1::ControlLeaseRequest| &mut request.job).await,
         Method::OutboxRecall => call.about_job(|request: &mut v1::RecallRequest| &mut request.job).await,
         Method::OutboxAbandon => call.about_job(|request: &mut v1::AbandonRequest| &mut request.job).await,
@@ -122,9 +123,6 @@ impl Call {
             Method::FleetPutQueue => self.put_queue(self.request()?),
             Method::FleetControlQueue => self.own_queue(&self.request::<v1::ControlQueueRequest>()?.name),
             Method::FleetPutSchedule => self.put_schedule(self.request()?).await,
-            Method::FleetControlSchedule => {
-                self.schedule(&self.request::<v1::ControlScheduleRequest>()?.name).await.map(drop)
-            }
             Method::FleetListTicks => self.schedule(&self.request::<v1::ListTicksRequest>()?.schedule).await.map(drop),
             Method::FleetPutTrigger => self.file(&self.request::<v1::PutTriggerRequest>()?.workflow).await.map(drop),
             Method::FleetSubscribe => self.site(&self.request::<v1::SubscribeRequest>()?.site),

@@ -12,6 +12,7 @@ use tower::ServiceExt;
 use super::FleetClient;
 use super::retry::Repeat;
 use crate::connect::NodeStream;
+use crate::pb::v1::ListNodesRequest;
 use crate::status::{failure_in, status_of};
 
 impl FleetClient {
@@ -45,9 +46,16 @@ impl FleetClient {
         }
     }
 
-    /// A connection for HTTP/1.1 to the first node that responds.
-    pub async fn connect_http(&self) -> Result<NodeStream, Error> {
+    /// A connection for HTTP/1.1 to the first node that responds. With `to_leader`, a client without an API key tries the leader first.
+    pub async fn connect_http(&self, to_leader: bool) -> Result<NodeStream, Error> {
         let (connector, endpoints) = (self.shared.connector.for_http()?, &self.shared.endpoints);
+        if to_leader
+            && self.shared.api_key.is_none()
+            && let Some(leader) = self.list_nodes(ListNodesRequest {}).await?.nodes.iter().find(|node| node.leader)
+            && let Ok(stream) = connector.dial(&leader.address).await
+        {
+            return Ok(stream);
+        }
         let preferred = self.shared.preferred.load(Ordering::Relaxed);
         let mut result = Err(Error::new(ErrorKind::InvalidInput, "the client has no endpoint"));
         for (position, address) in endpoints.iter().enumerate().cycle().skip(preferred).take(endpoints.len()) {

@@ -12,7 +12,7 @@ use fleet_workflow::dsl::task::TaskKind;
 pub struct Targets {
     /// The workflow, `namespace/name`.
     pub workflow: String,
-    /// The namespaces of the workflows that it runs.
+    /// The deployed workflows that it runs, `namespace/name` or `namespace/name:version`.
     pub children: Vec<String>,
     /// Whether it downloads functions while it runs. They could run any workflow.
     pub loads_functions: bool,
@@ -25,16 +25,20 @@ pub struct Targets {
 impl Targets {
     pub(super) fn of(workflow: &Workflow) -> Self {
         let (mut children, mut loads_functions) = (Vec::new(), false);
+        let document = &workflow.document;
         for task in workflow.all_tasks() {
             match &task.kind {
-                TaskKind::Run(Run { target: RunTarget::Workflow(child), .. }) => children.push(child.namespace.clone()),
-                TaskKind::Call(Call::Function(call)) => {
-                    loads_functions |= matches!(call.whereabouts(), Whereabouts::File(_) | Whereabouts::Catalog { .. });
+                TaskKind::Run(Run { target: RunTarget::Workflow(child), .. }) => {
+                    children.push(named(&child.namespace, &child.name, &child.version))
                 }
+                TaskKind::Call(Call::Function(call)) => match call.whereabouts() {
+                    Whereabouts::Own(_) => {}
+                    Whereabouts::Fleet { name, version } => children.push(named(&document.namespace, name, version)),
+                    Whereabouts::File(_) | Whereabouts::Catalog { .. } => loads_functions = true,
+                },
                 _ => {}
             }
         }
-        let document = &workflow.document;
         let default_queue = workflow.schedule.as_ref().map(|_| SCHEDULES_QUEUE.to_owned());
         Self {
             workflow: format!("{}/{}", document.namespace, document.name),
@@ -44,4 +48,8 @@ impl Targets {
             schedule_queue: document.fleet.schedule.queue.clone().or(default_queue),
         }
     }
+}
+
+fn named(namespace: &str, name: &str, version: &str) -> String {
+    if version == "latest" { format!("{namespace}/{name}") } else { format!("{namespace}/{name}:{version}") }
 }

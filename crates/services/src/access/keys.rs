@@ -310,3 +310,9 @@ fn all(state: &StateReader) -> Result<Vec<Known>, Error> {
     keys.sort_by_key(|key| std::cmp::Reverse(key.row.created_at));
     Ok(keys)
 }
+
+/// A new key without its secret, for the audit log.
+pub(crate) fn described(created: &v1::CreateKeyResponse) -> String {
+    let key = created.info.clone().unwrap_or_default();
+    format!("{}: role {}, scope {}", key.name, key.role, Scope::from(key.scope))
+}

@@ -44,6 +44,10 @@ fn check(policy: &v1::Policy) -> Result<(), String> {
     if !has_name && !CAPABILITIES.contains(&capability.as_str()) {
         return Err(format!("the capability must be one of {}, http:HOST and secret:NAME", CAPABILITIES.join(", ")));
     }
+    let has_port = named.contains(':') && !named.ends_with(']');
+    if capability.starts_with("http:") && (has_port || named.contains(char::is_uppercase)) {
+        return Err("write the host in lower case and without a port".to_owned());
+    }
     if quota.is_some() && !PERIOD_MS.contains(period_ms) {
         return Err("the period of a quota must be from a second to 366 days".to_owned());
     }
@@ -83,4 +87,11 @@ async fn find(site: &Site, (namespace, capability): &PolicyKey) -> Result<v1::Po
     policies.find(|policy| policy.namespace == *namespace && policy.capability == *capability).ok_or_else(|| {
         not_found("policy", &format!("{namespace} {capability}")).with_next_step("Run `fleetctl policy list` for all.")
     })
+}
+
+/// A policy in one line, for the audit log.
+pub(crate) fn described(policy: &v1::Policy) -> String {
+    let quota =
+        policy.quota.map_or_else(|| "no quota".to_owned(), |count| format!("{count} per {} ms", policy.period_ms));
+    format!("{} {}: {quota} {}", policy.namespace, policy.capability, policy.calendar).trim_end().to_owned()
 }

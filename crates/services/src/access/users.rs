@@ -155,10 +155,13 @@ pub(crate) async fn admit(site: &Site, keeper: &TrustKeeper, person: Person) -> 
     let state = site.current_reader().await?;
     roles::rights(&state, &role)?;
     let (known, user) = row::<UserRow>(&state, AccessKind::User, &name)?.unzip();
+    // The name changes with the email address.
+    let users = rows::<UserRow>(&state, AccessKind::User)?;
+    let is_disabled = users.iter().any(|(.., user)| user.is_disabled && user.subject.as_ref() == Some(&subject));
     drop(state);
     let refused = |why: &str| Error::new(ErrorKind::PermissionDenied, format!("user `{name}` {why}"));
     let user = match user {
-        Some(user) if user.is_disabled => return Err(refused("is disabled")),
+        _ if is_disabled => return Err(refused("is disabled")),
         Some(user) if user.subject.as_ref() != Some(&subject) => return Err(refused("belongs to another account")),
         user => UserRow { role, scope, subject: Some(subject), ..user.unwrap_or_default() },
     };
@@ -298,6 +301,18 @@ fn random_password() -> Result<String, Error> {
 fn fill(bytes: &mut [u8]) -> Result<(), Error> {
     let failed = |source| Error::new(ErrorKind::Internal, "draw random bytes").with_source(source);
     aws_lc_rs::rand::fill(bytes).map_err(failed)
+}
+
+/// The changes in `request`, for the audit log.
+pub(crate) fn described(request: &v1::PutUserRequest) -> String {
+    let changes = [
+        request.create.then(|| "created".to_owned()),
+        request.reset.then(|| "new password".to_owned()),
+        request.disabled.map(|is_disabled| if is_disabled { "disabled" } else { "enabled" }.to_owned()),
+        request.role.as_ref().map(|role| format!("role {role}")),
+        request.scope.is_some().then(|| format!("scope {}", Scope::from(request.scope.clone()))),
+    ];
+    format!("{}: {}", request.name, changes.into_iter().flatten().collect::<Vec<_>>().join(", "))
 }
 
 #[cfg(test)]

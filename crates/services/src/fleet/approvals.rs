@@ -6,11 +6,12 @@
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::fleet_client::FleetClient;
 use fleet_api::roles::Role;
+use fleet_api::status::status_of;
 use fleet_core::limits::FORM_DATA_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, JobId, SiteName};
 use fleet_gateway::forward::answer;
 use fleet_gateway::{check_gate, not_found, read_failed};
-use fleet_replication::command::{Action, ApprovalCommand, Outcome};
+use fleet_replication::command::{ACCESS_VERSION, Action, ApprovalCommand, Outcome};
 use fleet_store::StateReader;
 use fleet_store::record::{Approval, Content, DEFAULT_QUEUE, Payload};
 use fleet_store::state::listing::Found;
@@ -37,6 +38,11 @@ impl FleetService {
         request: Request<v1::DecideApprovalRequest>,
     ) -> Result<Response<v1::DecideApprovalResponse>, Status> {
         let (here, caller) = (self.clone(), PeerIdentity::of_request(request.extensions()));
+        if matches!(caller, PeerIdentity::Key(_)) {
+            // An older leader would not check the approvers.
+            let check = |reader| check_gate(&reader, ACCESS_VERSION, "knows API keys", "decide an approval");
+            self.site.reader().and_then(check).map_err(|error| status_of(&error))?;
+        }
         let local = |request| here.decide_here(caller, request);
         answer(&self.site, request, local, FleetClient::decide_approval).await
     }

@@ -18,6 +18,7 @@ use fleet_store::{StateRead, StateReader};
 use fleet_workflow::machine::event::ErrorObject;
 use serde::de::IgnoredAny;
 use serde_json::json;
+use tokio::sync::Semaphore;
 
 use super::FleetService;
 use super::approvals::NOTE_BYTES_MAX;
@@ -30,6 +31,8 @@ const WORKER_BYTES_MAX: usize = 128;
 const PROPOSED_MAX: usize = 64;
 /// The oldest suitable jobs of a queue among which priorities count.
 const COMPARED_MAX: usize = 1_000;
+/// Searches at the same time. Workers that poll a site with a long backlog must leave processors for its leader.
+static SEARCHES: Semaphore = Semaphore::const_new(1);
 
 impl FleetService {
     pub(super) async fn claim_here(self, request: v1::ClaimJobRequest) -> Result<v1::ClaimJobResponse, Error> {
@@ -41,7 +44,13 @@ impl FleetService {
         if !request.queue.is_empty() {
             super::queues::queue(&reader, &request.queue)?;
         }
-        let found = tokio::task::spawn_blocking(move || claimable(&reader, &request)).await;
+        drop(reader);
+        let (turn, reader) = (SEARCHES.acquire().await, self.site.reader()?);
+        let search = move || {
+            let _turn = turn;
+            claimable(&reader, &request)
+        };
+        let found = tokio::task::spawn_blocking(search).await;
         let found = found.map_err(|source| Error::new(ErrorKind::Internal, "select jobs").with_source(source))?;
         let jobs = found.map_err(read_failed)?;
         if jobs.is_empty() {

@@ -116,7 +116,7 @@ impl Fleet for FleetService {
         let here = self.clone();
         let local =
             |request: v1::CreateKeyRequest| async move { keys::create(&here.site, &here.keeper, request).await };
-        answer(&self.site, request, local, FleetClient::create_key).await
+        Ok(audit::about(answer(&self.site, request, local, FleetClient::create_key).await?, keys::described))
     }
 
     async fn list_keys(&self, request: Request<v1::ListKeysRequest>) -> Result<Response<v1::ListKeysResponse>, Status> {
@@ -177,7 +177,8 @@ impl Fleet for FleetService {
     async fn put_user(&self, request: Request<v1::PutUserRequest>) -> Result<Response<v1::PutUserResponse>, Status> {
         let here = self.clone();
         let local = |request: v1::PutUserRequest| async move { users::set(&here.site, request).await };
-        answer(&self.site, request, local, FleetClient::put_user).await
+        let change = users::described(request.get_ref());
+        Ok(audit::about(answer(&self.site, request, local, FleetClient::put_user).await?, |_| change))
     }
 
     async fn list_users(
@@ -211,7 +212,8 @@ impl Fleet for FleetService {
     }
 
     async fn put_policy(&self, request: Request<v1::Policy>) -> Result<Response<v1::Policy>, Status> {
-        answer(&self.site, request, |r| policies::set(&self.site, r), FleetClient::put_policy).await
+        let response = answer(&self.site, request, |r| policies::set(&self.site, r), FleetClient::put_policy).await?;
+        Ok(audit::about(response, policies::described))
     }
 
     async fn list_policies(
@@ -222,7 +224,9 @@ impl Fleet for FleetService {
     }
 
     async fn delete_policy(&self, request: Request<v1::DeletePolicyRequest>) -> Result<Response<v1::Policy>, Status> {
-        answer(&self.site, request, |r| policies::delete(&self.site, r), FleetClient::delete_policy).await
+        let response =
+            answer(&self.site, request, |r| policies::delete(&self.site, r), FleetClient::delete_policy).await?;
+        Ok(audit::about(response, policies::described))
     }
 
     async fn list_audit(

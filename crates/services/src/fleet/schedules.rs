@@ -9,8 +9,8 @@ use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SiteName, SystemClock, 
 use fleet_gateway::forward::answer;
 use fleet_gateway::{check_gate, not_found, read_failed};
 use fleet_node::schedules::next_tick;
-use fleet_replication::command::{Action, ScheduleCommand};
-use fleet_schedule::Recurrence;
+use fleet_replication::command::{ACCESS_VERSION, Action, ScheduleCommand};
+use fleet_schedule::{Calendar, Recurrence};
 use fleet_store::StateReader;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{
@@ -217,6 +217,9 @@ impl FleetService {
             }
         };
         let settings = plan::merged(base, request.plan.clone().unwrap_or_default());
+        if Calendar::from_json(settings.calendar()).is_ok_and(|calendar| calendar.is_at_night()) {
+            check_gate(reader, ACCESS_VERSION, "knows hours that pass midnight", "use this calendar")?;
+        }
         let queue = settings.queue.as_deref().filter(|queue| !queue.is_empty()).unwrap_or(SCHEDULES_QUEUE);
         let can_be_missing = [DEFAULT_QUEUE, SCHEDULES_QUEUE].contains(&queue);
         if !can_be_missing && queues::queue(reader, queue).map_err(read_failed)?.is_none() {

@@ -5,9 +5,10 @@
 use fleet_api::methods::Method;
 use fleet_api::pb::v1;
 use fleet_api::views::job_id;
-use fleet_core::Error;
+use fleet_core::{Error, JobId};
 use fleet_store::record::DEFAULT_QUEUE;
 use prost::Message;
+use uuid::{Uuid, Version};
 
 use super::{Answer, Call, or};
 use crate::elsewhere::message::good;
@@ -37,6 +38,23 @@ impl Call {
         Ok(self.pass(&request.encode_to_vec()).await)
     }
 
+    /// Replaces a derived id for a new job by one that only this scope has. The caller could otherwise take the id that a child
+    /// job or an idempotency key of another namespace will have.
+    pub(super) fn separate(&self, id: &mut Vec<u8>) {
+        if let Ok(derived) = Uuid::from_slice(id)
+            && derived.get_version() == Some(Version::Custom)
+        {
+            *id = JobId::of_child(JobId::from_bytes(derived.into_bytes()), &self.scope.to_string()).as_bytes().to_vec();
+        }
+    }
+
+    pub(super) async fn retry(&self) -> Answer {
+        let mut request: v1::RetryJobRequest = self.request()?;
+        request.job = self.job(&request.job).await?;
+        self.separate(request.from.as_mut().map_or(&mut request.new_job_id, |from| &mut from.new_job_id));
+        Ok(self.pass(&request.encode_to_vec()).await)
+    }
+
     pub(super) async fn submit(&self) -> Answer {
         let mut request: v1::SubmitRequest = self.request()?;
         self.queue(or(&request.queue, DEFAULT_QUEUE))?;
@@ -46,6 +64,7 @@ impl Call {
             request.site = named.unwrap_or_else(|| self.sources.site.to_string());
         }
         self.site(&request.site)?;
+        self.separate(&mut request.job_id);
         Ok(self.pass(&request.encode_to_vec()).await)
     }
 
@@ -62,6 +81,7 @@ impl Call {
             }
         }
         self.file(&request.workflow).await?;
+        request.items.iter_mut().for_each(|item| self.separate(&mut item.job_id));
         Ok(self.pass(&request.encode_to_vec()).await)
     }
 

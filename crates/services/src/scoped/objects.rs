@@ -1,13 +1,19 @@
 //! The checks of scopes for workflows, queues and schedules.
 
+use std::collections::BTreeSet;
+
 use fleet_api::methods::Method;
 use fleet_api::pb::v1;
 use fleet_core::{Error, ErrorKind};
 use fleet_runtime::Targets;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
+use prost::Message;
 
 use super::{Answer, Call, or};
 use crate::elsewhere::other_site_meant;
+
+/// Most workflows that are checked for one file.
+const DESCENDANTS_MAX: usize = 256;
 
 impl Call {
     /// Checks a workflow file with the workflows that it runs. `None` if the request has no file.
@@ -17,13 +23,42 @@ impl Call {
         }
         let targets = self.sources.service.intake.targets(file.to_vec()).await?;
         self.namespace(&targets.workflow)?;
-        targets.children.iter().try_for_each(|namespace| self.namespace(namespace))?;
         targets.site.iter().try_for_each(|site| self.site(site))?;
-        if targets.loads_functions && !self.scope.namespaces.is_empty() {
-            let refusal = self.scope.refusal("a downloaded function could run any workflow, so it");
-            return Err(refusal.with_next_step("Copy the function into `use.functions`."));
+        if !self.scope.namespaces.is_empty() {
+            self.descendants(targets.clone()).await?;
         }
         Ok(Some(targets))
+    }
+
+    /// Checks the namespaces of all workflows that `first` runs, also through others.
+    async fn descendants(&self, first: Targets) -> Result<(), Error> {
+        let (mut open, mut seen) = (vec![first], BTreeSet::new());
+        while let Some(targets) = open.pop() {
+            if targets.loads_functions {
+                let refusal = self.scope.refusal("a downloaded function could run any workflow, so it");
+                return Err(refusal.with_next_step("Copy the function into `use.functions`."));
+            }
+            for child in targets.children {
+                self.namespace(&child)?;
+                if seen.insert(child.clone()) {
+                    open.extend(self.deployed(&child).await?);
+                }
+                if seen.len() > DESCENDANTS_MAX {
+                    return Err(self
+                        .scope
+                        .refusal(format_args!("a workflow that runs more than {DESCENDANTS_MAX} others")));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Where a deployed workflow starts jobs; `None` if it is not deployed.
+    async fn deployed(&self, workflow: &str) -> Result<Option<Targets>, Error> {
+        match self.sources.service.deployed_file(workflow).await {
+            Err(error) if error.kind == ErrorKind::NotFound => Ok(None),
+            file => self.sources.service.intake.targets(file?).await.map(Some),
+        }
     }
 
     /// All queues and sites share a namespace. So only a scope that names it may change its workflows.
@@ -37,6 +72,12 @@ impl Call {
             let Some(targets) = self.file(file).await? else { continue };
             self.own_namespace(&targets.workflow)?;
             targets.schedule_queue.iter().try_for_each(|queue| self.queue(queue))?;
+            // The new version replaces or removes the schedule of the last one.
+            self.schedule(&targets.workflow).await?;
+            self.deployed(&targets.workflow)
+                .await?
+                .and_then(|last| last.site)
+                .map_or(Ok(()), |site| self.site(&site))?;
         }
         Ok(())
     }
@@ -99,10 +140,17 @@ impl Call {
             return Err(Error::new(ErrorKind::InvalidInput, format!("the workflow runs at site {site}"))
                 .with_next_step(format!("Add `--site {site}`.")));
         }
-        match request.plan.and_then(|plan| plan.queue).or(of_file) {
+        match request.plan.and_then(|plan| plan.queue) {
             None if exists && !request.deployed && !request.create => Ok(()),
-            queue => self.queue(or(&queue.unwrap_or_default(), SCHEDULES_QUEUE)),
+            queue => self.queue(or(&queue.or(of_file).unwrap_or_default(), SCHEDULES_QUEUE)),
         }
+    }
+
+    pub(super) async fn control_schedule(&self) -> Answer {
+        let mut request: v1::ControlScheduleRequest = self.request()?;
+        self.schedule(&request.name).await?;
+        self.separate(&mut request.job_id);
+        Ok(self.pass(&request.encode_to_vec()).await)
     }
 
     pub(super) async fn list_schedules(&self) -> Answer {
