@@ -53,5 +53,23 @@ fn main() -> ExitCode {
     if let Some(count) = number("BLINKS") {
         return if runs::blinks(count) { ExitCode::SUCCESS } else { ExitCode::FAILURE };
     }
+    if !is_selected(env::args().skip(1)) {
+        return ExitCode::SUCCESS;
+    }
     runs::suite()
+}
+
+/// Whether the arguments of `cargo test` select the suite. It counts as one test, `simulation`.
+fn is_selected(mut arguments: impl Iterator<Item = String>) -> bool {
+    let matches = |filter: &String| "simulation".contains(filter);
+    let (mut wanted, mut skipped) = (Vec::new(), Vec::new());
+    while let Some(argument) = arguments.next() {
+        match argument.as_str() {
+            "--skip" => skipped.extend(arguments.next()),
+            "--test-threads" | "--color" | "--format" => drop(arguments.next()),
+            flag if flag.starts_with('-') => {}
+            _ => wanted.push(argument),
+        }
+    }
+    (wanted.is_empty() || wanted.iter().any(matches)) && !skipped.iter().any(matches)
 }
