@@ -80,6 +80,7 @@ const COMMANDS: [&str; 19] = [
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn team_uses_only_its_own_objects() {
     let cluster = Cluster::start_secured("op-scopes", 2, 4).await;
+    cluster.leader(&[0, 1]).await;
     let port = cluster.nodes[1].http_port;
     let admin = Operator::at(cluster.nodes[1].endpoint()).with_credential(cluster.credential_file());
     let key = admin.create_key("shop", &words("--role operator --namespaces shop --queues shop")).await;

@@ -64,6 +64,7 @@ async fn password_and_link_give_a_browser_its_session() {
         return;
     }
     let cluster = Cluster::start_secured("op-cookies", 2, 4).await;
+    cluster.leader(&[0, 1]).await;
     let admin = Operator::at(cluster.nodes[1].endpoint()).with_credential(cluster.credential_file());
     let password = text(&admin.json(&["user", "create", "ann", "--role", "viewer"]).await["password"]);
     until_api(cluster.nodes[0].http_port).await;

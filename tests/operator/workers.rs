@@ -43,6 +43,7 @@ async fn submit(admin: &Operator, queue: &str) -> String {
 async fn only_the_holder_of_a_lease_ends_its_job() {
     const LONG: u64 = 600_000;
     let cluster = Cluster::start_secured("op-workers", 2, 4).await;
+    cluster.leader(&[0, 1]).await;
     let (port, client) = (cluster.nodes[1].http_port, cluster.client());
     let admin = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
     admin.until_accepted(&["queue", "create", "letters", "--retries", "1", "--retry-delay", "0s"]).await;
