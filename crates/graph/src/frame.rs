@@ -1,0 +1,86 @@
+//! Places the columns of an open group inside its frame, and connects them to its heading and its lower edge.
+
+use crate::drawing::{BOX_HEIGHT, Card, Drawing, GAP, Shape, Stroke};
+use crate::task::Nesting;
+
+/// Space between a frame and its content, and between columns. A line fits into its middle.
+const PADDING: i32 = 20;
+/// A fork with more branches shows them below each other, because a page scrolls better in that direction.
+const SIDE_BY_SIDE_MAX: usize = 4;
+/// The top of the first nested box.
+const TOP: i32 = BOX_HEIGHT + GAP;
+
+/// Draws a frame. It is at least as high as `card`.
+pub(crate) fn around<'a>(mut card: Card<'a>, nesting: Nesting, columns: Vec<Drawing<'a>>) -> Drawing<'a> {
+    let is_stacked = columns.len() > SIDE_BY_SIDE_MAX;
+    let mut drawing = if is_stacked { stacked(columns) } else { side_by_side(nesting, columns) };
+    let (axis, join) = (drawing.axis, drawing.height);
+    drawing.height = card.height.max(join + PADDING / 2 + 2);
+    if drawing.continues {
+        drawing.line(Stroke::Plain, &[(axis, join), (axis, drawing.height)]);
+    }
+    if drawing.continues && nesting == Nesting::Loop {
+        drawing.line(Stroke::Jump, &[(axis, join), (PADDING / 2, join), (PADDING / 2, BOX_HEIGHT)]);
+    }
+    (card.width, card.height) = (drawing.width, drawing.height);
+    drawing.shapes.insert(0, ((0, 0), Shape::Card(card)));
+    drawing
+}
+
+/// The result ends at the line that joins the columns.
+fn side_by_side(nesting: Nesting, columns: Vec<Drawing<'_>>) -> Drawing<'_> {
+    let join = TOP + columns.iter().map(|column| column.height).max().unwrap_or(0) + GAP - 4;
+    let mut drawing = Drawing { height: join, ..Drawing::default() };
+    let (mut left, mut axes, mut exits) = (PADDING, Vec::new(), Vec::new());
+    for (number, column) in columns.into_iter().enumerate() {
+        let axis = left + column.axis;
+        let is_catch = nesting == Nesting::Try && number == 1;
+        let stroke = if column.shapes.is_empty() { Stroke::Plain } else { Stroke::Arrow };
+        drawing.line(if is_catch { Stroke::Jump } else { stroke }, &[(axis, BOX_HEIGHT), (axis, TOP)]);
+        if is_catch {
+            drawing.label((axis + 8, BOX_HEIGHT + 15), "catch");
+        }
+        if column.continues {
+            drawing.line(Stroke::Plain, &[(axis, TOP + column.height), (axis, join)]);
+            exits.push(axis);
+        }
+        axes.push(axis);
+        let width = column.width;
+        drawing.place((left, TOP), column);
+        left += width + PADDING;
+    }
+    let (first, last) = (axes.first().copied().unwrap_or(0), axes.last().copied().unwrap_or(0));
+    drawing.axis = if nesting == Nesting::Fork { (first + last) / 2 } else { first };
+    drawing.width = left;
+    if let (Some(first), Some(last)) = (exits.first(), exits.last()) {
+        drawing.line(Stroke::Plain, &[(drawing.axis.min(*first), join), (drawing.axis.max(*last), join)]);
+        drawing.continues = true;
+    }
+    drawing
+}
+
+/// A line on the left starts the branches, and a line on the right joins them.
+fn stacked(columns: Vec<Drawing<'_>>) -> Drawing<'_> {
+    let (start, left) = (PADDING / 2, PADDING + 8);
+    let width = left + columns.iter().map(|column| column.width).max().unwrap_or(0) + left;
+    let (mut top, mut last_entry, mut first_exit) = (BOX_HEIGHT + PADDING / 2, BOX_HEIGHT, None);
+    let mut drawing = Drawing { width, axis: width / 2, ..Drawing::default() };
+    for column in columns {
+        last_entry = top + BOX_HEIGHT / 2;
+        drawing.line(Stroke::Arrow, &[(start, last_entry), (left, last_entry)]);
+        let (axis, bottom) = (left + column.axis, top + column.height);
+        if column.continues {
+            let exit = bottom + PADDING;
+            drawing.line(Stroke::Plain, &[(axis, bottom), (axis, exit), (width - start, exit)]);
+            first_exit = first_exit.or(Some(exit));
+        }
+        drawing.place((left, top), column);
+        top = bottom + PADDING + PADDING / 2;
+    }
+    drawing.line(Stroke::Plain, &[(start, BOX_HEIGHT), (start, last_entry)]);
+    if let Some(exit) = first_exit {
+        drawing.line(Stroke::Plain, &[(width - start, exit), (width - start, top), (drawing.axis, top)]);
+    }
+    (drawing.height, drawing.continues) = (top, first_exit.is_some());
+    drawing
+}

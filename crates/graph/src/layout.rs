@@ -1,0 +1,97 @@
+//! Places the tasks of a list below each other. Boxes never overlap, and lines never enter a box.
+
+use std::ops::Range;
+
+use crate::drawing::{BOX_HEIGHT, BOX_WIDTH, Card, Drawing, GAP, Shape, Stroke};
+use crate::fold::{self, Folding};
+use crate::frame;
+use crate::lanes::Lanes;
+use crate::task::{Nesting, Target, Task};
+
+/// Space around the graph.
+const MARGIN: i32 = 16;
+/// Radius of the dots at the start and the end.
+pub(crate) const DOT_RADIUS: i32 = 5;
+
+/// The whole graph, with its start and end.
+pub(crate) fn workflow<'a>(tasks: &'a [Task], folding: &Folding<'_>) -> Drawing<'a> {
+    let body = list(tasks, folding);
+    let (axis, top) = (MARGIN + body.axis, MARGIN + 2 * DOT_RADIUS + GAP);
+    let (bottom, continues) = (top + body.height, body.continues);
+    let mut drawing = Drawing { width: body.width + 2 * MARGIN, height: bottom + MARGIN, axis, ..Drawing::default() };
+    drawing.shapes.push(((axis, MARGIN + DOT_RADIUS), Shape::Dot));
+    drawing.line(if tasks.is_empty() { Stroke::Plain } else { Stroke::Arrow }, &[(axis, top - GAP), (axis, top)]);
+    drawing.place((MARGIN, top), body);
+    if continues {
+        drawing.line(Stroke::Arrow, &[(axis, bottom), (axis, bottom + GAP)]);
+        drawing.shapes.push(((axis, bottom + GAP + DOT_RADIUS), Shape::Dot));
+        drawing.height += GAP + 2 * DOT_RADIUS;
+    }
+    drawing
+}
+
+fn list<'a>(tasks: &'a [Task], folding: &Folding<'_>) -> Drawing<'a> {
+    column(tasks, &folding.rows(tasks), Lanes::new(tasks), folding)
+}
+
+/// Draws some consecutive rows of a list.
+fn column<'a>(tasks: &'a [Task], rows: &[Range<usize>], mut lanes: Lanes, folding: &Folding<'_>) -> Drawing<'a> {
+    let draw = |range: &Range<usize>| match &tasks[range.clone()] {
+        [task] => single(task, lanes.height(range.start), folding),
+        _ => run(tasks, range, folding),
+    };
+    let parts: Vec<Drawing<'a>> = rows.iter().map(draw).collect();
+    let axis = parts.iter().map(|part| part.axis).max().unwrap_or(BOX_WIDTH / 2);
+    let mut drawing = Drawing { width: BOX_WIDTH, axis, continues: true, ..Drawing::default() };
+    for (number, (range, part)) in rows.iter().zip(parts).enumerate() {
+        if number > 0 {
+            if drawing.continues {
+                drawing.line(Stroke::Arrow, &[(axis, drawing.height), (axis, drawing.height + GAP)]);
+            }
+            drawing.height += GAP;
+        }
+        let (left, top) = (axis - part.axis, drawing.height);
+        lanes.locate(range.start, (left + part.width, top));
+        drawing.width = drawing.width.max(left + part.width);
+        drawing.height += part.height;
+        drawing.place((left, top), part);
+        let onward = tasks[range.end - 1].ways.iter().find(|way| way.target == Target::Index(range.end));
+        drawing.continues = onward.is_some();
+        if let Some(way) = onward {
+            drawing.label((axis + 8, drawing.height + 15), &way.label);
+        }
+    }
+    lanes.draw(&mut drawing);
+    drawing
+}
+
+fn single<'a>(task: &'a Task, height_min: i32, folding: &Folding<'_>) -> Drawing<'a> {
+    let inner = fold::inner(task);
+    let fold = (!inner.is_empty()).then(|| folding.decide(&task.pointer, &inner));
+    let is_open = fold.as_ref().is_some_and(|fold| fold.is_open);
+    let card = Card { width: BOX_WIDTH, height: height_min.max(BOX_HEIGHT), task: Some(task), inner, fold };
+    if !is_open {
+        return closed(card);
+    }
+    frame::around(card, task.nesting, task.columns.iter().map(|tasks| list(tasks, folding)).collect())
+}
+
+/// Draws a part of a run. Its key is the pointer of its list and its indexes, such as `/do/0-14`.
+fn run<'a>(tasks: &'a [Task], range: &Range<usize>, folding: &Folding<'_>) -> Drawing<'a> {
+    let inner: Vec<&Task> = tasks[range.clone()].iter().collect();
+    let first = tasks[range.start].pointer.as_str();
+    let parent = first.rsplitn(3, '/').last().unwrap_or_default();
+    let fold = folding.decide(&format!("{parent}/{}-{}", range.start, range.end - 1), &inner);
+    let is_open = fold.is_open;
+    let card = Card { width: BOX_WIDTH, height: BOX_HEIGHT, task: None, inner, fold: Some(fold) };
+    if !is_open {
+        return closed(card);
+    }
+    let rows: Vec<_> = range.clone().map(|index| index..index + 1).collect();
+    frame::around(card, Nesting::Sequence, vec![column(tasks, &rows, Lanes::default(), folding)])
+}
+
+fn closed(card: Card<'_>) -> Drawing<'_> {
+    let (width, height) = (card.width, card.height);
+    Drawing { width, height, axis: width / 2, continues: true, shapes: vec![((0, 0), Shape::Card(card))] }
+}

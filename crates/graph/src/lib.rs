@@ -1,0 +1,98 @@
+//! Draws a workflow as SVG, from top to bottom. No I/O.
+//!
+//! The steps: `read` turns a file into tasks, `fold` decides which groups are closed, `layout` places boxes and lines,
+//! and `svg` writes them. The image has presentation attributes and no CSS, so it works as a file and under a strict
+//! content security policy. Recursion is bounded by the nesting limit of [`fleet_workflow::source`].
+
+mod drawing;
+mod fold;
+mod frame;
+mod lanes;
+mod layout;
+mod read;
+mod ritual;
+mod svg;
+mod task;
+mod text;
+
+use std::collections::BTreeMap;
+
+use fleet_workflow::{Problem, Severity, source};
+
+use crate::task::Task;
+
+/// Maximum number of tasks and jumps in a graph.
+pub const ELEMENTS_MAX: usize = 10_000;
+
+/// The tasks of a workflow, ready to draw.
+#[derive(Clone, Debug)]
+pub struct Graph {
+    name: String,
+    tasks: Vec<Task>,
+}
+
+/// The state and the links of one drawing.
+#[derive(Default)]
+pub struct View<'a> {
+    /// The state of each task, by JSON pointer. If there are none, the graph shows no states.
+    pub marks: BTreeMap<String, Mark>,
+    /// The pointer of the highlighted task. The groups around it are always open.
+    pub selected: Option<&'a str>,
+    /// Returns the link of a task for its pointer.
+    pub link: Option<&'a dyn Fn(&str) -> String>,
+    /// The keys of the groups that the user has opened or closed.
+    pub toggled: Vec<String>,
+    /// Returns the link that adds a key to `toggled`, or removes it. Without it, all groups start open.
+    pub toggle_link: Option<&'a dyn Fn(&str) -> String>,
+}
+
+/// The state of a task in a job.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Mark {
+    /// The name of the state, such as `running`.
+    pub state: String,
+    /// The number of times that the task has started.
+    pub runs: u32,
+}
+
+impl Graph {
+    /// Reads a workflow file, a job definition or a Demon ritual. The content need not be valid.
+    ///
+    /// # Errors
+    /// If the file is neither JSON nor YAML, or exceeds [`ELEMENTS_MAX`].
+    pub fn from_file(file: &[u8]) -> Result<Graph, Vec<Problem>> {
+        let parsed = if file.len() > source::MAX_BYTES { source::parse_definition(file) } else { source::parse(file) };
+        let root = parsed.map_err(|error| problem(error.pointer, error.position, error.message))?.root;
+        let tasks = match root.get("states") {
+            Some(states) if root.get("do").is_none() => ritual::states(states),
+            _ => read::workflow(&root),
+        };
+        let elements: usize = task::all(&tasks).iter().map(|task| task.ways.len().max(1)).sum();
+        if elements > ELEMENTS_MAX {
+            let message = format!("cannot draw {elements} tasks and jumps: the maximum is {ELEMENTS_MAX}");
+            return Err(problem(String::new(), root.position, message));
+        }
+        let name = read::text(root.get("document").unwrap_or(&root), &["name"]).or_else(|| read::text(&root, &["id"]));
+        Ok(Graph { name: name.unwrap_or_default().to_owned(), tasks })
+    }
+
+    /// Draws the graph. The result is one `svg` element, for a page or a file.
+    pub fn svg(&self, view: &View<'_>) -> String {
+        let folding = fold::Folding::new(view, self.len());
+        svg::write(self, &layout::workflow(&self.tasks, &folding), view)
+    }
+
+    /// The number of tasks, including nested ones.
+    pub fn len(&self) -> usize {
+        self.tasks.iter().map(|task| 1 + task.inner_count).sum()
+    }
+
+    /// Whether there are no tasks.
+    pub fn is_empty(&self) -> bool {
+        self.tasks.is_empty()
+    }
+}
+
+fn problem(pointer: String, position: source::Position, message: String) -> Vec<Problem> {
+    vec![Problem { pointer, line: position.line, column: position.column, message, severity: Severity::Error }]
+}
