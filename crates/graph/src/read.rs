@@ -59,7 +59,8 @@ fn list(parent: &Node, pointer: &str, path: &[&str]) -> Vec<Task> {
         let (nesting, columns) = nested(kind, body, &pointer);
         let inner_count = columns.iter().flatten().map(|task| 1 + task.inner_count).sum();
         let (note, ways) = (note(kind, body), ways(kind, body, index, &indexes));
-        Task { pointer, name: (*name).to_owned(), note, ways, nesting, columns, inner_count }
+        let is_conditional = body.get("if").is_some();
+        Task { pointer, name: (*name).to_owned(), note, is_conditional, ways, nesting, columns, inner_count }
     });
     tasks.collect()
 }

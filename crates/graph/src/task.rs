@@ -7,6 +7,8 @@ pub(crate) struct Task {
     pub(crate) name: String,
     /// The second line of the box, such as `call http`.
     pub(crate) note: String,
+    /// Whether it has an `if`, so that a job may skip it.
+    pub(crate) is_conditional: bool,
     /// The possible continuations. A task that always raises an error has none.
     pub(crate) ways: Vec<Way>,
     pub(crate) nesting: Nesting,

@@ -177,6 +177,7 @@ fn long_list_opens_only_at_important_tasks() {
     assert!(svg.contains(r#"<g class="faulted" data-task="/do/100/step100""#) && svg.contains(">faulted 3×<"));
     assert!(svg.contains(r#"data-name="step199" data-selected"#));
     assert_eq!(shown(&svg), 29);
+    assert!(!svg.contains("completed"), "one completed task does not complete its group");
     check_geometry("200 tasks", &svg);
 }
 

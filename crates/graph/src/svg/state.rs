@@ -3,6 +3,7 @@
 use crate::View;
 use crate::drawing::{Card, Point};
 use crate::fold::URGENT;
+use crate::task::Task;
 
 const RING: &str = "m-5 0a5 5 0 1 0 10 0a5 5 0 1 0-10 0";
 
@@ -50,9 +51,10 @@ impl State {
     }
 }
 
-/// The state of a part of a run: the most important state of its tasks.
+/// The state of a part of a run: the most important state of its tasks. It is completed only when no task is left.
 fn summary(card: &Card<'_>, view: &View<'_>) -> &'static str {
-    let marks: Vec<_> = card.inner.iter().filter_map(|task| view.marks.get(&task.pointer)).collect();
-    let mut states = URGENT.into_iter().chain(["cancelled", "completed"]);
-    states.find(|state| marks.iter().any(|mark| mark.state == *state)).unwrap_or("pending")
+    let has = |task: &Task, state: &str| view.marks.get(&task.pointer).is_some_and(|mark| mark.state == state);
+    let is_done = card.inner.iter().all(|task| task.is_conditional || has(task, "completed"));
+    let mut states = URGENT.into_iter().chain(["cancelled"]).chain(is_done.then_some("completed"));
+    states.find(|state| card.inner.iter().any(|task| has(task, state))).unwrap_or("pending")
 }
