@@ -11,6 +11,7 @@ pub mod authentication;
 pub mod call;
 pub mod component;
 pub mod data;
+pub mod describe;
 pub mod r#do;
 pub mod document;
 pub mod duration;

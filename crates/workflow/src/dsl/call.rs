@@ -18,6 +18,7 @@ use self::grpc::GrpcCall;
 use self::http::HttpCall;
 use self::mcp::McpCall;
 use self::openapi::OpenApiCall;
+use super::describe::Presence;
 use super::fields::Fields;
 use super::reader::Reader;
 use super::task::TaskList;
@@ -58,29 +59,34 @@ impl Call {
 /// The name of the built-in function that waits for the decision of a person.
 pub(super) const APPROVAL: &str = "approval";
 
+/// The values of `call` that Fleet implements itself. Any other value is the name of a function.
+pub const BUILT_IN: [&str; 7] = ["http", "openapi", "grpc", "asyncapi", "a2a", "mcp", APPROVAL];
+
 pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Call> {
     let place = fields.take("call")?;
+    fields.describe("call", Presence::Required, reader);
     let name = text(&place, reader);
     match name.as_deref() {
         Some("openapi") => reader.requires_interpreter(2),
         Some("asyncapi" | "grpc" | "a2a" | "mcp") => reader.requires_interpreter(4),
         _ => {}
     }
-    match name?.as_str() {
-        "http" => fields.required("with", reader, http::read).map(Box::new).map(Call::Http),
-        "openapi" => fields.required("with", reader, openapi::read).map(Box::new).map(Call::OpenApi),
-        "grpc" => fields.required("with", reader, grpc::read).map(Box::new).map(Call::Grpc),
-        "asyncapi" => fields.required("with", reader, asyncapi::read).map(Box::new).map(Call::AsyncApi),
-        "a2a" => fields.required("with", reader, a2a::read).map(Box::new).map(Call::A2a),
-        "mcp" => fields.required("with", reader, mcp::read).map(Box::new).map(Call::Mcp),
-        APPROVAL if !reader.has_own_approval => {
+    let function = name?;
+    match BUILT_IN.into_iter().find(|name| *name == function) {
+        Some("http") => fields.required("with", reader, http::read).map(Box::new).map(Call::Http),
+        Some("openapi") => fields.required("with", reader, openapi::read).map(Box::new).map(Call::OpenApi),
+        Some("grpc") => fields.required("with", reader, grpc::read).map(Box::new).map(Call::Grpc),
+        Some("asyncapi") => fields.required("with", reader, asyncapi::read).map(Box::new).map(Call::AsyncApi),
+        Some("a2a") => fields.required("with", reader, a2a::read).map(Box::new).map(Call::A2a),
+        Some("mcp") => fields.required("with", reader, mcp::read).map(Box::new).map(Call::Mcp),
+        Some(APPROVAL) if !reader.has_own_approval => {
             reader.requires_interpreter(6);
             fields.required("with", reader, approval::read).map(Box::new).map(Call::Approval)
         }
-        function => {
-            function::check(&place, function, reader);
+        _ => {
+            function::check(&place, &function, reader);
             let arguments = fields.optional("with", reader, object);
-            Some(Call::Function(FunctionCall { function: function.to_owned(), arguments }))
+            Some(Call::Function(FunctionCall { function, arguments }))
         }
     }
 }

@@ -1,7 +1,11 @@
 //! Reads the fields of an object by name and reports all others as unknown.
 
+use super::describe::{Field, Presence, Shape};
 use super::reader::{Place, Reader};
 use crate::source::Member;
+
+/// Maximum depth in a task at which missing fields get a shape.
+const PROBE_DEPTH_MAX: usize = 5;
 
 /// The fields of an object. Fields that are never read are unknown.
 pub(crate) struct Fields<'a> {
@@ -13,7 +17,8 @@ pub(crate) struct Fields<'a> {
 impl<'a> Fields<'a> {
     /// Opens an object. `what` is its name in messages.
     pub(crate) fn open(place: &Place<'a>, what: &str, reader: &mut Reader) -> Option<Self> {
-        match place.members() {
+        reader.expects(place, || Shape::Object);
+        match place.members().or_else(|| place.is_absent().then(Vec::new)) {
             Some(members) => Some(Self { place: place.clone(), members, known: Vec::new() }),
             None => {
                 reader.problem(place, format!("{what} must be an object, not {}", place.node.kind()));
@@ -42,7 +47,11 @@ impl<'a> Fields<'a> {
         reader: &mut Reader,
         read: impl FnOnce(&Place<'a>, &mut Reader) -> Option<T>,
     ) -> Option<T> {
-        self.take(key).and_then(|place| read(&place, reader))
+        self.describe(key, Presence::Optional, reader);
+        match self.take(key) {
+            Some(place) => read(&place, reader),
+            None => self.probe(key, reader, read),
+        }
     }
 
     /// Reads a required field.
@@ -52,13 +61,35 @@ impl<'a> Fields<'a> {
         reader: &mut Reader,
         read: impl FnOnce(&Place<'a>, &mut Reader) -> Option<T>,
     ) -> Option<T> {
+        self.describe(key, Presence::Required, reader);
         match self.take(key) {
             Some(place) => read(&place, reader),
             None => {
                 self.missing(key, reader);
-                None
+                self.probe(key, reader, read)
             }
         }
+    }
+
+    /// Adds a field to the description, if a task is being described.
+    pub(crate) fn describe(&self, key: &'static str, presence: Presence, reader: &mut Reader) {
+        if let Some(description) = &mut reader.description {
+            description.push(Field { pointer: self.place.absent(key).pointer(), key, presence, shape: None });
+        }
+    }
+
+    /// Runs `read` for a missing field, so that the description has its shape. Returns `None`.
+    fn probe<T>(
+        &self,
+        key: &'static str,
+        reader: &mut Reader,
+        read: impl FnOnce(&Place<'a>, &mut Reader) -> Option<T>,
+    ) -> Option<T> {
+        // Some objects may contain themselves, so the depth needs a limit.
+        if reader.description.is_some() && self.place.pointer().matches('/').count() < PROBE_DEPTH_MAX {
+            read(&self.place.absent(key), reader);
+        }
+        None
     }
 
     /// Reports that `key` is missing, with a hint if an unknown field looks like it.
@@ -81,6 +112,7 @@ impl<'a> Fields<'a> {
     ) -> Option<(&'static str, Place<'a>)> {
         let mut found = Vec::new();
         for key in keys {
+            self.describe(key, Presence::Alternative, reader);
             if let Some(place) = self.take(key) {
                 found.push((*key, place));
             }

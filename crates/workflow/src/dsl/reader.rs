@@ -9,6 +9,7 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
+use super::describe::{Field, Shape};
 use super::suggest::suggestion;
 use crate::machine::variables::Stage;
 use crate::problem::{Problem, Severity};
@@ -18,6 +19,9 @@ use crate::source::{Content, Member, Node, Position, pointer_push};
 const MAX_PROBLEMS: usize = 1000;
 /// Maximum number of expressions in a file, because each takes time to compile.
 const MAX_EXPRESSIONS: usize = 5000;
+
+/// Stands for the value of a missing field while a task is described.
+static ABSENT: Node = Node { position: Position { line: 1, column: 1 }, content: Content::Null };
 
 /// A node of the tree and its path.
 #[derive(Clone)]
@@ -44,6 +48,16 @@ enum Segment<'a> {
 impl<'a> Place<'a> {
     pub(crate) fn root(node: &'a Node) -> Self {
         Self { node, path: Path { parent: None, last: Segment::Root } }
+    }
+
+    /// The place of a member that the object does not have.
+    pub(crate) fn absent(&self, key: &'a str) -> Self {
+        Self { node: &ABSENT, path: Path { parent: Some(Rc::new(self.path.clone())), last: Segment::Key(key) } }
+    }
+
+    /// Whether the place was created by [`Self::absent`].
+    pub(crate) fn is_absent(&self) -> bool {
+        std::ptr::eq(self.node, &ABSENT)
     }
 
     /// Its JSON pointer.
@@ -182,6 +196,8 @@ pub(crate) struct Reader {
     pub(crate) in_component: bool,
     /// Whether the current part is sent to an external system.
     is_sent: bool,
+    /// The fields that were asked for, if a task is being described.
+    pub(crate) description: Option<Vec<Field>>,
 }
 
 impl Reader {
@@ -201,6 +217,16 @@ impl Reader {
             stage: Stage::TaskBody,
             in_component: false,
             is_sent: false,
+            description: None,
+        }
+    }
+
+    /// Records the shape of the field at `place`, if a task is being described. The first shape is the most specific.
+    pub(crate) fn expects(&mut self, place: &Place<'_>, shape: impl FnOnce() -> Shape) {
+        let Some(description) = &mut self.description else { return };
+        let pointer = place.pointer();
+        if let Some(field) = description.iter_mut().find(|field| field.pointer == pointer) {
+            field.shape.get_or_insert_with(shape);
         }
     }
 

@@ -7,6 +7,7 @@ use serde_json::{Map, Value};
 use super::call::Call;
 use super::call::asyncapi::read_jetstream;
 use super::data::{Export, Input, Output, read_export, read_input, read_output};
+use super::describe::{Presence, Shape};
 use super::r#do::Do;
 use super::document::fleet_place;
 use super::duration::{self, Duration};
@@ -146,7 +147,7 @@ pub enum Timeout {
 }
 
 /// The keys that identify a task's type. `for` comes before `do`, which is one of its fields.
-const KIND_KEYS: [&str; 12] =
+pub const KIND_KEYS: [&str; 12] =
     ["call", "for", "do", "emit", "fork", "listen", "raise", "run", "set", "switch", "try", "wait"];
 
 /// Maximum length of a task name in bytes. The name is part of the path of every effect inside the task, and so of
@@ -158,6 +159,11 @@ const NAMES_LISTED: usize = 8;
 
 /// Reads a task list and checks the scope as a whole: unique names and valid targets of `then`.
 pub(super) fn read_list(place: &Place<'_>, reader: &mut Reader) -> Option<TaskList> {
+    if reader.description.is_some() {
+        // The inner tasks have descriptions of their own.
+        reader.expects(place, || Shape::Tasks);
+        return Some(Vec::new());
+    }
     check_scope(place, reader);
     list(place, reader, |item, reader| {
         let (member, task) = single(item, "a task", reader)?;
@@ -246,7 +252,7 @@ pub(super) fn read_alone(member: &Member, place: &Place<'_>, reader: &mut Reader
 }
 
 /// Reads one task.
-fn read_named(name: &str, place: &Place<'_>, reader: &mut Reader) -> Option<Task> {
+pub(super) fn read_named(name: &str, place: &Place<'_>, reader: &mut Reader) -> Option<Task> {
     let what = "the task";
     let mut fields = Fields::open(place, what, reader)?;
     let (condition, input) = reader.at_stage(Stage::TaskInput, |reader| {
@@ -258,6 +264,7 @@ fn read_named(name: &str, place: &Place<'_>, reader: &mut Reader) -> Option<Task
     let export = reader.at_stage(Stage::TaskExport, |reader| fields.optional("export", reader, read_export));
     let then = fields.optional("then", reader, read_then).unwrap_or_default();
     let metadata_place = fields.take("metadata");
+    fields.describe("metadata", Presence::Optional, reader);
     let metadata = metadata_place.as_ref().and_then(|place| literal_object(place, reader)).unwrap_or_default();
     let is_grpc = matches!(kind, Some(TaskKind::Call(Call::Grpc(_))));
     let is_asyncapi = matches!(kind, Some(TaskKind::Call(Call::AsyncApi(_))));

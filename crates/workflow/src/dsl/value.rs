@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value};
 
+use super::describe::Shape;
 use super::reader::{Form, Place, Reader};
 use crate::source::{Content, Member};
 
@@ -14,6 +15,7 @@ pub(crate) fn is_evaluated(text: &str) -> bool {
 
 /// Reads a string.
 pub(crate) fn text(place: &Place<'_>, reader: &mut Reader) -> Option<String> {
+    reader.expects(place, || Shape::Text);
     match &place.node.content {
         Content::Text(text) => Some(text.clone()),
         Content::Number(_) | Content::Boolean(_) => {
@@ -38,6 +40,7 @@ pub(crate) fn template(place: &Place<'_>, reader: &mut Reader) -> Option<String>
 
 /// Reads an expression, bare or in `${ }`.
 pub(crate) fn expression(place: &Place<'_>, reader: &mut Reader) -> Option<String> {
+    reader.expects(place, || Shape::Expression);
     let text = text(place, reader)?;
     reader.note_expression(place, Form::Expression, &text);
     Some(text)
@@ -45,6 +48,7 @@ pub(crate) fn expression(place: &Place<'_>, reader: &mut Reader) -> Option<Strin
 
 /// Reads a boolean.
 pub(crate) fn boolean(place: &Place<'_>, reader: &mut Reader) -> Option<bool> {
+    reader.expects(place, || Shape::Boolean);
     match &place.node.content {
         Content::Boolean(boolean) => Some(*boolean),
         _ => {
@@ -56,6 +60,7 @@ pub(crate) fn boolean(place: &Place<'_>, reader: &mut Reader) -> Option<bool> {
 
 /// Reads an integer within a range. As in JSON Schema, a number such as `3.0` is an integer.
 pub(crate) fn integer(place: &Place<'_>, reader: &mut Reader, least: i64, most: i64) -> Option<i64> {
+    reader.expects(place, || Shape::Integer);
     let Content::Number(number) = &place.node.content else {
         reader.problem(place, format!("must be an integer, not {}", place.node.kind()));
         return None;
@@ -79,6 +84,7 @@ pub(crate) fn integer(place: &Place<'_>, reader: &mut Reader, least: i64, most: 
 
 /// Reads one of several allowed words.
 pub(crate) fn word<T: Copy>(place: &Place<'_>, reader: &mut Reader, words: &[(&'static str, T)]) -> Option<T> {
+    reader.expects(place, || Shape::Word(words.iter().map(|(word, _)| *word).collect()));
     let text = text(place, reader)?;
     if let Some((_, value)) = words.iter().find(|(word, _)| *word == text) {
         return Some(*value);
@@ -94,6 +100,7 @@ pub(crate) fn word<T: Copy>(place: &Place<'_>, reader: &mut Reader, words: &[(&'
 
 /// Reads any value and records the expressions in it.
 pub(crate) fn any(place: &Place<'_>, reader: &mut Reader) -> Option<Value> {
+    reader.expects(place, || Shape::Data);
     note_expressions_within(place, reader);
     Some(place.node.to_value())
 }
@@ -128,6 +135,7 @@ pub(crate) fn object(place: &Place<'_>, reader: &mut Reader) -> Option<Map<Strin
 
 /// Reads an object literally.
 pub(crate) fn literal_object(place: &Place<'_>, reader: &mut Reader) -> Option<Map<String, Value>> {
+    reader.expects(place, || Shape::Data);
     match place.node.to_value() {
         Value::Object(map) => Some(map),
         _ => {
@@ -143,6 +151,7 @@ pub(crate) fn list<'a, T>(
     reader: &mut Reader,
     mut read: impl FnMut(&Place<'a>, &mut Reader) -> Option<T>,
 ) -> Option<Vec<T>> {
+    reader.expects(place, || Shape::Data);
     let Some(items) = place.items() else {
         reader.problem(place, format!("must be an array, not {}", place.node.kind()));
         return None;
@@ -162,6 +171,7 @@ pub(crate) fn entries<'a, T>(
     reader: &mut Reader,
     mut read: impl FnMut(&Place<'a>, &mut Reader) -> Option<T>,
 ) -> Option<Vec<(String, T)>> {
+    reader.expects(place, || Shape::Data);
     let Some(members) = place.members() else {
         reader.problem(place, format!("must be an object, not {}", place.node.kind()));
         return None;
