@@ -1,0 +1,192 @@
+//! Runs a workflow in the real interpreter without any effect. Samples replace the responses, and time jumps to the
+//! next timer.
+//!
+//! Documents on other servers are not read: a call that needs one returns its sample, and an external schema accepts
+//! all data.
+
+mod samples;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use fleet_workflow::Workflow;
+use fleet_workflow::cloud_event::CloudEvent;
+use fleet_workflow::dsl::call::Call;
+use fleet_workflow::dsl::task::TaskKind;
+use fleet_workflow::machine::command::{Command, EffectPath};
+use fleet_workflow::machine::effect::Effect;
+use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
+use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION, JobContext, Machine, TaskReport, TaskState};
+use serde_json::{Map, Value, json};
+
+use self::samples::Sample;
+pub use self::samples::{Samples, complete};
+use crate::Error;
+
+/// Maximum number of responses and timers in a dry run.
+pub const STEPS_MAX: usize = 2_000;
+
+/// How a dry run ended.
+#[derive(Clone, Debug, PartialEq)]
+pub enum End {
+    /// The workflow completed with this output.
+    Completed(Value),
+    /// The workflow failed.
+    Failed(ErrorObject),
+    /// A task waits for an event that its samples do not contain.
+    Waiting,
+    /// The run reached [`STEPS_MAX`], or the caller stopped it.
+    Stopped,
+}
+
+/// The result of a dry run.
+#[derive(Clone, Debug, PartialEq)]
+pub struct DryRun {
+    /// How it ended.
+    pub end: End,
+    /// The latest run of each task, in the order of the file.
+    pub tasks: Vec<TaskReport>,
+    /// The time that a real run would have waited, milliseconds.
+    pub waited_ms: u64,
+}
+
+/// Runs a workflow from the time `now_ms`. `must_stop` is asked before each step. Call it on a big stack.
+pub fn run(
+    workflow: &Workflow,
+    input: &Value,
+    samples: Samples,
+    now_ms: u64,
+    must_stop: &dyn Fn() -> bool,
+) -> Result<DryRun, Error> {
+    let context = JobContext { job_id: "dry-run".to_owned(), runtime_version: env!("CARGO_PKG_VERSION").to_owned() };
+    let mut machine = Machine::start(Arc::new(compile(workflow)?), context, input);
+    machine.apply(&Event::Started { at_ms: now_ms });
+    let names = workflow.all_tasks().into_iter().map(|task| (task.pointer.as_str(), task.name.as_str())).collect();
+    let mut world = World { workflow, names, samples, now_ms, position: 0, offered: BTreeMap::new() };
+    let mut steps = 0;
+    let end = loop {
+        match machine.ended() {
+            Some(Command::Complete { output }) => break End::Completed(output.clone()),
+            Some(Command::Fail { error }) => break End::Failed(error.clone()),
+            _ if steps == STEPS_MAX || must_stop() => break End::Stopped,
+            _ => steps += 1,
+        }
+        let Some(event) = world.next_event(&machine)? else { break End::Waiting };
+        machine.apply(&event);
+    };
+    Ok(DryRun { end, tasks: machine.tasks(), waited_ms: world.now_ms - now_ms })
+}
+
+/// Compiles the workflow with a plain request in place of each call that needs a document.
+fn compile(workflow: &Workflow) -> Result<CompiledWorkflow, Error> {
+    let mut source = workflow.source.clone();
+    for task in workflow.all_tasks() {
+        let needs_document = match &task.kind {
+            TaskKind::Call(Call::Function(call)) => !workflow.components.functions.contains_key(&call.function),
+            kind => matches!(kind, TaskKind::Call(Call::OpenApi(_) | Call::AsyncApi(_))),
+        };
+        if let Some(fields) =
+            source.pointer_mut(&task.pointer).and_then(Value::as_object_mut).filter(|_| needs_document)
+        {
+            fields.insert("call".to_owned(), json!("http"));
+            fields.insert("with".to_owned(), json!({ "method": "get", "endpoint": "https://sample.invalid/" }));
+            fields.shift_remove("metadata");
+        }
+    }
+    let refuse = |reason: Option<String>| Error::new(format!("cannot start a dry run: {}", reason.unwrap_or_default()));
+    let parsed = fleet_workflow::parse_definition(source.to_string().as_bytes());
+    let mut workflow = parsed.map_err(|problems| refuse(problems.first().map(|first| first.message.clone())))?.workflow;
+    workflow.pin(INTERPRETER_VERSION);
+    CompiledWorkflow::compile(Arc::new(workflow))
+        .map_err(|errors| refuse(errors.first().map(|first| first.message.clone())))
+}
+
+/// Everything outside of the interpreter.
+struct World<'a> {
+    workflow: &'a Workflow,
+    /// Task names by pointer.
+    names: BTreeMap<&'a str, &'a str>,
+    samples: Samples,
+    now_ms: u64,
+    /// The position of the latest event.
+    position: u64,
+    /// The number of events offered to each listener.
+    offered: BTreeMap<EffectPath, usize>,
+}
+
+impl World<'_> {
+    /// Effects end first, then events arrive, then timers fire.
+    fn next_event(&mut self, machine: &Machine) -> Result<Option<Event>, Error> {
+        let mut timers = Vec::new();
+        for command in machine.outstanding() {
+            match command {
+                Command::Start { path, task, effect, .. } => return Ok(Some(self.respond(path, &task, effect))),
+                Command::SetTimer { path, due_ms } => timers.push((due_ms, path)),
+                _ => {}
+            }
+        }
+        if let Some(event) = self.offer(machine)? {
+            return Ok(Some(event));
+        }
+        Ok(timers.into_iter().min_by_key(|(due_ms, _)| *due_ms).map(|(due_ms, path)| {
+            self.now_ms = self.now_ms.max(due_ms);
+            Event::TimerFired { path, at_ms: self.now_ms }
+        }))
+    }
+
+    fn respond(&mut self, path: EffectPath, task: &str, effect: Effect) -> Event {
+        let at_ms = self.now_ms;
+        let outcome = match effect {
+            Effect::Secret(sealed) => return self.respond(path, task, sealed.effect),
+            Effect::Emit(cloud_event) => return Event::EventEmitted { path, at_ms, cloud_event },
+            Effect::Resource(request) => match request.part.of(b"{}", "a dry run", INTERPRETER_VERSION) {
+                Ok((part, _)) => Outcome::Ok(part),
+                Err(error) => Outcome::Err(error),
+            },
+            _ => self.samples.next(self.names.get(task).copied().unwrap_or_default()).outcome(),
+        };
+        let (stdout_tail, stderr_tail) = Default::default();
+        Event::EffectEnded { path, started_ms: at_ms, at_ms, outcome, stdout_tail, stderr_tail }
+    }
+
+    /// The next event for a listener. Each listener is offered every sample of its task once.
+    fn offer(&mut self, machine: &Machine) -> Result<Option<Event>, Error> {
+        let listeners = machine.listeners();
+        if listeners.is_empty() {
+            return Ok(None);
+        }
+        let listens = |task: &TaskReport| {
+            let definition = self.workflow.task_definition(&task.pointer);
+            task.state == TaskState::Waiting && definition.is_some_and(|fields| fields.get("listen").is_some())
+        };
+        // Listeners are in the order of their start.
+        let mut tasks: Vec<TaskReport> = machine.tasks().into_iter().filter(listens).collect();
+        tasks.sort_by_key(|task| task.number);
+        for (listener, task) in listeners.into_iter().zip(tasks) {
+            let offered = self.offered.entry(listener.path.clone()).or_default();
+            if *offered == self.samples.count(&task.name) {
+                continue;
+            }
+            let types: Vec<String> = listener.types.into_iter().flatten().collect();
+            let type_name = types.get(*offered).or(types.first()).map_or("sample", String::as_str);
+            (*offered, self.position) = (*offered + 1, self.position + 1);
+            let cloud_event = cloud_event(self.samples.next(&task.name), type_name, self.position)
+                .map_err(|reason| Error::new(format!("the sample event of `{}` is invalid: {reason}", task.name)))?;
+            let (path, position, at_ms) = (listener.path, self.position, self.now_ms);
+            return Ok(Some(Event::EventReceived { path, position, at_ms, cloud_event }));
+        }
+        Ok(None)
+    }
+}
+
+fn cloud_event(sample: Sample, type_name: &str, position: u64) -> Result<CloudEvent, String> {
+    let id = position.to_string();
+    let defaults = [("specversion", "1.0"), ("id", &id), ("source", "urn:fleet:dry-run"), ("type", type_name)];
+    let mut members: Map<String, Value> = defaults.into_iter().map(|(key, text)| (key.into(), text.into())).collect();
+    match sample {
+        Sample::Output(data) => drop(members.insert("data".to_owned(), data)),
+        Sample::Event(attributes) => members.extend(attributes),
+        Sample::Error(_) => return Err("`listen` takes `output` or `event`".to_owned()),
+    }
+    CloudEvent::new(members)
+}

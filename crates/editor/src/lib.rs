@@ -1,0 +1,23 @@
+//! The decisions of the workflow designer: edits of a file's text, task forms, dry runs and diffs. It has no I/O and no
+//! clock.
+//!
+//! The text is the only model. An edit replaces a few bytes of it, so comments and formatting remain.
+
+mod diff;
+pub mod dry_run;
+mod edit;
+mod error;
+mod evaluate;
+pub mod form;
+mod fragment;
+mod layout;
+mod outline;
+pub mod palette;
+mod splice;
+
+pub use diff::{Change, Line, diff};
+pub use edit::{Edit, Edited, Target, apply};
+pub use error::Error;
+pub use evaluate::evaluate;
+pub use fragment::parse as parse_value;
+pub use outline::{OutlinedTask, outline};

@@ -1,0 +1,95 @@
+//! The tasks that the designer offers. The validator determines the list; this module adds an example of each.
+
+use fleet_workflow::dsl::call::BUILT_IN;
+use fleet_workflow::dsl::describe::{self, Presence};
+use fleet_workflow::dsl::task::KIND_KEYS;
+use fleet_workflow::source;
+
+use crate::fragment::string;
+
+/// A task that can be inserted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    /// The key of its type: `call`, `run`, `for` and so on.
+    pub kind: &'static str,
+    /// The protocol of a call, the target of `run`, or else the type. It is unique.
+    pub word: &'static str,
+    /// What the task does.
+    pub summary: &'static str,
+    /// The name of the new task.
+    pub name: &'static str,
+    /// Its fields, as YAML.
+    pub body: &'static str,
+}
+
+/// Word, name, summary and body.
+#[rustfmt::skip]
+const EXAMPLES: [(&str, &str, &str, &str); 21] = [
+    ("http", "request", "Send an HTTP request", "call: http\nwith:\n  method: get\n  endpoint: https://example.com/"),
+    ("openapi", "operation", "Call an OpenAPI operation",
+        "call: openapi\nwith:\n  document:\n    endpoint: https://example.com/openapi.json\n  operationId: listItems"),
+    ("grpc", "method", "Call a gRPC method",
+        "call: grpc\nwith:\n  proto:\n    endpoint: https://example.com/service.proto\n  service:\n    \
+         name: Greeter\n    host: example.com\n  method: SayHello"),
+    ("asyncapi", "message", "Send or receive messages",
+        "call: asyncapi\nwith:\n  document:\n    endpoint: https://example.com/asyncapi.json\n  \
+         operation: sendItem\n  message:\n    payload:\n      text: Hello"),
+    ("a2a", "agent", "Ask an AI agent",
+        "call: a2a\nwith:\n  server: https://example.com/agent\n  method: message/send\n  parameters:\n    \
+         message:\n      parts:\n        - kind: text\n          text: Hello"),
+    ("mcp", "tool", "Use a tool of an MCP server",
+        "call: mcp\nwith:\n  method: tools/list\n  transport:\n    http:\n      endpoint: https://example.com/mcp"),
+    ("approval", "approve", "Wait for a person's decision", "call: approval\nwith:\n  title: Continue?"),
+    ("container", "container", "Run a container", "run:\n  container:\n    image: alpine\n    command: echo Hello"),
+    ("script", "script", "Run Python or JavaScript",
+        "run:\n  script:\n    language: python\n    code: |\n      print(\"Hello\")"),
+    ("shell", "command", "Run a shell command", "run:\n  shell:\n    command: echo Hello"),
+    ("workflow", "child", "Run another workflow",
+        "run:\n  workflow:\n    namespace: default\n    name: other\n    version: latest"),
+    ("for", "loop", "Repeat for each item",
+        "for:\n  each: item\n  in: .items // []\ndo:\n  - step:\n      set:\n        item: ${ $item }"),
+    ("do", "group", "Group tasks", "do:\n  - step:\n      set:\n        done: true"),
+    ("emit", "publish", "Publish an event",
+        "emit:\n  event:\n    with:\n      source: https://example.com/\n      type: com.example.done"),
+    ("fork", "parallel", "Run branches at the same time",
+        "fork:\n  branches:\n    - left:\n        set:\n          side: left\n    \
+         - right:\n        set:\n          side: right"),
+    ("listen", "receive", "Wait for an event", "listen:\n  to:\n    one:\n      with:\n        type: com.example.done"),
+    ("raise", "fail", "Raise an error",
+        "raise:\n  error:\n    type: https://example.com/errors/refused\n    status: 400\n    title: Refused"),
+    ("set", "assign", "Set data", "set:\n  done: true"),
+    ("switch", "decide", "Choose the next task",
+        "switch:\n  - finished:\n      when: .done == true\n      then: end\n  - otherwise:\n      then: continue"),
+    ("try", "attempt", "Catch errors and retry",
+        "try:\n  - step:\n      set:\n        done: true\ncatch:\n  retry:\n    delay: PT5S\n    limit:\n      \
+         attempt:\n        count: 3"),
+    ("wait", "pause", "Wait for some time", "wait: PT10S"),
+];
+
+/// Every type of task, every built-in function and every target of `run`, as pairs of type and word.
+pub fn words() -> Vec<(&'static str, &'static str)> {
+    let run = source::parse(b"run: {}").map(|tree| describe::task(&tree.root)).unwrap_or_default();
+    let is_target = |field: &&describe::Field| {
+        field.presence == Presence::Alternative && field.pointer.strip_prefix("/run/") == Some(field.key)
+    };
+    let of_kind = |kind| match kind {
+        "call" => BUILT_IN.to_vec(),
+        "run" => run.iter().filter(is_target).map(|field| field.key).collect(),
+        _ => vec![kind],
+    };
+    KIND_KEYS.into_iter().flat_map(|kind| of_kind(kind).into_iter().map(move |word| (kind, word))).collect()
+}
+
+/// An entry for each of the [`words`].
+pub fn entries() -> Vec<Entry> {
+    let entry = |(kind, word)| {
+        let (_, name, summary, body) = EXAMPLES.into_iter().find(|example| example.0 == word)?;
+        Some(Entry { kind, word, summary, name, body })
+    };
+    words().into_iter().filter_map(entry).collect()
+}
+
+/// The fields of a task that runs the latest version of a deployed workflow.
+pub fn deployed(namespace: &str, name: &str) -> String {
+    format!("run:\n  workflow:\n    namespace: {}\n    name: {}\n    version: latest", string(namespace), string(name))
+}
