@@ -1,5 +1,7 @@
 //! Edits, forms, dry runs and diffs. The edits are checked on every task of every example, in several styles.
 
+#![expect(clippy::unwrap_used, reason = "a test panics where it fails")]
+
 use std::path::Path;
 
 use fleet_editor::dry_run::{self, DryRun, End, Samples};
