@@ -251,6 +251,9 @@ pub(crate) struct ExplainFlags {
     /// Workflow file, JSON or YAML; `-` reads standard input
     #[arg(value_name = "FILE|-")]
     pub(crate) file: String,
+    /// Print the graph of the tasks as an SVG image
+    #[arg(long)]
+    pub(crate) svg: bool,
 }
 
 #[cfg(test)]

@@ -208,6 +208,15 @@ fn every_example_is_valid() {
 }
 
 #[test]
+fn image_in_the_docs_is_the_graph_of_its_example() {
+    let drawn = stdout(&fleetctl(&["explain", "--svg", &example("invoices.yaml")]));
+    let stored = std::fs::read_to_string(example("../images/graph.svg")).expect("the image");
+    assert!(drawn == stored, "run `fleetctl explain --svg docs/examples/invoices.yaml > docs/images/graph.svg`");
+    let output = with_input(&["explain", "--svg", "-"], "document: {}");
+    assert_eq!((code(&output), stdout(&output).as_str()), (2, ""));
+}
+
+#[test]
 fn explain_describes_a_workflow_without_running_it() {
     let explained = parsed(&fleetctl(&["explain", &example("http-retry.yaml"), "-o", "json"]));
     let keys = |value: &Value| value.as_object().expect("an object").keys().cloned().collect::<Vec<_>>().join(" ");

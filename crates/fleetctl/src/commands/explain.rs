@@ -1,18 +1,29 @@
 //! `explain`: shows the tasks and requirements of a workflow file. Runs nothing and needs no network.
 
+use fleet_graph::{Graph, View};
 use fleet_workflow::explain::{ExplainedTask, Explanation, Next, explain};
 
 use crate::cli::ExplainFlags;
 use crate::commands::run::compile;
-use crate::error::Failure;
+use crate::error::{Failure, invalid};
 use crate::input::read_workflow;
 use crate::render::{self, Format};
 
 pub(crate) fn run(flags: &ExplainFlags, format: Format) -> Result<(), Failure> {
     let bytes = read_workflow(&flags.file)?;
     let compiled = compile(&flags.file, &bytes, None)?;
+    if flags.svg {
+        return svg(&bytes);
+    }
     let explained = explain(compiled.workflow());
     Ok(render::data(format, &explained, || text(&explained))?)
+}
+
+fn svg(file: &[u8]) -> Result<(), Failure> {
+    let graph = Graph::from_file(file).map_err(|problems| {
+        invalid(problems.into_iter().map(|problem| problem.message).collect::<Vec<_>>().join("; "))
+    })?;
+    Ok(render::line(&graph.svg(&View::default()))?)
 }
 
 fn text(explained: &Explanation) -> String {
