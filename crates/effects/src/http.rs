@@ -13,6 +13,7 @@ mod hosts;
 pub(crate) mod json_client;
 mod nearby;
 pub(crate) mod proxy;
+pub(crate) mod public_client;
 pub(crate) mod request;
 mod response;
 mod rpc;

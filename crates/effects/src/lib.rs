@@ -34,5 +34,6 @@ pub use error::Error;
 pub use http::certificates::{ClientFiles, TlsFiles};
 pub use http::json_client::JsonClient;
 pub use http::proxy::{Proxies, Proxy};
+pub use http::public_client::PublicClient;
 pub use process::{OutputReceiver, ProcessRun, engine_variables};
 pub use secrets::{SecretFiles, SecretProvider, SecretVariables};
