@@ -21,12 +21,15 @@ const EDGES: &[(&str, &[&str])] = &[
     ("http", &["core", "api", "workflow"]),
     ("listener", &["core", "api", "trust", "http"]),
     ("rest", &["core", "api", "http"]),
+    ("graph", &["core", "workflow"]),
+    ("editor", &["core", "workflow"]),
+    ("ui", &["core", "api", "http", "rest", "workflow", "schedule", "graph", "editor"]),
     ("runtime", &["core", "api", "workflow", "effects", "store", "node"]),
     ("gateway", &["core", "api", "store", "membership", "replication", "node", "trust"]),
     ("sites", &["core", "api", "store", "replication", "node", "trust", "gateway"]),
     ("services", SERVICES_USE),
     ("fleetd", FLEETD_USES),
-    ("fleetctl", &["core", "api", "workflow", "effects", "schedule", "rest"]),
+    ("fleetctl", &["core", "api", "workflow", "effects", "schedule", "rest", "graph"]),
     ("sim", &["core"]),
     ("fixtures", &["core", "api", "trust"]),
 ];
@@ -66,6 +69,7 @@ const FLEETD_USES: &[&str] = &[
     "gateway",
     "sites",
     "services",
+    "ui",
 ];
 
 /// For each technology: the only crates that may depend on it outside of tests.
@@ -89,7 +93,8 @@ const TECHNOLOGIES: &[(&str, &[&str])] = &[
     ("tonic", &["api", "effects", "trust", "listener", "gateway", "sites", "rest", "services", "fleetd", "fleetctl"]),
     ("ractor", &["node"]),
     ("ractor_cluster", &["node"]),
-    ("axum", &["http", "listener", "rest", "services", "fleetd"]),
+    ("axum", &["http", "listener", "rest", "ui", "services", "fleetd"]),
+    ("maud", &["ui"]),
     ("metrics-exporter-prometheus", &["http", "fleetd"]),
     ("tracing-subscriber", &["fleetd", "fleetctl"]),
     ("rcgen", &["trust"]),

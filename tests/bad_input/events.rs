@@ -91,7 +91,7 @@ async fn check_bodies(fixture: &mut Fixture) {
         fixture.record(&format!("events: {name}"), verdict(response, status, word)).await;
     }
     for (name, method, path, status) in
-        [("another method", "PUT", "/events", 405), ("another path", "POST", "/jobs", 404)]
+        [("another method", "PUT", "/events", 405), ("another path", "POST", "/nothing", 404)]
     {
         let request = raw::http_request(method, path, STRUCTURED, GOOD.as_bytes());
         let response = raw::http_over_tls(&operator, &fixture.endpoint(), &request).await;

@@ -59,7 +59,7 @@ async fn check_http(fixture: &mut Fixture) {
     let close = "Host: node\r\nConnection: close\r\n\r\n";
     let long = format!("GET /health HTTP/1.1\r\nX: {}\r\n{close}", "x".repeat(1 << 20));
     let rows: [(&str, String, u16); 7] = [
-        ("an unknown path", format!("GET /jobs HTTP/1.1\r\n{close}"), 404),
+        ("an unknown path", format!("GET /nothing HTTP/1.1\r\n{close}"), 404),
         ("a path out of the tree", format!("GET /../../etc/passwd HTTP/1.1\r\n{close}"), 404),
         ("another method", format!("POST /health HTTP/1.1\r\nContent-Length: 0\r\n{close}"), 405),
         ("no method", format!("/health\r\n{close}"), 400),

@@ -26,6 +26,7 @@ pub mod roles;
 pub mod scope;
 pub mod status;
 pub mod tls;
+pub mod ui;
 pub mod validity;
 pub mod views;
 

@@ -35,7 +35,7 @@ use serde_json::Value;
 pub use approval::{Approval, Approvals, DecidedApproval};
 pub use audit::{AuditCopies, AuditCopy, AuditEntries, AuditEntry};
 pub use event::{Event, Events, PublishedEvent, Subscription, Subscriptions};
-pub use job::{Job, JobJournal, JobLogs, Jobs, JournalRecord, LogChunk, SubmittedJob, Task};
+pub use job::{Job, JobDefinition, JobJournal, JobLogs, Jobs, JournalRecord, LogChunk, SubmittedJob, Task};
 pub use key::{Caller, ChangedUser, CreatedKey, DeletedRole, Key, Keys, RevokedKey, Role, Roles, Session, User, Users};
 pub use lease::{Claim, Lease};
 pub use node::{Node, Nodes, RemovedNode};

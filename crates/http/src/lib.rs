@@ -1,6 +1,7 @@
 //! HTTP: `/health` for people and probes, `/ready` for load balancers, `/metrics` for Prometheus, `/events` and `/hooks` for
 //! programs that publish events or start jobs, and the routes that crates above this one register.
 
+mod body;
 mod certificate;
 mod cloud_events;
 pub mod events;
@@ -14,6 +15,7 @@ mod routes;
 mod server;
 pub mod session;
 
+pub use body::read_body;
 pub use certificate::ServerFiles;
 pub use events::EventDoor;
 pub use health::{DatabaseState, HealthCheck, HealthDocument, HealthFacts, HealthStatus, NamedCheck, QueueState};

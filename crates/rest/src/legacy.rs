@@ -26,7 +26,7 @@ use self::route::{Mount, Route};
 use crate::calls::Calls;
 use crate::input::Parameter;
 use crate::operation::Operation;
-use crate::router::{Caller, filter, own, read};
+use crate::router::{Caller, filter, own};
 
 /// All routes that have an address of their own.
 pub(crate) fn routes(caller: &Caller) -> Router {
@@ -56,7 +56,7 @@ async fn answer(route: &Route, calls: Calls, parameters: Vec<Parameter>, request
     }
     // Refused before the body is read.
     let handler = route.admit(&calls)?;
-    handler(Request::new(calls, head.headers, parameters, &read(body).await?)?).await
+    handler(Request::new(calls, head.headers, parameters, &fleet_http::read_body(body).await?)?).await
 }
 
 /// The response to an original body at the address of a native operation. `None` for all other bodies.

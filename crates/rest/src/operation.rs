@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use crate::calls::Calls;
+use crate::input::check_names;
 
 /// The parameter that selects another site.
 const SITE: &str = "site";
@@ -39,9 +40,9 @@ pub(crate) enum Verb {
 type Run = dyn Fn(Calls, Value) -> BoxFuture<'static, Result<String, Error>> + Send + Sync;
 
 /// An operation.
-pub(crate) struct Operation {
+pub struct Operation {
     /// The name; also that of the command of `fleetctl` that does the same.
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     /// The main RPC. Its rules say who may call it.
     pub(crate) method: Method,
     /// The HTTP method.
@@ -49,9 +50,9 @@ pub(crate) struct Operation {
     /// The path below the prefix, with names in braces.
     pub(crate) path: &'static str,
     /// One sentence for the documentation.
-    pub(crate) summary: &'static str,
+    pub summary: &'static str,
     /// The JSON Schema of the input, without references.
-    pub(crate) input: Value,
+    pub input: Value,
     /// Returns the JSON Schema of the output.
     pub(crate) output: fn(&mut SchemaGenerator) -> Schema,
     run: Box<Run>,
@@ -102,8 +103,7 @@ impl Operation {
     /// # Errors
     /// `InvalidInput` if `input` does not fit, and the errors of the services.
     pub(crate) async fn run(&self, calls: Calls, mut input: Map<String, Value>) -> Result<String, Error> {
-        let is_for_sites = self.method.rules().remote == Remote::Allowed;
-        let calls = match is_for_sites.then(|| input.remove(SITE)).flatten() {
+        let calls = match self.is_for_sites().then(|| input.remove(SITE)).flatten() {
             None | Some(Value::Null) => calls,
             Some(Value::String(site)) => calls.at_site(&site)?,
             Some(_) => return Err(Error::new(ErrorKind::InvalidInput, "site: it must be a string")),
@@ -111,8 +111,41 @@ impl Operation {
         (self.run)(calls, Value::Object(input)).await
     }
 
+    /// The operation called `name`.
+    ///
+    /// # Errors
+    /// `Internal` if there is none.
+    pub fn named(name: &str) -> Result<&'static Self, Error> {
+        let found = crate::operations::all().iter().find(|operation| operation.name == name);
+        found.ok_or_else(|| Error::new(ErrorKind::Internal, format!("operation `{name}` does not exist")))
+    }
+
+    /// Whether another site can run it.
+    pub fn is_for_sites(&self) -> bool {
+        self.method.rules().remote == Remote::Allowed
+    }
+
+    /// Whether the caller of `calls` may run it.
+    ///
+    /// # Errors
+    /// `Unauthenticated` or `PermissionDenied`.
+    pub fn check(&self, calls: &Calls) -> Result<(), Error> {
+        calls.check(self.method)
+    }
+
+    /// Runs it for code in this process, with the checks of a request to its path.
+    ///
+    /// # Errors
+    /// Those of that request.
+    pub async fn call(&self, calls: Calls, input: Map<String, Value>) -> Result<Value, Error> {
+        calls.admit(self.method)?;
+        check_names(&self.input, &input)?;
+        serde_json::from_str(&self.run(calls, input).await?)
+            .map_err(|source| Error::new(ErrorKind::Internal, "read JSON").with_source(source))
+    }
+
     /// The command that does the same, if there is one.
-    pub(crate) fn command(&self) -> Option<String> {
+    pub fn command(&self) -> Option<String> {
         (!WITHOUT_COMMAND.iter().any(|start| self.name.starts_with(start))).then(|| format!("fleetctl {}", self.name))
     }
 

@@ -1,9 +1,10 @@
-//! The API on the plain port: only for programs on this machine, because nothing encrypts the requests.
+//! The API and the web UI on the plain port: only for callers on this machine, because nothing encrypts the requests.
 
 use axum::Router;
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
+use fleet_api::ui;
 use fleet_core::{Error, ErrorKind};
 use fleet_http::{PlainRoutes, problem};
 use tower::ServiceExt;
@@ -30,9 +31,10 @@ pub fn plain_routes(api: impl Fn() -> Result<Router, Error> + Clone + Send + Syn
     };
     let elsewhere = || async { refused("this request comes from another machine") };
     let (mut local, mut remote) = (Router::new(), Router::new());
-    for path in PATHS {
-        local = local.route(path, any(answer.clone()));
-        remote = remote.route(path, any(elsewhere));
+    let pages = ui::SECTIONS.iter().flat_map(|section| [format!("/{section}"), format!("/{section}/{{*path}}")]);
+    for path in PATHS.into_iter().chain([ui::HOME]).map(str::to_owned).chain(pages) {
+        local = local.route(&path, any(answer.clone()));
+        remote = remote.route(&path, any(elsewhere));
     }
     PlainRoutes { local, remote }
 }
@@ -43,4 +45,5 @@ fn refused(reason: &str) -> Response {
 }
 
 /// What callers of the plain port can do instead.
-const NEXT_STEP: &str = "Use https and the node's TLS port (`node.listen`), with an API key, or set `node.http-tls`.";
+const NEXT_STEP: &str = "Use https and the node's TLS port (`node.listen`), with an API key, or set `node.http-tls`. \
+    For the web UI, run `fleetctl open`.";

@@ -14,9 +14,10 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::{Json, Router};
 use fleet_api::FleetClient;
 use fleet_api::pb::v1;
+use fleet_api::ui::{HOME, SIGN_OUT, is_page};
 use fleet_api::views::Caller;
 use fleet_core::{Error, ErrorKind};
-use fleet_http::session::{SESSION, cookie, is_same, protected};
+use fleet_http::session::{SESSION, cookie, is_same, protected, takes_cookies};
 use fleet_http::{Bounds, problem};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpListener;
@@ -25,7 +26,7 @@ use tokio::time::Instant;
 
 use crate::origin::{other_machine, other_page};
 use crate::page::Page;
-use crate::sign_in::{HOME, error_page, field, redirect, secret};
+use crate::sign_in::{error_page, field, redirect, secret};
 use crate::{PREFIX, operations};
 
 const LINK_PATH: &str = "/auth/link";
@@ -113,12 +114,16 @@ impl Relay {
             self.has_ended.store(true, Ordering::Relaxed);
             return Ok(Json(Caller::from(&self.client.get_caller(v1::GetCallerRequest {}).await?)).into_response());
         }
+        if request.method() == Method::POST && request.uri().path() == SIGN_OUT {
+            self.has_ended.store(true, Ordering::Relaxed);
+            return Ok(Redirect::to(HOME).into_response());
+        }
         let failed = |source| {
             Error::new(ErrorKind::Unavailable, "the node closed the connection")
                 .with_source(source)
                 .with_next_step("Check your credential with `fleetctl whoami`.")
         };
-        let stream = TokioIo::new(self.client.connect_http(needs_leader(&path)).await?);
+        let stream = TokioIo::new(self.client.connect_http(needs_leader(request.uri().path())).await?);
         let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await.map_err(failed)?;
         // The response reports an error of its connection.
         self.spawn(async move { drop(connection.with_upgrades().await) });
@@ -155,7 +160,7 @@ async fn answer(State(relay): State<Arc<Relay>>, request: Request) -> Response {
         return if path == LINK_PATH { relay.redeem(request) } else { refused("this browser has not used the link") };
     }
     // Especially not a webhook, which a link on any page could call.
-    if !path.starts_with("/api/") && !path.starts_with("/ws/") {
+    if !takes_cookies(path) {
         return Redirect::to(HOME).into_response();
     }
     let pass_on = |request| async { relay.pass_on(request).await.unwrap_or_else(|error| problem(&error)) };
@@ -164,8 +169,14 @@ async fn answer(State(relay): State<Arc<Relay>>, request: Request) -> Response {
 
 /// Whether `path` is about objects for which only the leader accepts a certificate.
 fn needs_leader(path: &str) -> bool {
+    if is_page(path) {
+        return ["/approvals", "/audit", "/keys", "/settings", "/ui/do/", "/users"]
+            .iter()
+            .any(|start| path.starts_with(start));
+    }
     let mut proven = operations::all().iter().filter(|operation| operation.method.rules().is_proven);
-    proven.any(|operation| operation.path.split('/').nth(1) == path.split('/').nth(1))
+    let objects = path.strip_prefix(PREFIX).unwrap_or_default().split('/').nth(1);
+    proven.any(|operation| operation.path.split('/').nth(1) == objects)
 }
 
 fn refused(reason: &str) -> Response {

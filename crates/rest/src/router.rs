@@ -3,15 +3,14 @@
 use std::sync::{Arc, LazyLock};
 
 use axum::Router;
-use axum::body::{Body, Bytes, to_bytes};
+use axum::body::Bytes;
 use axum::extract::{Query, RawPathParams, Request};
 use axum::http::{Extensions, HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, get, on, post};
-use fleet_core::limits::{GRPC_MESSAGE_BYTES_MAX, HTTP_BODY_TIMEOUT};
 use fleet_core::{Digest, Error, ErrorKind};
-use fleet_http::{problem, with_status};
+use fleet_http::{problem, read_body, with_status};
 use serde_json::Value;
 
 use crate::calls::Calls;
@@ -34,12 +33,11 @@ static DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| openapi::document(operations
 static PAGE: LazyLock<Page> = LazyLock::new(|| page::page(operations::all()));
 
 /// Creates the calls of the sender of a request, from the extensions of the request.
-pub(crate) type Caller = Arc<dyn Fn(&Extensions) -> Calls + Send + Sync>;
+pub type Caller = Arc<dyn Fn(&Extensions) -> Calls + Send + Sync>;
 
 /// All routes. `caller` creates the calls of the sender of a request, from the extensions of the request. `feed` has the
-/// changes for live clients.
-pub fn routes(caller: impl Fn(&Extensions) -> Calls + Send + Sync + 'static, feed: Feed) -> Router {
-    let caller: Caller = Arc::new(caller);
+/// changes for live clients. `pages` get the same protection against other web pages.
+pub fn routes(caller: Caller, feed: Feed, pages: Router) -> Router {
     let mut router = Router::new()
         .route("/openapi.json", get(|| async { json(&HeaderMap::new(), DOCUMENT.clone()) }))
         .route("/docs", get(|| async { PAGE.clone() }));
@@ -57,13 +55,14 @@ pub fn routes(caller: impl Fn(&Extensions) -> Calls + Send + Sync + 'static, fee
         async move {
             let (head, body) = request.into_parts();
             let replied =
-                async { mcp::answer(caller(&head.extensions), &query.0, &head.headers, &read(body).await?).await };
+                async { mcp::answer(caller(&head.extensions), &query.0, &head.headers, &read_body(body).await?).await };
             replied.await.unwrap_or_else(|error| problem(&error))
         }
     };
     let (selection, callers) = (Arc::new(schema::<live::Selection>()), Arc::clone(&caller));
     let outside = Router::new()
         .route(mcp::PATH, post(assist))
+        .merge(pages)
         .merge(legacy::routes(&caller))
         .merge(socket::routes(&caller, &feed))
         .merge(sign_in::routes(Arc::clone(&caller)));
@@ -124,7 +123,7 @@ async fn answer(
     let calls = caller(&head.extensions);
     // Refused before the body is read.
     calls.admit(operation.method)?;
-    let body = if operation.verb == Verb::Get { Bytes::new() } else { read(body).await? };
+    let body = if operation.verb == Verb::Get { Bytes::new() } else { read_body(body).await? };
     if let Some(response) = legacy::instead_of(operation, &calls, &body).await {
         return Ok(response);
     }
@@ -148,15 +147,6 @@ async fn answer(
 pub(crate) fn own(path: &RawPathParams, template: &str) -> Vec<Parameter> {
     let own = path.iter().filter(|(name, _)| template.contains(&format!("{{{name}}}")));
     own.map(|(name, text)| (name.to_owned(), text.to_owned())).collect()
-}
-
-pub(crate) async fn read(body: Body) -> Result<Bytes, Error> {
-    let refused = |message: String| Error::new(ErrorKind::InvalidInput, message);
-    match tokio::time::timeout(HTTP_BODY_TIMEOUT, to_bytes(body, GRPC_MESSAGE_BYTES_MAX)).await {
-        Ok(Ok(bytes)) => Ok(bytes),
-        Ok(Err(_)) => Err(refused(format!("the body has more than {GRPC_MESSAGE_BYTES_MAX} bytes"))),
-        Err(_) => Err(refused("timed out while reading the body".to_owned())),
-    }
 }
 
 /// The response with `body`, or 304 if the sender of `headers` has it.

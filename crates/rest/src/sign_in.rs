@@ -14,15 +14,13 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::fleet_client::FleetClient;
 use fleet_core::{Digest, Error, ErrorKind};
-use fleet_http::session::{SESSION, cookie, cookie_name, host, is_same};
-use fleet_http::{Client, is_loopback, problem};
+use fleet_http::session::{SESSION, cookie, cookie_name, host, is_same, wanted_page};
+use fleet_http::{Client, is_loopback, problem, read_body};
 use uuid::Uuid;
 
 use crate::page::{Page, escaped};
-use crate::router::{Caller, read};
+use crate::router::Caller;
 
-/// The page that a browser sees after its sign-in.
-pub(crate) const HOME: &str = "/api/v1/docs";
 const CALLBACK: &str = "/auth/callback";
 /// The cookie with the secret of a sign-in at the provider.
 const VERIFIER: &str = "fleet-sign-in";
@@ -96,7 +94,7 @@ async fn form(State(caller): State<Caller>, head: Parts) -> Page {
 
 async fn with_password(State(caller): State<Caller>, request: Request) -> Response {
     let (head, body) = request.into_parts();
-    let request = read(body).await.map(|form| v1::LogInRequest {
+    let request = read_body(body).await.map(|form| v1::LogInRequest {
         user: field(&form, "username").trim().to_lowercase(),
         password: field(&form, "password").trim().to_owned(),
         provider: None,
@@ -136,7 +134,7 @@ async fn from_provider(State(caller): State<Caller>, head: Parts) -> Response {
 async fn log_in(caller: &Caller, head: &Parts, request: Result<v1::LogInRequest, Error>) -> Response {
     let calls = caller(&head.extensions);
     match async { calls.fleet_once(FleetClient::log_in, request?).await }.await {
-        Ok(session) => redirect(head, (SESSION, &session.token), HOME),
+        Ok(session) => redirect(head, (SESSION, &session.token), &wanted_page(&head.headers)),
         Err(error) => error_page(&error, &choices(caller, head).await),
     }
 }

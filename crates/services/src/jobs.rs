@@ -149,7 +149,13 @@ impl Jobs {
     ) -> Result<v1::Job, Error> {
         let rows = self.rows(reader, id)?;
         if request.brief {
-            return self.brief(reader, &rows).await;
+            let mut view = self.brief(reader, &rows).await?;
+            if request.definition
+                && let Some(definition) = state::definition(reader, rows.spec.definition).map_err(read_failed)?
+            {
+                view.definition = self.contents.read(definition).await?;
+            }
+            return Ok(view);
         }
         let mut view = match request.tasks_from {
             Some(_) => self.brief(reader, &rows).await?,

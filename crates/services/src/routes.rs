@@ -18,7 +18,7 @@ use fleet_http::EventDoor;
 use fleet_http::rate::Rates;
 use fleet_node::catalog::Catalog;
 use fleet_node::ports::{SiteTopic, Sites};
-use fleet_rest::{Calls, Transport};
+use fleet_rest::{Caller, Calls, Transport};
 use fleet_sites::{Home, SitesService};
 use fleet_store::record::Keyring;
 use fleet_trust::access::{self, AccessLayer, Protocol};
@@ -66,6 +66,8 @@ pub struct ServiceParts {
     pub request_rate: u32,
     /// Whether clients of other sites may make changes here without an API key.
     pub trusts_sites: bool,
+    /// Creates the routes of the web UI.
+    pub pages: Box<dyn FnOnce(Caller) -> axum::Router + Send>,
 }
 
 /// The services by protocol.
@@ -88,7 +90,8 @@ impl ServiceParts {
     /// # Errors
     /// If the catalog's service cannot be created.
     pub fn routes(self) -> Result<ServiceRoutes, Error> {
-        let Self { fleet: parts, trust, home, catalog, gossip_keys, events, keys, request_rate, trusts_sites } = self;
+        let Self { fleet: parts, trust, home, catalog, gossip_keys, events, keys, request_rate, trusts_sites, pages } =
+            self;
         let audit: Arc<dyn AuditLog> = Arc::new(Auditor::start(parts.site.clone()));
         let (site, node, own_site) = (parts.site.clone(), parts.node.clone(), parts.identity.site.clone());
         let links = parts.other_sites.clone();
@@ -131,8 +134,8 @@ impl ServiceParts {
             .add_service(admission.clone())
             .add_service(Scoped(sources, catalog))
             .prepare();
-        let api = fleet_rest::routes(calls(client.clone(), keys, Arc::clone(&audit)), feed);
-        let api = limited(api, request_rate);
+        let caller: Caller = Arc::new(calls(client.clone(), keys, Arc::clone(&audit)));
+        let api = limited(fleet_rest::routes(Arc::clone(&caller), feed, pages(caller)), request_rate);
         // To add an HTTP route for operators that is no part of the API, add its router to this list.
         let events = counted(fleet_http::events::routes(events), Method::FleetPublishEvent, &audit);
         let hooks = counted(fleet_http::hooks::routes(hooks), Method::FleetFireTrigger, &audit);

@@ -101,9 +101,9 @@ pub fn check_http(path: &str, reads: bool, identity: &PeerIdentity) -> Result<()
     }
 }
 
-/// Whether `path` belongs to the API, which checks its callers itself.
+/// Whether `path` belongs to the API or the web UI, which check their callers themselves.
 fn is_api(path: &str) -> bool {
-    ["/api/", "/ws/", "/mcp", "/auth/"].iter().any(|start| path.starts_with(start))
+    ["/api/", "/ws/", "/mcp", "/auth/"].iter().any(|start| path.starts_with(start)) || fleet_api::ui::is_page(path)
 }
 
 /// Whether the `holder` of a key may call `method`.

@@ -182,6 +182,20 @@ impl From<&v1::SubmitResponse> for SubmittedJob {
     }
 }
 
+/// The workflow as a job runs it.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct JobDefinition {
+    workflow: String,
+    /// `null` if the site no longer has it, or if its leader is too old to send it.
+    definition: Value,
+}
+
+impl From<&v1::Job> for JobDefinition {
+    fn from(job: &v1::Job) -> Self {
+        Self { workflow: job.workflow.clone(), definition: document(&job.definition) }
+    }
+}
+
 /// The output of a job's processes.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct JobLogs {

@@ -7,7 +7,7 @@ use fleet_api::pages;
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::fleet_client::FleetClient;
 use fleet_api::pb::v1::outbox_client::OutboxClient;
-use fleet_api::views::{Job, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob};
+use fleet_api::views::{Job, JobDefinition, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob};
 use fleet_core::{Error, JobId};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -39,6 +39,7 @@ pub(super) fn operations() -> Vec<Operation> {
         Operation::new("job get", Method::FleetGetJob, (Get, "/jobs/{job}"), "Show a job and its tasks", get),
         Operation::new("job wait", Method::FleetWatchJob, (Get, "/jobs/{job}/wait"), "Wait until a job ends, for up to a minute; `state` of the job tells whether it has ended", wait),
         Operation::new("job journal", Method::FleetGetJournal, (Get, "/jobs/{job}/journal"), "Show the journal of a job, and the input and output of its tasks", journal),
+        Operation::new("job definition", Method::FleetGetJob, (Get, "/jobs/{job}/definition"), "Show the workflow as a job runs it", definition),
         Operation::new("job logs", Method::FleetGetLiveLogs, (Get, "/jobs/{job}/logs"), "Show the output of a job's processes (last 64 KiB per process), also while it runs", logs),
         Operation::new("job cancel", Method::FleetControlJob, (Post, "/jobs/{job}/cancel"), "Cancel a job", cancel),
         Operation::new("job pause", Method::FleetControlJob, (Post, "/jobs/{job}/pause"), "Pause a job before its next effect", pause),
@@ -116,6 +117,9 @@ struct Page {
     /// `next` of the previous page. The default is the first page.
     #[serde(default)]
     page: Text,
+    /// Search only the next 10,000 jobs. The response is fast, but can have fewer jobs than `limit` and still have `next`.
+    #[serde(default)]
+    partial: bool,
 }
 
 async fn list(calls: Calls, page: Page) -> Result<Jobs, Error> {
@@ -128,7 +132,13 @@ async fn list(calls: Calls, page: Page) -> Result<Jobs, Error> {
         filter: Some(filter).filter(|filter| *filter != v1::JobFilter::default()),
         contents: false,
     };
-    let jobs = pages::jobs(request, |request| calls.fleet(FleetClient::list_jobs, request)).await?;
+    let list = |request| calls.fleet(FleetClient::list_jobs, request);
+    let jobs = if page.partial {
+        let jobs = list(request.clone()).await?;
+        pages::check_filtered(&request, &jobs).map(|()| jobs)?
+    } else {
+        pages::jobs(request, list).await?
+    };
     Ok(Jobs::from(&jobs))
 }
 
@@ -164,11 +174,27 @@ async fn wait(calls: Calls, wait: Wait) -> Result<Job, Error> {
     get(calls, Which { job: wait.job }).await
 }
 
-async fn journal(calls: Calls, which: Which) -> Result<JobJournal, Error> {
+async fn definition(calls: Calls, which: Which) -> Result<JobDefinition, Error> {
+    let request = v1::GetJobRequest { job: which.job, brief: true, definition: true, ..v1::GetJobRequest::default() };
+    Ok(JobDefinition::from(&calls.fleet(FleetClient::get_job, request).await?))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct Journal {
+    /// Id of the job, or a unique prefix.
+    job: String,
+    /// Omit the tasks. The node then does not replay the journal.
+    #[serde(default)]
+    records_only: bool,
+}
+
+async fn journal(calls: Calls, which: Journal) -> Result<JobJournal, Error> {
     let _permit = WHOLE_JOBS.acquire().await;
     let read = |request| calls.fleet(FleetClient::get_journal, request);
     let records = pages::all_records(read, which.job.clone()).await?;
-    Ok(JobJournal::new(&records, &whole(&calls, which.job).await?.tasks))
+    let tasks = if which.records_only { Vec::new() } else { whole(&calls, which.job).await?.tasks };
+    Ok(JobJournal::new(&records, &tasks))
 }
 
 async fn logs(calls: Calls, which: Which) -> Result<JobLogs, Error> {

@@ -69,7 +69,8 @@ pub(super) async fn tasks(others: &OtherSites, site: &SiteName, job: &str) -> Re
     let (mut tasks, mut next) = (Vec::new(), Some(0));
     for _ in 0..TASK_PAGES_MAX {
         let Some(from) = next else { break };
-        let request = v1::GetJobRequest { job: job.to_owned(), brief: false, tasks_from: Some(from), outline: true };
+        let request =
+            v1::GetJobRequest { job: job.to_owned(), tasks_from: Some(from), outline: true, ..Default::default() };
         let page: v1::Job = others.ask(site, "GetJob", &request).await?;
         // Every page has a task, or else the loop would not end.
         next = page.tasks_next.filter(|next| *next > from);

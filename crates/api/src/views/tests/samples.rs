@@ -40,6 +40,7 @@ pub(super) fn job() -> v1::Job {
         failed_attempts: vec![failed_attempt()],
         resolution: Some(resolution()),
         open_approvals: 2,
+        definition: Vec::new(),
     }
 }
 

@@ -1,0 +1,203 @@
+//! Actions: the buttons that change something. Each runs one operation of the API.
+//!
+//! `/ui/do/ID?name=value` names the action and its fixed input. `GET` asks for the rest with a form that is generated from the
+//! operation's schema, and `POST` runs it. The script shows that form as a dialog.
+
+mod asking;
+mod input;
+
+use std::sync::LazyLock;
+
+use axum::routing::get;
+use maud::{Markup, html};
+use serde_json::{Map, Value};
+
+use crate::address::Address;
+use crate::page::Routes;
+use crate::parts::form::Filled;
+use crate::parts::{notice, text};
+use crate::visit::{SITE, Visit};
+use crate::{manage, pages};
+
+pub(crate) use self::asking::back;
+
+/// The parameter with the page to return to.
+pub(crate) const BACK: &str = "back";
+/// The parameter with the number of objects that earlier steps of a long action have changed.
+pub(crate) const COUNTED: &str = "counted";
+
+/// An action.
+#[derive(Clone, Copy)]
+pub(crate) struct Action {
+    /// The last segment of its address.
+    pub(crate) id: &'static str,
+    pub(crate) operation: &'static str,
+    /// The text of its buttons, such as `Pause`.
+    pub(crate) label: &'static str,
+    /// The title of its form, such as `Pause the queue`.
+    pub(crate) title: &'static str,
+    /// The toast, such as `The queue is paused`.
+    pub(crate) done: &'static str,
+    /// The members of the input that the form asks for.
+    pub(crate) fields: &'static [&'static str],
+    /// Further ones under "More settings".
+    pub(crate) more_fields: &'static [&'static str],
+    pub(crate) reversal: Reversal,
+    /// An operation that takes the same fixed input, and the current values of the fields in its output. Only changed values are
+    /// then sent; an emptied field is `null` for `prepare`.
+    pub(crate) current: Option<(&'static str, fn(Value) -> Value)>,
+    /// Changes the input before it is sent.
+    pub(crate) prepare: fn(&mut Map<String, Value>),
+    pub(crate) then: Then,
+}
+
+/// Whether an action can be taken back.
+#[derive(Clone, Copy)]
+pub(crate) enum Reversal {
+    /// It is harmless.
+    NotNeeded,
+    /// The toast offers the action with this id and the same fixed input.
+    Undo(&'static str),
+    /// The form always asks first, and says this about the consequences.
+    Final(&'static str),
+}
+
+/// What the visitor sees after an action.
+#[derive(Clone, Copy)]
+pub(crate) enum Then {
+    /// The page with the button.
+    Back,
+    /// The page for the output of the operation.
+    Open(fn(&Visit, &Value) -> Address),
+    /// The output itself, such as a secret that is shown once. The function also receives the posted fields.
+    Show(fn(&Visit, &Value, &Filled) -> Markup),
+}
+
+/// The look of a button.
+#[derive(Clone, Copy)]
+pub(crate) enum Look {
+    /// The most likely next step of a page.
+    Main,
+    Plain,
+    /// In a row of a table.
+    Small,
+}
+
+impl Action {
+    /// An action without fields that returns to its page. `id` is usually the operation with `_` for spaces.
+    pub(crate) const fn new(
+        id: &'static str,
+        operation: &'static str,
+        [label, title, done]: [&'static str; 3],
+    ) -> Self {
+        Self {
+            id,
+            operation,
+            label,
+            title,
+            done,
+            fields: &[],
+            more_fields: &[],
+            reversal: Reversal::NotNeeded,
+            current: None,
+            prepare: |_| {},
+            then: Then::Back,
+        }
+    }
+
+    /// A button for the object that `fixed` names; nothing if the visitor may not use it.
+    pub(crate) fn button(&self, visit: &Visit, fixed: &[(&str, &str)], look: Look) -> Markup {
+        self.labelled(visit, self.label, fixed, look)
+    }
+
+    /// The same with another text.
+    pub(crate) fn labelled(&self, visit: &Visit, label: &str, fixed: &[(&str, &str)], look: Look) -> Markup {
+        self.render(visit, label, fixed, look, !self.fields.is_empty() || matches!(self.reversal, Reversal::Final(_)))
+    }
+
+    /// A button that always asks first.
+    pub(crate) fn asking_button(&self, visit: &Visit, fixed: &[(&str, &str)], look: Look) -> Markup {
+        self.render(visit, self.label, fixed, look, true)
+    }
+
+    fn render(&self, visit: &Visit, label: &str, fixed: &[(&str, &str)], look: Look, asks: bool) -> Markup {
+        let address = visit.to("/ui/do").below(self.id).with(BACK, visit.here());
+        let address = fixed.iter().fold(address, |address, (name, value)| address.and(name, value));
+        let class = match look {
+            Look::Main => "button main",
+            Look::Plain => "button",
+            Look::Small => "button small",
+        };
+        html! {
+            @if !visit.may(self.operation) {
+            } @else if asks {
+                a class=(class) href=(address) data-dialog { (label) }
+            } @else {
+                form method="post" action=(address) { (visit.token_field()) button class=(class) { (label) } }
+            }
+        }
+    }
+}
+
+fn all() -> &'static [Action] {
+    static ALL: LazyLock<Vec<Action>> = LazyLock::new(|| [pages::actions(), manage::actions()].concat());
+    &ALL
+}
+
+fn find(id: &str) -> Option<&'static Action> {
+    all().iter().find(|action| action.id == id)
+}
+
+/// A button for an action of another page.
+pub(crate) fn button_of(id: &str, visit: &Visit, fixed: &[(&str, &str)], look: Look) -> Markup {
+    find(id).map(|action| action.button(visit, fixed, look)).unwrap_or_default()
+}
+
+pub(crate) fn routes() -> Routes {
+    Routes::new().route("/ui/do/{action}", get(asking::ask).post(asking::run))
+}
+
+/// The fixed input in the address of an action.
+fn fixed(address: &Address) -> Vec<(&str, &str)> {
+    let pairs = address.pairs().iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    pairs.filter(|(name, _)| ![BACK, SITE, COUNTED].contains(name)).collect()
+}
+
+/// The toast about the action that has led to this page.
+pub(crate) fn toast(visit: &Visit) -> Markup {
+    let done = Address::new(visit.done());
+    let Some(action) = find(done.path()) else { return html! {} };
+    let fixed = fixed(&done);
+    let undo = match action.reversal {
+        Reversal::Undo(id) => find(id).map(|undo| undo.labelled(visit, "Undo", &fixed, Look::Small)),
+        _ => None,
+    };
+    // The toast names the object that its button changes.
+    let object = fixed.first().filter(|_| undo.is_some());
+    let message = html! { (action.done) @if let Some((_, name)) = object { ": " (text::name(name)) } };
+    notice::toast(message, undo.unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_rest::Operation;
+
+    use super::*;
+
+    #[test]
+    fn every_action_fits_its_operation() {
+        for action in all() {
+            let operation = Operation::named(action.operation).unwrap();
+            for field in action.fields.iter().chain(action.more_fields) {
+                assert!(operation.input["properties"].get(field).is_some(), "{}: {field}", action.id);
+            }
+            assert_eq!(all().iter().filter(|other| other.id == action.id).count(), 1, "{}", action.id);
+            if let Reversal::Undo(id) = action.reversal {
+                assert!(find(id).is_some(), "{}: {id}", action.id);
+            }
+            if let Some((current, _)) = action.current {
+                assert!(Operation::named(current).is_ok(), "{}: {current}", action.id);
+            }
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! Shows the form of an action, and runs the action.
+
+use axum::body::Body;
+use axum::response::{IntoResponse, Redirect, Response};
+use fleet_api::ui::{HOME, is_own_address};
+use fleet_core::{Error, ErrorKind};
+use fleet_rest::Operation;
+use maud::{Markup, html};
+use serde_json::{Map, Value};
+
+use super::{Action, BACK, Reversal, Then, find, fixed, input};
+use crate::address::Address;
+use crate::fields::plain;
+use crate::page::{Page, respond};
+use crate::parts::form::{self, Filled, Form};
+use crate::parts::{self, notice, text};
+use crate::visit::{DONE, SITE, Visit};
+
+/// The action of a request.
+struct Asked<'a> {
+    visit: &'a Visit,
+    action: &'static Action,
+    operation: &'static Operation,
+    fixed: Map<String, Value>,
+    /// The schemas of `fields` and `more_fields`.
+    schemas: [Value; 2],
+}
+
+impl<'a> Asked<'a> {
+    fn of(visit: &'a Visit) -> Result<Self, Error> {
+        let action = find(visit.segment("action"))
+            .ok_or_else(|| Error::new(ErrorKind::NotFound, "this action does not exist"))?;
+        let operation = Operation::named(action.operation)?;
+        let schemas = [action.fields, action.more_fields].map(|names| input::form_schema(&operation.input, names));
+        Ok(Self { visit, action, operation, fixed: input::typed(&operation.input, &fixed(&visit.here())), schemas })
+    }
+
+    fn forms(&self) -> [Form<'_>; 2] {
+        self.schemas.each_ref().map(|schema| Form::new(schema, "", ""))
+    }
+
+    /// The texts of all fields before the visitor changes them.
+    async fn filled(&self) -> Result<Filled, Error> {
+        let current = match self.action.current {
+            Some((operation, values)) => values(self.visit.read(operation, Value::Object(self.fixed.clone())).await?),
+            None => Value::Null,
+        };
+        Ok(self.forms().iter().flat_map(|form| form.filled(&current)).collect())
+    }
+
+    async fn run(&self, filled: &Filled) -> Result<Value, Error> {
+        let (mut input, before) = (self.fixed.clone(), self.filled().await?);
+        for (form, names) in self.forms().iter().zip([self.action.fields, self.action.more_fields]) {
+            input.extend(input::changes(&form.read(&before).unwrap_or_default(), &form.read(filled)?, names));
+        }
+        (self.action.prepare)(&mut input);
+        self.visit.call(self.action.operation, Value::Object(input)).await
+    }
+
+    /// All fixed input. So a link from elsewhere cannot hide what the button does.
+    fn objects(&self) -> Markup {
+        let mut facts = vec![(text::capital(SITE), text::name(self.visit.query(SITE)))];
+        for (name, value) in &self.fixed {
+            match value {
+                Value::Object(members) => {
+                    facts.extend(members.iter().map(|(name, value)| (text::capital(name), text::name(&plain(value)))));
+                }
+                Value::Array(items) if items.len() > 3 => {
+                    facts.push((
+                        text::capital(name),
+                        html! { details { summary { (items.len()) " selected" } (plain(value)) } },
+                    ));
+                }
+                _ => facts.push((text::capital(name), text::name(&plain(value)))),
+            }
+        }
+        parts::facts(facts.iter().map(|(label, value)| (label.as_str(), value.clone())))
+    }
+
+    fn form(&self, filled: &Filled, error: Option<&Error>) -> Page {
+        let (visit, action, [fields, more]) = (self.visit, self.action, self.forms());
+        let here = visit.here();
+        let consequence = if let Reversal::Final(consequence) = action.reversal { Some(consequence) } else { None };
+        let content = html! {
+            form.ask method="post" action=(here) {
+                (visit.token_field())
+                h1 { (action.title) }
+                @if let Some(error) = error { (notice::error(error, html! {})) }
+                (self.objects())
+                @if let Some(consequence) = consequence { p { (text::message(consequence)) " " strong { "This is final." } } }
+                (fields.render("ask", filled))
+                @if !action.more_fields.is_empty() {
+                    details open[error.is_some()] { summary { "More settings" } (more.render("ask-more", filled)) }
+                }
+                div.buttons {
+                    button.main.danger[consequence.is_some()] { (action.title) }
+                    a.button href=(back(visit)) data-close { "Back" }
+                }
+                @if let Some(command) = self.operation.command() { p.hint { "On the command line: " code { (command) } } }
+            }
+        };
+        let page = Page::new(action.title, content);
+        error.into_iter().fold(page, Page::failing)
+    }
+}
+
+/// The page with the button.
+pub(crate) fn back(visit: &Visit) -> Address {
+    Address::new(Some(visit.query(BACK)).filter(|back| is_own_address(back)).unwrap_or(HOME))
+}
+
+pub(super) async fn ask(visit: Visit) -> Response {
+    let page = async {
+        let asked = Asked::of(&visit)?;
+        visit.check(asked.action.operation)?;
+        Ok(asked.form(&asked.filled().await?, None))
+    };
+    respond(&visit, page.await).await
+}
+
+pub(super) async fn run(visit: Visit, body: Body) -> Response {
+    let (asked, filled) =
+        match async { Ok((Asked::of(&visit)?, form::posted(&fleet_http::read_body(body).await?))) }.await {
+            Ok(read) => read,
+            Err(error) => return respond(&visit, Err(error)).await,
+        };
+    let action = asked.action;
+    let next = match (asked.run(&filled).await, action.then) {
+        (Err(error), _) => return respond(&visit, Ok(asked.form(&filled, Some(&error)))).await,
+        (Ok(output), Then::Show(show)) => {
+            let content = html! {
+                div.ask { h1 { (action.done) } (show(&visit, &output, &filled)) div.buttons { a.button href=(back(&visit)) { "Back" } } }
+            };
+            return respond(&visit, Ok(Page::new(action.done, content))).await;
+        }
+        (Ok(output), Then::Open(address)) => address(&visit, &output),
+        (Ok(_), Then::Back) => back(&visit),
+    };
+    let here = visit.here();
+    let done = fixed(&here).into_iter().fold(Address::new(action.id), |done, (name, value)| done.and(name, value));
+    Redirect::to(&next.with(DONE, done).to_string()).into_response()
+}

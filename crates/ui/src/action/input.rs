@@ -1,0 +1,69 @@
+//! The input of an action: the schema of its form, and the values from address and form. Pure.
+
+use serde_json::{Map, Value, json};
+
+use crate::fields::Fields;
+
+/// The schema of a form for the members `names` of an operation's `input`. Milliseconds are typed with units.
+pub(super) fn form_schema(input: &Value, names: &[&str]) -> Value {
+    let member = |name: &&str| {
+        let mut schema = input["properties"][name].as_object().cloned().unwrap_or_default();
+        // These are the defaults of types, such as 0. The description has the real one.
+        schema.remove("default");
+        if let Some(title) = name.strip_suffix("Ms") {
+            let description = input["properties"][name].text("description").replace(", milliseconds", "");
+            let words: String = title
+                .chars()
+                .flat_map(|letter| letter.is_uppercase().then_some(' ').into_iter().chain([letter]))
+                .collect();
+            let title = crate::parts::text::capital(&words.to_lowercase());
+            let duration = [("format", "duration-ms".to_owned()), ("title", title), ("description", description)];
+            schema.extend(duration.map(|(key, text)| (key.to_owned(), text.into())));
+        }
+        ((*name).to_owned(), Value::Object(schema))
+    };
+    json!({ "type": "object", "required": input["required"], "properties": names.iter().map(member).collect::<Map<_, _>>() })
+}
+
+/// The `fixed` parameters with their types in the operation's `input`.
+pub(super) fn typed(input: &Value, fixed: &[(&str, &str)]) -> Map<String, Value> {
+    let mut values = Map::new();
+    for (name, text) in fixed {
+        let types = input["properties"][name]["type"].to_string();
+        if types.contains("array") {
+            let items = values.entry(*name).or_insert_with(|| json!([]));
+            items.as_array_mut().into_iter().for_each(|items| items.push((*text).into()));
+        } else {
+            let is_text = !["boolean", "integer", "object"].iter().any(|kind| types.contains(kind));
+            let value = serde_json::from_str(text).ok().filter(|_| !is_text);
+            values.insert((*name).to_owned(), value.unwrap_or_else(|| (*text).into()));
+        }
+    }
+    values
+}
+
+/// The members of `entered` that differ from `before`. Those that are missing now are `null`.
+pub(super) fn changes(before: &Value, entered: &Value, names: &[&str]) -> Map<String, Value> {
+    let is_same = |name: &str| before[name] == entered[name] || (before[name].is_null() && entered[name] == false);
+    names.iter().filter(|name| !is_same(name)).map(|name| ((*name).to_owned(), entered[name].clone())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_changed_fields_are_sent() {
+        let (before, entered) =
+            (json!({ "a": 1, "b": 2, "c": true }), json!({ "a": 1, "c": false, "d": false, "e": "" }));
+        let changed = changes(&before, &entered, &["a", "b", "c", "d", "e"]);
+        assert_eq!(Value::Object(changed), json!({ "b": null, "c": false, "e": "" }));
+    }
+
+    #[test]
+    fn fixed_input_has_the_types_of_the_operation() {
+        let input = json!({ "properties": { "a": { "type": "string" }, "b": { "type": ["boolean", "null"] }, "c": { "type": "array" } } });
+        let values = typed(&input, &[("a", "1"), ("b", "true"), ("c", "x"), ("c", "y")]);
+        assert_eq!(Value::Object(values), json!({ "a": "1", "b": true, "c": ["x", "y"] }));
+    }
+}

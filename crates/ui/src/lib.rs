@@ -1,0 +1,32 @@
+//! The web UI: pages that every node renders itself.
+//!
+//! A page reads and changes the fleet only through the operations of the HTTP API, as its visitor. So this crate has no access
+//! rules, and everything that it offers is also in the API. Pages work without JavaScript; the scripts in `assets/` add live
+//! updates, dialogs and keys.
+
+mod action;
+mod address;
+mod assets;
+mod demon;
+mod designer;
+mod fields;
+mod manage;
+mod page;
+mod pages;
+mod parts;
+mod visit;
+
+use axum::Router;
+use fleet_rest::Caller;
+
+/// All pages. `caller` creates the calls of a visitor. The paths must be in [`fleet_api::ui`].
+pub fn routes(caller: Caller) -> Router {
+    Router::new()
+        .merge(assets::routes())
+        .merge(action::routes())
+        .merge(pages::routes())
+        .merge(manage::routes())
+        .merge(designer::routes())
+        .merge(demon::routes())
+        .with_state(caller)
+}

@@ -1,0 +1,105 @@
+//! The links to all sections, and the help about keys.
+
+use maud::{Markup, html};
+use serde_json::json;
+
+use crate::address::Address;
+use crate::fields::Fields;
+use crate::visit::{SITE, Visit};
+
+/// Open approvals that are counted.
+const APPROVALS_COUNTED_MAX: u64 = 20;
+
+/// A link: path, label, the operation that its page needs, and the key after `g`.
+type Section = (&'static str, &'static str, &'static str, &'static str);
+
+/// The sections that phones show at once.
+const MAIN: [Section; 4] = [
+    ("/", "Overview", "status", "o"),
+    ("/jobs", "Jobs", "job list", "j"),
+    ("/workflows", "Workflows", "workflow list", "w"),
+    ("/approvals", "Approvals", "approval list", "a"),
+];
+const MORE: [Section; 9] = [
+    ("/designer", "Designer", "workflow get", "d"),
+    ("/schedules", "Schedules", "schedule list", "s"),
+    ("/triggers", "Triggers", "trigger list", "t"),
+    ("/queues", "Queues", "queue list", "q"),
+    ("/dead-letters", "Dead letters", "job list", "l"),
+    ("/nodes", "Nodes", "node list", "n"),
+    ("/sites", "Sites", "site list", "i"),
+    ("/audit", "Audit log", "audit list", "u"),
+    ("/settings", "Settings", "whoami", ","),
+];
+
+pub(super) async fn rail(visit: &Visit) -> Markup {
+    let approvals = match visit.trouble() {
+        None => visit.glance("approval list", json!({ "limit": APPROVALS_COUNTED_MAX })).await,
+        Some(_) => json!({}),
+    };
+    let open = approvals.items("approvals").len();
+    let here = visit.here();
+    let first = here.path().split('/').nth(1).unwrap_or_default();
+    let current = if matches!(first, "keys" | "users") { "settings" } else { first };
+    let link = |(path, label, operation, key): Section| {
+        html! {
+            @if visit.may(operation) {
+                a href=(visit.to(path)) data-key=(key) aria-current=[(path[1..] == *current).then_some("page")] {
+                    (label)
+                    @if path == "/approvals" && open > 0 {
+                        " " i { (open) @if approvals["next"].is_string() { "+" } span.unseen { " open" } }
+                    }
+                }
+            }
+        }
+    };
+    html! {
+        nav #rail aria-label="Sections" {
+            b { "Fleet" }
+            @for section in MAIN { (link(section)) }
+            button.more type="button" popovertarget="more" { "More" }
+            div #more popover {
+                @for section in MORE { (link(section)) }
+                div.end {
+                    (sites(visit))
+                    button.plain.scripted type="button" data-theme-switch { "Light or dark" }
+                    button.plain.scripted.wide type="button" data-help { "Keys " kbd { "?" } }
+                }
+            }
+        }
+    }
+}
+
+/// The selected site, with links to the same section at the others.
+fn sites(visit: &Visit) -> Markup {
+    let (status, here) = (visit.status(), visit.here());
+    let section =
+        Address::new(&format!("/{}", here.path().split('/').nth(1).filter(|first| *first != "ui").unwrap_or("")));
+    let others: Vec<_> = status.items("otherSites").iter().filter(|site| site.text("state") != "removed").collect();
+    html! {
+        @if !others.is_empty() {
+            details #site-choice {
+                summary { "Site " strong { (visit.site().text("name")) } }
+                a href=(section) { (status.text("/site/name")) " (here)" }
+                @for site in others {
+                    a href=(section.clone().with(SITE, site.text("name"))) { (site.text("name")) }
+                }
+            }
+        }
+    }
+}
+
+pub(super) fn help() -> Markup {
+    let keys = [("/", "Search on this page"), ("j", "Next row"), ("k", "Previous row"), ("?", "This help")];
+    html! {
+        dialog #help aria-labelledby="help-title" {
+            h2 #help-title { "Keys" }
+            dl.keys {
+                @for (key, label) in keys { dt { kbd { (key) } } dd { (label) } }
+                @for (_, label, _, key) in MAIN.into_iter().chain(MORE) { dt { kbd { "g" } " " kbd { (key) } } dd { (label) } }
+            }
+            label.choice { input #keys-on type="checkbox" checked; " Use these keys" }
+            form.buttons method="dialog" { button { "Close" } }
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! The page of a job. It opens at the task that failed or runs, with the cause and the next step at the top.
+
+mod events;
+mod history;
+mod logs;
+mod outcome;
+mod task;
+mod tasks;
+
+use std::collections::BTreeMap;
+
+use fleet_core::Error;
+use fleet_graph::Mark;
+use maud::{Markup, html};
+use serde_json::{Value, json};
+
+use self::history::History;
+pub(super) use self::outcome::{ACTIONS, address_of_new};
+use super::jobs::{duration_ms, workflow_of};
+use super::{approvals, workflow};
+use crate::fields::Fields;
+use crate::page::Page;
+use crate::parts::{self, graph, json, state, text, time};
+use crate::visit::{SITE, Visit};
+
+/// Parameter and label of each view.
+const TABS: [(&str, &str); 6] = [
+    ("", "Timeline"),
+    ("tasks", "Tasks"),
+    ("logs", "Logs"),
+    ("data", "Input and output"),
+    ("events", "Events"),
+    ("children", "Child jobs"),
+];
+
+/// All that the parts of the page show.
+struct Shown<'a> {
+    visit: &'a Visit,
+    job: &'a Value,
+    history: History<'a>,
+    /// The task whose details are shown.
+    selected: Option<&'a Value>,
+}
+
+impl Shown<'_> {
+    fn id(&self) -> &str {
+        self.job.text("jobId")
+    }
+
+    fn has_ended(&self) -> bool {
+        self.job["endedAt"].is_string()
+    }
+}
+
+pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
+    let which = json!({ "job": visit.segment("job") });
+    let (job, journal, definition, approvals) = tokio::join!(
+        Box::pin(visit.read("job get", which.clone())),
+        Box::pin(visit.glance("job journal", json!({ "job": which["job"], "recordsOnly": true }))),
+        Box::pin(visit.glance("job definition", which.clone())),
+        Box::pin(visit.glance("approval list", which.clone())),
+    );
+    let job = job?;
+    let tab = visit.query("tab");
+    let output = if tab == "logs" { Some(visit.read("job logs", which).await) } else { None };
+    let tasks = job.items("tasks");
+    let selected =
+        tasks.iter().find(|task| task["task"] == visit.query("task")).or_else(|| outcome::central_task(&job));
+    let shown = Shown { visit: &visit, job: &job, history: History::of(tasks, journal.items("records")), selected };
+    let tabs = TABS.into_iter().filter(|(name, _)| *name != "children" || shown.history.has_children());
+    let base = super::jobs::address(&visit, &job).with("task", visit.query("task"));
+    let content = html! {
+        (heading(&shown))
+        (outcome::notice(&shown))
+        @for approval in approvals.items("approvals").iter().filter(|approval| approval["state"] == "open") {
+            (approvals::card(&visit, approval, None))
+        }
+        div.columns {
+            section.sheet {
+                (parts::tabs("Views of the job", tabs.map(|(name, label)| (label, base.clone().with("tab", name), name == tab))))
+                @match (tab, &output) {
+                    (_, Some(output)) => (logs::logs(&shown, output)),
+                    ("data", _) => (data(&shown)),
+                    ("events", _) => (events::events(&shown)),
+                    ("children", _) => (events::children(&shown)),
+                    ("tasks", _) => { (tasks::table(&shown)) (task::details(&shown)) }
+                    _ => { (tasks::timeline(&shown)) @if selected.is_some() { (task::details(&shown)) } @else { (data(&shown)) } }
+                }
+            }
+            div.stack { (drawing(&shown, &definition["definition"])) (parts::sheet("Details", details(&shown, &approvals))) }
+        }
+    };
+    let page = Page::new(format!("{} ({})", workflow_of(&job), state::word(job.text("state"))), content);
+    // Only the own site reports changes, and nothing reports new output of processes.
+    let stream = visit.query(SITE).is_empty().then(|| format!("/api/v1/jobs/{}/live", shown.id()));
+    Ok(if shown.has_ended() { page.following(None, 60_000) } else { page.following(stream, 1_000) })
+}
+
+fn heading(shown: &Shown<'_>) -> Markup {
+    let (job, now_ms) = (shown.job, shown.visit.now_ms());
+    let details = html! {
+        span #job-state role="status" { (state::badge(job.text("state"))) }
+        span.quiet {
+            (time::relative(job.time("createdAt"), now_ms))
+            @if let Some(ms) = duration_ms(job, now_ms) { @if shown.has_ended() { " · took " } @else { " · for " } (time::took(ms)) }
+            @if let Some(node) = job["node"].as_str() { " · on " (text::name(node)) }
+            @for earlier in shown.history.nodes().iter().filter(|node| job["node"] != **node).take(3) {
+                ", earlier on " (text::name(earlier))
+            }
+        }
+    };
+    parts::heading(workflow_of(job), details, outcome::buttons(shown))
+}
+
+/// Input and result of the whole job, side by side.
+fn data(shown: &Shown<'_>) -> Markup {
+    let (visit, job) = (shown.visit, shown.job);
+    html! {
+        div.pair {
+            (json::viewer(visit, "Input of the job", "input", &job["input"]))
+            @if !job["error"].is_null() { (json::viewer(visit, "Error of the job", "error", &job["error"])) }
+            @else if job["state"] == "completed" { (json::viewer(visit, "Output of the job", "output", &job["output"])) }
+        }
+    }
+}
+
+fn drawing(shown: &Shown<'_>, definition: &Value) -> Markup {
+    let mark = |task: &Value| {
+        let runs = task.number("runs").try_into().unwrap_or(u32::MAX);
+        (task.text("task").to_owned(), Mark { state: task.text("state").to_owned(), runs })
+    };
+    let marks: BTreeMap<_, _> = shown.job.items("tasks").iter().map(mark).collect();
+    let selected = shown.selected.map(|task| task.text("task"));
+    html! {
+        @if definition.is_object() {
+            (parts::sheet("Graph", graph::graph(shown.visit, definition.to_string().as_bytes(), marks, selected, true)))
+        }
+    }
+}
+
+fn details(shown: &Shown<'_>, approvals: &Value) -> Markup {
+    let (visit, job) = (shown.visit, shown.job);
+    let link = |section: &str, key: &str| {
+        html! { @if let Some(name) = job.field(key).as_str() { a href=(visit.to(section).below(name)) { (text::name(name)) } } }
+    };
+    let decided = approvals.items("approvals").iter().filter(|approval| approval["state"] != "open");
+    let runs = visit.to("/jobs").with("workflow", workflow_of(job));
+    parts::facts([
+        ("Id", parts::copyable(shown.id())),
+        (
+            "Workflow",
+            html! { (text::name(job.text("workflow"))) br; a href=(runs) { "All its jobs" } " · " a href=(workflow::address(visit, workflow_of(job))) { "Workflow" } },
+        ),
+        ("Robot", link("/nodes", "node")),
+        ("Site", link("/sites", "site")),
+        ("Queue", link("/queues", "queue")),
+        ("Schedule", link("/schedules", "schedule")),
+        ("Reference", text::name(job.text("reference"))),
+        ("Parent", link("/jobs", "parent")),
+        ("Repeats", link("/jobs", "retryOf")),
+        ("Submitted", time::exact(job.time("createdAt"))),
+        ("Not before", time::exact(job.time("notBefore"))),
+        ("Started", time::exact(job.time("startedAt"))),
+        ("Deadline", time::exact(job.time("deadline"))),
+        ("Ended", time::exact(job.time("endedAt"))),
+        ("Approvals", html! { @for approval in decided { p { (approvals::decision(visit, approval)) } } }),
+    ])
+}

@@ -1,0 +1,107 @@
+//! The output of a job's processes, of all attempts.
+
+use fleet_core::Error;
+use maud::{Markup, html};
+use serde_json::Value;
+
+use super::Shown;
+use crate::fields::Fields;
+use crate::parts::filter::{self, Filter};
+use crate::parts::{notice, text, time};
+
+/// Lines that the page shows, from the end. The download has all.
+const LINES_MAX: usize = 2_000;
+/// Characters of one line that the page shows.
+const CHARACTERS_MAX: usize = 1_000;
+/// Lines below the details of a task.
+const TAIL_LINES: usize = 20;
+
+const STREAMS: [(&str, &str); 3] = [("", "Both streams"), ("stdout", "stdout"), ("stderr", "stderr")];
+
+/// The last `max` lines of `output` that contain `wanted`.
+fn last_lines<'a>(output: &'a str, wanted: &str, max: usize) -> Vec<&'a str> {
+    let mut lines: Vec<_> = output
+        .lines()
+        .rev()
+        .filter(|line| wanted.is_empty() || line.to_lowercase().contains(wanted))
+        .take(max)
+        .collect();
+    lines.reverse();
+    lines
+}
+
+/// `line` without the escape sequences that color a terminal.
+fn without_colors(line: &str) -> String {
+    let mut parts = line.split("\u{1b}[");
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |plain, part| {
+        plain + part.split_once(|letter: char| letter.is_ascii_alphabetic()).map_or("", |(_, rest)| rest)
+    })
+}
+
+fn block(lines: &[&str]) -> Markup {
+    html! { pre { @for line in lines { (text::short(&without_colors(line), CHARACTERS_MAX)) "\n" } } }
+}
+
+pub(super) fn logs(shown: &Shown<'_>, output: &Result<Value, Error>) -> Markup {
+    let visit = shown.visit;
+    let chunks = match output {
+        Ok(output) if !output.items("chunks").is_empty() => output.items("chunks"),
+        Ok(_) => return notice::empty("No output", "Shell commands, scripts and containers write here.", html! {}),
+        Err(error) => return notice::error(error, html! {}),
+    };
+    let (wanted, stream) = (visit.query("find").to_lowercase(), visit.query("stream"));
+    let (mut room, mut blocks) = (LINES_MAX, Vec::new());
+    for chunk in chunks.iter().rev().filter(|chunk| stream.is_empty() || chunk["stream"] == stream) {
+        let lines = last_lines(chunk.text("text"), &wanted, room);
+        room -= lines.len();
+        blocks.extend((!lines.is_empty()).then_some((chunk, lines)));
+    }
+    let whole = || {
+        chunks
+            .iter()
+            .map(|chunk| format!("== {} {}\n{}\n", chunk.text("task"), chunk.text("stream"), chunk.text("text")))
+            .collect()
+    };
+    html! {
+        (filter::bar(visit, &[Filter::Text("find", "Search the output"), Filter::Choice("stream", "Stream", &STREAMS)]))
+        div.log #log tabindex="0" role="group" aria-label="Output" data-tail {
+            @for (chunk, lines) in blocks.iter().rev() {
+                @let name = shown.history.task_of(chunk.text("task")).map_or(chunk.text("task"), |task| task.text("name"));
+                p.small.quiet title=(chunk.text("task")) {
+                    strong { (text::name(name)) } " · " (chunk.text("stream")) " · " (text::name(chunk.text("node"))) " "
+                    (time::exact(chunk.time("at")))
+                }
+                (block(lines))
+            }
+            @if blocks.is_empty() { p.quiet { "No line matches." } }
+        }
+        div.foot {
+            @if room == 0 { span.quiet { "The last 2,000 lines are shown." } }
+            a.end href=(visit.offer("output.txt", "text/plain; charset=utf-8", whole)) { "Download" }
+        }
+    }
+}
+
+/// The last lines that the process of a journal record has written.
+pub(super) fn of_record(record: &Value) -> Markup {
+    html! {
+        @for (stream, key) in [("stderr", "/event/stderrTail"), ("stdout", "/event/stdoutTail")] {
+            @if !record.text(key).is_empty() {
+                h3 { "End of " (stream) }
+                div.log tabindex="0" role="group" aria-label=(stream) { (block(&last_lines(record.text(key), "", TAIL_LINES))) }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn last_matching_lines_are_shown_without_colors() {
+        assert_eq!(last_lines("Error 1\nok\nerror 2\nERROR 3\n", "error", 2), ["error 2", "ERROR 3"]);
+        assert_eq!(without_colors("a \u{1b}[1;31mred\u{1b}[0m b"), "a red b");
+    }
+}

@@ -1,0 +1,64 @@
+use serde_json::json;
+
+use super::*;
+
+fn schema() -> Value {
+    json!({
+        "type": "object",
+        "required": ["name"],
+        "properties": {
+            "name": { "type": "string", "title": "<b>" },
+            "count": { "type": ["integer", "null"], "default": 3 },
+            "price": { "type": "number" },
+            "waitTime": { "type": "integer", "format": "duration-ms" },
+            "at": { "type": "string", "format": "date-time" },
+            "size": { "enum": [1, "1"] },
+            "tags": { "type": "array", "items": { "type": "string" } },
+            "a/b": { "$ref": "#/$defs/address" },
+            "any": {},
+        },
+        "$defs": { "address": {
+            "type": "object",
+            "required": ["city"],
+            "properties": { "city": { "type": "string" }, "home": { "type": "boolean" }, "next": { "$ref": "#/$defs/address" } },
+        } },
+    })
+}
+
+#[test]
+fn value_is_read_as_it_was_written() {
+    let schema = schema();
+    let form = Form::new(&schema, "in", "Input");
+    let value = json!({
+        "name": "\"Ada\"", "count": -4, "price": 1.5, "waitTime": 90_000, "at": "2026-12-24T18:00:00Z", "size": "1",
+        "tags": ["a", "b"], "a/b": { "city": "Ulm", "home": true }, "any": [{ "x": null }],
+    });
+    assert_eq!(form.read(&form.filled(&value)).unwrap(), value);
+    let page = form.render("f", &form.filled(&value)).0;
+    assert!(!page.contains("<b>") && page.contains("Wait time") && page.contains("name=\"in/a~1b/city\""), "{page}");
+}
+
+#[test]
+fn empty_fields_and_groups_are_omitted() {
+    let schema = schema();
+    let form = Form::new(&schema, "", "Input");
+    assert_eq!(form.filled(&Value::Null), Filled::from([("/count".to_owned(), "3".to_owned())]));
+    assert_eq!(form.read(&posted(b"/name=x&/price=&/a~1b/home=false")).unwrap(), json!({ "name": "x" }));
+    assert_eq!(form.read(&posted(b"/name=x&/any=a:+1&/at=2026-12-24T18:00")).unwrap()["any"], json!({ "a": 1 }));
+}
+
+#[test]
+fn wrong_text_names_its_field() {
+    let schema = schema();
+    let form = Form::new(&schema, "", "Input");
+    for (body, message) in [
+        ("", "<b>: a value is required"),
+        ("/name=x&/count=1.5", "Count: `1.5` is not a whole number"),
+        ("/name=x&/price=NaN", "Price: `NaN` is not a number"),
+        ("/name=x&/size=2", "Size: `2` is not one of the choices"),
+        ("/name=x&/any={", "Any: line 1"),
+    ] {
+        let error = form.read(&posted(body.as_bytes())).unwrap_err();
+        assert!(error.message.starts_with(message), "{body}: {}", error.message);
+    }
+}

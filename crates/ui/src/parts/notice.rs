@@ -1,0 +1,52 @@
+//! Errors, warnings, toasts and empty states. Each names the next step. Pure.
+
+use fleet_core::Error;
+use maud::{Markup, html};
+
+use super::text;
+
+/// What failed, why, and buttons for the next step.
+pub(crate) fn fault(title: Markup, reason: Markup, buttons: Markup) -> Markup {
+    boxed("faulted", title, reason, buttons)
+}
+
+/// The same for something that needs attention but has not failed.
+pub(crate) fn warning(title: Markup, reason: Markup, buttons: Markup) -> Markup {
+    boxed("waiting", title, reason, buttons)
+}
+
+fn boxed(tone: &str, title: Markup, reason: Markup, buttons: Markup) -> Markup {
+    html! {
+        div class={ "notice " (tone) } {
+            strong { (title) }
+            @if !reason.0.is_empty() { div.reason { (reason) } }
+            @if !buttons.0.is_empty() { div.buttons { (buttons) } }
+        }
+    }
+}
+
+/// An error of an operation. One that may pass is only a warning.
+pub(crate) fn error(error: &Error, buttons: Markup) -> Markup {
+    let title = text::message(&text::capital(&error.message));
+    let next_step = text::message(error.next_step.as_deref().unwrap_or_default());
+    let tone = if error.kind.is_retryable() { "waiting" } else { "faulted" };
+    html! { div role="alert" { (boxed(tone, title, next_step, buttons)) } }
+}
+
+/// Stands in place of a list without entries.
+pub(crate) fn empty(title: &str, next_step: &str, buttons: Markup) -> Markup {
+    html! {
+        div.empty {
+            strong { (title) }
+            p.quiet { (text::message(next_step)) }
+            @if !buttons.0.is_empty() { div.buttons { (buttons) } }
+        }
+    }
+}
+
+/// Confirms an action.
+pub(crate) fn toast(message: Markup, buttons: Markup) -> Markup {
+    html! {
+        div.toast { span { (message) } (buttons) button.small.scripted type="button" data-dismiss { "Close" } }
+    }
+}

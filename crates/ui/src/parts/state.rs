@@ -1,0 +1,34 @@
+//! States. Each has a shape, a color and a word. Pure.
+
+use maud::{Markup, html};
+
+/// The class with the color and shape of a state of a job, task, approval, node, site, check or other object.
+pub(crate) fn tone(state: &str) -> &'static str {
+    match state {
+        "running" | "assigned" | "stopping" | "transferring" => "running",
+        "waiting" | "awaiting_approval" | "suspended" | "paused" | "open" | "draining" | "suspect" | "silent"
+        | "unheard" | "degraded" | "warn" | "held" | "skipped" | "missed" => "waiting",
+        "completed" | "granted" | "alive" | "healthy" | "ok" | "pass" | "active" | "started" => "completed",
+        "failed" | "faulted" | "timed_out" | "dead_lettered" | "denied" | "expired" | "down" | "leaderless"
+        | "unhealthy" | "fail" => "faulted",
+        _ => "pending",
+    }
+}
+
+/// The word for people.
+pub(crate) fn word(state: &str) -> String {
+    match state {
+        "faulted" => "failed",
+        "suspended" => "paused",
+        "dead_lettered" => "dead letter",
+        "silent" => "disconnected",
+        "unheard" => "never connected",
+        "leaderless" => "no leader",
+        other => other,
+    }
+    .replace('_', " ")
+}
+
+pub(crate) fn badge(state: &str) -> Markup {
+    html! { span class={ "state " (tone(state)) } { (word(state)) } }
+}

@@ -1,0 +1,71 @@
+//! User text in pages. It is shortened, and its direction does not affect the text around it. Pure.
+
+use maud::{Markup, html};
+
+/// Characters of a name that are shown.
+const NAME_CHARACTERS_MAX: usize = 160;
+
+/// At most `max` characters of `text`.
+pub(crate) fn short(text: &str, max: usize) -> String {
+    match text.char_indices().nth(max) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// A name or a short message; nothing if it is empty.
+pub(crate) fn name(text: &str) -> Markup {
+    html! { @if !text.is_empty() { bdi { (short(text, NAME_CHARACTERS_MAX)) } } }
+}
+
+/// `text` with a capital first letter.
+pub(crate) fn capital(text: &str) -> String {
+    let mut characters = text.chars();
+    characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
+}
+
+/// A message in which backticks enclose code.
+pub(crate) fn message(text: &str) -> Markup {
+    let text = short(text, 4_000);
+    html! {
+        @for (position, part) in text.split('`').enumerate() {
+            @if position % 2 == 1 { code { (part) } } @else { (part) }
+        }
+    }
+}
+
+/// `1,204`.
+pub(crate) fn number(number: u64) -> String {
+    let digits = number.to_string();
+    let mut grouped = String::new();
+    for (position, digit) in digits.chars().enumerate() {
+        if position > 0 && (digits.len() - position).is_multiple_of(3) {
+            grouped.push(',');
+        }
+        grouped.push(digit);
+    }
+    grouped
+}
+
+/// `1 job` or `2 jobs`.
+pub(crate) fn count(count: impl TryInto<u64>, noun: &str) -> String {
+    let count = count.try_into().unwrap_or(u64::MAX);
+    format!("{} {noun}{}", number(count), if count == 1 { "" } else { "s" })
+}
+
+/// The end of an id. The beginning is a time, which many ids share.
+pub(crate) fn short_id(id: &str) -> &str {
+    id.get(id.len().saturating_sub(8)..).unwrap_or(id)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_is_escaped_and_shortened() {
+        assert_eq!(message("a `<b>` \"c\"").0, "a <code>&lt;b&gt;</code> &quot;c&quot;");
+        assert_eq!(short("äöü", 2), "äö…");
+        assert_eq!([count(1, "job"), count(1_204_000, "job")], ["1 job", "1,204,000 jobs"]);
+    }
+}
