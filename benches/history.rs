@@ -11,16 +11,14 @@ mod ended_jobs;
 mod harness;
 mod support;
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use ended_jobs::{JOBS_PER_FAILURE, QUEUE};
+use ended_jobs::{JOBS_PER_FAILURE, QUEUE, SLOTS, node_with_history, stop};
 use fleet_api::pb::v1;
-use harness::cluster::{Cluster, START_BOUND};
-use harness::jobs::{submit, until_state};
+use harness::cluster::Cluster;
 use harness::seed::Random;
-use harness::wait::until;
 use support::compare::compare_submits;
-use support::load::{Load, probe};
+use support::load::Load;
 use support::options::Options;
 use support::process::memory;
 use support::ready::start_until_ready;
@@ -29,32 +27,9 @@ use support::{megabytes, runtime};
 
 const JOBS_DEFAULT: usize = 1_000_000;
 const STARTS_DEFAULT: usize = 5;
-const SLOTS: u32 = 128;
 const CLIENTS: [usize; 3] = [1, 16, 128];
 /// Lists per figure.
 const LISTS: usize = 1_000;
-const STOP_BOUND: Duration = Duration::from_secs(60);
-
-async fn stop(cluster: &mut Cluster) {
-    let code = cluster.nodes[0].terminate(STOP_BOUND).await;
-    assert_eq!(code, Some(0), "{}", cluster.nodes[0].log_tail());
-}
-
-/// A stopped node with `jobs` ended jobs.
-async fn node_with_history(jobs: usize) -> Cluster {
-    let mut cluster = Cluster::start("history", 1, SLOTS).await;
-    let client = cluster.client();
-    let queue = v1::PutQueueRequest { name: QUEUE.to_owned(), create: true, ..v1::PutQueueRequest::default() };
-    until("the queue", START_BOUND, || async {
-        client.put_queue(queue.clone()).await.map_err(|error| error.to_string())
-    })
-    .await;
-    let example = submit(&client, probe().workflow).await;
-    until_state(&client, &example, "completed").await;
-    stop(&mut cluster).await;
-    ended_jobs::write(&cluster.nodes[0], example.parse().expect("an id"), jobs).await;
-    cluster
-}
 
 /// Measures starts of the stopped node, after a normal stop and after a kill. The node runs when this returns.
 async fn starts(report: &Report, cluster: &mut Cluster, rounds: usize) {
@@ -101,7 +76,7 @@ async fn all_lists(report: &Report, cluster: &Cluster, jobs: usize) {
 async fn measure(options: &Options) {
     let jobs = options.jobs.unwrap_or(JOBS_DEFAULT);
     let started = Instant::now();
-    let mut cluster = node_with_history(jobs).await;
+    let mut cluster = node_with_history(jobs, 0).await;
     let mut report = Report::new(options, 1);
     report.print("history: time to write the jobs", started.elapsed().as_secs_f64(), "s", 0);
     let size = std::fs::metadata(cluster.nodes[0].data_dir.join("fleet.redb")).expect("the node has a store").len();

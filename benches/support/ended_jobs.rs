@@ -4,21 +4,32 @@
 //! indexes and counters are those of a site that ran the jobs. They need no entries in the log, because a node
 //! continues with the entry after the last applied one.
 
+use std::time::Duration;
+
+use fleet_api::pb::v1;
 use fleet_core::limits::PRIORITY_NORMAL;
-use fleet_core::{Clock, Fence, GroupId, JobId, SessionId, SystemClock};
-use fleet_replication::command::{Action, Command, Next, QueueCommand, Records, Submission};
+use fleet_core::{Clock, Fence, GroupId, JobId, NodeId, SessionId, SystemClock};
+use fleet_replication::command::{Action, Command, Next, NodeAdmission, QueueCommand, Records, Submission};
 use fleet_replication::fsm::{EntryPosition, apply};
 use fleet_store::Store;
-use fleet_store::record::{CommandId, Content, Ending, JobSpec, JournalRecord, Terms};
-use fleet_store::state::jobs;
+use fleet_store::record::{CommandId, Content, Ending, JobSpec, JournalRecord, NodeProfile, Terms};
+use fleet_store::state::{jobs, members};
 
+use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::jobs::{submit, until_state};
 use crate::harness::node::TestNode;
+use crate::harness::wait::until;
+use crate::support::load::probe;
 
 /// The queue of the jobs. It must exist.
 pub(crate) const QUEUE: &str = "history";
 /// One job of this many has failed. The others have completed.
 pub(crate) const JOBS_PER_FAILURE: usize = 10;
 
+/// The slots of the node.
+pub(crate) const SLOTS: u32 = 128;
+
+const STOP_BOUND: Duration = Duration::from_secs(60);
 const JOBS_PER_ENTRY: usize = 2_000;
 const COMMANDS_PER_JOB: usize = 3;
 const JOURNAL_RECORDS_MAX: usize = 100;
@@ -85,7 +96,7 @@ fn group_of(node: &TestNode) -> GroupId {
 
 /// Writes `count` jobs with the content of `example`, a completed job, into the store of the stopped `node`. Their
 /// references are the numbers below `count`.
-pub(crate) async fn write(node: &TestNode, example: JobId, count: usize) {
+async fn write(node: &TestNode, example: JobId, count: usize, other_nodes: usize) {
     let store = Store::open_with_cache(&node.data_dir.join("fleet.redb"), CACHE_BYTES).expect("the node has stopped");
     let group = group_of(node);
     let example = Example::read(&store, group, example);
@@ -105,5 +116,38 @@ pub(crate) async fn write(node: &TestNode, example: JobId, count: usize) {
         let refused = refused.await.expect("the store can be written");
         assert!(refused.is_none(), "a command was refused: {refused:?}");
     }
+    let own = members::node(&store.reader(group).expect("the state can be read"), store.node_id());
+    let own = own.expect("the nodes can be read").expect("the node is a member").profile;
+    let admissions: Vec<Command> = (0..other_nodes).map(|number| admission(&own, number)).collect();
+    let entry = EntryPosition { epoch: 1, term: 1, index: 1 };
+    store.apply(group, move |state| apply(state, entry, &admissions)).await.expect("the store can be written");
     store.close();
+}
+
+/// The command that admits a node like `own`, at a loopback port on which nothing listens.
+fn admission(own: &NodeProfile, number: usize) -> Command {
+    let profile = NodeProfile { name: format!("robot-{number}"), address: "127.0.0.1:1".to_owned(), ..own.clone() };
+    let admission = NodeAdmission { node: NodeId::generate(), profile, certificate: None, replaces: None };
+    Command { id: CommandId::default(), at: SystemClock.now(), action: Action::PutNode(Box::new(admission)) }
+}
+
+pub(crate) async fn stop(cluster: &mut Cluster) {
+    let code = cluster.nodes[0].terminate(STOP_BOUND).await;
+    assert_eq!(code, Some(0), "{}", cluster.nodes[0].log_tail());
+}
+
+/// A stopped node with `jobs` ended jobs. Its site has also admitted `other_nodes`, which never run.
+pub(crate) async fn node_with_history(jobs: usize, other_nodes: usize) -> Cluster {
+    let mut cluster = Cluster::start("history", 1, SLOTS).await;
+    let client = cluster.client();
+    let queue = v1::PutQueueRequest { name: QUEUE.to_owned(), create: true, ..v1::PutQueueRequest::default() };
+    until("the queue", START_BOUND, || async {
+        client.put_queue(queue.clone()).await.map_err(|error| error.to_string())
+    })
+    .await;
+    let example = submit(&client, probe().workflow).await;
+    until_state(&client, &example, "completed").await;
+    stop(&mut cluster).await;
+    write(&cluster.nodes[0], example.parse().expect("an id"), jobs, other_nodes).await;
+    cluster
 }
