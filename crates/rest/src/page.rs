@@ -15,7 +15,9 @@ const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ances
 const STYLE: &str = "body{font:16px/1.5 system-ui,sans-serif;max-width:60rem;margin:2rem auto;padding:0 1rem}\
     code{font-family:ui-monospace,monospace}h2{font-size:1rem;margin:2.5rem 0 0}table{border-collapse:collapse}\
     td{padding:.2rem 1rem .2rem 0;vertical-align:top}:root{color-scheme:light dark}\
-    label,input{display:block}input,button{font:inherit;padding:.4rem .8rem;margin-bottom:1rem}\
+    body:has(form){max-width:22rem;margin-top:12vh}h1{font-size:1.4rem}label,input{display:block}\
+    input,button{font:inherit;box-sizing:border-box;width:100%;padding:.5rem .7rem;margin:.2rem 0 1rem;\
+    border:1px solid #848f9a;border-radius:6px}button{background:#0b6e75;border-color:#0b6e75;color:#fff}\
     [role=alert]{border-left:4px solid #d33;padding-left:1rem}";
 
 /// The page, ready to be sent.
@@ -42,7 +44,7 @@ impl IntoResponse for Page {
 /// The page about `operations`.
 pub(crate) fn page(operations: &[Operation]) -> Page {
     let mut html = format!(
-        "<p><a href=\"{PREFIX}/auth/me\">Your role</a> · <a href=\"{PREFIX}/status\">Status</a> · \
+        "<p><a href=/>Web UI</a> · <a href=\"{PREFIX}/auth/me\">Your role</a> · <a href=\"{PREFIX}/status\">Status</a> · \
          <a href=\"{PREFIX}/jobs\">Jobs</a> · For programs: <a href=\"{PREFIX}/openapi.json\">openapi.json</a>"
     );
     for operation in operations {

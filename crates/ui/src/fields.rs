@@ -22,10 +22,15 @@ pub(crate) trait Fields {
         self.field(key).as_bool().unwrap_or_default()
     }
 
-    /// A time in RFC 3339, as milliseconds since 1970.
+    /// See [`milliseconds`].
     fn time(&self, key: &str) -> Option<u64> {
-        self.text(key).parse::<jiff::Timestamp>().ok()?.as_millisecond().try_into().ok()
+        milliseconds(self.text(key))
     }
+}
+
+/// A time in RFC 3339, as milliseconds since 1970.
+pub(crate) fn milliseconds(time: &str) -> Option<u64> {
+    time.parse::<jiff::Timestamp>().ok()?.as_millisecond().try_into().ok()
 }
 
 impl Fields for Value {

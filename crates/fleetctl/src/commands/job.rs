@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use fleet_api::pb::v1;
 use fleet_api::views::{self, JobJournal, SubmittedJob};
 use fleet_api::{FleetClient, pages};
-use fleet_core::JobId;
+use fleet_core::{Error, ErrorKind, JobId};
 
 use self::details::details;
 use self::listing::Conditions;
@@ -95,6 +95,8 @@ pub(crate) enum Command {
     Logs(logs::Flags),
     /// Show a job's journal, and the input and output of its tasks
     Journal(Which),
+    /// Print the workflow as a job runs it, also if it was not deployed
+    Definition(Which),
     /// Cancel a job, or all selected ones
     Cancel(Targets),
     /// Recall a job that is being sent to another site
@@ -136,12 +138,25 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Recall { job } => outbox::recall(session, job).await,
         Command::Logs(flags) => logs::run(session, flags).await,
         Command::Journal(which) => journal(session, which).await,
+        Command::Definition(which) => definition(session, which).await,
         Command::Cancel(targets) => control(session, targets, v1::JobAction::Cancel, v1::JobsAction::Cancel).await,
         Command::Pause(targets) => control(session, targets, v1::JobAction::Pause, v1::JobsAction::Pause).await,
         Command::Resume(targets) => control(session, targets, v1::JobAction::Resume, v1::JobsAction::Resume).await,
         Command::Retry { targets, from } => retry(session, targets, from).await,
         Command::Export(flags) => export::run(session, flags).await,
     }
+}
+
+async fn definition(session: &Session, which: Which) -> Result<(), Failure> {
+    let client = which.client(session)?;
+    let request = v1::GetJobRequest { job: which.job, brief: true, definition: true, ..v1::GetJobRequest::default() };
+    let job = session.call(client.get_job(request)).await?;
+    if job.definition.is_empty() {
+        let error = Error::new(ErrorKind::NotFound, "the site does not have the definition, or its leader is too old");
+        return Err(error.with_next_step(format!("Add `--site {}`, or upgrade fleetd.", job.site)).into());
+    }
+    let text = || format!("{:#}", views::document(&job.definition));
+    Ok(render::data(session.format, &views::JobDefinition::from(&job), text)?)
 }
 
 /// Applies `action` to one job, or `to_all` to all selected ones.

@@ -63,7 +63,7 @@ pub(super) async fn rail(visit: &Visit) -> Markup {
                 div.end {
                     (sites(visit))
                     button.plain.scripted type="button" data-theme-switch { "Light or dark" }
-                    button.plain.scripted.wide type="button" data-help { "Keys " kbd { "?" } }
+                    button.plain.scripted.wide type="button" data-help { "Shortcuts " kbd { "?" } }
                 }
             }
         }
@@ -93,12 +93,12 @@ pub(super) fn help() -> Markup {
     let keys = [("/", "Search on this page"), ("j", "Next row"), ("k", "Previous row"), ("?", "This help")];
     html! {
         dialog #help aria-labelledby="help-title" {
-            h2 #help-title { "Keys" }
+            h2 #help-title { "Keyboard shortcuts" }
             dl.keys {
                 @for (key, label) in keys { dt { kbd { (key) } } dd { (label) } }
                 @for (_, label, _, key) in MAIN.into_iter().chain(MORE) { dt { kbd { "g" } " " kbd { (key) } } dd { (label) } }
             }
-            label.choice { input #keys-on type="checkbox" checked; " Use these keys" }
+            label.choice { input #keys-on type="checkbox" checked; " Use these shortcuts" }
             form.buttons method="dialog" { button { "Close" } }
         }
     }

@@ -51,11 +51,11 @@ pub(super) fn over_time(visit: &Visit, jobs: &[Value], from_ms: u64) -> Markup {
     chart::bars(&(0..BARS).map(bar).collect::<Vec<_>>(), &summary(&jobs.iter().collect::<Vec<_>>()), ends)
 }
 
-/// One bar for each of the latest ended `jobs`, with their success rate; nothing if none has ended.
+/// One bar for each of the latest ended `jobs`, with their success rate; nothing if fewer than two have ended.
 pub(super) fn durations(visit: &Visit, jobs: &[Value]) -> Markup {
     let has_result = |job: &&Value| matches!(state::tone(job.text("state")), "completed" | "faulted");
     let ended: Vec<&Value> = jobs.iter().filter(has_result).take(DURATIONS_MAX).collect();
-    let (Some(newest), Some(oldest)) = (ended.first(), ended.last()) else { return html! {} };
+    let [newest, .., oldest] = &ended[..] else { return html! {} };
     let took = |job: &Value| duration_ms(job, visit.now_ms()).unwrap_or_default();
     let bar = |job: &&Value| Bar {
         parts: vec![(state::tone(job.text("state")), took(job).max(1))],

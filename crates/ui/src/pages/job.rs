@@ -40,6 +40,8 @@ struct Shown<'a> {
     history: History<'a>,
     /// The task whose details are shown.
     selected: Option<&'a Value>,
+    /// Whether the catalog has a version of the job's workflow.
+    is_deployed: bool,
 }
 
 impl Shown<'_> {
@@ -54,19 +56,30 @@ impl Shown<'_> {
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let which = json!({ "job": visit.segment("job") });
-    let (job, journal, definition, approvals) = tokio::join!(
-        Box::pin(visit.read("job get", which.clone())),
-        Box::pin(visit.glance("job journal", json!({ "job": which["job"], "recordsOnly": true }))),
+    let job = visit.read("job get", which.clone()).await?;
+    // Another site may be disconnected. The page links to it instead of waiting for it.
+    let is_here = visit.site().is_null() || visit.site()["name"] == job["site"];
+    let here =
+        async |operation: &str, input: Value| if is_here { visit.glance(operation, input).await } else { Value::Null };
+    let (namespace, name) = workflow_of(&job).split_once('/').unwrap_or_default();
+    let (journal, approvals, definition, deployed) = tokio::join!(
+        Box::pin(here("job journal", json!({ "job": job["jobId"], "recordsOnly": true }))),
+        Box::pin(here("approval list", which.clone())),
         Box::pin(visit.glance("job definition", which.clone())),
-        Box::pin(visit.glance("approval list", which.clone())),
+        Box::pin(visit.glance("workflow get", json!({ "namespace": namespace, "name": name }))),
     );
-    let job = job?;
     let tab = visit.query("tab");
     let output = if tab == "logs" { Some(visit.read("job logs", which).await) } else { None };
-    let tasks = job.items("tasks");
+    let (tasks, is_deployed) = (job.items("tasks"), deployed.is_object());
     let selected =
         tasks.iter().find(|task| task["task"] == visit.query("task")).or_else(|| outcome::central_task(&job));
-    let shown = Shown { visit: &visit, job: &job, history: History::of(tasks, journal.items("records")), selected };
+    let shown = Shown {
+        visit: &visit,
+        job: &job,
+        history: History::of(tasks, journal.items("records")),
+        selected,
+        is_deployed,
+    };
     let tabs = TABS.into_iter().filter(|(name, _)| *name != "children" || shown.history.has_children());
     let base = super::jobs::address(&visit, &job).with("task", visit.query("task"));
     let content = html! {
@@ -103,6 +116,7 @@ fn heading(shown: &Shown<'_>) -> Markup {
         span.quiet {
             (time::relative(job.time("createdAt"), now_ms))
             @if let Some(ms) = duration_ms(job, now_ms) { @if shown.has_ended() { " · took " } @else { " · for " } (time::took(ms)) }
+            @if job["state"] == "waiting" { " · " (outcome::awaited(shown)) }
             @if let Some(node) = job["node"].as_str() { " · on " (text::name(node)) }
             @for earlier in shown.history.nodes().iter().filter(|node| job["node"] != **node).take(3) {
                 ", earlier on " (text::name(earlier))
@@ -144,13 +158,14 @@ fn details(shown: &Shown<'_>, approvals: &Value) -> Markup {
         html! { @if let Some(name) = job.field(key).as_str() { a href=(visit.to(section).below(name)) { (text::name(name)) } } }
     };
     let decided = approvals.items("approvals").iter().filter(|approval| approval["state"] != "open");
-    let runs = visit.to("/jobs").with("workflow", workflow_of(job));
+    let name = text::name(job.text("workflow"));
+    let workflow = html! {
+        @if shown.is_deployed { a href=(workflow::address(visit, workflow_of(job))) { (name) } } @else { (name) }
+        p { a href=(visit.to("/jobs").with("workflow", workflow_of(job))) { "All its jobs" } }
+    };
     parts::facts([
         ("Id", parts::copyable(shown.id())),
-        (
-            "Workflow",
-            html! { (text::name(job.text("workflow"))) br; a href=(runs) { "All its jobs" } " · " a href=(workflow::address(visit, workflow_of(job))) { "Workflow" } },
-        ),
+        ("Workflow", workflow),
         ("Robot", link("/nodes", "node")),
         ("Site", link("/sites", "site")),
         ("Queue", link("/queues", "queue")),

@@ -2,7 +2,7 @@
 
 mod bulk;
 
-use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
@@ -70,7 +70,7 @@ pub(crate) fn table(visit: &Visit) -> Table<'_> {
         Column::new("Id", "jobId").hidden(),
         Column::state("State", "state"),
         Column::new("Reason", "reason").wide(),
-        Column::new("Node", "node").wide(),
+        Column::new("Node", "node").narrow().wide(),
         Column::duration("Took", "tookMs").wide(),
         Column::time("Submitted", "createdAt", visit),
     ];
@@ -110,7 +110,12 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         found => (found?, None),
     };
     let workflows = visit.glance("workflow list", json!({})).await;
+    let id = visit.query("reference").trim();
     let empty = match (found["next"].is_string(), conditions.is_empty()) {
+        _ if id.parse::<JobId>().is_ok() => {
+            let open = html! { a.button.main href=(visit.to("/jobs").below(id)) { "Open the job" } };
+            notice::empty("No job has this reference", "It looks like the id of a job.", open)
+        }
         (true, _) => notice::empty("No match among 10,000 jobs", "“Next” searches older jobs.", html! {}),
         (false, false) => notice::empty("No job matches", "Change or clear the filters.", html! {}),
         (false, true) => {
@@ -144,7 +149,7 @@ fn filters(visit: &Visit, workflows: &[Value]) -> Markup {
     let mut filters = vec![
         Filter::Text("error", "Search errors"),
         Filter::Suggesting("workflow", "namespace/workflow", &names),
-        Filter::Text("reference", "Reference"),
+        Filter::Text("reference", "Reference or id"),
         Filter::Choice("state", "State", &STATES),
         Filter::Choice("since", "Submitted", &RANGES),
     ];

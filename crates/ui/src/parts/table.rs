@@ -67,6 +67,11 @@ impl<'a> Column<'a> {
         Self { cell: Box::new(cell), ..self }
     }
 
+    /// For short values such as the name of a node. The column gets only the room that they need.
+    pub(crate) fn narrow(self) -> Self {
+        Self { class: "narrow", ..self }
+    }
+
     /// Hides the column on phones.
     pub(crate) fn wide(self) -> Self {
         Self { is_wide: true, ..self }

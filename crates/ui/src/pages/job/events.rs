@@ -58,7 +58,7 @@ pub(super) fn events(shown: &Shown<'_>) -> Markup {
         Column::new("Kind", "event").hidden(),
         Column::new("Task", "task"),
         Column::new("Error", "error").wide(),
-        Column::new("Node", "node").wide(),
+        Column::new("Node", "node").narrow().wide(),
         Column::number("Time", "at").cell(|row| time::exact(row.time("at"))).wide(),
     ];
     let table = Table::new(visit, "events", columns)

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::Shown;
 use crate::action::{Action, Look, Reversal, Then};
 use crate::address::Address;
-use crate::fields::Fields;
+use crate::fields::{Fields, milliseconds};
 use crate::pages::jobs::{FAILED, workflow_of};
 use crate::parts::{notice, state, text, time};
 use crate::visit::Visit;
@@ -85,9 +85,20 @@ pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
     }
 }
 
+/// What a waiting job waits for.
+pub(super) fn awaited(shown: &Shown<'_>) -> Markup {
+    let reason = shown.job.text("reason");
+    match reason.strip_prefix("waits until ").and_then(milliseconds) {
+        Some(due) => html! { "continues " (time::relative(Some(due), shown.visit.now_ms())) },
+        None => text::name(reason),
+    }
+}
+
 pub(super) fn notice(shown: &Shown<'_>) -> Markup {
     let job = shown.job;
-    let is_stuck = !shown.has_ended() && job["reason"].is_string() && job.number("openApprovals") == 0;
+    let is_stuck = !shown.has_ended()
+        && job["reason"].is_string()
+        && !matches!(job.text("state"), "waiting" | "awaiting_approval");
     html! {
         @if FAILED.contains(&job.text("state")) { (failure(shown)) }
         @else if is_stuck {

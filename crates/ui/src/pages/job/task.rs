@@ -77,10 +77,10 @@ fn all_runs(shown: &Shown<'_>, runs: &[&Run<'_>]) -> Markup {
     // Failures first: they must not hide among thousands of iterations.
     rows.sort_by_key(|row| row["error"].is_null());
     let columns = vec![
-        Column::new("Run", "number").cell(|row| html! { "Run " (row.number("number")) }),
+        Column::new("Run", "number").cell(|row| html! { "Run " (row.number("number")) }).narrow(),
         Column::state("State", "state"),
         Column::new("Error", "error"),
-        Column::new("Node", "node").wide(),
+        Column::new("Node", "node").narrow().wide(),
         Column::duration("Took", "tookMs").wide(),
     ];
     let link = |row: &Value| shown.visit.here().with("run", row.number("number"));

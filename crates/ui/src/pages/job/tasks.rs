@@ -99,7 +99,7 @@ pub(super) fn table(shown: &Shown<'_>) -> Markup {
         Column::new("Task", "name"),
         Column::state("State", "state"),
         Column::new("Place", "task").wide(),
-        Column::new("Node", "node").wide(),
+        Column::new("Node", "node").narrow().wide(),
         Column::number("Runs", "runs").wide(),
         Column::duration("Took", "tookMs"),
     ];
