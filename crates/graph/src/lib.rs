@@ -23,6 +23,8 @@ use crate::task::Task;
 
 /// Maximum number of tasks and jumps in a graph.
 pub const ELEMENTS_MAX: usize = 10_000;
+/// Maximum size of all pointers together. Each task repeats the names of the tasks around it.
+const POINTER_BYTES_MAX: usize = 8 << 20;
 
 /// The tasks of a workflow, ready to draw.
 #[derive(Clone, Debug)]
@@ -59,10 +61,14 @@ impl Graph {
     /// Reads a workflow file, a job definition or a Demon ritual. The content need not be valid.
     ///
     /// # Errors
-    /// If the file is neither JSON nor YAML, or exceeds [`ELEMENTS_MAX`].
+    /// If the file is neither JSON nor YAML, or is too large; see [`ELEMENTS_MAX`].
     pub fn from_file(file: &[u8]) -> Result<Graph, Vec<Problem>> {
         let parsed = if file.len() > source::MAX_BYTES { source::parse_definition(file) } else { source::parse(file) };
         let root = parsed.map_err(|error| problem(error.pointer, error.position, error.message))?.root;
+        if read::pointer_bytes(&root, 0) > POINTER_BYTES_MAX {
+            let message = "the names of the tasks are too long for their number".to_owned();
+            return Err(problem(String::new(), root.position, message));
+        }
         let tasks = match root.get("states") {
             Some(states) if root.get("do").is_none() => ritual::states(states),
             _ => read::workflow(&root),

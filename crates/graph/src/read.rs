@@ -15,6 +15,20 @@ pub(crate) fn workflow(root: &Node) -> Vec<Task> {
     list(root, "", if root.get("do").is_some() { &["do"] } else { &["document", "do"] })
 }
 
+/// About the total length of the pointers of all possible tasks in `node`, whose own pointer has `length` bytes.
+pub(crate) fn pointer_bytes(node: &Node, length: usize) -> usize {
+    match &node.content {
+        Content::Array(items) => {
+            let own = |item| if named(item).is_some() { length } else { 0 };
+            items.iter().map(|item| own(item) + pointer_bytes(item, length + 2)).sum()
+        }
+        Content::Object(members) => {
+            members.iter().map(|member| pointer_bytes(&member.value, length + 1 + member.key.len())).sum()
+        }
+        _ => 0,
+    }
+}
+
 /// The text at a path of keys.
 pub(crate) fn text<'a>(node: &'a Node, path: &[&str]) -> Option<&'a str> {
     match &at(node, path)?.content {

@@ -174,7 +174,7 @@ fn long_list_opens_only_at_important_tasks() {
     assert_eq!(shown(&graph.svg(&View::default())), 200, "without links nobody could open a group");
     let states = marks(&[("/do/0/step0", "completed"), ("/do/100/step100", "faulted")]);
     let svg = graph.svg(&View { marks: states, selected: Some("/do/199/step199"), ..linked() });
-    assert!(svg.contains(r#"<g class="faulted" data-task="/do/100/step100""#) && svg.contains(">faulted 3×<"));
+    assert!(svg.contains(r#"<g class="faulted" data-task="/do/100/step100""#) && svg.contains(">failed 3×<"));
     assert!(svg.contains(r#"data-name="step199" data-selected"#));
     assert_eq!(shown(&svg), 29);
     assert!(!svg.contains("completed"), "one completed task does not complete its group");
@@ -252,5 +252,7 @@ fn broken_and_huge_files_are_refused() {
     assert_eq!(Graph::from_file(b"a: 1\ndo: [").expect_err("a syntax error").len(), 1);
     let huge = json!({"do": plain(ELEMENTS_MAX + 1)}).to_string();
     assert!(Graph::from_file(huge.as_bytes()).expect_err("too large")[0].message.contains("maximum"));
+    let long_pointers = json!({"do": [{"x".repeat(100_000): {"do": plain(1000)}}]}).to_string();
+    assert!(Graph::from_file(long_pointers.as_bytes()).expect_err("too large")[0].message.contains("too long"));
     check_geometry("empty", &Graph::from_file(b"do: 3").expect("it parses").svg(&View::default()));
 }

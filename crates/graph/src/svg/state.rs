@@ -37,9 +37,14 @@ impl State {
         Self { name: name.to_owned(), color, outline, runs: mark.map_or(0, |mark| mark.runs) }
     }
 
-    /// The name, and the number of runs if there were several.
+    /// The word for people, and the number of runs if there were several.
     pub(super) fn words(&self) -> String {
-        if self.runs > 1 { format!("{} {}×", self.name, self.runs) } else { self.name.clone() }
+        let word = match self.name.as_str() {
+            "faulted" => "failed",
+            "suspended" => "paused",
+            other => other,
+        };
+        if self.runs > 1 { format!("{word} {}×", self.runs) } else { word.to_owned() }
     }
 
     pub(super) fn shape(&self, (x, y): Point) -> String {
