@@ -56,6 +56,15 @@ oidc:
   # The first entry with a group of the person applies, such as {group: shop-team, role: developer, namespaces: [shop]}.
   roles: []
 
+# The workflow viewer (/ui/workflow) and the form renderer (/ui/form). Everybody who may read workflows can read these sources.
+viewer:
+  # Directory with workflow files, for `workflowPath`.
+  workflows-dir: null
+  # Directory with JSON Schemas (NAME.json), for `schemaName`.
+  schemas-dir: null
+  # Hosts that `workflowUrl` and `schemaUrl` may name although their addresses are not public: exact names or addresses, or `*.suffix`.
+  private-hosts: []
+
 robot:
   # Tags that workflows can require, at most 64. (--tag, FLEET_TAG)
   tags: []

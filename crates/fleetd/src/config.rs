@@ -11,4 +11,4 @@ mod variables;
 
 pub use file::{FileConfig, parse_file};
 pub use host::HostFacts;
-pub use settings::{LogFormat, NodeFlags, RobotAllow, Settings};
+pub use settings::{LogFormat, NodeFlags, RobotAllow, Settings, ViewerSettings};

@@ -7,6 +7,7 @@ mod authorities_tests;
 mod between_sites;
 mod catalog;
 mod counts;
+mod documents;
 mod enroll;
 mod expulsion;
 mod facts;

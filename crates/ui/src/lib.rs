@@ -16,17 +16,21 @@ mod pages;
 mod parts;
 mod visit;
 
+use std::sync::Arc;
+
 use axum::Router;
 use fleet_rest::Caller;
 
+pub use crate::demon::{DocumentKind, Documents};
+
 /// All pages. `caller` creates the calls of a visitor. The paths must be in [`fleet_api::ui`].
-pub fn routes(caller: Caller) -> Router {
+pub fn routes(caller: Caller, documents: Arc<dyn Documents>) -> Router {
     Router::new()
         .merge(assets::routes())
         .merge(action::routes())
         .merge(pages::routes())
         .merge(manage::routes())
         .merge(designer::routes())
-        .merge(demon::routes())
+        .merge(demon::routes(documents))
         .with_state(caller)
 }

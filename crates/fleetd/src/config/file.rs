@@ -10,7 +10,7 @@ use fleet_effects::{ClientFiles, Proxy, TlsFiles};
 use fleet_services::ProviderSettings;
 use serde_json::{Map, Value};
 
-use super::settings::{LogFormat, RobotAllow};
+use super::settings::{LogFormat, RobotAllow, ViewerSettings};
 use super::variables;
 
 /// Shortest retention of ended jobs, days: idempotency keys are valid for the same time.
@@ -47,6 +47,8 @@ pub struct FileConfig {
     pub trusts_sites: Option<bool>,
     /// `oidc`
     pub provider: Option<ProviderSettings>,
+    /// `viewer`
+    pub viewer: ViewerSettings,
     /// `robot.tags`
     pub tags: Vec<String>,
     /// `robot.slots`
@@ -121,6 +123,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     config.trusts_sites = node.boolean("trust-sites");
     node.finish();
     config.provider = oidc::read(top.section("oidc"));
+    config.viewer = read_viewer(top.section("viewer"));
     read_robot(top.section("robot"), &mut config);
     let mut store = top.section("store");
     config.reserve_bytes = store.number("reserve-bytes", 0, u64::MAX);
@@ -168,6 +171,16 @@ fn read_robot(mut robot: Section<'_>, config: &mut FileConfig) {
     }
     config.no_proxy = robot.list("no-proxy");
     robot.finish();
+}
+
+fn read_viewer(mut viewer: Section<'_>) -> ViewerSettings {
+    let settings = ViewerSettings {
+        workflows_dir: viewer.string("workflows-dir").map(PathBuf::from),
+        schemas_dir: viewer.string("schemas-dir").map(PathBuf::from),
+        private_hosts: viewer.strings("private-hosts"),
+    };
+    viewer.finish();
+    settings
 }
 
 fn read_http_tls(mut tls: Section<'_>) -> Option<(PathBuf, PathBuf)> {

@@ -175,6 +175,17 @@ impl LogFormat {
     }
 }
 
+/// The sources of the workflow viewer and the form renderer.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ViewerSettings {
+    /// Directory with workflow files.
+    pub workflows_dir: Option<PathBuf>,
+    /// Directory with JSON Schemas.
+    pub schemas_dir: Option<PathBuf>,
+    /// Hosts that need no public address.
+    pub private_hosts: Vec<String>,
+}
+
 /// The checked settings of a node.
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -204,6 +215,8 @@ pub struct Settings {
     pub trusts_sites: bool,
     /// The OpenID provider.
     pub provider: Option<ProviderSettings>,
+    /// The sources of the workflow viewer and the form renderer.
+    pub viewer: ViewerSettings,
     /// Tags of the robot.
     pub tags: Vec<String>,
     /// Slots of the robot.
@@ -275,6 +288,7 @@ impl Settings {
             http_rate: file.http_rate.unwrap_or(limits::HTTP_REQUESTS_PER_MINUTE),
             trusts_sites: file.trusts_sites.unwrap_or(true),
             provider: file.provider.clone(),
+            viewer: file.viewer.clone(),
             tags,
             slots: slots.unwrap_or(host.cores.saturating_mul(2).min(limits::SLOTS_MAX)),
             allow: if flags.dev { RobotAllow::everything() } else { file.allow.unwrap_or_default() },

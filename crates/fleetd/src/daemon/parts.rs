@@ -126,7 +126,7 @@ impl Parts {
             keys: keys.clone(),
             request_rate: settings.http_rate,
             trusts_sites: settings.trusts_sites,
-            pages: Box::new(fleet_ui::routes),
+            pages: super::documents::pages(settings)?,
         };
         let ServiceRoutes { client, http, api, peer, audit } = services.routes()?;
         let (actors, links) = mpsc::channel(ACTOR_LINKS_WAITING_MAX);

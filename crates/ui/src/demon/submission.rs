@@ -1,0 +1,86 @@
+//! Submitted forms. Each becomes an event, which the site stores and which jobs can listen for.
+
+use axum::Extension;
+use axum::body::Body;
+use axum::response::Response;
+use fleet_core::{Error, ErrorKind};
+use fleet_workflow::machine::effect::approval::check_response;
+use fleet_workflow::machine::on_big_stack;
+use serde_json::{Value, json};
+use tokio::sync::Semaphore;
+
+use super::document::{self, READ_RIGHT};
+use super::{DocumentKind, Documents, Port};
+use crate::fields::Fields;
+use crate::visit::Visit;
+
+/// The operation that a submission runs.
+pub(super) const PUBLISH: &str = "event publish";
+pub(super) const EVENT_TYPE: &str = "form.submitted";
+
+/// A schema can take long to check, so few checks run at the same time.
+static CHECKS: Semaphore = Semaphore::const_new(4);
+
+pub(super) async fn submit(Extension(documents): Port, visit: Visit, body: Body) -> Response {
+    let submitted = async {
+        visit.check(PUBLISH)?;
+        let payload: Value = serde_json::from_slice(&fleet_http::read_body(body).await?).unwrap_or_default();
+        let (Some(id), Some(data)) = (payload["schemaId"].as_str(), payload.get("data")) else {
+            return Err(Error::new(
+                ErrorKind::InvalidInput,
+                "the body must be a JSON object with `schemaId` and `data`",
+            ));
+        };
+        let schema = match document::parameters(DocumentKind::Schema).map(|name| payload.text(name)) {
+            ["", ""] => local_schema(&*documents, id).await,
+            names => {
+                visit.check(READ_RIGHT)?;
+                Some(document::load(&*documents, DocumentKind::Schema, names).await?.content)
+            }
+        };
+        let is_validated = schema.is_some();
+        let event = publish(&visit, id, schema, data.clone()).await?;
+        Ok(json!({ "status": "received", "data": payload, "validated": is_validated, "eventId": event["id"] }))
+    };
+    super::reply(submitted.await)
+}
+
+/// The local schema with this name or `$id`. An id is never downloaded: it need not be the address of its schema.
+async fn local_schema(documents: &dyn Documents, id: &str) -> Option<Value> {
+    let load = async |name: &str| document::load(documents, DocumentKind::Schema, [name, ""]).await.ok();
+    if let Some(schema) = load(id).await {
+        return Some(schema.content);
+    }
+    for name in document::local_names(documents, DocumentKind::Schema).await {
+        if let Some(schema) = load(&name).await.filter(|schema| schema.id == id) {
+            return Some(schema.content);
+        }
+    }
+    None
+}
+
+/// Checks `data` if there is a schema, and publishes it.
+pub(super) async fn publish(visit: &Visit, id: &str, schema: Option<Value>, data: Value) -> Result<Value, Error> {
+    visit.check(PUBLISH)?;
+    let content = json!({ "schemaId": id, "validated": schema.is_some(), "data": data });
+    if let Some(schema) = schema {
+        validate(schema, data).await?;
+    }
+    visit.call(PUBLISH, json!({ "event": { "type": EVENT_TYPE, "source": "/ui/form", "data": content } })).await
+}
+
+async fn validate(schema: Value, data: Value) -> Result<(), Error> {
+    let busy = |_| Error::new(ErrorKind::ResourceExhausted, "this node is checking too many forms");
+    let permit = CHECKS.try_acquire().map_err(busy)?;
+    let check = move || {
+        let _permit = permit;
+        on_big_stack(|| check_response(&schema, &data))
+    };
+    let Ok(Ok(checked)) = tokio::task::spawn_blocking(check).await else {
+        return Err(Error::new(ErrorKind::Internal, "check the form"));
+    };
+    checked.map_err(|problems| {
+        Error::new(ErrorKind::InvalidInput, format!("cannot submit the form: {problems}"))
+            .with_next_step("Correct the data and submit it again.")
+    })
+}
