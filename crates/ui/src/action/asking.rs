@@ -77,6 +77,15 @@ impl<'a> Asked<'a> {
         parts::facts(facts.iter().map(|(label, value)| (label.as_str(), value.clone())))
     }
 
+    /// The command that does the same. Changes of many jobs have one for each verb.
+    fn command(&self) -> Option<String> {
+        match self.action.id.strip_prefix("jobs_") {
+            Some(verb @ ("resolve" | "discard")) => Some(format!("fleetctl deadletter {verb}")),
+            Some(verb) => Some(format!("fleetctl job {verb}")),
+            None => self.operation.command(),
+        }
+    }
+
     fn form(&self, filled: &Filled, error: Option<&Error>) -> Page {
         let (visit, action, [fields, more]) = (self.visit, self.action, self.forms());
         let here = visit.here();
@@ -96,7 +105,7 @@ impl<'a> Asked<'a> {
                     button.main.danger[consequence.is_some()] { (action.title) }
                     a.button href=(back(visit)) data-close { "Back" }
                 }
-                @if let Some(command) = self.operation.command() { p.hint { "On the command line: " code { (command) } } }
+                @if let Some(command) = self.command() { p.hint { "On the command line: " code { (command) } } }
             }
         };
         let page = Page::new(action.title, content);

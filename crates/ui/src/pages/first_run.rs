@@ -27,6 +27,9 @@ const EXAMPLES: [[&str; 4]; 3] = [
     ],
 ];
 
+/// The flags that keep a further node apart from those on the same machine.
+const SECOND_NODE: &str = "--name extra --data-dir ./fleet-extra --listen 127.0.0.1:7100 --http 127.0.0.1:8100";
+
 const RUN_EXAMPLE: Action = Action {
     prepare: example,
     then: Then::Open(job::address_of_new),
@@ -38,7 +41,7 @@ pub(super) const ADD_MACHINE: Action = Action {
     ..Action::new(
         "add_machine",
         "token create",
-        ["Add a machine", "Create a join command", "Run this on the new machine"],
+        ["Add a machine", "Create a join command", "Start the new node with this command"],
     )
 };
 pub(super) const ACTIONS: [Action; 2] = [RUN_EXAMPLE, ADD_MACHINE];
@@ -57,9 +60,13 @@ fn example(input: &mut Map<String, Value>) {
 fn join_command(visit: &Visit, token: &Value, _: &Filled) -> Markup {
     let seed = visit.status()["site"].items("contacts").first().and_then(Value::as_str).unwrap_or("HOST:7000");
     html! {
-        (parts::copyable(&format!("fleetd join --seed {seed} --token {}", token.text("token"))))
-        p { "The token is shown only now. It expires " (time::relative(token.time("expiresAt"), visit.now_ms())) "." }
-        @if visit.status().flag("dev") { p.quiet { "This is a development fleet. Only nodes on this machine can reach it." } }
+        @if visit.status().flag("dev") {
+            p { "This is a development fleet. It accepts only nodes on this machine, and they need no token:" }
+            (parts::copyable(&format!("fleetd join --dev --seed {seed} {SECOND_NODE}")))
+        } @else {
+            (parts::copyable(&format!("fleetd join --seed {seed} --token {}", token.text("token"))))
+            p { "The token is shown only now. It expires " (time::relative(token.time("expiresAt"), visit.now_ms())) "." }
+        }
     }
 }
 

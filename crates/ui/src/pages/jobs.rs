@@ -22,12 +22,13 @@ const SORTED_MAX: usize = 1_000;
 /// Conditions that are passed on as they are.
 const TEXTS: [&str; 6] = ["workflow", "error", "reference", "queue", "schedule", "parent"];
 
-const STATES: [(&str, &str); 9] = [
+const STATES: [(&str, &str); 10] = [
     ("", "Any state"),
     ("failed,timed_out,dead_lettered", "Failed"),
     ("assigned,running", "Running"),
     ("queued", "Queued"),
-    ("waiting,suspended", "Waiting or paused"),
+    ("waiting", "Waiting"),
+    ("suspended", "Paused"),
     ("awaiting_approval", "Awaiting approval"),
     ("transferring", "On the way to a site"),
     ("completed", "Completed"),
@@ -132,7 +133,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
             @match &refusal {
                 Some(error) => (notice::error(error, html! {})),
                 None => {
-                    @if !jobs.is_empty() { (controls(&visit, &bulk::GENERAL, &conditions)) }
+                    @if !jobs.is_empty() { (controls(&visit, &bulk::fitting(&conditions), &conditions)) }
                     (table.render(&jobs))
                 }
             }

@@ -79,8 +79,7 @@ fn answer(sites: &[&Value]) -> String {
 
 /// The numbers of unfinished jobs, which only the own site reports.
 fn unfinished(visit: &Visit) -> Markup {
-    let groups =
-        [("running", &["assigned", "running"][..]), ("waiting", &["waiting", "suspended"]), ("queued", &["queued"])];
+    let groups = [("running", &["assigned", "running"][..]), ("waiting", &["waiting"]), ("queued", &["queued"])];
     html! {
         @if visit.site().flag("own") {
             @for (word, states) in groups {

@@ -68,12 +68,12 @@ impl<'a> History<'a> {
             // The journal has only the end of a wait. The task knows the start of its latest run.
             "timerFired" => {
                 let is_retry = event.text("path").rsplit('/').next().is_some_and(|last| last.starts_with("retry"));
-                let own = task.time("startedAt").filter(|started| *started <= at_ms && !is_retry);
+                let own = task.time("startedAt").filter(|started| *started < at_ms && !is_retry);
                 (own.unwrap_or(previous_ms), "waiting", true)
             }
             "childBegun" => {
                 begun.insert(id, self.runs.len());
-                (at_ms, "running", false)
+                (at_ms, if event.text("version").is_empty() { "waiting" } else { "running" }, false)
             }
             kind @ ("childEnded" | "childLeft") => {
                 if let Some(run) = begun.remove(id).and_then(|position| self.runs.get_mut(position)) {

@@ -1,5 +1,7 @@
 //! Changes of the selected jobs, or of all jobs that match the filters.
 
+use fleet_api::changes::Rules;
+use fleet_api::pb::v1::{JobFilter, JobsAction};
 use maud::{Markup, html};
 use serde_json::{Map, Value};
 
@@ -41,14 +43,30 @@ pub(crate) const DISCARD: Action = Action {
     reversal: Reversal::Final("The jobs are marked as not needed."),
     ..change!("discard", ["Discard", "Discard the jobs", "Discarding jobs"])
 };
-pub(super) const GENERAL: [Action; 4] = [RETRY, CANCEL, PAUSE, RESUME];
 pub(crate) const ACTIONS: [Action; 6] = [RETRY, CANCEL, PAUSE, RESUME, RESOLVE, DISCARD];
+
+/// The actions that can change jobs with these `conditions`.
+pub(super) fn fitting(conditions: &Map<String, Value>) -> Vec<Action> {
+    let states: Vec<String> =
+        conditions.get("state").and_then(Value::as_array).into_iter().flatten().map(plain).collect();
+    let filter = JobFilter { states, ..JobFilter::default() };
+    let all = [
+        (RETRY, JobsAction::Retry),
+        (CANCEL, JobsAction::Cancel),
+        (PAUSE, JobsAction::Pause),
+        (RESUME, JobsAction::Resume),
+    ];
+    all.into_iter()
+        .filter(|(_, kind)| Rules::of(*kind).narrow(filter.clone()).is_ok())
+        .map(|(action, _)| action)
+        .collect()
+}
 
 /// The buttons for the rows that are selected in a table with `selectable("jobs", …)`, and for all jobs with the `conditions`.
 pub(crate) fn controls(visit: &Visit, actions: &[Action], conditions: &Map<String, Value>) -> Markup {
     let filter = Value::Object(conditions.clone()).to_string();
     html! {
-        @if visit.may("job change") {
+        @if visit.may("job change") && !actions.is_empty() {
             div.selection {
                 form.buttons #jobs data-selection {
                     input type="hidden" name=(BACK) value=(visit.here());
