@@ -15,7 +15,7 @@ mod large;
 mod legacy;
 mod live;
 mod mcp;
-mod needs;
+pub(crate) mod needs;
 mod nodes;
 mod outages;
 mod policies;

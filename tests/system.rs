@@ -5,6 +5,7 @@ mod harness;
 mod kit;
 
 mod bad_input;
+mod browser;
 mod chaos;
 mod cluster;
 mod conformance;

@@ -2,6 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { finish, scenario, urls, views } from './harness.mjs';
+import { tour } from './tour.mjs';
+
+const audits = name => ['overview', 'jobs'].includes(name);
+await scenario('tour of an empty fleet', {}, person => tour(person, 'empty', { audits }));
 
 for (const [number, view] of views.entries()) {
   await scenario('run a first job from the overview', { url: urls[number], view }, async person => {

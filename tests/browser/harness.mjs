@@ -4,8 +4,9 @@
 //   FLEET_BROWSER_DIR=DIR FLEET_URLS=http://127.0.0.1:8000 node tests/browser/basics.mjs
 
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
 import { basename, delimiter, join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -13,8 +14,8 @@ import { fileURLToPath } from 'node:url';
 const require = createRequire(join(resolve(process.env.FLEET_BROWSER_DIR), 'index.js'));
 const { chromium } = require('playwright-core');
 
-/** Time limit for one condition on a busy machine. */
-const WAIT_MS = 40_000;
+/** Time limit for one condition on a busy machine. A shorter one saves time while a script is written. */
+const WAIT_MS = Number(process.env.FLEET_BROWSER_WAIT_MS ?? 40_000);
 const SCRIPT_MS = 170_000;
 const POLL_MS = 100;
 const SCREENSHOTS = fileURLToPath(new URL('../../target/screenshots', import.meta.url));
@@ -44,6 +45,13 @@ export async function until(what, check) {
     assert(Date.now() < deadline, `waited ${WAIT_MS} ms for ${what}; last state: ${state}`);
     await pause(POLL_MS);
   }
+}
+
+/** A new folder, which is deleted when the script ends. */
+export function temporaryFolder() {
+  const folder = mkdtempSync(join(tmpdir(), 'fleet-browser-'));
+  process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
+  return folder;
 }
 
 /** The HTTP API of a development fleet. */
@@ -245,8 +253,8 @@ export async function scenario(name, { url = urls[0], view = views[0], javaScrip
     await steps(person);
     await person.checkOverflow();
   } catch (error) {
-    const shown = await page.locator('body').ariaSnapshot({ timeout: 5000 }).catch(() => '');
-    person.problems.push(`${error.stack}\nat ${page.url().slice(0, 200)}\n${shown.replace(/(.{200}).+/g, '$1').slice(0, 5000)}`);
+    const shown = await page.locator('main, dialog[open], body').last().ariaSnapshot({ timeout: 5000 }).catch(() => '');
+    person.problems.push(`${error.stack}\nat ${page.url().slice(0, 200)}\n${shown.replace(/.*- \/url: .*\n/g, '').replace(/(.{200}).+/g, '$1').slice(0, 3000)}`);
     await person.screenshot(`error-${basename(process.argv[1], '.mjs')}`).catch(() => {});
   }
   const problems = [...person.problems];

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 /// The folder with `packages`, if `variable` names one.
-pub(super) fn folder_with(packages: &str, variable: &str) -> Option<PathBuf> {
+pub(crate) fn folder_with(packages: &str, variable: &str) -> Option<PathBuf> {
     let folder = std::env::var_os(variable).map(PathBuf::from);
     if folder.is_none() {
         println!("skipped: `{variable}` does not name a folder with {packages}");
@@ -13,7 +13,7 @@ pub(super) fn folder_with(packages: &str, variable: &str) -> Option<PathBuf> {
 }
 
 /// Whether `program` is installed.
-pub(super) fn is_installed(program: &str) -> bool {
+pub(crate) fn is_installed(program: &str) -> bool {
     let is_installed = Command::new(program).arg("--version").output().is_ok();
     if !is_installed {
         println!("skipped: `{program}` is not installed");

@@ -1,0 +1,137 @@
+//! The web UI in headless Chromium. Each test starts a fleet and runs a script of `tests/browser`, which has the checks.
+
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use fleet_api::pb::v1;
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::node::{TestNode, binary};
+use crate::harness::seed::sized;
+use crate::harness::tool::until_api;
+use crate::harness::wait::until;
+use crate::operator::needs::{folder_with, is_installed};
+
+/// Time limit for a script. Its own limit is shorter, and reports what it waited for.
+const SCRIPT_BOUND: Duration = Duration::from_secs(175);
+const SLOTS: u32 = 8;
+
+fn has_browser() -> bool {
+    folder_with("playwright-core and axe-core", "FLEET_BROWSER_DIR").is_some()
+        && is_installed("node")
+        && is_installed("chromium")
+}
+
+/// Runs `tests/browser/SCRIPT.mjs`, which must succeed. It receives the addresses of `nodes`, and `facts`.
+async fn run<'a>(script: &str, nodes: impl IntoIterator<Item = &'a TestNode>, facts: Value) {
+    let mut addresses = Vec::new();
+    for node in nodes {
+        until_api(node.http_port).await;
+        addresses.push(format!("http://{}", node.http_address()));
+    }
+    let mut node = Command::new("node");
+    node.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/browser/{script}.mjs")));
+    node.env("FLEET_URLS", addresses.join(",")).env("FLEET_FACTS", facts.to_string());
+    let output = tokio::time::timeout(SCRIPT_BOUND, node.stdin(Stdio::null()).kill_on_drop(true).output()).await;
+    let output = output.expect("the script ends in time").expect("node starts");
+    print!("{}", String::from_utf8_lossy(&output.stdout));
+    assert!(output.status.success(), "{script}.mjs failed:\n{}", String::from_utf8_lossy(&output.stderr));
+}
+
+/// Runs `script` on a new development fleet of `nodes` nodes.
+async fn run_on_fleet(script: &str, nodes: usize) {
+    if has_browser() {
+        let cluster = Cluster::start(&format!("browser-{script}"), nodes, SLOTS).await;
+        run(script, &cluster.nodes, json!({})).await;
+    }
+}
+
+/// Waits until the node at `index` is connected to the only other site.
+async fn until_connected(cluster: &Cluster, index: usize) {
+    let client = cluster.client_of(&[index]);
+    until("the link between the sites", START_BOUND, || async {
+        let sites = client.list_sites(v1::ListSitesRequest {}).await.map_err(|error| error.to_string())?.sites;
+        let is_connected = sites.len() == 2 && sites.iter().all(|site| site.state == "alive");
+        if is_connected { Ok(()) } else { Err(format!("{sites:?}")) }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn empty_fleet_leads_to_a_first_job() {
+    if !has_browser() {
+        return;
+    }
+    // Each view needs a fleet without jobs.
+    let mut clusters = Vec::new();
+    for _ in 0..sized(2, 4, 4) {
+        clusters.push(Cluster::start("browser-first-job", 1, SLOTS).await);
+    }
+    run("first-job", clusters.iter().flat_map(|cluster| &cluster.nodes), json!({})).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn operator_reruns_approves_reschedules_and_drains() {
+    run_on_fleet("operator", 2).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pages_of_a_busy_fleet_fit_and_are_accessible() {
+    run_on_fleet("busy", 2).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pages_with_failures_fit_and_are_accessible() {
+    run_on_fleet("failed", 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn disconnected_site_is_shown_from_both_sides() {
+    if !has_browser() {
+        return;
+    }
+    let mut cluster = Cluster::start("browser-sites", 1, SLOTS).await;
+    let plant = cluster.add_node(&["--site", "plant"]).await;
+    until_connected(&cluster, plant).await;
+    cluster.nodes[0].kill();
+    run("disconnected", [&cluster.nodes[plant]], json!({ "own": "plant", "other": "default" })).await;
+    cluster.start_node(0);
+    cluster.wait_until_serving(0).await;
+    until_connected(&cluster, 0).await;
+    cluster.nodes[plant].kill();
+    run("disconnected", [&cluster.nodes[0]], json!({ "own": "default", "other": "plant" })).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn user_text_never_becomes_markup() {
+    run_on_fleet("user-text", 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pages_work_by_keyboard_and_without_scripts() {
+    run_on_fleet("basics", 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn job_page_keeps_attempts_and_stays_small() {
+    run_on_fleet("history", 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn password_and_link_lead_to_working_forms() {
+    if !has_browser() {
+        return;
+    }
+    let cluster = Cluster::start_secured("browser-sign-in", 1, SLOTS).await;
+    let (endpoint, credential) = (cluster.nodes[0].endpoint(), cluster.credential_file());
+    let fleetctl = json!([binary("fleetctl"), "--endpoint", endpoint, "--credential", credential]);
+    run("sign-in", &cluster.nodes, json!({ "fleetctl": fleetctl })).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn designer_creates_runs_and_deploys_a_workflow() {
+    run_on_fleet("designer", 1).await;
+}

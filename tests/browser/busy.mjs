@@ -1,0 +1,48 @@
+// All pages and forms of a fleet with work of every kind.
+
+import { Api, finish, scenario, until } from './harness.mjs';
+import { tour } from './tour.mjs';
+import { child, greet, list, payment, shell, workflow } from './workflows.mjs';
+
+const shipping = workflow('shipping', {
+  findOrders: shell('echo found 3 orders; echo one has no phone number >&2'),
+  eachOrder: { for: { in: '[1, 2, 3]' }, do: list({ addUp: { set: { total: '${ $item * 12.5 }' } } }) },
+  greetCustomer: child('greet'),
+  prepare: { fork: { branches: list({ pack: shell('echo packing; sleep 600'), waitForCourier: { wait: { hours: 1 } } }) } },
+  report: { set: { shipped: 3 } },
+});
+
+const api = new Api();
+await api.deploy(greet, payment, shipping);
+await api.deploy({ ...greet, document: { ...greet.document, version: '1.1.0', summary: 'Greets a customer by name.' } });
+await api.post('/queues', { name: 'greetings', workflow: 'shop/greet', concurrency: 2 });
+await api.post('/queues', { name: 'invoices', workflow: 'shop/greet' });
+await api.post('/queues/invoices/pause');
+await api.post('/schedules', { name: 'morning-greeting', workflow: 'shop/greet', cron: '0 9 * * MON-FRI', zone: 'Europe/Berlin' });
+await api.post('/schedules/morning-greeting/trigger');
+await api.post('/triggers', { name: 'orders', workflow: 'shop/greet', auth: 'none' });
+await api.post('/keys', { name: 'warehouse', role: 'operator' });
+await api.post('/users', { name: 'ann', role: 'approver' });
+await api.post('/tokens');
+for (const name of ['Ada', 'Grace', 'Edsger', 'Barbara']) {
+  for (const queue of ['greetings', 'invoices']) await api.submit('shop/greet', { queue, input: { name }, reference: `for-${name}` });
+}
+const completed = await api.run('shop/greet', 'completed', { input: { name: 'Ada' } });
+const asking = await api.run('shop/payment', 'awaiting_approval');
+const running = await api.submit('shop/shipping');
+await until('the output of the running task', async () => JSON.stringify(await api.get(`/jobs/${running}/logs`)).includes('packing'));
+
+const named = {
+  job: `/jobs/${running}`,
+  'job-completed': `/jobs/${completed}`,
+  'job-approval': `/jobs/${asking}`,
+  workflow: '/workflows/shop/greet',
+  'designer-workflow': '/designer?workflow=shop/shipping',
+  viewer: '/ui/workflow',
+  renderer: '/ui/form',
+  parts: '/ui/parts',
+};
+const expected = ['job-logs', 'job-children', 'workflow-versions', 'approval', 'queue', 'schedule', 'trigger', 'node', 'site', 'form-job_cancel'];
+await scenario('tour of a busy fleet', {}, person => tour(person, 'busy', { named, expected, withForms: true, audits: () => true }));
+await api.post(`/jobs/${running}/cancel`);
+await finish();

@@ -1,0 +1,84 @@
+// What the pages keep of a job's past: earlier attempts, errors of children, many failures, and very long histories.
+
+import assert from 'node:assert/strict';
+import { Api, finish, scenario, temporaryFolder, until } from './harness.mjs';
+import { inspect } from './tour.mjs';
+import { list, order, raise, shell, soldOut, workflow } from './workflows.mjs';
+
+const ITERATIONS = 1_500;
+const PAGE_BYTES_MAX = 200_000;
+const ELEMENTS_MAX = 3_000;
+
+const api = new Api();
+await api.deploy(soldOut, order);
+const failsOnce = () => shell('if mkdir "$1/tried" 2>/dev/null; then echo "scanner is warming up" >&2; exit 7; fi; echo scanned', temporaryFolder());
+
+// Every iteration adds to the journal.
+const eachRow = { for: { in: `[range(${ITERATIONS})]` }, do: list({ announce: { wait: { milliseconds: 1 } } }) };
+const long = await api.submit(workflow('import', { eachRow }));
+
+await scenario('a retried task keeps the error and the output of its first run', {}, async person => {
+  const retry = { delay: { milliseconds: 100 }, limit: { attempt: { count: 3 } } };
+  const job = await api.run(workflow('scan', { patiently: { try: list({ scan: failsOnce() }), catch: { retry } } }), 'completed');
+  await person.open(`/jobs/${job}`);
+  await person.click('link', /^scan.*1 failed/);
+  const task = person.find('region', 'Selected task');
+  await person.click('link', 'Run 1', task);
+  await person.sees(/\b7\b/, person.find('group', 'Error of run 1'));
+  await person.sees('scanner is warming up', person.find('group', 'stderr'));
+  await inspect(person, 'failed-job-retried', false);
+  await person.click('link', 'Logs', person.find('navigation', 'Views of the job'));
+  for (const line of ['scanner is warming up', 'scanned']) await person.sees(line, person.find('group', 'Output'));
+});
+
+await scenario('a job that its queue has retried keeps the error and the output of its first attempt', {}, async person => {
+  await api.post('/queues', { name: 'scans', retries: 2, retryDelayMs: 100 });
+  const job = await api.run(workflow('scan', { scan: failsOnce() }), 'completed', { queue: 'scans' });
+  await person.open(`/jobs/${job}?tab=logs`);
+  for (const line of ['scanner is warming up', 'scanned']) await person.sees(line, person.find('group', 'Output'));
+  await person.page.getByText('1 failed attempt of the whole job').click();
+  await person.sees(/^1\. .*\b7\b/, person.page.getByRole('listitem'));
+});
+
+await scenario('a parent shows the error of its child, with input and error together', {}, async person => {
+  await person.open(`/jobs/${await api.run('shop/order', 'failed')}`);
+  await person.sees(/^reserveStock failed/);
+  await person.sees('No lantern is left.');
+  for (const name of ['Input', 'Error']) await person.find('group', name).waitFor();
+  await person.click('link', 'Open the child job');
+  await person.sees('reserve failed: Out of stock');
+});
+
+await scenario('many jobs are run again at once', {}, async person => {
+  const definition = workflow('sync', { sync: raise('The ledger is locked') });
+  const failed = await Promise.all([1, 2, 3, 4, 5].map(() => api.run(definition, 'failed')));
+  const repeated = async () => (await api.get('/jobs?workflow=shop/sync')).jobs.map(job => job.retryOf).filter(Boolean).sort();
+  await person.open('/jobs?workflow=shop/sync');
+  for (const job of failed.slice(0, 2)) await person.find('checkbox', `Select ${job}`).check();
+  await person.click('button', 'Run again');
+  await person.click('button', 'Run the jobs again', person.find('dialog'));
+  await person.sees('Finished: 2 jobs changed.');
+  assert.deepEqual(await repeated(), failed.slice(0, 2).sort());
+
+  await until('all jobs to fail', async () => (await api.get('/jobs?workflow=shop/sync&state=failed')).jobs.length === 7);
+  await person.open('/jobs?error=ledger');
+  await person.click('link', 'Run again');
+  await person.click('button', 'Run the jobs again', person.find('dialog'));
+  await person.sees(/Finished: \d+ jobs changed/);
+  const all = await repeated();
+  assert(failed.every(job => all.includes(job)), `${failed} are in ${all}`);
+});
+
+await scenario('a very long history gives small pages', {}, async person => {
+  await api.untilState(long, 'completed');
+  const { records } = await api.get(`/jobs/${long}/journal?recordsOnly=true`);
+  assert(records.length >= ITERATIONS, `${records.length} records`);
+  const task = new URLSearchParams({ task: (await api.get(`/jobs/${long}`)).tasks.find(task => task.name === 'announce').task });
+  for (const query of ['', `?${task}`, '?tab=tasks', '?tab=events']) {
+    const bytes = (await (await person.open(`/jobs/${long}${query}`)).body()).length;
+    const elements = await person.page.locator('*').count();
+    console.log(`${records.length} records, page ${query}: ${bytes} bytes, ${elements} elements`);
+    assert(bytes <= PAGE_BYTES_MAX && elements <= ELEMENTS_MAX, `${query}: ${bytes} bytes, ${elements} elements`);
+  }
+});
+await finish();

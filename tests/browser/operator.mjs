@@ -1,0 +1,72 @@
+// The daily work of an operator, in every view. Each scenario begins at the overview; the common ones count their clicks.
+
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Api, finish, inEachView, temporaryFolder, until } from './harness.mjs';
+import { greet, nightly, payment } from './workflows.mjs';
+
+const api = new Api();
+await api.deploy(greet, nightly, payment);
+
+await inEachView('find a failure and run it again from the failed task', async person => {
+  const folder = temporaryFolder();
+  const failed = await api.run('shop/nightly-invoices', 'failed', { input: { folder } });
+  await api.run('shop/greet', 'completed');
+  await person.open('/');
+  const row = person.find('row', /shop\/nightly-invoices/);
+  await person.sees(/exit\w* (with )?(code|status) 3/i, row);
+  assert.equal(person.clicks, 0, 'which run failed and why');
+
+  await person.click('link', /shop\/nightly-invoices/, row);
+  await person.sees(/^upload failed/);
+  await person.sees('the archive is offline', person.find('region', 'Selected task'));
+  await person.checkOverflow();
+  writeFileSync(join(folder, 'online'), '');
+  await person.click('button', 'Run again from upload');
+  await person.seesState('completed');
+  assert.equal(person.clicks, 2, 'run it again');
+  assert.equal((await api.get(new URL(person.page.url()).pathname)).retryOf, failed);
+  assert.equal(readFileSync(join(folder, 'exports'), 'utf8'), '12 invoices\n', 'the earlier step is not repeated');
+});
+
+await inEachView('decide an approval with a form', async person => {
+  await person.open('/');
+  const job = await api.submit('shop/payment');
+  await person.click('link', 'Pay 900 EUR?');
+  await person.find('combobox', 'Account').selectOption('tools');
+  await person.find('textbox', 'Comment').fill('For the workshop');
+  await person.checkOverflow();
+  await person.click('button', 'Grant');
+  await person.sees('The approval is granted');
+  assert.deepEqual((await api.untilState(job, 'completed')).output, { account: 'tools', comment: 'For the workshop' });
+});
+
+await inEachView('change a schedule', async person => {
+  const name = `leap-day-${person.view.name}`;
+  await api.post('/schedules', { name, workflow: 'shop/greet', cron: '0 2 29 2 *' });
+  await person.open('/');
+  await person.click('link', name);
+  await person.click('link', /^(Change|Edit)/);
+  const dialog = person.find('dialog');
+  await person.find('textbox', /^Cron/, dialog).fill('30 4 29 2 *');
+  await person.checkOverflow();
+  await person.click('button', /^(Change|Save)/, dialog);
+  await person.sees('30 4 29 2 *');
+  assert.equal(person.clicks, 3, 'change the schedule');
+  assert.match(JSON.stringify(await api.get(`/schedules/${name}`)), /"30 4 29 2 \*"/);
+});
+
+await inEachView('drain a node', async person => {
+  const state = async () => (await api.get('/nodes/node-2')).state;
+  await person.open('/');
+  await person.click('link', /^node-2/);
+  await person.find('link', 'Drain').or(person.find('button', 'Drain')).click();
+  await person.click('button', /^Drain/, person.find('dialog'));
+  await person.sees(/^drain(ing|ed)$/i);
+  assert.match(await state(), /^drain/);
+  await person.checkOverflow();
+  await person.click('button', 'Undo');
+  await until('the node to take jobs again', async () => (await state()) === 'alive');
+});
+await finish();
