@@ -89,6 +89,9 @@ pub struct DemoFlags {
     /// Keep the data and log directories.
     #[arg(long)]
     pub keep: bool,
+    /// Show the job in a browser, run slowly enough to follow it, and keep the fleet until Ctrl-C.
+    #[arg(long)]
+    pub open: bool,
 }
 
 /// Flags of `dev`.

@@ -4,6 +4,7 @@
 //! `operations` is the only list. The router, the OpenAPI document and the checks of parameters are made from it. The
 //! services decide who may call a method, so this crate has no access rules.
 
+mod browser;
 mod calls;
 mod feed;
 mod input;
@@ -22,6 +23,7 @@ mod router;
 mod sign_in;
 mod socket;
 
+pub use browser::open_in_browser;
 pub use calls::{Calls, Transport};
 pub use feed::{Description, Feed, FeedWriter, Kind, Place, Subject};
 pub use mcp::{Assistant, Reply};

@@ -1,21 +1,16 @@
 //! `open`: serves the fleet to a browser on this machine.
 
 use std::net::Ipv4Addr;
-use std::process::Stdio;
 
 use clap::Args;
 use fleet_api::pb::v1;
-use fleet_rest::Relay;
+use fleet_rest::{Relay, open_in_browser};
 use serde_json::json;
 use tokio::net::TcpListener;
-use tokio::process::Command;
 
 use crate::error::{Failure, internal, invalid};
 use crate::render;
 use crate::session::Session;
-
-/// The program that opens a link in the user's browser.
-const OPENER: &str = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
 
 /// Flags of `open`.
 #[derive(Debug, Args)]
@@ -42,9 +37,7 @@ pub(crate) async fn run(session: &Session, flags: &Flags) -> Result<(), Failure>
         caller.role
     ));
     if !flags.no_browser && super::is_interactive() {
-        // Without a browser, the user has the link.
-        let _started =
-            Command::new(OPENER).arg(&link).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
+        open_in_browser(&link);
     }
     Ok(relay.serve(listener).await.map_err(|source| internal("accept a connection", source))?)
 }

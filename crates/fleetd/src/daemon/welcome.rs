@@ -14,8 +14,8 @@ use crate::terminal::say;
 /// Number of machines that the first token admits.
 const FIRST_JOINERS_MAX: u32 = 9;
 
-/// Greets the founder of a fleet once, regardless of restarts and of the credential file. A development fleet has no
-/// credential. A failure is logged, and the next start tries again.
+/// Greets the founder of a fleet once, regardless of restarts and of the credential file. A failure is logged, and
+/// the next start tries again. A development fleet has no credential; its nodes print their web address at every start.
 pub(super) async fn greet(parts: &Parts, settings: &Settings, directory: &DataDir) {
     let identity = &parts.identity;
     tracing::info!(
@@ -25,6 +25,9 @@ pub(super) async fn greet(parts: &Parts, settings: &Settings, directory: &DataDi
         http = %settings.http,
         "ready for work"
     );
+    if identity.dev {
+        say(format_args!("The web UI is at http://{}/", settings.http));
+    }
     if !Foundation::is_kept(directory) || parts.site.group().serving_term().is_none() {
         return;
     }
@@ -54,6 +57,7 @@ fn tell(path: &str, advertise: &str, token: &str) {
     say("The fleet is ready. Its first credential, with full access, is in");
     say(format_args!("  {path}"));
     say("Copy it to ~/.config/fleet/credential.json on the machine where you run fleetctl.");
+    say("`fleetctl open` then opens the web UI in a browser.");
     say(format_args!(
         "To add a machine, run this command there; the token admits {FIRST_JOINERS_MAX} machines within an hour:"
     ));

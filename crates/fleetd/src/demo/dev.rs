@@ -53,8 +53,9 @@ fn announce(nodes: &[NodeProcess]) {
     say("A development fleet is running: loopback only, no credentials. Ctrl-C stops and deletes it.\n");
     for node in nodes {
         let place = &node.place;
-        say(format_args!("  {}  gRPC {}  http://127.0.0.1:{}/health", place.name, place.endpoint(), place.http_port));
+        say(format_args!("  {}  gRPC {}  web UI {}", place.name, place.endpoint(), place.url()));
     }
+    say(format_args!("\nOpen {} in a browser, or submit a job:", nodes[0].place.url()));
     say(format_args!("\n  fleetctl --endpoint {} submit docs/examples/hello.yaml --wait\n", nodes[0].place.endpoint()));
 }
 

@@ -20,7 +20,7 @@ pub(super) struct Place {
     pub(super) data_dir: PathBuf,
     /// Loopback port for gRPC and gossip.
     pub(super) port: u16,
-    /// Loopback port for health and metrics.
+    /// Loopback port for HTTP.
     pub(super) http_port: u16,
 }
 
@@ -33,6 +33,11 @@ impl Place {
     /// `127.0.0.1:port`.
     pub(super) fn endpoint(&self) -> String {
         format!("127.0.0.1:{}", self.port)
+    }
+
+    /// The address of its web UI, with a final slash.
+    pub(super) fn url(&self) -> String {
+        format!("http://127.0.0.1:{}/", self.http_port)
     }
 }
 

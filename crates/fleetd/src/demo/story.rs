@@ -1,11 +1,14 @@
 //! The steps of the demo.
 
+use std::cell::RefCell;
 use std::path::Path;
+use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use fleet_api::pb::v1;
 use fleet_api::{ClientOptions, FleetClient};
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_rest::open_in_browser;
 
 use super::processes::{NodeProcess, Place, free_ports};
 use super::recorder::Recorder;
@@ -18,6 +21,8 @@ const WORKFLOW: &str = include_str!("../../../../docs/examples/demo.yaml");
 const NAMES: [&str; 3] = ["alpha", "beta", "gamma"];
 /// Duration of each step at the recorder: long enough to watch, and to kill the node during a step.
 const STEP_DURATION: Duration = Duration::from_millis(1_200);
+/// The same with `--open`: a browser starts before the kill, and a person can follow each step.
+const WATCHED_STEP_DURATION: Duration = Duration::from_secs(4);
 const SLOTS: u32 = 2;
 /// Steps that must have finished before the kill.
 const STEPS_BEFORE_KILL: usize = 2;
@@ -30,11 +35,20 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// Prints progress to standard output, with the seconds since the start.
 struct Teller {
     began: Instant,
+    /// The last line about the job.
+    progress: RefCell<String>,
 }
 
 impl Teller {
     fn say(&self, text: &str) {
         say(format_args!("{:6.1} s  {text}", self.began.elapsed().as_secs_f64()));
+    }
+
+    /// Prints a line about the job, unless it is the same as the last one.
+    fn say_progress(&self, text: &str) {
+        if self.progress.replace(text.to_owned()) != text {
+            self.say(text);
+        }
     }
 }
 
@@ -46,23 +60,34 @@ pub async fn run_demo(flags: &DemoFlags) -> Result<bool, Error> {
     let failed =
         |source: std::io::Error| Error::new(ErrorKind::Internal, "make a temporary directory").with_source(source);
     let root = tempfile::Builder::new().prefix("fleet-demo-").tempdir().map_err(failed)?;
-    let teller = Teller { began: Instant::now() };
-    let outcome = tokio::select! {
-        outcome = tell(root.path(), &teller) => outcome,
-        _ = tokio::signal::ctrl_c() => Err(Error::new(ErrorKind::Unavailable, "the demo was interrupted")),
-    };
+    let teller = Teller { began: Instant::now(), progress: RefCell::default() };
+    let outcome = tell(root.path(), flags, &teller).await;
     if flags.keep {
         teller.say(&format!("Data and logs are kept in {}.", root.keep().display()));
     }
     outcome
 }
 
-async fn tell(root: &Path, teller: &Teller) -> Result<bool, Error> {
-    let mut nodes = start_nodes(root, teller).await?;
-    let recorder = Recorder::start(STEP_DURATION)
+async fn tell(root: &Path, flags: &DemoFlags, teller: &Teller) -> Result<bool, Error> {
+    let mut interrupt = pin!(tokio::signal::ctrl_c());
+    let interrupted = || Error::new(ErrorKind::Unavailable, "the demo was interrupted");
+    let mut nodes = tokio::select! {
+        nodes = start_nodes(root, teller) => nodes?,
+        _ = &mut interrupt => return Err(interrupted()),
+    };
+    let recorder = Recorder::start(if flags.open { WATCHED_STEP_DURATION } else { STEP_DURATION })
         .await
         .map_err(|source| Error::new(ErrorKind::Unavailable, "start the demo's recorder").with_source(source))?;
-    let verdict = run_job(&mut nodes, &recorder, teller).await;
+    let verdict = tokio::select! {
+        verdict = run_job(&mut nodes, &recorder, flags, teller) => verdict,
+        _ = &mut interrupt => return Err(interrupted()),
+    };
+    if !flags.open {
+        teller.say("To follow this in a browser, run `fleetd demo --open`.");
+    } else if verdict.is_ok() {
+        teller.say("The other two nodes keep running. Ctrl-C stops them.");
+        let _signal = interrupt.await;
+    }
     for node in &mut nodes {
         node.stop(STOP_BOUND).await;
     }
@@ -116,7 +141,12 @@ async fn wait_for_voters(nodes: &mut [NodeProcess], wanted: usize) -> Result<(),
 }
 
 /// Submits the workflow, kills its node in the middle, and judges the end.
-async fn run_job(nodes: &mut [NodeProcess], recorder: &Recorder, teller: &Teller) -> Result<bool, Error> {
+async fn run_job(
+    nodes: &mut [NodeProcess],
+    recorder: &Recorder,
+    flags: &DemoFlags,
+    teller: &Teller,
+) -> Result<bool, Error> {
     let endpoints: Vec<String> = nodes.iter().map(|node| node.place.endpoint()).collect();
     let all = client(&endpoints, Duration::from_secs(20))?;
     let job_id = JobId::generate();
@@ -128,12 +158,18 @@ async fn run_job(nodes: &mut [NodeProcess], recorder: &Recorder, teller: &Teller
     };
     all.submit(request).await?;
     teller.say(&format!("Job {job_id} is accepted: a majority has stored it."));
+    let first = follow(&all, job_id, teller, |job| !job.node.is_empty()).await?.node;
+    show_page(nodes, &first, job_id, flags, teller);
 
     let before = follow(&all, job_id, teller, |job| finished_tasks(job).len() >= STEPS_BEFORE_KILL).await?;
     let (victim, finished) = (before.node.clone(), finished_tasks(&before));
     let Some(position) = nodes.iter().position(|node| node.place.name == victim) else {
         return Err(Error::new(ErrorKind::Internal, format!("job {job_id} runs on an unknown node `{victim}`")));
     };
+    if victim != first {
+        // On a very busy machine, the job may have moved to the node that serves its page.
+        show_page(nodes, &victim, job_id, flags, teller);
+    }
     nodes[position].kill().await?;
     teller.say(&format!("Killed node {victim}, which ran the job, with SIGKILL."));
 
@@ -157,6 +193,16 @@ async fn run_job(nodes: &mut [NodeProcess], recorder: &Recorder, teller: &Teller
     Ok(verdict.faults.is_empty())
 }
 
+/// Prints the address of the job's page at a node other than `victim`, and opens it with `--open`.
+fn show_page(nodes: &[NodeProcess], victim: &str, job_id: JobId, flags: &DemoFlags, teller: &Teller) {
+    let Some(survivor) = nodes.iter().find(|node| node.place.name != victim) else { return };
+    let url = format!("{}jobs/{job_id}", survivor.place.url());
+    teller.say(&format!("The web UI shows the job at {url}"));
+    if flags.open {
+        open_in_browser(&url);
+    }
+}
+
 fn print_table(text: &str) {
     say(format_args!("{text}\n"));
 }
@@ -173,17 +219,12 @@ async fn follow(
     done: impl Fn(&v1::Job) -> bool,
 ) -> Result<v1::Job, Error> {
     let deadline = Instant::now() + JOB_BOUND;
-    let mut told: Option<(String, String, usize)> = None;
     loop {
         let job = client.get_job(v1::GetJobRequest { job: job_id.to_string(), ..v1::GetJobRequest::default() }).await?;
         let finished = finished_tasks(&job);
-        let now = (job.state.clone(), job.node.clone(), finished.len());
-        if told.as_ref() != Some(&now) {
-            let steps = if finished.is_empty() { "nothing yet".to_owned() } else { finished.join(", ") };
-            let place = if job.node.is_empty() { String::new() } else { format!(" on {}", job.node) };
-            teller.say(&format!("  {}{place}; finished: {steps}", job.state));
-            told = Some(now);
-        }
+        let steps = if finished.is_empty() { "nothing yet".to_owned() } else { finished.join(", ") };
+        let place = if job.node.is_empty() { String::new() } else { format!(" on {}", job.node) };
+        teller.say_progress(&format!("  {}{place}; finished: {steps}", job.state));
         if done(&job) {
             return Ok(job);
         }
