@@ -11,9 +11,14 @@ const SIDE_BY_SIDE_MAX: usize = 4;
 const TOP: i32 = BOX_HEIGHT + GAP;
 
 /// Draws a frame. It is at least as high as `card`.
-pub(crate) fn around<'a>(mut card: Card<'a>, nesting: Nesting, columns: Vec<Drawing<'a>>) -> Drawing<'a> {
-    let is_stacked = columns.len() > SIDE_BY_SIDE_MAX;
-    let mut drawing = if is_stacked { stacked(columns) } else { side_by_side(nesting, columns) };
+pub(crate) fn around<'a>(
+    mut card: Card<'a>,
+    nesting: Nesting,
+    columns: Vec<Drawing<'a>>,
+    is_narrow: bool,
+) -> Drawing<'a> {
+    let is_stacked = columns.len() > if is_narrow { 1 } else { SIDE_BY_SIDE_MAX };
+    let mut drawing = if is_stacked { stacked(nesting, columns) } else { side_by_side(nesting, columns) };
     let (axis, join) = (drawing.axis, drawing.height);
     drawing.height = card.height.max(join + PADDING / 2 + 2);
     if drawing.continues {
@@ -59,16 +64,28 @@ fn side_by_side(nesting: Nesting, columns: Vec<Drawing<'_>>) -> Drawing<'_> {
     drawing
 }
 
-/// A line on the left starts the branches, and a line on the right joins them.
-fn stacked(columns: Vec<Drawing<'_>>) -> Drawing<'_> {
-    let (start, left) = (PADDING / 2, PADDING + 8);
+/// A line on the left starts the branches or the error handler, and a line on the right joins the columns.
+fn stacked(nesting: Nesting, columns: Vec<Drawing<'_>>) -> Drawing<'_> {
+    let (start, left) = (PADDING / 2, PADDING + 4);
     let width = left + columns.iter().map(|column| column.width).max().unwrap_or(0) + left;
     let (mut top, mut last_entry, mut first_exit) = (BOX_HEIGHT + PADDING / 2, BOX_HEIGHT, None);
-    let mut drawing = Drawing { width, axis: width / 2, ..Drawing::default() };
-    for column in columns {
-        last_entry = top + BOX_HEIGHT / 2;
-        drawing.line(Stroke::Arrow, &[(start, last_entry), (left, last_entry)]);
-        let (axis, bottom) = (left + column.axis, top + column.height);
+    let axis = left + columns.first().map_or(0, |column| column.axis);
+    let mut drawing = Drawing { width, axis, ..Drawing::default() };
+    for (number, column) in columns.into_iter().enumerate() {
+        let axis = left + column.axis;
+        if nesting == Nesting::Fork {
+            last_entry = top + BOX_HEIGHT / 2;
+            drawing.line(Stroke::Arrow, &[(start, last_entry), (left, last_entry)]);
+        } else if number == 0 {
+            top = TOP;
+            drawing.line(Stroke::Arrow, &[(axis, BOX_HEIGHT), (axis, top)]);
+        } else {
+            let turn = top + PADDING / 2;
+            top = turn + PADDING;
+            drawing.label((left, turn - 4), "catch");
+            drawing.line(Stroke::Jump, &[(start, BOX_HEIGHT), (start, turn), (axis, turn), (axis, top)]);
+        }
+        let bottom = top + column.height;
         if column.continues {
             let exit = bottom + PADDING;
             drawing.line(Stroke::Plain, &[(axis, bottom), (axis, exit), (width - start, exit)]);

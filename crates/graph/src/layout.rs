@@ -13,9 +13,16 @@ const MARGIN: i32 = 16;
 /// Radius of the dots at the start and the end.
 pub(crate) const DOT_RADIUS: i32 = 5;
 
+/// The choices for one drawing.
+pub(crate) struct Options<'a> {
+    pub(crate) folding: Folding<'a>,
+    /// Whether the columns of all groups are below each other.
+    pub(crate) is_narrow: bool,
+}
+
 /// The whole graph, with its start and end.
-pub(crate) fn workflow<'a>(tasks: &'a [Task], folding: &Folding<'_>) -> Drawing<'a> {
-    let body = list(tasks, folding);
+pub(crate) fn workflow<'a>(tasks: &'a [Task], options: &Options<'_>) -> Drawing<'a> {
+    let body = list(tasks, options);
     let (axis, top) = (MARGIN + body.axis, MARGIN + 2 * DOT_RADIUS + GAP);
     let (bottom, continues) = (top + body.height, body.continues);
     let mut drawing = Drawing { width: body.width + 2 * MARGIN, height: bottom + MARGIN, axis, ..Drawing::default() };
@@ -30,15 +37,15 @@ pub(crate) fn workflow<'a>(tasks: &'a [Task], folding: &Folding<'_>) -> Drawing<
     drawing
 }
 
-fn list<'a>(tasks: &'a [Task], folding: &Folding<'_>) -> Drawing<'a> {
-    column(tasks, &folding.rows(tasks), Lanes::new(tasks), folding)
+fn list<'a>(tasks: &'a [Task], options: &Options<'_>) -> Drawing<'a> {
+    column(tasks, &options.folding.rows(tasks), Lanes::new(tasks), options)
 }
 
 /// Draws some consecutive rows of a list.
-fn column<'a>(tasks: &'a [Task], rows: &[Range<usize>], mut lanes: Lanes, folding: &Folding<'_>) -> Drawing<'a> {
+fn column<'a>(tasks: &'a [Task], rows: &[Range<usize>], mut lanes: Lanes, options: &Options<'_>) -> Drawing<'a> {
     let draw = |range: &Range<usize>| match &tasks[range.clone()] {
-        [task] => single(task, lanes.height(range.start), folding),
-        _ => run(tasks, range, folding),
+        [task] => single(task, lanes.height(range.start), options),
+        _ => run(tasks, range, options),
     };
     let parts: Vec<Drawing<'a>> = rows.iter().map(draw).collect();
     let axis = parts.iter().map(|part| part.axis).max().unwrap_or(BOX_WIDTH / 2);
@@ -65,30 +72,31 @@ fn column<'a>(tasks: &'a [Task], rows: &[Range<usize>], mut lanes: Lanes, foldin
     drawing
 }
 
-fn single<'a>(task: &'a Task, height_min: i32, folding: &Folding<'_>) -> Drawing<'a> {
+fn single<'a>(task: &'a Task, height_min: i32, options: &Options<'_>) -> Drawing<'a> {
     let inner = fold::inner(task);
-    let fold = (!inner.is_empty()).then(|| folding.decide(&task.pointer, &inner));
+    let fold = (!inner.is_empty()).then(|| options.folding.decide(&task.pointer, &inner));
     let is_open = fold.as_ref().is_some_and(|fold| fold.is_open);
     let card = Card { width: BOX_WIDTH, height: height_min.max(BOX_HEIGHT), task: Some(task), inner, fold };
     if !is_open {
         return closed(card);
     }
-    frame::around(card, task.nesting, task.columns.iter().map(|tasks| list(tasks, folding)).collect())
+    let columns = task.columns.iter().map(|tasks| list(tasks, options)).collect();
+    frame::around(card, task.nesting, columns, options.is_narrow)
 }
 
 /// Draws a part of a run. Its key is the pointer of its list and its indexes, such as `/do/0-14`.
-fn run<'a>(tasks: &'a [Task], range: &Range<usize>, folding: &Folding<'_>) -> Drawing<'a> {
+fn run<'a>(tasks: &'a [Task], range: &Range<usize>, options: &Options<'_>) -> Drawing<'a> {
     let inner: Vec<&Task> = tasks[range.clone()].iter().collect();
     let first = tasks[range.start].pointer.as_str();
     let parent = first.rsplitn(3, '/').last().unwrap_or_default();
-    let fold = folding.decide(&format!("{parent}/{}-{}", range.start, range.end - 1), &inner);
+    let fold = options.folding.decide(&format!("{parent}/{}-{}", range.start, range.end - 1), &inner);
     let is_open = fold.is_open;
     let card = Card { width: BOX_WIDTH, height: BOX_HEIGHT, task: None, inner, fold: Some(fold) };
     if !is_open {
         return closed(card);
     }
     let rows: Vec<_> = range.clone().map(|index| index..index + 1).collect();
-    frame::around(card, Nesting::Sequence, vec![column(tasks, &rows, Lanes::default(), folding)])
+    frame::around(card, Nesting::Sequence, vec![column(tasks, &rows, Lanes::default(), options)], options.is_narrow)
 }
 
 fn closed(card: Card<'_>) -> Drawing<'_> {

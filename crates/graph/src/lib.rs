@@ -31,6 +31,7 @@ const POINTER_BYTES_MAX: usize = 8 << 20;
 pub struct Graph {
     name: String,
     tasks: Vec<Task>,
+    is_narrow: bool,
 }
 
 /// The state and the links of one drawing.
@@ -79,13 +80,19 @@ impl Graph {
             return Err(problem(String::new(), root.position, message));
         }
         let name = read::text(root.get("document").unwrap_or(&root), &["name"]).or_else(|| read::text(&root, &["id"]));
-        Ok(Graph { name: name.unwrap_or_default().to_owned(), tasks })
+        Ok(Graph { name: name.unwrap_or_default().to_owned(), tasks, is_narrow: false })
+    }
+
+    /// The same graph for a narrow panel: branches and error handlers are below each other.
+    #[must_use]
+    pub fn narrow(self) -> Self {
+        Self { is_narrow: true, ..self }
     }
 
     /// Draws the graph. The result is one `svg` element, for a page or a file.
     pub fn svg(&self, view: &View<'_>) -> String {
-        let folding = fold::Folding::new(view, self.len());
-        svg::write(self, &layout::workflow(&self.tasks, &folding), view)
+        let options = layout::Options { folding: fold::Folding::new(view, self.len()), is_narrow: self.is_narrow };
+        svg::write(self, &layout::workflow(&self.tasks, &options), view)
     }
 
     /// The number of tasks, including nested ones.

@@ -162,6 +162,7 @@ fn random_workflows_have_no_overlaps() {
         largest = largest.max(graph.len());
         check_geometry(&format!("seed {seed}, open"), &graph.svg(&View::default()));
         check_geometry(&format!("seed {seed}, folded"), &graph.svg(&linked()));
+        check_geometry(&format!("seed {seed}, narrow"), &graph.narrow().svg(&View::default()));
     }
     assert!(largest > 60, "the largest has {largest} tasks");
 }

@@ -1,6 +1,6 @@
 // Zoom and search in graphs. An update of the page keeps the attributes of `.drawing`, so the state is stored there.
 
-const GRAPH_ZOOM = { least: 0.05, readable: 0.8, most: 3, step: 1.25 };
+const GRAPH_ZOOM = { least: 0.05, readable: 0.75, most: 3, step: 1.25 };
 
 // Sets the chosen zoom. Without one, the graph is as wide as its box if it stays readable.
 function scaleGraph(drawing) {

@@ -35,7 +35,7 @@ pub(super) fn write(card: &Card<'_>, (x, y): Point, view: &View<'_>) -> String {
     let link = card.task.zip(view.link).map(|(task, link)| escape(&link(&task.pointer)));
     if let Some(link) = &link {
         let current = if is_selected { r#" aria-current="true""# } else { "" };
-        svg += &format!(r#"<a href="{link}" aria-label="{title}"{current}>"#);
+        svg += &format!(r#"<a href="{link}"{current}>"#);
     }
     let fill = if card.fold.is_some() { RAISED } else { SHEET };
     let (color, thickness) = if is_selected { (ACCENT, "3") } else { (color, "1.5") };

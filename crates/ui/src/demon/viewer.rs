@@ -2,7 +2,7 @@
 
 use axum::Extension;
 use axum::response::Response;
-use fleet_graph::Mark;
+use fleet_graph::{Graph, Mark};
 use maud::html;
 use serde_json::Value;
 
@@ -71,8 +71,8 @@ fn show(visit: &Visit, workflow: &Document, job: &Value) -> Page {
     let body = html! {
         (parts::heading(&name, html! { span.quiet { "Workflow viewer" } }, buttons))
         div.columns {
-            (parts::sheet("Graph", graph::graph(visit, content.to_string().as_bytes(), marks, selected, true)))
-            (parts::sheet("Details", html! { (facts) (definition) }))
+            (parts::sheet("Graph", graph::drawn(visit, Graph::from_file(content.to_string().as_bytes()), marks, selected, true)))
+            (parts::sheet("Details", html! { div.stack { (facts) (definition) } }))
         }
     };
     let page = Page::new(name, body);

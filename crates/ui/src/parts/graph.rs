@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use fleet_graph::{Graph, Mark, View};
+use fleet_workflow::Problem;
 use maud::{Markup, PreEscaped, html};
 
 use crate::address::Address;
@@ -13,7 +14,7 @@ const GROUP: &str = "group";
 /// Toggled groups in one address. Beyond this, the oldest returns to its default.
 const GROUPS_MAX: usize = 40;
 
-/// The graph of `file` with the states in `marks`. If `links`, a click on a task sets the parameter `task`.
+/// The graph of `file` with the states in `marks`, for a side panel. If `links`, a click on a task sets the parameter `task`.
 pub(crate) fn graph(
     visit: &Visit,
     file: &[u8],
@@ -21,7 +22,18 @@ pub(crate) fn graph(
     selected: Option<&str>,
     links: bool,
 ) -> Markup {
-    let graph = match Graph::from_file(file) {
+    drawn(visit, Graph::from_file(file).map(Graph::narrow), marks, selected, links)
+}
+
+/// The same for a graph that may be wide, because it is the main content of its page.
+pub(crate) fn drawn(
+    visit: &Visit,
+    graph: Result<Graph, Vec<Problem>>,
+    marks: BTreeMap<String, Mark>,
+    selected: Option<&str>,
+    links: bool,
+) -> Markup {
+    let graph = match graph {
         Ok(graph) => graph,
         Err(problems) => {
             let reason = problems.first().map(|problem| problem.message.as_str()).unwrap_or_default();
