@@ -38,10 +38,13 @@ pub(crate) struct Action {
     pub(crate) title: &'static str,
     /// The toast, such as `The queue is paused`.
     pub(crate) done: &'static str,
-    /// The members of the input that the form asks for.
+    /// The members of the input that the form asks for, unless they are fixed.
     pub(crate) fields: &'static [&'static str],
     /// Further ones under "More settings".
     pub(crate) more_fields: &'static [&'static str],
+    /// For each member, keywords that replace those of its schema in the form, such as `title` or `enum`. `required` names
+    /// further members that the form requires.
+    pub(crate) keywords: fn() -> Value,
     pub(crate) reversal: Reversal,
     /// An operation that takes the same fixed input, and the current values of the fields in its output. Only changed values are
     /// then sent; an emptied field is `null` for `prepare`.
@@ -69,7 +72,8 @@ pub(crate) enum Then {
     Back,
     /// The page for the output of the operation.
     Open(fn(&Visit, &Value) -> Address),
-    /// The output itself, such as a secret that is shown once. The function also receives the posted fields.
+    /// The output itself, such as a secret that is shown once. The function also receives the posted fields,
+    /// and each text that was sent under the name of its member.
     Show(fn(&Visit, &Value, &Filled) -> Markup),
 }
 
@@ -98,6 +102,7 @@ impl Action {
             done,
             fields: &[],
             more_fields: &[],
+            keywords: || Value::Null,
             reversal: Reversal::NotNeeded,
             current: None,
             prepare: |_| {},

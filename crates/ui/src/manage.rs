@@ -1,12 +1,154 @@
 //! The pages for queues, schedules, triggers, nodes, sites and access.
 
+mod audit;
+mod dead_letters;
+mod keys;
+mod logs;
+mod nodes;
+mod queues;
+mod schedules;
+mod settings;
+mod sites;
+mod triggers;
+mod users;
+
+use maud::{Markup, html};
+use serde_json::{Map, Value, json};
+
 use crate::action::Action;
-use crate::page::Routes;
+use crate::address::Address;
+use crate::fields::Fields;
+use crate::page::{Page, Routes, show};
+use crate::pages::jobs;
+use crate::parts::{self, notice, text, time};
+use crate::visit::{SITE, Visit};
+
+/// Jobs on the page of a queue or schedule.
+const LATEST_JOBS: usize = 10;
 
 pub(crate) fn routes() -> Routes {
     Routes::new()
+        .route("/queues", show(queues::list))
+        .route("/queues/{name}", show(queues::one))
+        .route("/dead-letters", show(dead_letters::page))
+        .route("/schedules", show(schedules::list))
+        .route("/schedules/{name}", show(schedules::one))
+        .route("/triggers", show(triggers::list))
+        .route("/triggers/{name}", show(triggers::one))
+        .route("/nodes", show(nodes::list))
+        .route("/nodes/{name}", show(nodes::one))
+        .route("/sites", show(sites::list))
+        .route("/sites/{name}", show(sites::one))
+        .route("/logs", show(logs::page))
+        .route("/audit", show(audit::page))
+        .route("/settings", show(settings::page))
+        .route("/keys", show(keys::page))
+        .route("/users", show(users::page))
 }
 
 pub(crate) fn actions() -> Vec<Action> {
-    Vec::new()
+    let work = [queues::ACTIONS, schedules::ACTIONS, triggers::ACTIONS, nodes::ACTIONS, sites::ACTIONS];
+    let access = [audit::ACTIONS, settings::ACTIONS, keys::ACTIONS, users::ACTIONS];
+    [work.concat(), access.concat()].concat()
+}
+
+/// A heading such as `2 queues, 1 paused`. `notable` has the numbers that are mentioned unless they are 0.
+fn answer(count: usize, noun: &str, notable: &[(usize, &str)]) -> String {
+    let all = if count == 0 { format!("No {noun}s") } else { text::count(count, noun) };
+    notable.iter().filter(|(count, _)| *count > 0).fold(all, |all, (count, words)| format!("{all}, {count} {words}"))
+}
+
+/// The number of `rows` whose member `state` is one of `states`.
+fn count_in(rows: &[Value], states: &[&str]) -> usize {
+    rows.iter().filter(|row| states.contains(&row.text("state"))).count()
+}
+
+/// `objects`, each with the members that `more` gives for it. Tables search, sort and export members.
+fn extended(objects: &[Value], more: impl Fn(&Value) -> Value) -> Vec<Value> {
+    let extend = |object: &Value| {
+        let members = [object.clone(), more(object)].into_iter().filter_map(|part| match part {
+            Value::Object(members) => Some(members),
+            _ => None,
+        });
+        Value::Object(members.flatten().collect())
+    };
+    objects.iter().map(extend).collect()
+}
+
+/// Gives the members of `input` whose fields were emptied their values in `defaults`.
+fn restore_defaults(input: &mut Map<String, Value>, defaults: &Value) {
+    for (name, value) in input.iter_mut().filter(|(_, value)| value.is_null()) {
+        *value = defaults[name].clone();
+    }
+}
+
+/// The schema of a field for the name of a workflow.
+fn workflow_field(purpose: &str) -> Value {
+    json!({ "type": "string", "description": format!("{purpose}: `namespace/name` or `namespace/name:version`.") })
+}
+
+/// A link to the page of `workflow`, which may have a version; nothing if it is empty.
+fn workflow_link(visit: &Visit, workflow: &str) -> Markup {
+    let name = workflow.split(':').next().unwrap_or_default().split_once('/');
+    html! {
+        @if let Some((namespace, name)) = name {
+            a href=(visit.to("/workflows").below(namespace).below(name)) { (text::name(workflow)) }
+        }
+    }
+}
+
+/// A member in milliseconds; nothing if it is missing or 0.
+fn duration(object: &Value, key: &str) -> Markup {
+    html! { @if object.number(key) > 0 { (time::took(object.number(key))) } }
+}
+
+/// A card with the latest jobs whose `condition` has `value`; nothing if the visitor may not read them.
+async fn latest_jobs(visit: &Visit, condition: &str, value: &str) -> Markup {
+    let found = visit.glance("job list", json!({ condition: value, "limit": LATEST_JOBS, "partial": true })).await;
+    let table = jobs::table(visit).brief().empty(html! { p.quiet { "It has no recent jobs." } });
+    let content = html! {
+        (table.render(&jobs::rows(visit, found.items("jobs"))))
+        div.foot { a href=(visit.to("/jobs").with(condition, value)) { "All its jobs" } }
+    };
+    html! { @if found.is_object() { (parts::sheet("Latest jobs", content)) } }
+}
+
+/// Whether the visitor has selected another site than that of this node.
+fn is_elsewhere(visit: &Visit) -> bool {
+    !["", visit.status().text("/site/name")].contains(&visit.query(SITE))
+}
+
+/// If another site is selected: the page in place of one whose operations work only at the site of this node.
+fn only_here(visit: &Visit, title: &str) -> Option<Page> {
+    let here =
+        html! { a.button.main href=(Address::new(visit.here().path())) { "Show this page for the site of this node" } };
+    let reason = format!("Site {} shows this only on its own nodes", text::short(visit.query(SITE), 63));
+    let content = html! {
+        (parts::heading(title, html! {}, html! {}))
+        section.sheet { (notice::empty(&reason, "Run `fleetctl --endpoint HOST:7000 open` with one of them.", here)) }
+    };
+    is_elsewhere(visit).then(|| Page::new(title, content))
+}
+
+/// A secret that no page shows again.
+fn shown_once(secret: &str) -> Markup {
+    html! { (parts::copyable(secret)) p { strong { "Copy it now." } " It is not shown again." } }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn heading_mentions_only_what_is_notable() {
+        assert_eq!(answer(2, "queue", &[(1, "paused"), (0, "late")]), "2 queues, 1 paused");
+        assert_eq!(answer(0, "trigger", &[]), "No triggers");
+    }
+
+    #[test]
+    fn only_emptied_fields_get_their_defaults() {
+        let Value::Object(mut input) = json!({ "a": null, "b": 1, "c": null }) else { unreachable!() };
+        restore_defaults(&mut input, &json!({ "a": 0, "b": 0, "d": 0 }));
+        assert_eq!(Value::Object(input), json!({ "a": 0, "b": 1, "c": null }));
+    }
 }

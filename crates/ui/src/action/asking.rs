@@ -31,8 +31,12 @@ impl<'a> Asked<'a> {
         let action = find(visit.segment("action"))
             .ok_or_else(|| Error::new(ErrorKind::NotFound, "this action does not exist"))?;
         let operation = Operation::named(action.operation)?;
-        let schemas = [action.fields, action.more_fields].map(|names| input::form_schema(&operation.input, names));
-        Ok(Self { visit, action, operation, fixed: input::typed(&operation.input, &fixed(&visit.here())), schemas })
+        let (fixed, keywords) = (input::typed(&operation.input, &fixed(&visit.here())), (action.keywords)());
+        let schemas = [action.fields, action.more_fields].map(|names| {
+            let open: Vec<&str> = names.iter().copied().filter(|name| !fixed.contains_key(*name)).collect();
+            input::form_schema(&operation.input, &open, &keywords)
+        });
+        Ok(Self { visit, action, operation, fixed, schemas })
     }
 
     fn forms(&self) -> [Form<'_>; 2] {
@@ -48,13 +52,16 @@ impl<'a> Asked<'a> {
         Ok(self.forms().iter().flat_map(|form| form.filled(&current)).collect())
     }
 
-    async fn run(&self, filled: &Filled) -> Result<Value, Error> {
+    /// Runs the action. If it succeeds, `filled` also gets the texts that were sent.
+    async fn run(&self, filled: &mut Filled) -> Result<Value, Error> {
         let (mut input, before) = (self.fixed.clone(), self.filled().await?);
         for (form, names) in self.forms().iter().zip([self.action.fields, self.action.more_fields]) {
             input.extend(input::changes(&form.read(&before).unwrap_or_default(), &form.read(filled)?, names));
         }
         (self.action.prepare)(&mut input);
-        self.visit.call(self.action.operation, Value::Object(input)).await
+        let output = self.visit.call(self.action.operation, Value::Object(input.clone())).await?;
+        filled.extend(input.into_iter().filter_map(|(name, value)| Some((name, value.as_str()?.to_owned()))));
+        Ok(output)
     }
 
     /// All fixed input. So a link from elsewhere cannot hide what the button does.
@@ -128,13 +135,13 @@ pub(super) async fn ask(visit: Visit) -> Response {
 }
 
 pub(super) async fn run(visit: Visit, body: Body) -> Response {
-    let (asked, filled) =
+    let (asked, mut filled) =
         match async { Ok((Asked::of(&visit)?, form::posted(&fleet_http::read_body(body).await?))) }.await {
             Ok(read) => read,
             Err(error) => return respond(&visit, Err(error)).await,
         };
     let action = asked.action;
-    let next = match (asked.run(&filled).await, action.then) {
+    let next = match (asked.run(&mut filled).await, action.then) {
         (Err(error), _) => return respond(&visit, Ok(asked.form(&filled, Some(&error)))).await,
         (Ok(output), Then::Show(show)) => {
             let content = html! {

@@ -5,7 +5,8 @@ use serde_json::{Map, Value, json};
 use crate::fields::Fields;
 
 /// The schema of a form for the members `names` of an operation's `input`. Milliseconds are typed with units.
-pub(super) fn form_schema(input: &Value, names: &[&str]) -> Value {
+/// `keywords` is the result of [`Action::keywords`](super::Action::keywords).
+pub(super) fn form_schema(input: &Value, names: &[&str], keywords: &Value) -> Value {
     let member = |name: &&str| {
         let mut schema = input["properties"][name].as_object().cloned().unwrap_or_default();
         // These are the defaults of types, such as 0. The description has the real one.
@@ -20,9 +21,11 @@ pub(super) fn form_schema(input: &Value, names: &[&str]) -> Value {
             let duration = [("format", "duration-ms".to_owned()), ("title", title), ("description", description)];
             schema.extend(duration.map(|(key, text)| (key.to_owned(), text.into())));
         }
+        schema.extend(keywords[name].as_object().cloned().unwrap_or_default());
         ((*name).to_owned(), Value::Object(schema))
     };
-    json!({ "type": "object", "required": input["required"], "properties": names.iter().map(member).collect::<Map<_, _>>() })
+    let required = [input.items("required"), keywords.items("required")].concat();
+    json!({ "type": "object", "required": required, "properties": names.iter().map(member).collect::<Map<_, _>>() })
 }
 
 /// The `fixed` parameters with their types in the operation's `input`.

@@ -20,12 +20,13 @@ const MAIN: [Section; 4] = [
     ("/workflows", "Workflows", "workflow list", "w"),
     ("/approvals", "Approvals", "approval list", "a"),
 ];
-const MORE: [Section; 9] = [
+const MORE: [Section; 10] = [
     ("/designer", "Designer", "workflow get", "d"),
     ("/schedules", "Schedules", "schedule list", "s"),
     ("/triggers", "Triggers", "trigger list", "t"),
     ("/queues", "Queues", "queue list", "q"),
     ("/dead-letters", "Dead letters", "job list", "l"),
+    ("/logs", "Logs", "job logs", "p"),
     ("/nodes", "Nodes", "node list", "n"),
     ("/sites", "Sites", "site list", "i"),
     ("/audit", "Audit log", "audit list", "u"),

@@ -2,7 +2,7 @@
 
 mod events;
 mod history;
-mod logs;
+pub(crate) mod logs;
 mod outcome;
 mod task;
 mod tasks;

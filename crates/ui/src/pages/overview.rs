@@ -62,7 +62,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 }
 
 /// The state of all `sites` in one line.
-fn answer(sites: &[&Value]) -> String {
+pub(crate) fn answer(sites: &[&Value]) -> String {
     let number = |is: fn(&Value) -> bool| sites.iter().filter(|site| is(site)).count();
     let (alone, leaderless) = (number(sites::is_disconnected), number(|site| site.text("state") == "leaderless"));
     match (sites, leaderless) {
@@ -106,7 +106,7 @@ fn problems(visit: &Visit) -> Markup {
     }
 }
 
-async fn cards(visit: &Visit) -> Markup {
+pub(crate) async fn cards(visit: &Visit) -> Markup {
     let sites = sites::all(visit);
     let nodes = sites.iter().enumerate().map(|(position, site)| async move {
         if position >= SITES_READ_MAX || sites::is_disconnected(site) || !visit.may("node list") {

@@ -7,8 +7,8 @@ pub(crate) fn tone(state: &str) -> &'static str {
     match state {
         "running" | "assigned" | "stopping" | "transferring" => "running",
         "waiting" | "awaiting_approval" | "suspended" | "paused" | "open" | "draining" | "suspect" | "silent"
-        | "unheard" | "degraded" | "warn" | "held" | "skipped" | "missed" => "waiting",
-        "completed" | "granted" | "alive" | "healthy" | "ok" | "pass" | "active" | "started" => "completed",
+        | "unheard" | "degraded" | "warn" | "held" | "skipped" | "missed" | "late" => "waiting",
+        "completed" | "granted" | "alive" | "healthy" | "ok" | "pass" | "active" | "started" | "valid" => "completed",
         "failed" | "faulted" | "timed_out" | "dead_lettered" | "denied" | "expired" | "down" | "leaderless"
         | "unhealthy" | "fail" => "faulted",
         _ => "pending",

@@ -19,7 +19,7 @@ const TAIL_LINES: usize = 20;
 const STREAMS: [(&str, &str); 3] = [("", "Both streams"), ("stdout", "stdout"), ("stderr", "stderr")];
 
 /// The last `max` lines of `output` that contain `wanted`.
-fn last_lines<'a>(output: &'a str, wanted: &str, max: usize) -> Vec<&'a str> {
+pub(crate) fn last_lines<'a>(output: &'a str, wanted: &str, max: usize) -> Vec<&'a str> {
     let mut lines: Vec<_> = output
         .lines()
         .rev()
@@ -39,7 +39,7 @@ fn without_colors(line: &str) -> String {
     })
 }
 
-fn block(lines: &[&str]) -> Markup {
+pub(crate) fn block(lines: &[&str]) -> Markup {
     html! { pre { @for line in lines { (text::short(&without_colors(line), CHARACTERS_MAX)) "\n" } } }
 }
 

@@ -1,0 +1,80 @@
+//! The jobs that failed after all retries, and about which nobody has decided yet.
+
+use fleet_core::{Error, ErrorKind};
+use maud::html;
+use serde_json::{Map, Value, json};
+
+use crate::fields::Fields;
+use crate::page::Page;
+use crate::pages::jobs::{self, DISCARD, RESOLVE, RETRY};
+use crate::parts::filter::{self, Filter};
+use crate::parts::table::{Column, Table};
+use crate::parts::{self, notice, text};
+use crate::visit::Visit;
+
+const FILTERS: [&str; 2] = ["queue", "error"];
+
+/// The heading for `count` jobs on a page, which may be one of several.
+fn answer(count: usize, is_partial: bool) -> String {
+    match (count, is_partial) {
+        (0, false) => "No dead letters".to_owned(),
+        (0, true) => "Dead letters".to_owned(),
+        (_, false) => text::count(count, "dead letter"),
+        (_, true) => format!("At least {}", text::count(count, "dead letter")),
+    }
+}
+
+pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
+    let given = FILTERS.map(|name| (name, visit.query(name).trim())).into_iter().filter(|(_, text)| !text.is_empty());
+    let mut conditions: Map<String, Value> = given.map(|(name, text)| (name.to_owned(), text.into())).collect();
+    let is_filtered = !conditions.is_empty();
+    conditions.extend([("state".to_owned(), json!(["dead_lettered"])), ("unresolved".to_owned(), true.into())]);
+    let (found, refusal) = match jobs::find(&visit, &conditions).await {
+        Err(error) if matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::NotFound) => (Value::Null, Some(error)),
+        found => (found?, None),
+    };
+    let queues = visit.glance("queue list", json!({})).await;
+    let names: Vec<&str> = queues.items("queues").iter().map(|queue| queue.text("name")).collect();
+    let empty = match (&refusal, found["next"].is_string(), is_filtered) {
+        (Some(error), ..) => notice::error(error, html! {}),
+        (None, true, _) => notice::empty("None among 10,000 jobs", "“Next” searches older jobs.", html! {}),
+        (None, false, true) => notice::empty("No dead letter matches", "Change or clear the filters.", html! {}),
+        (None, false, false) => notice::empty(
+            "Nothing needs a decision",
+            "A job of a queue appears here when it has failed after all retries.",
+            html! { a.button href=(visit.to("/jobs").with("state", jobs::FAILED.join(","))) { "Show all failed jobs" } },
+        ),
+    };
+    let columns = vec![
+        Column::new("Job", "workflow").cell(jobs::name),
+        Column::new("Id", "jobId").hidden(),
+        Column::new("Reason", "reason").cell(|job| html! { span.whole { (text::name(job.text("reason"))) } }),
+        Column::new("Queue", "queue").narrow().wide(),
+        Column::time("Failed", "endedAt", &visit).wide(),
+    ];
+    let table = Table::new(&visit, "jobs", columns).link(|job| jobs::address(&visit, job));
+    let table = table.without_search().next(&found["next"]).empty(empty);
+    let table = if visit.may("job change") { table.selectable("jobs", "jobId") } else { table };
+    let (rows, is_partial) =
+        (found.items("jobs"), refusal.is_some() || found["next"].is_string() || !visit.query("page").is_empty());
+    let content = html! {
+        (parts::heading(&answer(rows.len(), is_partial), html! { @if is_filtered { span.quiet { "for these filters" } } }, html! {}))
+        section.sheet {
+            (filter::bar(&visit, &[Filter::Text("error", "Search errors"), Filter::Suggesting("queue", "Queue", &names)]))
+            @if !rows.is_empty() { (jobs::controls(&visit, &[RETRY, RESOLVE, DISCARD], &conditions)) }
+            (table.render(rows))
+        }
+    };
+    Ok(refusal.iter().fold(Page::new("Dead letters", content).live(&["job"]), Page::failing))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn heading_claims_no_total_for_one_page_of_several() {
+        assert_eq!([answer(0, false), answer(0, true)], ["No dead letters", "Dead letters"]);
+        assert_eq!([answer(1, false), answer(50, true)], ["1 dead letter", "At least 50 dead letters"]);
+    }
+}

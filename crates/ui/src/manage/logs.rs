@@ -1,0 +1,117 @@
+//! The end of the process output of a site's latest running and failed jobs, on all its nodes.
+
+use fleet_core::Error;
+use futures_util::{StreamExt, stream};
+use maud::{Markup, html};
+use serde_json::{Value, json};
+
+use crate::fields::Fields;
+use crate::page::Page;
+use crate::pages::job::logs::{block, last_lines};
+use crate::pages::jobs;
+use crate::parts::filter::{self, Filter};
+use crate::parts::{self, notice, state, text, time};
+use crate::visit::Visit;
+
+/// Running jobs whose output is read, and as many failed ones.
+const JOBS_READ: usize = 10;
+/// Jobs whose output is in memory at the same time.
+const READS_AT_ONCE: usize = 4;
+/// Lines of one job.
+const LINES_MAX: usize = 30;
+/// New output causes no event, milliseconds.
+const REFRESH_MS: u32 = 5_000;
+
+const STATES: [(&str, &str); 3] = [("", "Running and failed"), ("running", "Running"), ("failed", "Failed")];
+
+pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
+    visit.check("job logs")?;
+    let mut latest = Vec::new();
+    for (choice, states) in [("running", &["running"][..]), ("failed", &jobs::FAILED)] {
+        if ["", choice].contains(&visit.query("state")) {
+            let workflow = visit.query("workflow").trim();
+            let input = json!({ "state": states, "workflow": workflow, "limit": JOBS_READ, "partial": true });
+            latest.extend_from_slice(visit.read("job list", input).await?.items("jobs"));
+        }
+    }
+    let read = latest.len();
+    let cards: Vec<Markup> =
+        stream::iter(latest).map(|job| card(visit.clone(), job)).buffered(READS_AT_ONCE).collect().await;
+    let shown = cards.iter().filter(|card| !card.0.is_empty()).count();
+    let title =
+        if shown == 0 { "No recent output".to_owned() } else { format!("Output of {}", text::count(shown, "job")) };
+    let details = html! { @if read > 0 { span.quiet { "among the latest " (read) " that run or have failed" } } };
+    let filters = [
+        Filter::Text("find", "Search the output"),
+        Filter::Text("workflow", "namespace/workflow"),
+        Filter::Choice("state", "State", &STATES),
+    ];
+    let next_step = "Shell commands, scripts and containers write here. The page of each job has all its output.";
+    let content = html! {
+        (parts::heading(&title, details, html! {}))
+        (filter::bar(&visit, &filters))
+        @for card in cards { (card) }
+        @if shown == 0 {
+            section.sheet { (notice::empty("No output to show", next_step, html! { a.button href=(visit.to("/jobs")) { "Open the jobs" } })) }
+        }
+    };
+    Ok(Page::new("Logs", content).following(None, REFRESH_MS))
+}
+
+/// The last [`LINES_MAX`] lines of all `chunks` that contain `wanted`, with their chunks.
+fn tail<'a>(chunks: &'a [Value], wanted: &str) -> Vec<(&'a Value, Vec<&'a str>)> {
+    let (mut room, mut blocks) = (LINES_MAX, Vec::new());
+    for chunk in chunks.iter().rev() {
+        let lines = last_lines(chunk.text("text"), wanted, room);
+        room -= lines.len();
+        blocks.extend((!lines.is_empty()).then_some((chunk, lines)));
+    }
+    blocks.reverse();
+    blocks
+}
+
+/// Nothing if the job has no such output.
+async fn card(visit: Visit, job: Value) -> Markup {
+    let output = visit.read("job logs", json!({ "job": job["jobId"] })).await;
+    let chunks = output.as_ref().map_or(&[][..], |output| output.items("chunks"));
+    let (blocks, address) = (tail(chunks, &visit.query("find").to_lowercase()), jobs::address(&visit, &job));
+    html! {
+        @if !blocks.is_empty() || output.is_err() {
+            section.sheet #{ "job-" (job.text("jobId")) } {
+                div.title {
+                    h2 { a href=(address) { (jobs::name(&job)) } }
+                    (state::badge(job.text("state")))
+                    span.quiet { (time::relative(job.time("endedAt").or(job.time("startedAt")), visit.now_ms())) }
+                    a.button.small.end href=(address.clone().with("tab", "logs")) { "All output" }
+                }
+                @if let Err(error) = &output { (notice::error(error, html! {})) }
+                @else {
+                    div.log tabindex="0" role="group" aria-label="Output" data-tail {
+                        @for (chunk, lines) in &blocks {
+                            p.small.quiet {
+                                (text::name(chunk.text("task").rsplit('/').next().unwrap_or_default())) " · " (chunk.text("stream"))
+                                @if let Some(node) = chunk["node"].as_str() {
+                                    " · " a href=(visit.to("/nodes").below(node)) { (text::name(node)) }
+                                }
+                            }
+                            (block(lines))
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn latest_lines_of_a_job_are_kept() {
+        let chunks = ["lost\n".to_owned(), "old\n".repeat(100), "new\n".to_owned()].map(|text| json!({ "text": text }));
+        let lengths: Vec<_> = tail(&chunks, "").iter().map(|(_, lines)| lines.len()).collect();
+        assert_eq!(lengths, [LINES_MAX - 1, 1]);
+        assert_eq!(tail(&chunks, "lost").len(), 1);
+    }
+}

@@ -1,0 +1,150 @@
+//! Schedules in words. Pure.
+
+use serde_json::Value;
+
+use crate::fields::Fields;
+use crate::parts::{text, time};
+
+/// A shorter delay is normal, milliseconds.
+const LATE_MS: u64 = 5_000;
+const WEEKDAYS: [&str; 8] = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
+
+/// `active`, `paused`, `late` or `finished`.
+pub(super) fn state(schedule: &Value, now_ms: u64) -> &'static str {
+    let waits_for_job = schedule["afterMs"].is_u64() && !schedule.items("running").is_empty();
+    match schedule.time("nextAt") {
+        _ if schedule.flag("paused") => "paused",
+        Some(next_ms) if now_ms.saturating_sub(next_ms) > LATE_MS + schedule.number("jitterMs") => "late",
+        None if schedule["on"].is_null() && !waits_for_job => "finished",
+        _ => "active",
+    }
+}
+
+/// When `schedule` starts jobs.
+pub(super) fn when(schedule: &Value) -> String {
+    let words = if let Some(expression) = schedule["cron"].as_str() {
+        let words = cron(expression).unwrap_or_else(|| format!("cron {expression}"));
+        format!("{words} ({})", schedule["zone"].as_str().unwrap_or("UTC"))
+    } else if let Some(ms) = schedule["everyMs"].as_u64() {
+        format!("every {}", time::took(ms))
+    } else if let Some(ms) = schedule["afterMs"].as_u64() {
+        format!("{} after the previous job", time::took(ms))
+    } else if let Some(ms) = schedule.time("at") {
+        format!("once, at {}", time::utc(ms))
+    } else if let Some(kind) = schedule.field("/on/one/with/type").as_str() {
+        format!("for each event {kind}")
+    } else {
+        "for events".to_owned()
+    };
+    let has_calendar = schedule["calendar"].as_object().is_some_and(|parts| parts.keys().any(|key| key != "zone"));
+    text::capital(&words) + if has_calendar { ", within its calendar" } else { "" }
+}
+
+/// The common cron expressions; `None` for others.
+fn cron(expression: &str) -> Option<String> {
+    if let Some(alias) = expression.strip_prefix('@') {
+        return Some(alias.replace('_', " "));
+    }
+    let fields: Vec<&str> = expression.split_whitespace().collect();
+    let (["0", minute, hour, day, "*", weekday] | [minute, hour, day, "*", weekday]) = fields[..] else { return None };
+    let days = match (day, weekday) {
+        ("*" | "?", "*" | "?") => None,
+        ("*" | "?", _) => Some(weekdays(weekday)?),
+        ("L", "*" | "?") => Some("on the last day of each month".to_owned()),
+        (_, "*" | "?") => Some(format!("on day {} of each month", day.parse::<u8>().ok()?)),
+        _ => return None,
+    };
+    let often = match (minute.parse::<u8>(), hour.parse::<u8>(), hour) {
+        (Ok(minute), Ok(hour), _) => {
+            return Some(format!("{} at {hour:02}:{minute:02}", days.as_deref().unwrap_or("every day")));
+        }
+        (Ok(minute), _, "*") => format!("every hour at minute {minute}"),
+        (Err(_), _, "*") if minute == "*" => "every minute".to_owned(),
+        (Err(_), _, "*") => {
+            // Other steps begin again at the full hour.
+            let step = minute.strip_prefix("*/")?.parse::<u8>().ok().filter(|step| 60_u8.is_multiple_of(*step))?;
+            format!("every {step} min")
+        }
+        _ => return None,
+    };
+    Some(days.into_iter().fold(often, |often, days| format!("{often}, {days}")))
+}
+
+fn weekdays(field: &str) -> Option<String> {
+    let name = |day: &str| match day.parse::<usize>() {
+        Ok(number) => WEEKDAYS.get(number).copied(),
+        Err(_) => WEEKDAYS.into_iter().find(|name| name[..3].eq_ignore_ascii_case(day)),
+    };
+    match field.split_once('-') {
+        Some((first, last)) => Some(format!("{} to {}", name(first)?, name(last)?)),
+        None => Some(format!("every {}", field.split(',').map(name).collect::<Option<Vec<_>>>()?.join(", "))),
+    }
+}
+
+/// The state of a time that has passed, and why it started no job or how late it was.
+pub(super) fn outcome(occurrence: &Value) -> (&str, String) {
+    let late_ms = occurrence.time("tick").zip(occurrence.time("at")).map_or(0, |(tick, at)| at.saturating_sub(tick));
+    match occurrence.text("result") {
+        "started" if late_ms > LATE_MS => ("started", format!("{} late.", time::took(late_ms))),
+        "pending" => ("waiting", "The job starts after the previous one.".to_owned()),
+        "overlapped" => ("skipped", "The previous job had not ended.".to_owned()),
+        "limit-reached" => ("skipped", "Too many jobs of the schedule or the site had not ended.".to_owned()),
+        "missed" => {
+            ("missed", format!("The site was down: {}.", text::count(occurrence.number("missed").max(1), "time")))
+        }
+        "refused" => ("skipped", "The site refused the job.".to_owned()),
+        other => (other, String::new()),
+    }
+}
+
+pub(super) fn overlap(setting: &str) -> &str {
+    match setting {
+        "queue" => "the next one waits for it",
+        "allow" => "the next one starts too",
+        "skip" => "the next one is skipped",
+        "cancel-previous" => "the next one cancels it",
+        other => other,
+    }
+}
+
+pub(super) fn catch_up(setting: &str) -> &str {
+    match setting {
+        "last" => "one job for the last missed time",
+        "none" => "no job for missed times",
+        "all" => "a job for each missed time",
+        other => other,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn common_cron_expressions_are_put_in_words() {
+        for (expression, words) in [
+            ("0 0 9 * * MON-FRI", "Monday to Friday at 09:00"),
+            ("30 2 * * *", "every day at 02:30"),
+            ("0 6 * * 1,7", "every Monday, Sunday at 06:00"),
+            ("0 6 L * ?", "on the last day of each month at 06:00"),
+            ("*/15 * 3 * *", "every 15 min, on day 3 of each month"),
+            ("5 * * * *", "every hour at minute 5"),
+            ("@end_of_month", "end of month"),
+        ] {
+            assert_eq!(cron(expression).as_deref(), Some(words));
+        }
+        for other in ["*/7 * * * *", "*/0 * * * *", "30 0 9 * * *", "0 9 1 * MON", "0 9 * JAN *", "0 9 * * 5L", ""] {
+            assert_eq!(cron(other), None, "{other}");
+        }
+    }
+
+    #[test]
+    fn schedule_is_late_only_after_its_jitter() {
+        let due = json!({ "nextAt": "1970-01-01T00:00:00Z", "jitterMs": 60_000 });
+        assert_eq!([state(&due, 65_000), state(&due, 65_001)], ["active", "late"]);
+        assert_eq!(state(&json!({ "everyMs": 1 }), 0), "finished");
+        assert_eq!(state(&json!({ "afterMs": 1, "running": ["a"] }), 0), "active");
+    }
+}

@@ -1,0 +1,139 @@
+//! The cards of all sites, and the page of one. That of a disconnected site calls only the site of this node.
+
+mod health;
+mod outbox;
+
+use std::time::Duration;
+
+use fleet_core::{Error, ErrorKind};
+use maud::{Markup, html};
+use serde_json::{Value, json};
+
+use crate::action::{Action, Look, Reversal, Then};
+use crate::address::Address;
+use crate::fields::{Fields, plain};
+use crate::page::Page;
+use crate::pages::{overview, sites};
+use crate::parts::{self, notice, state, text, time};
+use crate::visit::{SITE, Visit};
+
+/// A link that has just broken must not delay the page.
+const NODES_TIME: Duration = Duration::from_secs(1);
+
+const REMOVE: Action = Action {
+    reversal: Reversal::Final(
+        "All nodes of the site lose access to the fleet. Remove a site only if it is lost, stolen or no longer needed.",
+    ),
+    then: Then::Open(|_, _| Address::new("/sites")),
+    ..Action::new("site_remove", "site remove", ["Remove", "Remove the site", "The site is removed"])
+};
+pub(super) const ACTIONS: &[Action] = &[REMOVE, outbox::ABANDON];
+
+pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
+    visit.check("status")?;
+    let all = sites::all(&visit);
+    let removed = visit.status().items("otherSites").iter().filter(|site| site["state"] == "removed");
+    let removed: Vec<&str> = removed.map(|site| site.text("name")).collect();
+    let next_step = html! {
+        p { "Make each plant or data centre a site. A site keeps working while it is disconnected from the others." }
+        p { "Create a token for the new site, and join its machines with it:" }
+        (parts::copyable("fleetctl token create --site NAME --uses 3"))
+        p { code { "fleetd join --seed HOST:7000 --token TOKEN --site NAME" } }
+    };
+    let title = match all[..] {
+        [site] if site["state"] == "alive" => "1 site working".to_owned(),
+        _ => overview::answer(&all),
+    };
+    let content = html! {
+        (parts::heading(&title, html! {}, html! {}))
+        section.sites aria-label="Sites" { (overview::cards(&visit).await) }
+        @if !removed.is_empty() { p.quiet { "Removed: " (text::name(&removed.join(", "))) } }
+        @if all.len() == 1 && visit.may("token create") { (parts::sheet("Add a site", next_step)) }
+    };
+    Ok(Page::new("Sites", content).live(&["node"]))
+}
+
+pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
+    visit.check("status")?;
+    let (name, status) = (visit.segment("name"), visit.status());
+    let site = status.items("otherSites").iter().chain([&status["site"]]).find(|site| site["name"] == name);
+    let site = site.ok_or_else(|| Error::new(ErrorKind::NotFound, format!("site `{name}` does not exist")))?;
+    let (is_own, is_linked) = (site.flag("own"), matches!(site.text("state"), "alive" | "leaderless"));
+    let shows_health = is_own && visit.query("tab") == "health";
+    let section = |path: &str| Address::new(path).with(SITE, sites::selector(site));
+    let buttons = html! {
+        @if is_linked { a.button href=(section("/jobs")) { "Jobs" } a.button href=(section("/nodes")) { "Nodes" } }
+        @if !is_own && site["state"] != "removed" { (REMOVE.button(&visit, &[("name", name)], Look::Plain)) }
+    };
+    let tabs = [
+        ("State", visit.here().without("tab"), !shows_health),
+        ("Health checks", visit.here().with("tab", "health"), shows_health),
+    ];
+    let content = html! {
+        (parts::heading(&format!("Site {name}"), state::badge(site.text("state")), buttons))
+        (situation(&visit, site))
+        @if is_own && visit.may("doctor") { (parts::tabs("Views of the site", tabs)) }
+        @if shows_health { (health::checks(&visit).await) }
+        @else {
+            div.columns {
+                div.stack {
+                    @if is_linked { (sites::card(&visit, site, nodes(&visit, site).await.items("nodes"))) }
+                    @if !is_own { (outbox::jobs(&visit, site).await) }
+                    @if is_own && visit.may("site recover") { (health::recovery(name)) }
+                }
+                (parts::sheet("Details", details(&visit, site)))
+            }
+        }
+    };
+    let page = Page::new(format!("Site {name}"), content);
+    Ok(if shows_health { page } else { page.live(&["node", "job"]) })
+}
+
+async fn nodes(visit: &Visit, site: &Value) -> Value {
+    let nodes = tokio::time::timeout(NODES_TIME, visit.call("node list", json!({ "site": site["name"] }))).await;
+    nodes.ok().and_then(Result::ok).unwrap_or_default()
+}
+
+fn situation(visit: &Visit, site: &Value) -> Markup {
+    let heard_ms = site.time("heardAt");
+    let (title, reason) = match site.text("state") {
+        "silent" => (
+            html! {
+                "Disconnected"
+                @if heard_ms.is_some() { " since " (time::exact(heard_ms)) " (" (time::relative(heard_ms, visit.now_ms())) ")" }
+            },
+            "The site keeps working on its own if its machines are running, and each of its nodes serves these pages. \
+             Jobs for it wait here, and are sent when the link is back. `fleetctl doctor` shows why there is no link.",
+        ),
+        "unheard" => (
+            html! { "This site has never had a link to it" },
+            "That is normal between two sites that can both only dial out. The site works on its own.",
+        ),
+        "leaderless" => (
+            html! { "The site has no leader" },
+            "Running steps continue. It accepts jobs again when most of its voting nodes are connected.",
+        ),
+        "removed" => (html! { "The site was removed" }, "Its nodes have no access to the fleet."),
+        _ if site.flag("held") => (
+            html! { "Jobs are on hold after a recovery" },
+            "They start when every remaining node has reported, or after `fleetctl site recover --release-hold`.",
+        ),
+        _ => return html! {},
+    };
+    notice::warning(title, text::message(reason), html! {})
+}
+
+fn details(visit: &Visit, site: &Value) -> Markup {
+    let member = |key: &str| text::name(&plain(&site[key]));
+    let contacts = html! { @for contact in site.items("contacts") { div { (text::name(&plain(contact))) } } };
+    parts::facts([
+        ("Name", html! { (member("name")) @if site.flag("own") { " (the site of this node)" } }),
+        ("Last contact", time::relative(site.time("heardAt"), visit.now_ms())),
+        ("Nodes", member("nodes")),
+        ("Leader", member("leader")),
+        ("Voters", member("voters")),
+        ("Other members", member("learners")),
+        (if sites::is_disconnected(site) { "Last known addresses" } else { "Addresses" }, contacts),
+        ("Epoch", member("epoch")),
+    ])
+}

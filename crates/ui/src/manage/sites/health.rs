@@ -1,0 +1,53 @@
+//! The health checks of the site of this node, and how to recover it.
+
+use maud::{Markup, html};
+use serde_json::{Value, json};
+
+use crate::fields::Fields;
+use crate::manage::answer;
+use crate::parts::{self, notice, state, text};
+use crate::visit::Visit;
+
+/// Checks that are shown. Those with a problem come first.
+const CHECKS_MAX: usize = 300;
+
+/// Runs the checks on all nodes, which takes seconds.
+pub(super) async fn checks(visit: &Visit) -> Markup {
+    // Not `read`, which gives up early without a leader. The checks matter most then.
+    let found = match visit.call("doctor", json!({})).await {
+        Ok(found) => found,
+        Err(error) => return notice::error(&error, html! {}),
+    };
+    let mut checks: Vec<&Value> = found.items("checks").iter().collect();
+    checks.sort_by_key(|check| (check["result"] != "fail", check["result"] == "ok"));
+    let count = |result: &str| checks.iter().filter(|check| check["result"] == result).count();
+    let title = answer(checks.len(), "check", &[(count("fail"), "failed"), (count("warn"), "with a warning")]);
+    let list = html! {
+        ul.list {
+            @for check in checks.iter().take(CHECKS_MAX) {
+                li {
+                    div {
+                        strong { (text::name(&text::capital(check.text("name")))) } " " span.quiet { (text::name(check.text("node"))) }
+                        div { (text::message(check.text("detail"))) }
+                        div.quiet { (text::message(check.text("nextStep"))) }
+                    }
+                    (state::badge(check.text("result")))
+                }
+            }
+        }
+        div.foot { a href=(visit.here()) { "Check again" } }
+    };
+    parts::sheet(&title, list)
+}
+
+pub(super) fn recovery(site: &str) -> Markup {
+    let content = html! {
+        p {
+            "If most voting nodes are lost for good, the site can continue with the remaining ones. "
+            "This command shows what would be lost, and asks before it changes anything:"
+        }
+        (parts::copyable(&format!("fleetctl site recover --site {site}")))
+        p.hint { "The steps are in the manual: " code { "docs/operations/lost-majority.md" } }
+    };
+    parts::sheet("Recovery", content)
+}
