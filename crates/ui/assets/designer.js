@@ -1,0 +1,334 @@
+// The designer. The text area holds the only copy of the workflow; the node computes everything else from it.
+// Requests run one at a time, so each command sees the result of the one before.
+
+const UNDO_STEPS_MAX = 100;
+const TYPING_PAUSE_MS = 250;
+const FOLLOW_MS = 1000;
+
+const byId = id => document.getElementById(id);
+const [root, source, form] = ['designer', 'source', 'task-form'].map(byId);
+const state = { selected: '', tab: 'task', data: root.dataset.job, address: location.href };
+const marks = { lines: null, errorLines: [] };
+const steps = { undo: [], redo: [], text: source.value, typedAt: 0 };
+// The deployed text, and the last text with a graph.
+let [original, drawn] = [source.value, source.value];
+// Controls of the form whose text is not in the source yet.
+const unsent = new Set();
+
+function on(type, selector, handle) {
+  byId('content').addEventListener(type, event => {
+    const element = event.target.closest(selector);
+    if (element) handle(element, event);
+  });
+}
+
+function fail(message) {
+  Object.assign(byId('failure'), { textContent: message, hidden: !message });
+}
+
+// Drafts
+
+const draftKey = () => `designer:${new URL(location).searchParams.get('workflow') ?? ''}`;
+
+function save() {
+  const isChanged = source.value !== original;
+  const [input, samples] = [byId('input').value, byId('samples').value];
+  const texts = isChanged ? { source: source.value, original, drawn } : {};
+  let note = isChanged ? 'Draft, saved in this browser' : '';
+  try {
+    if (isChanged || input || samples) localStorage.setItem(draftKey(), JSON.stringify({ ...texts, input, samples }));
+    else localStorage.removeItem(draftKey());
+  } catch {
+    note &&= 'This browser cannot save the draft';
+  }
+  byId('saved').textContent = note;
+  byId('discard').disabled = !isChanged;
+  for (const way of ['undo', 'redo']) byId(way).disabled = !steps[way].length;
+}
+
+function loadDraft() {
+  try {
+    return JSON.parse(localStorage.getItem(draftKey())) ?? {};
+  } catch {
+    return {};
+  }
+}
+
+function markDeployed(address, text) {
+  try {
+    localStorage.removeItem(draftKey());
+  } catch {
+    // Then there is no draft.
+  }
+  history.replaceState(null, '', address);
+  [state.address, original] = [location.href, text];
+}
+
+// The source
+
+const lineAt = offset => source.value.slice(0, offset).split('\n').length;
+
+function drawGutter() {
+  const [first, last] = marks.lines ?? [0, 0];
+  const [wrong, count, runs] = [new Set(marks.errorLines), lineAt(Infinity), []];
+  for (let line = 1; line <= count; line++) {
+    const className = wrong.has(line) ? 'wrong' : line >= first && line <= last ? 'chosen' : '';
+    if (runs.at(-1)?.className === className) runs.at(-1).textContent += `\n${line}`;
+    else runs.push({ className, textContent: `${line}` });
+  }
+  byId('gutter').replaceChildren(...runs.map(run => Object.assign(document.createElement('span'), run)));
+  byId('gutter').scrollTop = source.scrollTop;
+}
+
+function scrollToLines(first, last) {
+  const height = parseFloat(getComputedStyle(source).lineHeight);
+  const isVisible = (first - 1) * height >= source.scrollTop && (last + 1) * height <= source.scrollTop + source.clientHeight;
+  if (!isVisible) source.scrollTop = (first - 3) * height;
+}
+
+// Replaces only the part that differs, so the cursor and the scroll position remain.
+function showText(text) {
+  const old = source.value;
+  let [head, tail] = [0, 0];
+  const shorter = Math.min(old.length, text.length);
+  while (head < shorter && old[head] === text[head]) head++;
+  while (tail < shorter - head && old.at(-1 - tail) === text.at(-1 - tail)) tail++;
+  source.setRangeText(text.slice(head, text.length - tail), head, old.length - tail, 'end');
+}
+
+// Keys that follow each other quickly are one step.
+function recordStep(isTyped) {
+  if (source.value === steps.text) return;
+  if (!isTyped || Date.now() - steps.typedAt > 1000) steps.undo = [...steps.undo, steps.text].slice(-UNDO_STEPS_MAX);
+  Object.assign(steps, { text: source.value, redo: [], typedAt: isTyped ? Date.now() : 0 });
+}
+
+function travel(from, to) {
+  if (!steps[from].length) return;
+  steps[to].push(source.value);
+  Object.assign(steps, { text: steps[from].pop(), typedAt: 0 });
+  showText(steps.text);
+  textChanged();
+}
+
+function textChanged() {
+  unsent.clear();
+  drawGutter();
+  save();
+  refreshSoon(true);
+}
+
+// Requests
+
+let [queue, waiting, timer, followsCursor] = [Promise.resolve(), 0, 0, false];
+
+function showBusy() {
+  root.ariaBusy = waiting > 0 || timer !== 0;
+}
+
+function enqueue(work) {
+  waiting++;
+  showBusy();
+  queue = queue.then(work).catch(error => fail(error.message)).finally(() => (waiting--, showBusy()));
+  return queue;
+}
+
+function refreshSoon(atCursor = false) {
+  followsCursor ||= atCursor;
+  clearTimeout(timer);
+  timer = setTimeout(() => ((timer = 0), enqueue(exchange)), TYPING_PAUSE_MS);
+  showBusy();
+}
+
+async function post(body) {
+  const response = await window.fleet.post(state.address, JSON.stringify(body), { 'Content-Type': 'application/json' }).catch(() => null);
+  if (!response) throw new Error('The node does not respond. You can continue to type.');
+  const view = await response.json().catch(() => ({}));
+  if (!view.parts) throw new Error(`The node refused the request: ${view.detail ?? `status ${response.status}`}. ${view.nextStep ?? ''}`);
+  return view;
+}
+
+// Sends the state of the page with an optional command, and shows the response. Returns whether the command had its effect.
+async function exchange({ command, control, text = source.value } = {}) {
+  const [before, typed] = [source.value, control?.value];
+  const [input, samples, expression] = ['input', 'samples', 'expression'].map(id => byId(id).value);
+  const line = followsCursor && !command ? lineAt(source.selectionStart) : null;
+  followsCursor = false;
+  const sent = 'crlf' in root.dataset ? text.replaceAll('\n', '\r\n') : text;
+  const view = await post({ ...state, source: sent, input, samples, expression, line, command });
+  fail('');
+  if (view.source !== sent) {
+    if (source.value !== before) throw new Error('The source changed during the edit. Repeat the edit.');
+    showText(view.source.replaceAll('\r\n', '\n'));
+    recordStep(false);
+  }
+  if (view.isDrawn) drawn = view.source.replaceAll('\r\n', '\n');
+  if (view.deployed) markDeployed(view.deployed, text);
+  if (view.input !== input) byId('input').value = view.input;
+  if (view.samples !== samples) byId('samples').value = view.samples;
+  if (!view.isRefused && control?.value === typed) unsent.delete(control);
+  if (view.selected !== state.selected && !control) unsent.clear();
+  show(view);
+  if (command && view.lines) scrollToLines(...view.lines);
+  return !view.isRefused;
+}
+
+let followTimer = 0;
+
+function show(view) {
+  const hasMoved = view.selected !== state.selected;
+  Object.assign(state, { selected: view.selected, data: view.data });
+  Object.assign(marks, { lines: view.lines, errorLines: view.errorLines });
+  for (const [id, html] of Object.entries(view.parts)) {
+    const fresh = byId(id).cloneNode(false);
+    fresh.innerHTML = html;
+    window.fleet.morph(byId(id), fresh);
+  }
+  for (const control of [...form.querySelectorAll('input, textarea, select'), byId('data')]) {
+    const value = control.options ? (control.querySelector('[selected]')?.value ?? '') : control.defaultValue;
+    if (!unsent.has(control) && control.value !== value) control.value = value;
+  }
+  byId('stale').hidden = view.isDrawn;
+  form.inert = !view.isDrawn;
+  if (hasMoved) byId('place').selectedIndex = 0;
+  drawGutter();
+  save();
+  document.dispatchEvent(new Event('fleet:updated'));
+  clearTimeout(followTimer);
+  if (view.isFollowing) followTimer = setTimeout(() => document.hidden || enqueue(exchange), FOLLOW_MS);
+}
+
+function openTab(name) {
+  state.tab = name;
+  for (const tab of root.querySelectorAll('[role=tab]')) {
+    const isOpen = tab.dataset.open === name;
+    Object.assign(tab, { ariaSelected: isOpen, tabIndex: isOpen ? 0 : -1 });
+    byId(`panel-${tab.dataset.open}`).hidden = !isOpen;
+  }
+}
+
+function select(pointer) {
+  return enqueue(async () => {
+    [state.selected, followsCursor] = [pointer, false];
+    unsent.clear();
+    if (state.tab !== 'add') openTab('task');
+    await exchange();
+    byId('place').selectedIndex = 0;
+    if (marks.lines) scrollToLines(...marks.lines);
+  });
+}
+
+// Events
+
+on('input', '#source', () => (recordStep(true), textChanged()));
+source.addEventListener('scroll', () => (byId('gutter').scrollTop = source.scrollTop));
+on('click', '#source', () => refreshSoon(true));
+on('keyup', '#source', (_, event) => /^(Arrow(Up|Down)|Page|Home|End)/.test(event.key) && refreshSoon(true));
+on('keydown', '#source', (_, event) => {
+  if (event.key !== 'Enter' || event.isComposing) return;
+  event.preventDefault();
+  const line = source.value.slice(0, source.selectionStart).split('\n').at(-1);
+  document.execCommand('insertText', false, `\n${line.match(/^ *(- )?/)[0].replace('-', ' ')}${line.endsWith(':') ? '  ' : ''}`);
+});
+document.addEventListener('keydown', event => {
+  const key = event.key.toLowerCase();
+  const hasOwnUndo = event.target !== source && event.target.matches('input, textarea');
+  if (!(event.ctrlKey || event.metaKey) || !['z', 'y'].includes(key) || hasOwnUndo) return;
+  event.preventDefault();
+  if (key === 'z' && !event.shiftKey) travel('undo', 'redo');
+  else travel('redo', 'undo');
+});
+on('click', '#undo', () => enqueue(() => travel('undo', 'redo')));
+on('click', '#redo', () => enqueue(() => travel('redo', 'undo')));
+on('click', '#discard', () => enqueue(() => (showText(original), recordStep(false), byId('outcome').replaceChildren(), textChanged())));
+
+on('click', '[data-line]', ({ dataset }) => {
+  const above = source.value.split('\n').slice(0, dataset.line - 1);
+  const offset = above.reduce((sum, line) => sum + line.length + 1, dataset.column - 1);
+  source.focus();
+  source.setSelectionRange(offset, offset);
+  scrollToLines(Number(dataset.line), Number(dataset.line));
+  refreshSoon(true);
+});
+// The links of the graph select a task or toggle a group. The node reads the groups from the address of a request.
+window.fleet.stay = link => {
+  const address = new URL(link, location);
+  const task = address.searchParams.get('task');
+  address.searchParams.delete('task');
+  state.address = address.href;
+  return task ? select(task) : enqueue(exchange);
+};
+on('click', '[data-select]', button => select(button.dataset.select));
+
+on('click', '[data-open]', button => {
+  openTab(button.dataset.open);
+  byId(`tab-${state.tab}`).focus();
+  enqueue(exchange);
+});
+on('keydown', '[role=tab]', (tab, event) => {
+  ({ ArrowLeft: tab.previousElementSibling, ArrowRight: tab.nextElementSibling })[event.key]?.click();
+});
+
+on('input', '#task-form :is(input, textarea, select)', control => unsent.add(control));
+on('change', '#task-form :is(input, textarea, select)', control => {
+  const command = { do: control.dataset.field ? 'field' : 'rename', field: control.dataset.field, value: control.value };
+  enqueue(() => exchange({ command, control }));
+});
+on('input', '#input, #samples, #expression', () => (save(), refreshSoon()));
+on('change', '#data', ({ value }) => {
+  enqueue(() => (value === 'dry-run' ? exchange({ command: { do: 'dryRun' } }) : ((state.data = value), exchange())));
+});
+on('input', '#palette-search', ({ value }) => {
+  for (const entry of root.querySelectorAll('[data-insert]')) entry.hidden = !entry.textContent.toLowerCase().includes(value.toLowerCase());
+});
+on('click', '[data-insert]', ({ dataset }) => {
+  enqueue(async () => {
+    if (!(await exchange({ command: { do: 'insert', word: dataset.insert, target: JSON.parse(byId('place').value) } }))) return;
+    openTab('task');
+    byId('task-name')?.select();
+    byId('task-name')?.focus();
+  });
+});
+
+// A double click must not start two jobs or delete two tasks.
+const pressed = new Set();
+
+function press(button, work) {
+  if (pressed.has(button)) return;
+  pressed.add(button);
+  enqueue(work).then(() => pressed.delete(button));
+}
+
+on('click', '[data-do]', (button, event) => {
+  const name = button.dataset.do;
+  if (event.detail > 1 && !['up', 'down'].includes(name)) return;
+  press(button, async () => {
+    if (['dryRun', 'run'].includes(name)) openTab('test');
+    await exchange({ command: { do: name } });
+    if (name === 'dryRun') byId('result').scrollIntoView({ block: 'nearest' });
+    if (name === 'delete') byId('tab-task').focus();
+  });
+});
+on('click', '[data-deploy-as]', button => {
+  const commands = [{ do: 'version', value: button.dataset.deployAs }, { do: 'deploy' }];
+  press(button, async () => (await exchange({ command: commands[0] })) && exchange({ command: commands[1] }));
+});
+document.addEventListener('visibilitychange', () => document.hidden || enqueue(exchange));
+
+// Start
+
+const draft = loadDraft();
+for (const id of ['input', 'samples']) byId(id).value = draft[id] ?? '';
+if (draft.source !== undefined) {
+  source.value = draft.source;
+  recordStep(false);
+  // A draft with a syntax error has no graph of its own.
+  if (draft.drawn !== draft.source) enqueue(() => exchange({ text: draft.drawn }));
+}
+if (draft.source !== undefined && draft.original !== original) {
+  const textContent = 'Your draft began from another version of this workflow. Check "Changes" before you deploy, or discard the draft.';
+  byId('outcome').append(Object.assign(document.createElement('div'), { className: 'notice waiting', textContent }));
+}
+openTab('task');
+drawGutter();
+enqueue(exchange);

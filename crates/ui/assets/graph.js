@@ -79,15 +79,15 @@ on('keydown', '.graph-part input', async (field, event) => {
   const part = field.closest('.graph-part');
   const current = findInGraph(part);
   const address = current?.dataset.hidden && (current.dataset.link ?? $('.toggle', current.parentNode).getAttribute('href'));
-  if (address) await stay(address);
+  if (address) await window.fleet.stay(address);
   showFound(part, address ? 0 : event.shiftKey ? -1 : 1);
 });
 
-// Pages without live updates keep their zoom and search too.
+// Pages without live updates keep their zoom and search too. The designer replaces `stay`.
 on('click', '.graph-part svg a', (link, event) => {
   if (!isPlainClick(event)) return;
   event.preventDefault();
-  stay(link.getAttribute('href'));
+  window.fleet.stay(link.getAttribute('href'));
 });
 
 const refreshGraphs = () => $$('.graph-part').forEach(refreshGraph);

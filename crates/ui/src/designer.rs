@@ -1,7 +1,125 @@
-//! The designer.
+//! The designer: the source of a workflow beside its graph and task forms.
+//!
+//! The browser holds the text, and the node keeps nothing. Each request has the whole text and at most one command. The response
+//! has the new text and the parts of the page.
 
-use crate::page::Routes;
+mod adding;
+mod data;
+mod draft;
+mod frame;
+mod publish;
+mod request;
+mod task;
+mod view;
+
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use fleet_core::{Error, ErrorKind};
+use fleet_workflow::machine::on_big_stack;
+use serde_json::{Value, json};
+use tokio::sync::Semaphore;
+
+use self::draft::Draft;
+use self::request::{Command, Request, Tab};
+use self::view::{Facts, View};
+use crate::fields::Fields;
+use crate::page::{Page, Routes, show};
+use crate::visit::Visit;
+
+/// The operation that a visitor must be allowed to run.
+const READ: &str = "workflow get";
+/// The earlier runs to choose from.
+const JOBS_MAX: usize = 20;
+/// The longest wait for a turn in [`INTERPRETERS`].
+const TURN_WAIT_MAX: Duration = Duration::from_secs(10);
+/// Limits the threads that parse and interpret for designers, so that jobs keep their share of the machine.
+static INTERPRETERS: Semaphore = Semaphore::const_new(2);
+
+const NEW_WORKFLOW: &str = "# Add tasks from the palette, or type here.
+document:
+  dsl: 1.0.3
+  namespace: default
+  name: new-workflow
+  version: 1.0.0
+do:
+  - start:
+      set:
+        items: ${ .items // [1, 2, 3] }
+";
 
 pub(crate) fn routes() -> Routes {
-    Routes::new()
+    Routes::new().route("/designer", show(page).post(update))
+}
+
+async fn page(visit: Visit) -> Result<Page, Error> {
+    visit.check(READ)?;
+    let source = match (visit.query("workflow"), visit.query("workflow").split_once('/')) {
+        ("", _) => NEW_WORKFLOW.to_owned(),
+        (_, Some((namespace, name))) => {
+            let which = json!({ "namespace": namespace, "name": name, "version": visit.query("version") });
+            visit.read(READ, which).await?.text("file").to_owned()
+        }
+        (_, None) => return Err(Error::new(ErrorKind::InvalidInput, "name the workflow as `namespace/name`")),
+    };
+    let request = Request { source: source.clone(), data: visit.query("job").to_owned(), ..Request::default() };
+    let view = respond(&visit, request).await?;
+    let deployed = visit.glance("workflow list", json!({})).await;
+    Ok(Page::new("Designer", frame::render(&visit, &source, &view, deployed.items("workflows")))
+        .with_script("designer.js"))
+}
+
+async fn update(visit: Visit, body: Body) -> Response {
+    let view = async {
+        visit.check(READ)?;
+        let request = serde_json::from_slice(&fleet_http::read_body(body).await?)
+            .map_err(|error| Error::new(ErrorKind::InvalidInput, format!("cannot read the request: {error}")))?;
+        respond(&visit, request).await
+    };
+    match view.await {
+        Ok(view) => {
+            let headers = [(header::CONTENT_TYPE, "application/json"), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
+            (headers, json!(view).to_string()).into_response()
+        }
+        Err(error) => fleet_http::problem(&error),
+    }
+}
+
+async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
+    let draft = interpret(move || Draft::new(request)).await?;
+    let outcome = match draft.request.command {
+        Some(Command::Run) => publish::run(visit, &draft).await,
+        Some(Command::Deploy) => publish::deploy(visit, &draft).await,
+        _ => publish::Outcome::default(),
+    };
+    let data = outcome.job.clone().unwrap_or_else(|| draft.request.data.clone());
+    let job = match data.as_str() {
+        "" | request::DRY_RUN => Ok(Value::Null),
+        job => visit.read("job get", json!({ "job": job })).await,
+    };
+    let (mut jobs, mut deployed) = (Value::Null, Ok(Value::Null));
+    if let Some(name) = &draft.name {
+        match draft.request.tab {
+            Tab::Test => {
+                jobs = visit.glance("job list", json!({ "workflow": name.to_string(), "limit": JOBS_MAX })).await
+            }
+            Tab::Changes => deployed = publish::deployed(visit, name).await,
+            Tab::Task | Tab::Add => {}
+        }
+    }
+    let (visit, facts) = (visit.clone(), Facts { outcome, data, job, jobs, deployed });
+    interpret(move || View::new(&visit, &draft, facts)).await
+}
+
+/// Runs work whose time and stack depend on a workflow.
+async fn interpret<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {
+    let Ok(Ok(turn)) = tokio::time::timeout(TURN_WAIT_MAX, INTERPRETERS.acquire()).await else {
+        return Err(Error::new(ErrorKind::ResourceExhausted, "the node is busy with other designers")
+            .with_next_step("Try again."));
+    };
+    // The turn lasts as long as the work, also if the browser has left.
+    let done = tokio::task::spawn_blocking(move || (on_big_stack(work), turn).0).await;
+    done.ok().and_then(Result::ok).ok_or_else(|| Error::new(ErrorKind::Internal, "cannot process the workflow"))
 }

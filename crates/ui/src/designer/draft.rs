@@ -1,0 +1,134 @@
+//! The text after the command of a request, and what the validator says about it. Pure.
+
+use std::fmt;
+
+use fleet_editor::{Edit, Edited, OutlinedTask, apply, form, outline, palette};
+use fleet_workflow::source::{self, Content};
+use fleet_workflow::{Problem, Workflow};
+use serde_json::Value;
+
+use super::request::{Command, Request};
+use crate::fields::Fields;
+
+pub(super) struct Draft {
+    /// The request, with the new text and selection.
+    pub(super) request: Request,
+    /// Why the command has changed nothing.
+    pub(super) refusal: Option<String>,
+    /// `None` if the text has no task list.
+    pub(super) tasks: Option<Vec<OutlinedTask>>,
+    pub(super) name: Option<Name>,
+    /// `None` if the text has errors.
+    pub(super) workflow: Option<Workflow>,
+    pub(super) problems: Vec<Problem>,
+    pub(super) input: Result<Value, String>,
+}
+
+/// The name in the text. It is shown without the version.
+pub(super) struct Name {
+    pub(super) namespace: String,
+    pub(super) name: String,
+    pub(super) version: String,
+}
+
+impl fmt::Display for Name {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}/{}", self.namespace, self.name)
+    }
+}
+
+impl Draft {
+    pub(super) fn new(mut request: Request) -> Self {
+        let mut refusal = None;
+        match edit(&request) {
+            Some(Ok(Edited { text, task })) => {
+                request.source = text;
+                request.selected = task.unwrap_or(request.selected);
+            }
+            Some(Err(reason)) => refusal = Some(reason),
+            None => {}
+        }
+        let root = source::parse(request.source.as_bytes()).ok().map(|tree| tree.root);
+        let member = |key| root.as_ref().and_then(|root| root.get(key));
+        let has_tasks = member("do").is_some_and(|tasks| matches!(tasks.content, Content::Array(_)));
+        let tasks = outline(&request.source).ok().filter(|_| has_tasks);
+        if let Some(tasks) = &tasks {
+            // Inner tasks come later.
+            let selected = tasks.iter().rfind(|task| match request.line {
+                Some(line) => (task.first_line..=task.last_line).contains(&line),
+                None => task.pointer == request.selected,
+            });
+            request.selected = selected.map(|task| task.pointer.clone()).unwrap_or_default();
+        }
+        let name = member("document").map(source::Node::to_value).map(|document| {
+            let [namespace, name, version] = ["namespace", "name", "version"].map(|key| document.text(key).to_owned());
+            Name { namespace, name, version }
+        });
+        let name = name.filter(|name| !name.namespace.is_empty() && !name.name.is_empty());
+        let (workflow, problems) = match fleet_workflow::parse(request.source.as_bytes()) {
+            Ok(parsed) => (Some(parsed.workflow), [parsed.warnings, parsed.notes].concat()),
+            Err(problems) => (None, problems),
+        };
+        let input = match fleet_editor::parse_value(&request.input) {
+            Ok(Value::Null) => Ok(Value::Object(serde_json::Map::new())),
+            input => input.map_err(|error| format!("the input is invalid at {error}")),
+        };
+        Self { request, refusal, tasks, name, workflow, problems, input }
+    }
+
+    pub(super) fn selected(&self) -> Option<&OutlinedTask> {
+        self.tasks.iter().flatten().find(|task| task.pointer == self.request.selected)
+    }
+}
+
+/// The result of the command, if it is an edit.
+fn edit(request: &Request) -> Option<Result<Edited, String>> {
+    let task = request.selected.clone();
+    let edit = match request.command.as_ref()? {
+        Command::Insert { word, target } => {
+            let entry = palette::entries().into_iter().find(|entry| entry.word == word);
+            let (name, body) = match (entry, word.split_once('/')) {
+                (Some(entry), _) => (entry.name, entry.body.to_owned()),
+                (None, Some((namespace, name))) => (name, palette::deployed(namespace, name)),
+                (None, None) => return Some(Err("the palette has no such task; reload the page".to_owned())),
+            };
+            Edit::Insert { target: target.clone(), name: name.to_owned(), body }
+        }
+        Command::Up => Edit::MoveUp(task),
+        Command::Down => Edit::MoveDown(task),
+        Command::Delete => Edit::Delete(task),
+        Command::Rename { value } => Edit::Rename { task, name: value.clone() },
+        Command::Version { value } => Edit::Set { field: "/document/version".to_owned(), yaml: value.clone() },
+        Command::Field { field, value } => {
+            return Some(form::change(&request.source, &task, field, value).map_err(|error| error.to_string()));
+        }
+        Command::DryRun | Command::Run | Command::Deploy => return None,
+    };
+    Some(apply(&request.source, &edit).map_err(|error| error.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::NEW_WORKFLOW;
+    use super::*;
+
+    #[test]
+    fn cursor_selects_the_innermost_task() {
+        let target = fleet_editor::Target::Inside("/do".to_owned());
+        let command = Some(Command::Insert { word: "for".to_owned(), target });
+        let draft = Draft::new(Request { source: NEW_WORKFLOW.to_owned(), command, ..Request::default() });
+        assert!(draft.workflow.is_some());
+        assert_eq!(draft.request.selected, "/do/1/loop");
+        let line = Some(draft.request.source.lines().count());
+        let draft = Draft::new(Request { line, command: None, ..draft.request });
+        assert_eq!(draft.request.selected, "/do/1/loop/do/0/step");
+    }
+
+    #[test]
+    fn refused_edit_keeps_text_and_selection() {
+        let (source, selected) = ("do: [".to_owned(), "/do/0/a".to_owned());
+        let draft = Draft::new(Request { source, selected, command: Some(Command::Delete), ..Request::default() });
+        assert!(draft.refusal.is_some() && draft.tasks.is_none() && !draft.problems.is_empty());
+        assert_eq!([draft.request.source, draft.request.selected], ["do: [", "/do/0/a"]);
+    }
+}

@@ -1,0 +1,105 @@
+//! The page of the designer around the parts that change.
+
+use maud::{Markup, html};
+use serde_json::Value;
+
+use super::adding;
+use super::view::View;
+use crate::parts::notice;
+use crate::visit::Visit;
+
+const TABS: [(&str, &str); 4] = [("task", "Task"), ("add", "Add"), ("test", "Test"), ("changes", "Changes")];
+
+pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Value]) -> Markup {
+    html! {
+        header {
+            div #title { (view.part("title")) }
+            span #saved.quiet.small {}
+            div.buttons.end.scripted {
+                button #dry-run type="button" data-do="dryRun" { "Dry run" }
+                @if visit.may("submit") { button #run type="button" data-do="run" { "Run" } }
+                @if visit.may("workflow deploy") { button #deploy.main type="button" data-do="deploy" { "Deploy" } }
+            }
+        }
+        noscript { (notice::warning(html! { "The designer needs JavaScript" }, html! { "Without it, this page only shows the workflow." }, html! {})) }
+        div #failure.notice.faulted role="alert" hidden {}
+        div #outcome role="status" {}
+        // A browser changes the line endings of a text area, so the script restores them.
+        div #designer data-crlf[source.contains("\r\n")] data-job=(view.data) {
+            section.sheet aria-labelledby="source-title" {
+                div.tools {
+                    h2 #source-title { "Source" }
+                    button #undo.small.scripted type="button" disabled { "Undo" }
+                    button #redo.small.scripted type="button" disabled { "Redo" }
+                    button #discard.small.scripted type="button" disabled { "Discard changes" }
+                }
+                div.editor {
+                    pre #gutter aria-hidden="true" {}
+                    textarea #source aria-labelledby="source-title" wrap="off" spellcheck="false" autocapitalize="off"
+                        autocomplete="off" dir="ltr" { "\n" (source) }
+                }
+                div #problems { (view.part("problems")) }
+            }
+            section.sheet aria-labelledby="graph-title" {
+                div.tools { h2 #graph-title { "Graph" } div #shown { (view.part("shown")) } }
+                p #stale.hint hidden { "This is the last graph that could be drawn." }
+                div #picture { (view.part("picture")) }
+            }
+            section #side.sheet.scripted aria-label="Tools" { (side(view, deployed)) }
+        }
+    }
+}
+
+fn side(view: &View, deployed: &[Value]) -> Markup {
+    let panel = |id: &str, content: Markup| {
+        html! { div id={ "panel-" (id) } role="tabpanel" aria-labelledby={ "tab-" (id) } hidden[id != "task"] { (content) } }
+    };
+    html! {
+        div.tabs role="tablist" aria-label="Tools" {
+            @for (id, label) in TABS {
+                button id={ "tab-" (id) } type="button" role="tab" data-open=(id) aria-controls={ "panel-" (id) }
+                    aria-selected=(id == "task") { (label) }
+            }
+        }
+        (panel("task", html! {
+            div #task-form.fields { (view.part("task-form")) }
+            div #task-data { (view.part("task-data")) }
+            div.field.trial {
+                label for="expression" { "Try an expression" }
+                input #expression.code placeholder=".items | length" spellcheck="false" autocapitalize="off" autocomplete="off";
+            }
+            div #evaluation aria-live="polite" { (view.part("evaluation")) }
+        }))
+        (panel("add", html! {
+            div.fields {
+                div.field { label for="place" { "Place" } select #place { (view.part("place")) } }
+                input #palette-search type="search" placeholder="Search" aria-label="Search the palette";
+            }
+            div #palette { (adding::palette(deployed)) }
+        }))
+        (panel("test", test(view)))
+        (panel("changes", html! { div #changes {} }))
+    }
+}
+
+fn test(view: &View) -> Markup {
+    html! {
+        div.fields {
+            div.field { label for="data" { "Show states and data of" } select #data { (view.part("data")) } }
+            div.field {
+                label for="input" { "Input" }
+                textarea #input.code rows="3" spellcheck="false" placeholder="{}" aria-describedby="input-hint" {}
+                p #input-hint.hint { "JSON or YAML, for a run and for a dry run." }
+            }
+            div.field {
+                label for="samples" { "Sample responses" }
+                textarea #samples.code rows="5" spellcheck="false" aria-describedby="samples-hint" {}
+                p #samples-hint.hint {
+                    "A dry run calls nothing. For each task name, give " code { "output: VALUE" } ", "
+                    code { "error: {status: 503}" } " or a list of these."
+                }
+            }
+        }
+        div #result { (view.part("result")) }
+    }
+}

@@ -1,0 +1,125 @@
+//! Runs and deploys the text of the designer.
+
+use fleet_core::{Error, ErrorKind};
+use maud::{Markup, html};
+use serde_json::{Value, json};
+
+use super::READ;
+use super::draft::{Draft, Name};
+use crate::fields::Fields;
+use crate::parts::{notice, text};
+use crate::visit::Visit;
+
+/// The result of a command.
+#[derive(Default)]
+pub(super) struct Outcome {
+    pub(super) notice: Markup,
+    /// The id of the new job.
+    pub(super) job: Option<String>,
+    /// The address of the designer for the workflow that was deployed.
+    pub(super) deployed: Option<String>,
+}
+
+impl Outcome {
+    fn failed(error: &Error) -> Self {
+        Self { notice: notice::error(error, html! {}), ..Self::default() }
+    }
+
+    fn invalid(verb: &str) -> Self {
+        let error = Error::new(ErrorKind::InvalidInput, format!("cannot {verb} a workflow with errors"));
+        Self::failed(&error.with_next_step("Correct the errors that are listed below the source."))
+    }
+}
+
+fn success(title: Markup, details: Markup) -> Markup {
+    html! { div.notice.completed { p { strong { (title) } " " (details) } } }
+}
+
+pub(super) async fn run(visit: &Visit, draft: &Draft) -> Outcome {
+    let input = match (&draft.workflow, &draft.input) {
+        (None, _) => return Outcome::invalid("run"),
+        (_, Err(reason)) => return Outcome::failed(&Error::new(ErrorKind::InvalidInput, reason)),
+        (_, Ok(input)) => input,
+    };
+    match visit.call("submit", json!({ "file": draft.request.source, "input": input })).await {
+        Ok(job) => {
+            let id = job.text("jobId");
+            let link = html! { a href=(visit.to("/jobs").below(id)) { "Open job " (text::short_id(id)) } };
+            Outcome {
+                notice: success(html! { "The job is submitted." }, link),
+                job: Some(id.to_owned()),
+                deployed: None,
+            }
+        }
+        Err(error) => Outcome::failed(&error),
+    }
+}
+
+pub(super) async fn deploy(visit: &Visit, draft: &Draft) -> Outcome {
+    let (Some(name), Some(_)) = (&draft.name, &draft.workflow) else { return Outcome::invalid("deploy") };
+    let result = match visit.call("workflow deploy", json!({ "files": [draft.request.source] })).await {
+        Ok(result) => result,
+        Err(error) if error.kind == ErrorKind::Conflict => return version_exists(visit, name).await,
+        Err(error) => return Outcome::failed(&error),
+    };
+    let result = result.field("/workflows/0");
+    let title = html! {
+        (text::name(result.text("workflow"))) @if result.flag("new") { " is deployed." } @else { " was already deployed." }
+    };
+    let details = html! {
+        @if !result.text("schedule").is_empty() { "Schedule: " (result.text("schedule")) ". " }
+        a href=(visit.to("/workflows").below(&name.namespace).below(&name.name)) { "Open the workflow" }
+    };
+    let notice = html! {
+        (success(title, details))
+        @if !result.text("scheduleError").is_empty() {
+            (notice::warning(html! { "The schedule is unchanged" }, text::message(result.text("scheduleError")), html! {}))
+        }
+    };
+    let address = visit.to("/designer").with("workflow", name).with("version", &name.version);
+    Outcome { notice, job: None, deployed: Some(address.to_string()) }
+}
+
+async fn version_exists(visit: &Visit, name: &Name) -> Outcome {
+    let all = visit.glance("workflow list", json!({ "namespace": name.namespace })).await;
+    let others = all.items("workflows").iter().filter(|other| other.text("name") == name.name);
+    let next = next_version(others.map(|other| other.text("version")).chain([name.version.as_str()]));
+    let buttons = html! {
+        button.main type="button" data-deploy-as=(next) { "Deploy as " (next) }
+        button type="button" data-open="changes" { "Show the changes" }
+    };
+    let title = html! { "Version " (text::name(&name.version)) " exists with other content" };
+    let reason = html! { "A deployed version never changes, because jobs and schedules refer to it." };
+    Outcome { notice: notice::warning(title, reason, buttons), ..Outcome::default() }
+}
+
+/// The patch release after the highest of `versions`.
+fn next_version<'a>(versions: impl Iterator<Item = &'a str>) -> String {
+    let numbers = |version: &str| {
+        let mut parts = version.split(['.', '-', '+']).map(|part| part.parse::<u64>().ok());
+        Some((parts.next()??, parts.next()??, parts.next()??))
+    };
+    let (major, minor, patch) = versions.filter_map(numbers).max().unwrap_or_default();
+    format!("{major}.{minor}.{}", patch.saturating_add(1))
+}
+
+/// The deployed file of this version, or else of the latest one; `null` if there is none.
+pub(super) async fn deployed(visit: &Visit, name: &Name) -> Result<Value, Error> {
+    for version in [name.version.as_str(), ""] {
+        match visit.read(READ, json!({ "namespace": name.namespace, "name": name.name, "version": version })).await {
+            Err(error) if matches!(error.kind, ErrorKind::NotFound | ErrorKind::InvalidInput) => {}
+            result => return result,
+        }
+    }
+    Ok(Value::Null)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn next_version_follows_the_highest() {
+        assert_eq!(next_version(["1.9.0", "1.10.2-rc.1", "x", "1.0.7"].into_iter()), "1.10.3");
+    }
+}

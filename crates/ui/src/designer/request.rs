@@ -1,0 +1,63 @@
+//! What the script sends: the state of the page, and at most one command.
+
+use fleet_editor::Target;
+use serde::Deserialize;
+
+/// The value of [`Request::data`] that selects a dry run.
+pub(super) const DRY_RUN: &str = "dry-run";
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct Request {
+    pub(super) source: String,
+    /// The pointer of the selected task.
+    pub(super) selected: String,
+    /// The line of the cursor. If present, it selects the task.
+    pub(super) line: Option<usize>,
+    pub(super) tab: Tab,
+    /// The origin of task states and data: nothing, [`DRY_RUN`] or the id of a job.
+    pub(super) data: String,
+    /// The input of the workflow, as YAML.
+    pub(super) input: String,
+    pub(super) samples: String,
+    pub(super) expression: String,
+    pub(super) command: Option<Command>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Tab {
+    #[default]
+    Task,
+    Add,
+    Test,
+    Changes,
+}
+
+/// Commands for a task apply to the selected one.
+#[derive(Debug, Deserialize)]
+#[serde(tag = "do", rename_all = "camelCase")]
+pub(super) enum Command {
+    /// Adds the palette's entry with this word, or a call of the deployed workflow `namespace/name`.
+    Insert {
+        word: String,
+        target: Target,
+    },
+    Up,
+    Down,
+    Delete,
+    Rename {
+        value: String,
+    },
+    Field {
+        field: String,
+        value: String,
+    },
+    Version {
+        value: String,
+    },
+    /// Adds the missing samples and selects a dry run.
+    DryRun,
+    Run,
+    Deploy,
+}

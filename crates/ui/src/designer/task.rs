@@ -1,0 +1,92 @@
+//! The form and the data of the selected task. Pure.
+
+use fleet_editor::form::{self, Control, Field};
+use maud::{Markup, html};
+
+use super::data::{self, Data};
+use super::draft::Draft;
+use super::request::Command;
+use crate::fields::Fields;
+use crate::parts::{notice, state, text};
+
+pub(super) fn form(draft: &Draft) -> Markup {
+    let Some(task) = draft.selected() else {
+        let add = html! { button type="button" data-open="add" { "Add a task" } };
+        return notice::empty("No task is selected", "Select one in the graph or in the source.", add);
+    };
+    let fields = form::fields(&draft.request.source, &task.pointer).unwrap_or_default();
+    let (common, own): (Vec<&Field>, Vec<&Field>) = fields.iter().partition(|field| field.is_common);
+    let refusal = draft.refusal.as_ref().filter(|_| matches!(draft.request.command, Some(Command::Rename { .. })));
+    let in_use = common.iter().filter(|field| !field.value.is_empty()).count();
+    html! {
+        div.buttons {
+            button.small type="button" data-do="up" { "Move up" }
+            button.small type="button" data-do="down" { "Move down" }
+            button.small type="button" data-do="delete" { "Delete" }
+        }
+        div.field {
+            label for="task-name" { "Name" }
+            input #task-name value=(task.name) spellcheck="false" autocomplete="off";
+            @if let Some(reason) = refusal { p.refusal role="alert" { (text::message(&text::capital(reason))) } }
+        }
+        @for field in own { (render(draft, field)) }
+        details #common-fields {
+            summary { "Condition, data and flow" @if in_use > 0 { span.quiet { " (" (in_use) " set)" } } }
+            div.fields { @for field in common { (render(draft, field)) } }
+        }
+    }
+}
+
+fn render(draft: &Draft, field: &Field) -> Markup {
+    let id = format!("field{}", field.pointer.replace('/', "-"));
+    let (notes, pointer) = (format!("{id}-notes"), format!("{}{}", draft.request.selected, field.pointer));
+    let is_refused =
+        matches!(&draft.request.command, Some(Command::Field { field: sent, .. }) if *sent == field.pointer);
+    let is_inside =
+        |other: &str| other.strip_prefix(&pointer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
+    let problem = draft.problems.iter().find(|problem| is_inside(&problem.pointer)).map(|problem| &problem.message);
+    let problem = draft.refusal.as_ref().filter(|_| is_refused).or(problem);
+    let hint = match &field.control {
+        Control::Expression => "A jq expression.".to_owned(),
+        Control::Yaml(keys) if keys.is_empty() => "YAML.".to_owned(),
+        Control::Yaml(keys) => format!("YAML. Keys: {}.", keys.join(", ")),
+        Control::Text | Control::Choice(_) => String::new(),
+    };
+    let invalid = problem.map(|_| "true");
+    html! {
+        div.field id={ (id) "-box" } {
+            label for=(id) {
+                (field.pointer.trim_start_matches('/').replace('/', "."))
+                @if field.is_required { span.quiet { " (required)" } }
+            }
+            @if let Control::Choice(words) = &field.control {
+                select #(id) data-field=(field.pointer) aria-describedby=(notes) aria-invalid=[invalid] {
+                    option value="" selected[field.value.is_empty()] { "Not set" }
+                    @for word in words { option selected[*word == field.value] { (word) } }
+                }
+            } @else {
+                textarea.code #(id) data-field=(field.pointer) rows=(field.value.lines().count().clamp(1, 12))
+                    spellcheck="false" autocapitalize="off" aria-describedby=(notes) aria-invalid=[invalid] { "\n" (field.value) }
+            }
+            div #(notes) {
+                @if let Some(problem) = problem { p.refusal { (text::message(&text::capital(problem))) } }
+                @if !hint.is_empty() { p.hint { (hint) } }
+            }
+        }
+    }
+}
+
+/// The input, output and error of the task in the selected run.
+pub(super) fn data(draft: &Draft, data: &Data) -> Markup {
+    let report = draft.selected().and_then(|task| data.task(&task.pointer, &task.name));
+    html! {
+        @if let Some(report) = report {
+            details open {
+                summary { "Latest run: " (state::badge(report.text("state"))) }
+                (data::error(&report["error"]))
+                @if report.text("state") != "pending" { (data::value("Input", &report["input"])) }
+                @if report.text("state") == "completed" { (data::value("Output", &report["output"])) }
+            }
+        }
+    }
+}

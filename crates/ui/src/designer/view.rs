@@ -1,0 +1,168 @@
+//! The response to the script: the new state, and the parts of the page that replace the old ones.
+
+use std::collections::BTreeMap;
+
+use fleet_core::Error;
+use fleet_editor::dry_run;
+use fleet_workflow::{Problem, Severity};
+use maud::{Markup, PreEscaped, html};
+use serde::Serialize;
+use serde_json::Value;
+
+use super::data::Data;
+use super::draft::Draft;
+use super::publish::Outcome;
+use super::request::{Command, DRY_RUN, Tab};
+use super::{adding, task};
+use crate::fields::Fields;
+use crate::parts::{self, diff, notice, text};
+use crate::visit::Visit;
+
+/// Problems that are listed.
+const PROBLEMS_MAX: usize = 50;
+
+/// What the fleet has responded.
+pub(super) struct Facts {
+    pub(super) outcome: Outcome,
+    /// The new value of [`Request::data`](super::request::Request::data).
+    pub(super) data: String,
+    pub(super) job: Result<Value, Error>,
+    pub(super) jobs: Value,
+    pub(super) deployed: Result<Value, Error>,
+}
+
+#[derive(Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct View {
+    source: String,
+    selected: String,
+    /// The first and last line of the selected task.
+    lines: Option<[usize; 2]>,
+    error_lines: Vec<u32>,
+    is_refused: bool,
+    /// If not, the graph and the form of the last good text remain.
+    is_drawn: bool,
+    /// Whether the selected job may still change.
+    is_following: bool,
+    pub(super) data: String,
+    input: String,
+    samples: String,
+    deployed: Option<String>,
+    /// The content of elements, by their id.
+    parts: BTreeMap<&'static str, String>,
+}
+
+impl View {
+    pub(super) fn new(visit: &Visit, draft: &Draft, facts: Facts) -> Self {
+        let request = &draft.request;
+        let errors = draft.problems.iter().filter(|problem| problem.severity == Severity::Error);
+        let mut view = Self {
+            source: request.source.clone(),
+            selected: request.selected.clone(),
+            lines: draft.selected().map(|task| [task.first_line, task.last_line]),
+            error_lines: errors.map(|problem| problem.line).collect(),
+            is_refused: draft.refusal.is_some(),
+            is_drawn: draft.tasks.is_some(),
+            data: facts.data,
+            input: request.input.clone(),
+            samples: request.samples.clone(),
+            deployed: facts.outcome.deployed,
+            ..Self::default()
+        };
+        let (data, trouble) = match view.run(draft, facts.job, visit.now_ms()) {
+            Ok(data) => (data, html! {}),
+            Err(reason) => (Data::default(), html! { p.refusal { (text::message(&text::capital(&reason))) } }),
+        };
+        view.is_following = data.is_unfinished_job();
+        let mut set = |id, markup: Markup| drop(view.parts.insert(id, markup.0));
+        set("title", title(draft));
+        set("problems", problems(&draft.problems));
+        set("shown", html! { (data.summary(visit)) (trouble) });
+        set("result", html! { (data.result(visit)) (trouble) });
+        set("evaluation", data.evaluation(draft, visit.now_ms()));
+        match (&request.command, &draft.refusal) {
+            // The form shows these refusals.
+            (None | Some(Command::Field { .. } | Command::Rename { .. }), _) => {}
+            (_, Some(reason)) => {
+                set("outcome", notice::warning(text::message(&text::capital(reason)), html! {}, html! {}))
+            }
+            (_, None) => set("outcome", facts.outcome.notice),
+        }
+        if let Some(tasks) = &draft.tasks {
+            let selected = draft.selected().map(|task| task.pointer.as_str());
+            set("picture", parts::graph::graph(visit, request.source.as_bytes(), data.marks(tasks), selected, true));
+            set("task-form", task::form(draft));
+            set("task-data", task::data(draft, &data));
+            set("place", adding::places(draft.selected()));
+        }
+        if request.tab == Tab::Changes {
+            set("changes", changes(&request.source, &facts.deployed));
+        }
+        view.parts.insert("data", data.choices(visit, &view.data, facts.jobs.items("jobs")).0);
+        view
+    }
+
+    /// The selected run. A new dry run takes missing input and samples from the job that was selected before.
+    fn run(&mut self, draft: &Draft, job: Result<Value, Error>, now_ms: u64) -> Result<Data, String> {
+        let mut input = draft.input.clone();
+        if matches!(draft.request.command, Some(Command::DryRun)) {
+            let job = Data(job.as_ref().cloned().unwrap_or_default());
+            if self.input.trim().is_empty() && !job.0["input"].is_null() {
+                (self.input, input) = (format!("{:#}", job.0["input"]), Ok(job.0["input"].clone()));
+            }
+            let known =
+                |name: &str| job.task("", name).map(|task| task["output"].clone()).filter(|output| !output.is_null());
+            let completed =
+                draft.workflow.as_ref().and_then(|workflow| dry_run::complete(&self.samples, workflow, &known).ok());
+            self.samples = completed.unwrap_or_else(|| self.samples.clone());
+            DRY_RUN.clone_into(&mut self.data);
+        }
+        if self.data == DRY_RUN {
+            return Data::of_dry_run(draft, &input?, &self.samples, now_ms);
+        }
+        job.map(Data).map_err(|error| error.message)
+    }
+
+    pub(super) fn part(&self, id: &str) -> PreEscaped<&str> {
+        PreEscaped(self.parts.get(id).map_or("", String::as_str))
+    }
+}
+
+fn title(draft: &Draft) -> Markup {
+    let errors = draft.problems.iter().filter(|problem| problem.severity == Severity::Error).count();
+    html! {
+        h1 { @if let Some(name) = &draft.name { (text::name(&format!("{name}:{}", name.version))) } @else { "Designer" } }
+        span role="status" class={ "state " (if errors == 0 { "completed" } else { "faulted" }) } {
+            @if errors == 0 { "valid" } @else { (text::count(errors, "error")) }
+        }
+    }
+}
+
+fn problems(problems: &[Problem]) -> Markup {
+    html! {
+        @for problem in problems.iter().take(PROBLEMS_MAX) {
+            @let (tone, word) = match problem.severity {
+                Severity::Error => ("faulted", "Error"),
+                Severity::Warning => ("waiting", "Warning"),
+                Severity::Note => ("pending", "Note"),
+            };
+            button type="button" data-line=(problem.line) data-column=(problem.column) {
+                span class={ "state " (tone) } { (word) " in line " (problem.line) } " " (text::message(&problem.message))
+            }
+        }
+        @if problems.len() > PROBLEMS_MAX { p.quiet { "And " (problems.len() - PROBLEMS_MAX) " more." } }
+    }
+}
+
+fn changes(source: &str, deployed: &Result<Value, Error>) -> Markup {
+    match deployed {
+        Ok(Value::Null) => {
+            notice::empty("No version is deployed", "Deploy the workflow to run it by its name.", html! {})
+        }
+        Ok(deployed) => html! {
+            p { "Compared with the deployed " (text::name(deployed.text("workflow"))) }
+            (diff::diff(deployed.text("file"), source))
+        },
+        Err(error) => notice::error(error, html! {}),
+    }
+}
