@@ -110,6 +110,7 @@ await scenario('invalid text keeps the graph and can be undone', {}, async perso
   assert.equal(await person.find('textbox', 'set (required)').inputValue(), 'ids: [1', 'a refused text stays in its field');
   assert.equal(await person.find('textbox', 'set (required)').getAttribute('aria-invalid'), 'true');
   await fill('Name', 'first');
+  await person.sees('Not applied. Line');
   await click('button', 'Undo');
   assert.equal(await source.inputValue(), text.replace('start', 'begin'));
   await click('button', 'Redo');

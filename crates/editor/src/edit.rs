@@ -1,6 +1,8 @@
 //! Edits of a workflow file. Each edit is made twice: in the text and in the data. If the new text does not parse to
 //! the new data, the edit is refused, so it cannot damage a file in an unusual style.
 
+use std::collections::BTreeSet;
+
 use fleet_workflow::source::Node;
 use serde::Deserialize;
 use serde_json::Value;
@@ -12,6 +14,8 @@ use crate::splice::{self, Splice, Written};
 
 /// Maximum number of segments in the pointer of a field.
 const POINTER_DEPTH_MAX: usize = fleet_workflow::source::MAX_DEPTH;
+/// Maximum number of `then` that one renaming changes.
+const JUMPS_MAX: usize = 500;
 
 /// The place of a new task.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -135,9 +139,9 @@ impl<'a> Draft<'a> {
             Target::Inside(list) => (list.as_str(), self.layout.node(list).map_or(0, |list| items(list).len())),
         };
         let list = self.layout.node(pointer).filter(|list| !items(list).is_empty());
-        let is_free = |name: &String| !list.is_some_and(|list| has_task(list, name));
+        let taken = list.map(task_names).unwrap_or_default();
         let mut names = std::iter::once(name.to_owned()).chain((2_u32..).map(|number| format!("{name}{number}")));
-        let name = names.find(is_free).unwrap_or_default();
+        let name = names.find(|name| !taken.contains(name.as_str())).unwrap_or_default();
         if let Some(list) = list {
             let value = fragment::parse(body)?;
             let splice = self.layout.add_task(list, index, &name, Written { yaml: body, value: &value });
@@ -175,10 +179,16 @@ impl<'a> Draft<'a> {
         if new.trim().is_empty() || matches!(new, "continue" | "exit" | "end") {
             return Err(Error::new("a task needs a name other than continue, exit and end"));
         }
-        if new != name && has_task(list, new) {
+        if new != name && task_names(list).contains(new) {
             return Err(Error::new(format!("a task named `{new}` is already in this list")));
         }
-        for jump in jumps(list, &name) {
+        let jumps = jumps(list, &name);
+        if jumps.len() > JUMPS_MAX {
+            return Err(Error::new(format!(
+                "more than {JUMPS_MAX} tasks continue with `{name}`; rename it in the source"
+            )));
+        }
+        for jump in jumps {
             self.set(&format!("{list_pointer}{jump}"), &string(new))?;
         }
         let item = &items(list)[index];
@@ -223,8 +233,8 @@ impl<'a> Draft<'a> {
     }
 }
 
-fn has_task(list: &Node, name: &str) -> bool {
-    items(list).iter().any(|item| item.get(name).is_some())
+fn task_names(list: &Node) -> BTreeSet<&str> {
+    items(list).iter().flat_map(members).map(|member| member.key.as_str()).collect()
 }
 
 /// The pointers, relative to a list, of every `then` that names one of its tasks.

@@ -3,7 +3,7 @@
 use fleet_workflow::dsl::describe::{self, Presence, Shape};
 use fleet_workflow::source::{Content, Node};
 
-use crate::layout::{Layout, descend, members};
+use crate::layout::{self, Layout, descend, members};
 use crate::{Edit, Edited, Error, apply, fragment};
 
 /// How a value is entered.
@@ -38,7 +38,7 @@ pub struct Field {
 pub fn fields(text: &str, task: &str) -> Result<Vec<Field>, Error> {
     let layout = Layout::new(text)?;
     let node = layout.node(task).ok_or_else(|| Error::missing(task))?;
-    let described = describe::task(node);
+    let described = layout::described(node);
     let common = describe::task(&Node { position: node.position, content: Content::Object(Vec::new()) });
     let mut opened = vec![""];
     let mut fields = Vec::new();
@@ -99,7 +99,7 @@ pub fn change(text: &str, task: &str, pointer: &str, entered: &str) -> Result<Ed
 fn emptied<'a>(text: &str, task: &str, mut pointer: &'a str) -> Result<&'a str, Error> {
     let layout = Layout::new(text)?;
     let node = layout.node(task).ok_or_else(|| Error::missing(task))?;
-    let described = describe::task(node);
+    let described = layout::described(node);
     let goes_too = |parent: &str| {
         described.iter().any(|field| field.pointer == parent && field.presence == Presence::Optional)
             && descend(node, parent).is_some_and(|parent| members(parent).len() == 1)

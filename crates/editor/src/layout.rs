@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use fleet_workflow::dsl::describe;
 use fleet_workflow::source::{self, Content, Member, Node, Position};
 
 use crate::Error;
@@ -161,6 +162,22 @@ pub(crate) fn descend<'a>(node: &'a Node, pointer: &str) -> Option<&'a Node> {
         Content::Array(items) => items.get(segment.parse::<usize>().ok()?),
         _ => node.get(&unescape(segment)),
     })
+}
+
+/// The fields of a task. Items of arrays have no controls of their own, and describing thousands of them would be slow.
+pub(crate) fn described(task: &Node) -> Vec<describe::Field> {
+    describe::task(&without_items(task))
+}
+
+fn without_items(node: &Node) -> Node {
+    let member =
+        |old: &Member| Member { key: old.key.clone(), position: old.position, value: without_items(&old.value) };
+    let content = match &node.content {
+        Content::Array(_) => Content::Array(Vec::new()),
+        Content::Object(members) => Content::Object(members.iter().map(member).collect()),
+        scalar => scalar.clone(),
+    };
+    Node { position: node.position, content }
 }
 
 pub(crate) fn unescape(segment: &str) -> String {

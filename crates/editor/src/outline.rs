@@ -1,10 +1,10 @@
 //! The tasks of a file with their lines, to connect the source and the graph. The workflow need not be valid.
 
-use fleet_workflow::dsl::describe::{self, Shape};
+use fleet_workflow::dsl::describe::Shape;
 use serde::Serialize;
 
 use crate::Error;
-use crate::layout::{Layout, escape, items, members};
+use crate::layout::{Layout, described, escape, items, members};
 
 /// Further tasks can be edited only in the source.
 const TASKS_MAX: usize = 1_000;
@@ -40,7 +40,7 @@ fn collect(layout: &Layout<'_>, list_pointer: &str, found: &mut Vec<OutlinedTask
         }
         let ([task], Some(entry)) = (members(item), layout.entry(list, index)) else { continue };
         let pointer = format!("{list_pointer}/{index}/{}", escape(&task.key));
-        let fields = describe::task(&task.value).into_iter();
+        let fields = described(&task.value).into_iter();
         let lists: Vec<String> =
             fields.filter(|field| field.shape == Some(Shape::Tasks)).map(|field| field.pointer).collect();
         found.push(OutlinedTask {

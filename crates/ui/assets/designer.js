@@ -12,8 +12,10 @@ const marks = { lines: null, errorLines: [] };
 const steps = { undo: [], redo: [], text: source.value, typedAt: 0 };
 // The deployed text, and the last text with a graph.
 let [original, drawn] = [source.value, source.value];
-// Controls of the form whose text is not in the source yet.
-const unsent = new Set();
+// Controls of the form whose text is not in the source, each with the reason if the node has refused it.
+const unsent = new Map();
+// Counts the changes of the selection, so that a late edit cannot reach another task.
+let selections = 0;
 
 function on(type, selector, handle) {
   byId('content').addEventListener(type, event => {
@@ -166,11 +168,17 @@ async function exchange({ command, control, text = source.value } = {}) {
   if (view.deployed) markDeployed(view.deployed, text);
   if (view.input !== input) byId('input').value = view.input;
   if (view.samples !== samples) byId('samples').value = view.samples;
-  if (!view.isRefused && control?.value === typed) unsent.delete(control);
-  if (view.selected !== state.selected && !control) unsent.clear();
+  if (control && view.refusal) unsent.set(control, view.refusal);
+  else if (control?.value === typed) unsent.delete(control);
+  if (view.selected !== state.selected && !control) leaveTask();
   show(view);
   if (command && view.lines) scrollToLines(...view.lines);
-  return !view.isRefused;
+  return !view.refusal;
+}
+
+function leaveTask() {
+  unsent.clear();
+  selections++;
 }
 
 let followTimer = 0;
@@ -187,6 +195,11 @@ function show(view) {
   for (const control of [...form.querySelectorAll('input, textarea, select'), byId('data')]) {
     const value = control.options ? (control.querySelector('[selected]')?.value ?? '') : control.defaultValue;
     if (!unsent.has(control) && control.value !== value) control.value = value;
+  }
+  for (const [control, reason] of unsent) {
+    if (!reason) continue;
+    control.ariaInvalid = true;
+    control.after(Object.assign(document.createElement('p'), { className: 'refusal', role: 'alert', textContent: `Not applied. ${reason}` }));
   }
   byId('stale').hidden = view.isDrawn;
   form.inert = !view.isDrawn;
@@ -209,8 +222,8 @@ function openTab(name) {
 
 function select(pointer) {
   return enqueue(async () => {
+    if (pointer !== state.selected) leaveTask();
     [state.selected, followsCursor] = [pointer, false];
-    unsent.clear();
     if (state.tab !== 'add') openTab('task');
     await exchange();
     byId('place').selectedIndex = 0;
@@ -269,10 +282,14 @@ on('keydown', '[role=tab]', (tab, event) => {
   ({ ArrowLeft: tab.previousElementSibling, ArrowRight: tab.nextElementSibling })[event.key]?.click();
 });
 
-on('input', '#task-form :is(input, textarea, select)', control => unsent.add(control));
+on('input', '#task-form :is(input, textarea, select)', control => unsent.set(control, ''));
 on('change', '#task-form :is(input, textarea, select)', control => {
   const command = { do: control.dataset.field ? 'field' : 'rename', field: control.dataset.field, value: control.value };
-  enqueue(() => exchange({ command, control }));
+  const selection = selections;
+  enqueue(() => {
+    if (selection !== selections) throw new Error('The selection changed during the edit. Repeat the edit.');
+    return exchange({ command, control });
+  });
 });
 on('input', '#input, #samples, #expression', () => (save(), refreshSoon()));
 on('change', '#data', ({ value }) => {

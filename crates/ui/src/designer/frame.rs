@@ -44,6 +44,15 @@ pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Value
                 div.tools { h2 #graph-title { "Graph" } div #shown { (view.part("shown")) } }
                 p #stale.hint hidden { "This is the last graph that could be drawn." }
                 div #picture { (view.part("picture")) }
+                div #inspector.scripted {
+                    div.field {
+                        label for="expression" { "Try an expression" }
+                        input #expression.code placeholder=".items | length" spellcheck="false"
+                            autocapitalize="off" autocomplete="off";
+                    }
+                    div #evaluation aria-live="polite" { (view.part("evaluation")) }
+                    div #task-data { (view.part("task-data")) }
+                }
             }
             section #side.sheet.scripted aria-label="Tools" { (side(view, deployed)) }
         }
@@ -61,15 +70,7 @@ fn side(view: &View, deployed: &[Value]) -> Markup {
                     aria-selected=(id == "task") { (label) }
             }
         }
-        (panel("task", html! {
-            div #task-form.fields { (view.part("task-form")) }
-            div #task-data { (view.part("task-data")) }
-            div.field.trial {
-                label for="expression" { "Try an expression" }
-                input #expression.code placeholder=".items | length" spellcheck="false" autocapitalize="off" autocomplete="off";
-            }
-            div #evaluation aria-live="polite" { (view.part("evaluation")) }
-        }))
+        (panel("task", html! { div #task-form.fields { (view.part("task-form")) } }))
         (panel("add", html! {
             div.fields {
                 div.field { label for="place" { "Place" } select #place { (view.part("place")) } }

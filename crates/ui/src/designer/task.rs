@@ -5,7 +5,6 @@ use maud::{Markup, html};
 
 use super::data::{self, Data};
 use super::draft::Draft;
-use super::request::Command;
 use crate::fields::Fields;
 use crate::parts::{notice, state, text};
 
@@ -16,7 +15,6 @@ pub(super) fn form(draft: &Draft) -> Markup {
     };
     let fields = form::fields(&draft.request.source, &task.pointer).unwrap_or_default();
     let (common, own): (Vec<&Field>, Vec<&Field>) = fields.iter().partition(|field| field.is_common);
-    let refusal = draft.refusal.as_ref().filter(|_| matches!(draft.request.command, Some(Command::Rename { .. })));
     let in_use = common.iter().filter(|field| !field.value.is_empty()).count();
     html! {
         div.buttons {
@@ -27,7 +25,6 @@ pub(super) fn form(draft: &Draft) -> Markup {
         div.field {
             label for="task-name" { "Name" }
             input #task-name value=(task.name) spellcheck="false" autocomplete="off";
-            @if let Some(reason) = refusal { p.refusal role="alert" { (text::message(&text::capital(reason))) } }
         }
         @for field in own { (render(draft, field)) }
         details #common-fields {
@@ -40,17 +37,13 @@ pub(super) fn form(draft: &Draft) -> Markup {
 fn render(draft: &Draft, field: &Field) -> Markup {
     let id = format!("field{}", field.pointer.replace('/', "-"));
     let (notes, pointer) = (format!("{id}-notes"), format!("{}{}", draft.request.selected, field.pointer));
-    let is_refused =
-        matches!(&draft.request.command, Some(Command::Field { field: sent, .. }) if *sent == field.pointer);
     let is_inside =
         |other: &str| other.strip_prefix(&pointer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
     let problem = draft.problems.iter().find(|problem| is_inside(&problem.pointer)).map(|problem| &problem.message);
-    let problem = draft.refusal.as_ref().filter(|_| is_refused).or(problem);
-    let hint = match &field.control {
-        Control::Expression => "A jq expression.".to_owned(),
-        Control::Yaml(keys) if keys.is_empty() => "YAML.".to_owned(),
-        Control::Yaml(keys) => format!("YAML. Keys: {}.", keys.join(", ")),
-        Control::Text | Control::Choice(_) => String::new(),
+    let (placeholder, keys) = match &field.control {
+        Control::Expression => (Some("jq expression"), &[][..]),
+        Control::Yaml(keys) => (Some("YAML"), &keys[..]),
+        Control::Text | Control::Choice(_) => (None, &[][..]),
     };
     let invalid = problem.map(|_| "true");
     html! {
@@ -66,11 +59,12 @@ fn render(draft: &Draft, field: &Field) -> Markup {
                 }
             } @else {
                 textarea.code #(id) data-field=(field.pointer) rows=(field.value.lines().count().clamp(1, 12))
-                    spellcheck="false" autocapitalize="off" aria-describedby=(notes) aria-invalid=[invalid] { "\n" (field.value) }
+                    placeholder=[placeholder] spellcheck="false" autocapitalize="off"
+                    aria-describedby=(notes) aria-invalid=[invalid] { "\n" (field.value) }
             }
             div #(notes) {
                 @if let Some(problem) = problem { p.refusal { (text::message(&text::capital(problem))) } }
-                @if !hint.is_empty() { p.hint { (hint) } }
+                @if !keys.is_empty() { p.hint { "Keys: " (keys.join(", ")) } }
             }
         }
     }
@@ -82,10 +76,12 @@ pub(super) fn data(draft: &Draft, data: &Data) -> Markup {
     html! {
         @if let Some(report) = report {
             details open {
-                summary { "Latest run: " (state::badge(report.text("state"))) }
+                summary { "Latest run of " (text::name(report.text("name"))) " " (state::badge(report.text("state"))) }
                 (data::error(&report["error"]))
-                @if report.text("state") != "pending" { (data::value("Input", &report["input"])) }
-                @if report.text("state") == "completed" { (data::value("Output", &report["output"])) }
+                div.values {
+                    @if report.text("state") != "pending" { div { (data::value("Input", &report["input"])) } }
+                    @if report.text("state") == "completed" { div { (data::value("Output", &report["output"])) } }
+                }
             }
         }
     }

@@ -39,7 +39,8 @@ pub(super) struct View {
     /// The first and last line of the selected task.
     lines: Option<[usize; 2]>,
     error_lines: Vec<u32>,
-    is_refused: bool,
+    /// Why the command has changed nothing.
+    refusal: Option<String>,
     /// If not, the graph and the form of the last good text remain.
     is_drawn: bool,
     /// Whether the selected job may still change.
@@ -61,7 +62,7 @@ impl View {
             selected: request.selected.clone(),
             lines: draft.selected().map(|task| [task.first_line, task.last_line]),
             error_lines: errors.map(|problem| problem.line).collect(),
-            is_refused: draft.refusal.is_some(),
+            refusal: draft.refusal.as_deref().map(text::capital),
             is_drawn: draft.tasks.is_some(),
             data: facts.data,
             input: request.input.clone(),
@@ -81,7 +82,7 @@ impl View {
         set("result", html! { (data.result(visit)) (trouble) });
         set("evaluation", data.evaluation(draft, visit.now_ms()));
         match (&request.command, &draft.refusal) {
-            // The form shows these refusals.
+            // The script shows these refusals at their field.
             (None | Some(Command::Field { .. } | Command::Rename { .. }), _) => {}
             (_, Some(reason)) => {
                 set("outcome", notice::warning(text::message(&text::capital(reason)), html! {}, html! {}))
