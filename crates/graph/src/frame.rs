@@ -57,10 +57,7 @@ fn side_by_side(nesting: Nesting, columns: Vec<Drawing<'_>>) -> Drawing<'_> {
     let (first, last) = (axes.first().copied().unwrap_or(0), axes.last().copied().unwrap_or(0));
     drawing.axis = if nesting == Nesting::Fork { (first + last) / 2 } else { first };
     drawing.width = left;
-    if let (Some(first), Some(last)) = (exits.first(), exits.last()) {
-        drawing.line(Stroke::Plain, &[(drawing.axis.min(*first), join), (drawing.axis.max(*last), join)]);
-        drawing.continues = true;
-    }
+    join_at(&mut drawing, &exits);
     drawing
 }
 
@@ -71,6 +68,7 @@ fn stacked(nesting: Nesting, columns: Vec<Drawing<'_>>) -> Drawing<'_> {
     let (mut top, mut last_entry, mut first_exit) = (BOX_HEIGHT + PADDING / 2, BOX_HEIGHT, None);
     let axis = left + columns.first().map_or(0, |column| column.axis);
     let mut drawing = Drawing { width, axis, ..Drawing::default() };
+    let (count, mut joined) = (columns.len(), Vec::new());
     for (number, column) in columns.into_iter().enumerate() {
         let axis = left + column.axis;
         if nesting == Nesting::Fork {
@@ -86,18 +84,32 @@ fn stacked(nesting: Nesting, columns: Vec<Drawing<'_>>) -> Drawing<'_> {
             drawing.line(Stroke::Jump, &[(start, BOX_HEIGHT), (start, turn), (axis, turn), (axis, top)]);
         }
         let bottom = top + column.height;
-        if column.continues {
-            let exit = bottom + PADDING;
+        let (continues, exit) = (column.continues, bottom + PADDING);
+        drawing.place((left, top), column);
+        if continues && number + 1 == count {
+            drawing.line(Stroke::Plain, &[(axis, bottom), (axis, exit)]);
+            joined.push(axis);
+        } else if continues {
             drawing.line(Stroke::Plain, &[(axis, bottom), (axis, exit), (width - start, exit)]);
             first_exit = first_exit.or(Some(exit));
         }
-        drawing.place((left, top), column);
-        top = bottom + PADDING + PADDING / 2;
+        (drawing.height, top) = (exit, exit + PADDING / 2);
     }
+    let join = drawing.height;
     drawing.line(Stroke::Plain, &[(start, BOX_HEIGHT), (start, last_entry)]);
     if let Some(exit) = first_exit {
-        drawing.line(Stroke::Plain, &[(width - start, exit), (width - start, top), (drawing.axis, top)]);
+        drawing.line(Stroke::Plain, &[(width - start, exit), (width - start, join)]);
+        joined.push(width - start);
     }
-    (drawing.height, drawing.continues) = (top, first_exit.is_some());
+    join_at(&mut drawing, &joined);
     drawing
+}
+
+/// Connects the lines that reach the lower edge at `exits`, from left to right, with the axis.
+fn join_at(drawing: &mut Drawing<'_>, exits: &[i32]) {
+    if let (Some(first), Some(last)) = (exits.first(), exits.last()) {
+        let (axis, join) = (drawing.axis, drawing.height);
+        drawing.line(Stroke::Plain, &[(axis.min(*first), join), (axis.max(*last), join)]);
+        drawing.continues = true;
+    }
 }
