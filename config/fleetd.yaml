@@ -56,7 +56,7 @@ oidc:
   # The first entry with a group of the person applies, such as {group: shop-team, role: developer, namespaces: [shop]}.
   roles: []
 
-# The workflow viewer (/ui/workflow) and the form renderer (/ui/form). Everybody who may read workflows can read these sources.
+# The workflow viewer (/ui/workflow) and the form renderer (/ui/form). Everybody who may list workflows can read these sources.
 viewer:
   # Directory with workflow files, for `workflowPath`.
   workflows-dir: null

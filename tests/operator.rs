@@ -24,4 +24,5 @@ mod roles;
 mod scopes;
 mod sign_in;
 mod terminals;
+mod viewer;
 mod workers;

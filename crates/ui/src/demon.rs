@@ -1,7 +1,7 @@
 //! The workflow viewer and the form renderer at the addresses of Demon.
 //!
 //! Both show a document from a directory of the node or from a URL. This crate has no I/O of its own, so it reads them
-//! through [`Documents`]. Only visitors who may read workflows can load a document.
+//! through [`Documents`]. Only visitors who may list workflows can load a document.
 
 mod document;
 mod form;

@@ -10,8 +10,8 @@ use crate::page::Page;
 use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
-/// A caller needs the right to run this operation.
-pub(super) const READ_RIGHT: &str = "workflow get";
+/// A caller needs the right to run this operation. Robots may get a workflow, but must not make the node download files.
+pub(super) const READ_RIGHT: &str = "workflow list";
 
 /// A parsed file.
 pub(super) struct Document {
