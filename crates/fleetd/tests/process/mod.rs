@@ -1,5 +1,6 @@
 //! Tests a running `fleetd`: signals, joins and metrics.
 
+mod demo;
 mod running;
 
 use std::collections::BTreeSet;
