@@ -41,12 +41,21 @@ async fn run<'a>(script: &str, nodes: impl IntoIterator<Item = &'a TestNode>, fa
     assert!(output.status.success(), "{script}.mjs failed:\n{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// Runs `script` on a new development fleet of `nodes` nodes.
+/// Runs `script` on a new development fleet of `nodes` nodes. The script may write files for the workflow viewer and the form
+/// renderer to the directory `documents`.
 async fn run_on_fleet(script: &str, nodes: usize) {
-    if has_browser() {
-        let cluster = Cluster::start(&format!("browser-{script}"), nodes, SLOTS).await;
-        run(script, &cluster.nodes, json!({})).await;
+    if !has_browser() {
+        return;
     }
+    let mut cluster = Cluster::new(&format!("browser-{script}"), SLOTS);
+    let documents = cluster.root().join("documents");
+    std::fs::create_dir(&documents).expect("the directory is writable");
+    let config = json!({ "viewer": { "workflows-dir": documents, "schemas-dir": documents } });
+    let config = cluster.write_config(&config.to_string());
+    for _ in 0..nodes {
+        cluster.add_node(&["--config", &config]).await;
+    }
+    run(script, &cluster.nodes, json!({ "documents": documents })).await;
 }
 
 /// Waits until the node at `index` is connected to the only other site.

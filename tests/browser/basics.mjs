@@ -18,10 +18,10 @@ await scenario('keys', {}, async person => {
   await page.keyboard.press('Tab');
   await hasFocus(person.find('link', 'Skip to the content'));
   await page.keyboard.press('?');
-  await person.find('dialog', 'Keys').waitFor();
+  await person.find('dialog', 'Keyboard shortcuts').waitFor();
   await person.checkAccessibility();
   await page.keyboard.press('Escape');
-  await person.find('dialog', 'Keys').waitFor({ state: 'hidden' });
+  await person.find('dialog', 'Keyboard shortcuts').waitFor({ state: 'hidden' });
 
   await page.keyboard.type('gj');
   await page.waitForURL('**/jobs');

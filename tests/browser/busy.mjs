@@ -1,6 +1,8 @@
 // All pages and forms of a fleet with work of every kind.
 
-import { Api, finish, scenario, until } from './harness.mjs';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Api, facts, finish, scenario, until } from './harness.mjs';
 import { tour } from './tour.mjs';
 import { child, greet, list, payment, shell, workflow } from './workflows.mjs';
 
@@ -32,14 +34,18 @@ const asking = await api.run('shop/payment', 'awaiting_approval');
 const running = await api.submit('shop/shipping');
 await until('the output of the running task', async () => JSON.stringify(await api.get(`/jobs/${running}/logs`)).includes('packing'));
 
+writeFileSync(join(facts.documents, 'shipping.json'), JSON.stringify(shipping));
+writeFileSync(join(facts.documents, 'payment.json'), JSON.stringify(payment.do[0].ask.with.form));
+
 const named = {
   job: `/jobs/${running}`,
   'job-completed': `/jobs/${completed}`,
   'job-approval': `/jobs/${asking}`,
   workflow: '/workflows/shop/greet',
   'designer-workflow': '/designer?workflow=shop/shipping',
-  viewer: '/ui/workflow',
-  renderer: '/ui/form',
+  'viewer-files': '/ui/workflow',
+  viewer: '/ui/workflow?workflowPath=shipping.json',
+  renderer: '/ui/form?schemaName=payment',
   parts: '/ui/parts',
 };
 const expected = ['job-logs', 'job-children', 'workflow-versions', 'approval', 'queue', 'schedule', 'trigger', 'node', 'site', 'form-job_cancel'];

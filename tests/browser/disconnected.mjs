@@ -39,7 +39,7 @@ if (own === 'default') {
 await scenario('pages of the other site say why they have no data', {}, async person => {
   person.expectedStatuses.add(503);
   await person.open(`/jobs?site=${other}`);
-  await person.sees(/last contact/i, person.find('alert'));
+  await person.sees(`Site ${other} is disconnected`, person.find('alert'));
   await inspect(person, `disconnected-jobs-of-${other}`, own === 'default');
   await person.open('/');
   await inspect(person, `disconnected-overview-at-${own}`, false);

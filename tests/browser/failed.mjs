@@ -23,7 +23,7 @@ await scenario('tour of a fleet with failures', {}, person => tour(person, 'fail
 
 await scenario('pages about errors', {}, async person => {
   for (const [name, status, path] of [['not-found', 404, '/queues/missing'], ['wrong-filter', 400, '/jobs?since=never']]) {
-    person.expectedStatuses = new Set([status]);
+    person.expectedStatuses.add(status);
     await person.open(path);
     await person.find('alert').waitFor();
     await inspect(person, `failed-${name}`, true);

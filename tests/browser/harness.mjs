@@ -129,6 +129,8 @@ class Person {
   problems = [];
   /** Error statuses that the scenario causes on purpose. */
   expectedStatuses = new Set();
+  /** The same for one response. */
+  expects = response => this.expectedStatuses.has(response.status());
 
   constructor(page, session, url, view) {
     Object.assign(this, { page, session, url, view });
@@ -142,7 +144,7 @@ class Person {
       if (!/^(data|blob):/.test(request.url()) && new URL(request.url()).origin !== url) this.note(`request to another host: ${request.url()}`);
     });
     page.on('response', response => {
-      if (response.status() >= 400 && !this.expectedStatuses.has(response.status())) this.note(`status ${response.status()} of ${response.url()}`);
+      if (response.status() >= 400 && !this.expects(response)) this.note(`status ${response.status()} of ${response.url()}`);
     });
   }
 

@@ -47,6 +47,8 @@ await scenario('a password leads to the wanted page', { view: views[1] }, async 
   await person.goTo('Settings');
   person.expectedStatuses.add(401);
   await person.click('button', 'Sign out');
+  await person.sees('You are signed out');
+  await person.open('/jobs');
   await person.find('button', 'Sign in').waitFor();
 });
 

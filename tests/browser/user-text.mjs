@@ -1,7 +1,9 @@
 // Text of users never becomes markup, and never makes a page wider than the window.
 
 import assert from 'node:assert/strict';
-import { Api, finish, scenario, until, views } from './harness.mjs';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Api, facts, finish, scenario, until, views } from './harness.mjs';
 import { visitAll } from './tour.mjs';
 import { raise, shell, workflow } from './workflows.mjs';
 
@@ -40,6 +42,8 @@ const print = shell('printf "%s\\n" "$1"; printf "%s\\n" "$1" >&2', LONG);
 const failing = (version, text) => workflow('failing', { [text]: { set: input }, print, [`${text}2`]: raise(LONG, LONG) }, head(version, text));
 for (const version of ['1.0.0', '1.0.1']) await withLongest(text => api.deploy(failing(version, version === '1.0.0' ? SHORT : text)));
 await api.deploy(workflow('asking', { [SHORT]: { call: 'approval', with: { title: '${ .title }', description: '${ .description }', form } } }));
+writeFileSync(join(facts.documents, 'workflow.json'), JSON.stringify(failing('1.0.0', LONG)));
+writeFileSync(join(facts.documents, 'form.json'), JSON.stringify(formWith(LONG)));
 
 await api.post('/queues', { name: 'texts', workflow: 'shop/failing', retries: 0 });
 await api.post('/schedules', { name: 'texts', workflow: 'shop/failing', cron: '0 2 29 2 *', input });
@@ -68,7 +72,10 @@ async function check(person) {
 async function sendFilled(person, form, text) {
   const count = await form.evaluate((form, text) => {
     const fields = [...form.querySelectorAll('input:not([type=hidden], [type=checkbox], [type=radio], [type=file]), textarea')];
-    for (const field of fields) Object.assign(field, field.localName === 'input' ? { type: 'text' } : {}, { value: text });
+    for (const field of fields) {
+      if (field.matches('input:not([type=search])')) field.type = 'text';
+      field.value = text;
+    }
     return fields.length;
   }, text);
   if (count) await Promise.all([person.page.waitForEvent('load'), form.evaluate(form => HTMLFormElement.prototype.submit.call(form))]);
@@ -88,6 +95,7 @@ await scenario('an approval form with such text', {}, async person => {
 
 const forms = new Map();
 await scenario('all pages and filters with such text', {}, async person => {
+  person.expects = response => [400, 404].includes(response.status()) && response.url().includes('%3Cscript');
   const named = {
     job: `/jobs/${failed}`,
     'job-completed': `/jobs/${completed}`,
@@ -97,35 +105,34 @@ await scenario('all pages and filters with such text', {}, async person => {
     'job-dead-letter': `/jobs/${dead}`,
     workflow: '/workflows/shop/failing',
     queue: '/queues/texts',
+    viewer: '/ui/workflow?workflowPath=workflow.json&task=/do/1/print',
+    renderer: '/ui/form?schemaName=form',
     'designer-workflow': `/designer?workflow=shop/failing&job=${failed}`,
   };
   const withText = ['overview', 'jobs', 'approvals', 'approval', 'job', 'job-logs', 'job-data', 'workflow', 'workflow-source', 'schedule'];
   const names = await visitAll(person, named, async name => {
-    person.expectedStatuses.clear();
     await check(person);
     if (name.startsWith('form-')) return forms.set(name, person.page.url().replace(person.url, ''));
     if (withText.includes(name)) assert((await person.page.getByRole('main').textContent()).includes('data-injected'), `${name} shows the text`);
     if (name in named || name === 'overview') await person.screenshot(`text-${name}`);
     const filters = person.page.locator('main form:not([method=post]):has(input[type=search][name])');
     if (!(await filters.count())) return;
-    person.expectedStatuses = new Set([400, 404]);
     await sendFilled(person, filters.first(), LONG);
     await check(person);
-    person.expectedStatuses.clear();
   });
   assert.deepEqual(withText.filter(name => !names.includes(name)), []);
 });
 
 await scenario('all forms with such text', {}, async person => {
-  person.expectedStatuses = new Set([400, 404, 409]);
-  for (const path of [...forms.values(), '/workflows/shop/failing']) {
+  person.expectedStatuses = new Set([400, 404, 409, 422]);
+  for (const path of [...forms.values(), '/workflows/shop/failing', '/ui/form?schemaName=form']) {
     await person.open(path);
     if (await sendFilled(person, person.page.locator('main form[method=post]').first(), LONG)) await check(person);
   }
   // Names in addresses appear in errors, in forms and in toasts.
   const text = encodeURIComponent(SHORT.padEnd(2_000, 'W'));
   const paths = ['/jobs/', '/queues/', '/schedules/', '/triggers/', '/nodes/', '/sites/', '/approvals/', '/workflows/shop/', '/jobs?site='];
-  for (const path of [...paths, '/ui/do/job_cancel?job=', '/ui/do/job_cancel?', '/?done=job_pause%3Fjob%3D', '/designer?workflow=']) {
+  for (const path of [...paths, '/ui/do/job_cancel?job=', '/ui/do/job_cancel?', '/?done=job_pause%3Fjob%3D', '/designer?workflow=', '/ui/form?schemaName=']) {
     await person.open(path + text);
     await check(person);
   }
