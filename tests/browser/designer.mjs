@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { Api, finish, inEachView, scenario, until } from './harness.mjs';
+import { Api, finish, inEachView, scenario, until, views } from './harness.mjs';
 
 const api = new Api();
 const requests = [];
@@ -155,6 +155,26 @@ await scenario('edit a deployed file with the keyboard and an earlier job', {}, 
   await editor.click('button', 'Deploy as 1.0.1');
   const expected = file.replace('1.0.0', '1.0.1').replace('enough\r\n', 'enough\r\n  - rest:\r\n      wait: PT10S\r\n');
   assert.equal((await api.get('/workflows/shop/deployed')).file, expected);
+  assert.equal(await person.page.locator('main img').count(), 0);
+});
+
+await scenario('a failed job opens at its task, and any text stays text', {}, async person => {
+  const { click, fill, ...editor } = designer(person);
+  const document = { dsl: '1.0.3', namespace: 'shop', name: 'undeployed', version: '1.0.0' };
+  const refuse = { raise: { error: { type: 'https://example.com/refused', status: 400, title: 'Refused' } } };
+  const job = await api.run({ document, do: [{ first: { set: { a: 1 } } }, { refuse }] }, 'failed');
+  await editor.open(`/designer?workflow=shop/undeployed&job=${job}`);
+  assert.equal(await person.find('textbox', 'Name').inputValue(), 'refuse');
+  await click('button', 'Move up');
+  assert.deepEqual(JSON.parse(await editor.source.inputValue()).do[0], { refuse });
+
+  const text = `</textarea><img src=x>"'\u202e${'x'.repeat(10_000)}`;
+  await person.switchTo(views[1]);
+  for (const name of ['raise.error.title', 'Name', 'Try an expression']) await fill(name, text);
+  await click('button', 'Dry run');
+  for (const name of ['Input', 'Sample responses']) await fill(name, text);
+  await editor.check('user-text');
+  assert.equal(JSON.parse(await editor.source.inputValue()).do[0][text].raise.error.title, text);
   assert.equal(await person.page.locator('main img').count(), 0);
 });
 

@@ -7,7 +7,7 @@ const FOLLOW_MS = 1000;
 
 const byId = id => document.getElementById(id);
 const [root, source, form] = ['designer', 'source', 'task-form'].map(byId);
-const state = { selected: '', tab: 'task', data: root.dataset.job, address: location.href };
+const state = { selected: root.dataset.pointer, tab: 'task', data: root.dataset.job, address: location.href };
 const marks = { lines: null, errorLines: [] };
 const steps = { undo: [], redo: [], text: source.value, typedAt: 0 };
 // The deployed text, and the last text with a graph.
@@ -348,4 +348,4 @@ if (draft.source !== undefined && draft.original !== original) {
 }
 openTab('task');
 drawGutter();
-enqueue(exchange);
+enqueue(exchange).then(() => marks.lines && scrollToLines(...marks.lines));

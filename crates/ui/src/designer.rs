@@ -56,19 +56,31 @@ pub(crate) fn routes() -> Routes {
 
 async fn page(visit: Visit) -> Result<Page, Error> {
     visit.check(READ)?;
-    let source = match (visit.query("workflow"), visit.query("workflow").split_once('/')) {
-        ("", _) => NEW_WORKFLOW.to_owned(),
-        (_, Some((namespace, name))) => {
-            let which = json!({ "namespace": namespace, "name": name, "version": visit.query("version") });
-            visit.read(READ, which).await?.text("file").to_owned()
-        }
-        (_, None) => return Err(Error::new(ErrorKind::InvalidInput, "name the workflow as `namespace/name`")),
-    };
-    let request = Request { source: source.clone(), data: visit.query("job").to_owned(), ..Request::default() };
+    let (source, data) = (opened_file(&visit).await?, visit.query("job").to_owned());
+    let job = if data.is_empty() { Value::Null } else { visit.glance("job get", json!({ "job": data })).await };
+    let selected = job.text("/error/instance").to_owned();
+    let request = Request { source: source.clone(), data, selected, ..Request::default() };
     let view = respond(&visit, request).await?;
     let deployed = visit.glance("workflow list", json!({})).await;
     Ok(Page::new("Designer", frame::render(&visit, &source, &view, deployed.items("workflows")))
         .with_script("designer.js"))
+}
+
+/// The file that the address names. A job whose workflow is not deployed provides its own definition.
+async fn opened_file(visit: &Visit) -> Result<String, Error> {
+    if visit.query("workflow").is_empty() {
+        return Ok(NEW_WORKFLOW.to_owned());
+    }
+    let Some((namespace, name)) = visit.query("workflow").split_once('/') else {
+        return Err(Error::new(ErrorKind::InvalidInput, "name the workflow as `namespace/name`"));
+    };
+    match visit.read(READ, json!({ "namespace": namespace, "name": name, "version": visit.query("version") })).await {
+        Err(error) if error.kind == ErrorKind::NotFound && !visit.query("job").is_empty() => {
+            let job = visit.read("job definition", json!({ "job": visit.query("job") })).await?;
+            if job["definition"].is_null() { Err(error) } else { Ok(format!("{:#}\n", job["definition"])) }
+        }
+        workflow => Ok(workflow?.text("file").to_owned()),
+    }
 }
 
 async fn update(visit: Visit, body: Body) -> Response {

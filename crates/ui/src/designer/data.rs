@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 use fleet_editor::dry_run::{self, End, Samples};
 use fleet_editor::{OutlinedTask, evaluate};
 use fleet_graph::Mark;
+use fleet_workflow::dsl::task::TaskKind;
+use fleet_workflow::machine::TaskReport;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
@@ -41,7 +43,7 @@ impl Data {
                 json!({ "state": "stopped", "reason": "It took too many steps. Check the loops, or use less input." })
             }
         };
-        let task = |task: &fleet_workflow::machine::TaskReport| {
+        let task = |task: &TaskReport| {
             let mut fields = json!(task);
             fields["task"] = json!(task.pointer);
             fields
@@ -119,15 +121,21 @@ impl Data {
         let mut variables = Map::from_iter([("workflow".to_owned(), json!({ "id": self.0["jobId"], "input": input }))]);
         let report = draft.selected().and_then(|task| self.task(&task.pointer, &task.name));
         let report = report.filter(|report| report.text("state") != "pending");
+        let mut is_in_loop = false;
         if let Some(report) = report {
             variables.extend(["input", "output"].map(|key| (key.to_owned(), report[key].clone())));
+            let before = variables.len();
             self.add_loop_variables(draft, &mut variables, now_ms);
+            is_in_loop = variables.len() > before;
         }
         let names: Vec<String> = variables.keys().map(|name| format!("`${name}`")).collect();
         let subject = if report.is_some() { "the selected task" } else { "the workflow" };
         let expression = draft.request.expression.trim();
         html! {
-            p.hint { (text::message(&format!("`.` is the input of {subject}. Variables: {}.", names.join(", ")))) }
+            p.hint {
+                (text::message(&format!("`.` is the input of {subject}. Variables: {}.", names.join(", "))))
+                @if is_in_loop { " Loop variables have the first item." }
+            }
             @if !expression.is_empty() {
                 @match evaluate(expression, report.map_or(&input, |report| &report["input"]), &variables, now_ms) {
                     Ok(result) => (value("Result", &result)),
@@ -142,7 +150,7 @@ impl Data {
         let Some(workflow) = &draft.workflow else { return };
         let tasks = workflow.all_tasks().into_iter();
         for task in tasks.filter(|task| draft.request.selected.starts_with(&format!("{}/", task.pointer))) {
-            let fleet_workflow::dsl::task::TaskKind::For(each) = &task.kind else { continue };
+            let TaskKind::For(each) = &task.kind else { continue };
             let Some(report) = self.task(&task.pointer, &task.name) else { continue };
             if let Ok(items) = evaluate(&each.collection, &report["input"], variables, now_ms) {
                 variables.extend([(each.each.clone(), items[0].clone()), (each.at.clone(), json!(0))]);

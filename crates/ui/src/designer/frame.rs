@@ -25,7 +25,7 @@ pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Value
         div #failure.notice.faulted role="alert" hidden {}
         div #outcome role="status" {}
         // A browser changes the line endings of a text area, so the script restores them.
-        div #designer data-crlf[source.contains("\r\n")] data-job=(view.data) {
+        div #designer data-crlf[source.contains("\r\n")] data-job=(view.data) data-pointer=(view.selected) {
             section.sheet aria-labelledby="source-title" {
                 div.tools {
                     h2 #source-title { "Source" }

@@ -35,7 +35,7 @@ pub(super) struct Facts {
 #[serde(rename_all = "camelCase")]
 pub(super) struct View {
     source: String,
-    selected: String,
+    pub(super) selected: String,
     /// The first and last line of the selected task.
     lines: Option<[usize; 2]>,
     error_lines: Vec<u32>,
