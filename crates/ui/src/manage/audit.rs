@@ -39,7 +39,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         }),
         Column::new("Object", "object").wide(),
         Column::new("Who", "caller"),
-        Column::new("From", "source").wide(),
+        Column::new("From", "source").narrow().wide(),
         Column::state("Result", "outcome").cell(|entry| match entry.text("outcome") {
             "ok" => state::badge("ok"),
             error => html! { span.state.faulted title=(error) { span.phone { "failed" } span.wide { (state::word(error)) } } },

@@ -57,7 +57,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         Column::new("Name", "name").cell(|key| {
             html! { (text::name(key.text("name"))) @if key["kind"] != "key" { " " span.quiet.small { (key.text("kind")) } } }
         }),
-        Column::new("Id", "keyId").wide(),
+        Column::new("Id", "keyId").cell(|key| text::name(&text::short(key.text("keyId"), 8))).narrow().wide(),
         Column::new("Role", "role"),
         Column::new("Applies to", "appliesTo").wide(),
         Column::state("State", "state"),

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::fields::Fields;
 use crate::page::Page;
 use crate::pages::job::logs::{block, last_lines};
-use crate::pages::jobs;
+use crate::pages::{jobs, sites};
 use crate::parts::filter::{self, Filter};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
@@ -34,6 +34,9 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
             latest.extend_from_slice(visit.read("job list", input).await?.items("jobs"));
         }
     }
+    // The output of a job that was sent to another site is there.
+    let linked: Vec<&Value> = sites::all(&visit).into_iter().filter(|site| site["state"] == "alive").collect();
+    latest.retain(|job| linked.is_empty() || linked.iter().any(|site| site["name"] == job["site"]));
     let read = latest.len();
     let cards: Vec<Markup> =
         stream::iter(latest).map(|job| card(visit.clone(), job)).buffered(READS_AT_ONCE).collect().await;

@@ -85,7 +85,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         div.columns {
             div.stack { (parts::sheet("Latest times", recent(&visit, &schedule))) (latest) }
             div.stack {
-                @if state != "finished" { (next_times(&visit, next.items("ticks"), state == "paused")) }
+                @if state != "finished" { (next_times(&visit, &next, state == "paused")) }
                 (parts::sheet("Settings", settings(&visit, &schedule)))
             }
         }
@@ -130,16 +130,18 @@ fn recent(visit: &Visit, schedule: &Value) -> Markup {
     }
 }
 
-fn next_times(visit: &Visit, ticks: &[Value], is_paused: bool) -> Markup {
+fn next_times(visit: &Visit, preview: &Value, is_paused: bool) -> Markup {
+    let ticks = preview.items("ticks");
     let list = html! {
         ul.list {
             @for tick in ticks {
                 li {
-                    div { (text::name(tick.text("time"))) div.small.quiet { (text::name(tick.text("note"))) } }
+                    div { (words::clock_time(tick.text("time"))) div.small.quiet { (text::name(tick.text("note"))) } }
                     span.quiet { (time::relative(tick.time("at"), visit.now_ms())) }
                 }
             }
         }
+        p.hint { "Time zone: " (text::name(preview["zone"].as_str().unwrap_or("UTC"))) }
     };
     html! { @if !ticks.is_empty() { (parts::sheet(if is_paused { "Next times, if resumed" } else { "Next times" }, list)) } }
 }
@@ -155,7 +157,7 @@ fn settings(visit: &Visit, schedule: &Value) -> Markup {
             ("Cron", code("cron")),
             ("Events", code("on")),
             ("Input", code("input")),
-            ("Calendar", code("calendar")),
+            ("Calendar", html! { @if words::has_calendar(schedule) { (code("calendar")) } }),
             ("Queue", html! { @if !queue.is_empty() { a href=(visit.to("/queues").below(queue)) { (text::name(queue)) } } }),
             ("Priority", member("priority")),
             ("While a job runs", html! { (words::overlap(schedule.text("overlap"))) }),

@@ -32,8 +32,7 @@ pub(super) const ACTIONS: &[Action] = &[REMOVE, outbox::ABANDON];
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     visit.check("status")?;
     let all = sites::all(&visit);
-    let removed = visit.status().items("otherSites").iter().filter(|site| site["state"] == "removed");
-    let removed: Vec<&str> = removed.map(|site| site.text("name")).collect();
+    let removed = removed(&visit).await;
     let next_step = html! {
         p { "Make each plant or data centre a site. A site keeps working while it is disconnected from the others." }
         p { "Create a token for the new site, and join its machines with it:" }
@@ -47,16 +46,29 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&title, html! {}, html! {}))
         section.sites aria-label="Sites" { (overview::cards(&visit).await) }
-        @if !removed.is_empty() { p.quiet { "Removed: " (text::name(&removed.join(", "))) } }
+        @if !removed.is_empty() {
+            p.quiet {
+                "Removed:"
+                @for site in &removed { " " a href=(Address::new("/sites").below(site.text("name"))) { (text::name(site.text("name"))) } }
+            }
+        }
         @if all.len() == 1 && visit.may("token create") { (parts::sheet("Add a site", next_step)) }
     };
     Ok(Page::new("Sites", content).live(&["node"]))
+}
+
+/// The status omits these sites. Jobs may still wait for them.
+async fn removed(visit: &Visit) -> Vec<Value> {
+    let known = visit.glance("site list", json!({})).await;
+    known.items("sites").iter().filter(|site| site["state"] == "removed").cloned().collect()
 }
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     visit.check("status")?;
     let (name, status) = (visit.segment("name"), visit.status());
     let site = status.items("otherSites").iter().chain([&status["site"]]).find(|site| site["name"] == name);
+    let removed = if site.is_none() { removed(&visit).await } else { Vec::new() };
+    let site = site.or_else(|| removed.iter().find(|site| site["name"] == name));
     let site = site.ok_or_else(|| Error::new(ErrorKind::NotFound, format!("site `{name}` does not exist")))?;
     let (is_own, is_linked) = (site.flag("own"), matches!(site.text("state"), "alive" | "leaderless"));
     let shows_health = is_own && visit.query("tab") == "health";

@@ -36,8 +36,18 @@ pub(super) fn when(schedule: &Value) -> String {
     } else {
         "for events".to_owned()
     };
-    let has_calendar = schedule["calendar"].as_object().is_some_and(|parts| parts.keys().any(|key| key != "zone"));
-    text::capital(&words) + if has_calendar { ", within its calendar" } else { "" }
+    text::capital(&words) + if has_calendar(schedule) { ", within its calendar" } else { "" }
+}
+
+/// Whether a calendar excludes any times.
+pub(super) fn has_calendar(schedule: &Value) -> bool {
+    schedule["calendar"].as_object().is_some_and(|parts| parts.keys().any(|key| key != "zone"))
+}
+
+/// A time in RFC 3339 as the clocks of its own zone show it.
+pub(super) fn clock_time(time: &str) -> String {
+    let Ok(clock) = time.parse::<jiff::civil::DateTime>() else { return time.to_owned() };
+    clock.strftime(if clock.second() == 0 { "%a %-d %b %Y, %H:%M" } else { "%a %-d %b %Y, %H:%M:%S" }).to_string()
 }
 
 /// The common cron expressions; `None` for others.
@@ -138,6 +148,12 @@ mod tests {
         for other in ["*/7 * * * *", "*/0 * * * *", "30 0 9 * * *", "0 9 1 * MON", "0 9 * JAN *", "0 9 * * 5L", ""] {
             assert_eq!(cron(other), None, "{other}");
         }
+    }
+
+    #[test]
+    fn next_times_keep_the_zone_of_their_schedule() {
+        assert_eq!(clock_time("2026-12-28T09:00:00+01:00"), "Mon 28 Dec 2026, 09:00");
+        assert_eq!(clock_time("2027-01-01T19:03:07.857+00:00"), "Fri 1 Jan 2027, 19:03:07");
     }
 
     #[test]

@@ -33,7 +33,7 @@ pub(super) async fn jobs(visit: &Visit, site: &Value) -> Markup {
         Column::buttons(|job| {
             let fixed = [("job", job.text("jobId"))];
             // A recall needs the reply of a site that may have received the job.
-            match job.flag("accepted") || job["wish"].is_string() {
+            match job.flag("accepted") || job["wish"].is_string() || site["state"] == "removed" {
                 false => action::button_of("job_recall", visit, &fixed, Look::Small),
                 true if is_away => ABANDON.button(visit, &fixed, Look::Small),
                 true => html! {},
