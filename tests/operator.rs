@@ -14,6 +14,7 @@ mod keys;
 mod large;
 mod legacy;
 mod live;
+mod manage_pages;
 mod mcp;
 pub(crate) mod needs;
 mod nodes;

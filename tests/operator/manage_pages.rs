@@ -1,0 +1,209 @@
+//! The pages for queues, schedules, triggers, nodes and access work without JavaScript. `fleetctl` shows the results.
+
+use serde_json::json;
+
+use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::raw::{http_response, local_request, tcp};
+use crate::harness::tool::{Operator, send, text, until_api};
+use crate::harness::wait::until;
+
+const HELLO: &str = "examples/hello";
+
+/// A browser without scripts.
+struct Visitor {
+    port: u16,
+    cookie: String,
+}
+
+/// The text between the first `start` and the next `end`, without the entities of HTML.
+fn between(html: &str, start: &str, end: &str) -> Option<String> {
+    let found = html.split_once(start)?.1.split_once(end)?.0;
+    Some(found.replace("&quot;", "\"").replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&"))
+}
+
+/// The fields that a browser sends for the form in `page`.
+fn fields(page: &str) -> Vec<(String, String)> {
+    let form = page.split_once("<form class=\"ask\"").unwrap_or_else(|| panic!("no form in {page}")).1;
+    let field = |(at, _): (usize, &str)| {
+        let (tag, rest) = form[at..].split_once('>')?;
+        let value = match tag.split(' ').next()? {
+            "<input" if !tag.contains("checkbox") || tag.contains(" checked") => between(tag, " value=\"", "\"")?,
+            "<textarea" => between(rest, "\n", "</textarea>")?,
+            "<select" => {
+                let chosen = rest.split_once("</select>")?.0.split("<option").find(|tag| tag.contains(" selected"))?;
+                between(chosen, "value=\"", "\"")?
+            }
+            _ => return None,
+        };
+        Some((between(tag, " name=\"", "\"")?, value))
+    };
+    form.match_indices('<').filter_map(field).collect()
+}
+
+impl Visitor {
+    async fn signed_in(port: u16, name: &str, password: &str) -> Self {
+        let body = json!({ "username": name, "password": password }).to_string();
+        let token = text(&send(port, "POST", "/api/v1/auth/login", &[], &body).await.1["token"]);
+        Self { port, cookie: format!("fleet-session-{port}={token}") }
+    }
+
+    async fn request(&self, method: &str, path: &str, body: &str) -> (u16, String) {
+        let host = format!("127.0.0.1:{}", self.port);
+        let headers = [
+            ("Host", host.as_str()),
+            ("Cookie", self.cookie.as_str()),
+            ("Content-Type", "application/x-www-form-urlencoded"),
+        ];
+        let response = tcp(self.port, &local_request(method, path, &headers, body)).await.expect("it responds");
+        http_response(&response).expect("it is HTTP")
+    }
+
+    async fn page(&self, path: &str) -> String {
+        let (status, page) = self.request("GET", path, "").await;
+        assert_eq!(status, 200, "{path}: {page}");
+        page
+    }
+
+    /// Waits until the page at `path` has `wanted`.
+    async fn until_shown(&self, path: &str, wanted: &str) {
+        until(&format!("{path} to show `{wanted}`"), START_BOUND, || async {
+            let page = self.request("GET", path, "").await.1;
+            if page.contains(wanted) { Ok(()) } else { Err(page) }
+        })
+        .await;
+    }
+
+    /// Presses the first button for `action` on the page at `path`, and sends its form with the `entered` texts.
+    async fn try_press(&self, path: &str, action: &str, entered: &[(&str, &str)]) -> (u16, String) {
+        let start = format!("/ui/do/{action}?");
+        let page = self.page(path).await;
+        let query = between(&page, &start, "\"").unwrap_or_else(|| panic!("no button for {action} in {page}"));
+        let (address, encode) =
+            (start + &query, |text: &str| text.bytes().map(|byte| format!("%{byte:02X}")).collect::<Vec<_>>().concat());
+        let entered = entered.iter().map(|(name, value)| (format!("/{name}"), (*value).to_owned()));
+        let all = fields(&self.page(&address).await).into_iter().chain(entered);
+        let body: Vec<String> = all.map(|(name, value)| [name, encode(&value)].join("=")).collect();
+        self.request("POST", &address, &body.join("&")).await
+    }
+
+    async fn press(&self, path: &str, action: &str, entered: &[(&str, &str)]) -> String {
+        let (status, page) = self.try_press(path, action, entered).await;
+        assert!(matches!(status, 200 | 303), "{action}: {status} {page}");
+        page
+    }
+}
+
+fn secret_in(page: &str) -> String {
+    between(page, "data-copy=\"", "\"").unwrap_or_else(|| panic!("no secret in {page}"))
+}
+
+/// A development fleet with a deployed workflow.
+async fn start(name: &str) -> (Cluster, Operator, Visitor) {
+    let cluster = Cluster::start(name, 1, 4).await;
+    let (port, operator) = (cluster.nodes[0].http_port, Operator::at(cluster.nodes[0].endpoint()));
+    operator.until_accepted(&["workflow", "deploy", "docs/examples/hello.yaml"]).await;
+    until_api(port).await;
+    (cluster, operator, Visitor { port, cookie: String::new() })
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn forms_manage_a_queue_and_its_dead_letters() {
+    let (_cluster, operator, visitor) = start("op-page-queues").await;
+    let queue = async || operator.json(&["queue", "get", "orders"]).await;
+    let (status, page) = visitor.try_press("/queues", "queue_create", &[("name", "<b>")]).await;
+    assert!(status == 400 && page.contains("value=\"&lt;b&gt;\""), "the form keeps what was typed: {page}");
+    let rules =
+        [("name", "orders"), ("workflow", HELLO), ("concurrency", "2"), ("rateCount", "9"), ("ratePerMs", "1 min")];
+    visitor.press("/queues", "queue_create", &rules).await;
+    visitor.press("/queues/orders", "queue_set", &[("concurrency", ""), ("ttlMs", "1 s")]).await;
+    let rules = queue().await["rules"].take();
+    assert_eq!(json!([rules["concurrency"], rules["ratePerMs"], rules["ttlMs"]]), json!([null, 60_000, 1_000]));
+
+    visitor.press("/queues/orders", "queue_pause", &[]).await;
+    assert!(visitor.page("/queues").await.contains("queues, 1 paused"));
+    assert!(visitor.press("/queues/orders", "queue_add", &[("items", "- a: 1\n- a: 2")]).await.contains("2 jobs"));
+    visitor.until_shown("/dead-letters?queue=orders", "2 dead letters").await;
+    visitor.press("/dead-letters?queue=orders", "jobs_discard", &[("note", "too old")]).await;
+    assert!(visitor.page("/dead-letters").await.contains("No dead letters"));
+    visitor.press("/queues/orders", "queue_resume", &[]).await;
+    assert_eq!(queue().await["paused"], false);
+    visitor.press("/queues/orders", "queue_delete", &[]).await;
+    assert_eq!(operator.run(&["queue", "get", "orders"]).await.code, Some(3));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn forms_manage_schedules_triggers_and_nodes() {
+    let (cluster, operator, visitor) = start("op-page-schedules").await;
+    let (path, schedule) = ("/schedules/a%2Fb", async || operator.json(&["schedule", "get", "a/b"]).await);
+    let settings = [("name", "a/b"), ("cron", "0 9 * * MON-FRI"), ("endsAt", "2999-01-01T00:00"), ("maxRuns", "9")];
+    visitor.press("/workflows/examples/hello", "schedule_create", &settings).await;
+    assert!(visitor.page(path).await.contains("Monday to Friday at 09:00 (UTC)"));
+    visitor.press("/schedules", "schedule_set", &[("everyMs", "2 h"), ("endsAt", "")]).await;
+    let changed = schedule().await;
+    assert_eq!(
+        json!(["cron", "everyMs", "endsAt", "maxRuns"].map(|key| &changed[key])),
+        json!([null, 7_200_000, null, 9])
+    );
+    visitor.press(path, "schedule_trigger", &[]).await;
+    visitor.press(path, "schedule_pause", &[]).await;
+    assert_eq!(schedule().await["paused"], true);
+    assert_eq!(operator.json(&["job", "list", "--schedule", "a/b"]).await["jobs"].as_array().map(Vec::len), Some(1));
+    visitor.press(path, "schedule_delete", &[]).await;
+    assert_eq!(visitor.request("GET", path, "").await.0, 404);
+
+    let call = async |secret: &str| send(visitor.port, "POST", "/hooks/in", &[("X-API-Key", secret)], "{}").await.0;
+    let webhook = [("name", "in"), ("workflow", HELLO), ("auth", "\"header\"")];
+    let first = secret_in(&visitor.press("/triggers", "webhook_create", &webhook).await);
+    assert_eq!(call(&first).await, 202);
+    assert!(!visitor.page("/triggers/in").await.contains(&first), "the secret is shown once");
+    let second = secret_in(&visitor.press("/triggers/in", "webhook_secret", &[]).await);
+    visitor.press("/triggers/in", "webhook_set", &[("methods", "POST\nPUT")]).await;
+    assert_eq!([call(&first).await, call(&second).await], [401, 202]);
+    visitor.press("/triggers/in", "trigger_disable", &[]).await;
+    let trigger = operator.json(&["trigger", "get", "in"]).await;
+    assert_eq!((&trigger["enabled"], &trigger["webhook"]["methods"]), (&json!(false), &json!(["POST", "PUT"])));
+
+    let node = format!("/nodes/{}", cluster.nodes[0].name);
+    visitor.press("/nodes", "node_drain", &[]).await;
+    visitor.until_shown(&node, "The node is drained").await;
+    assert_eq!(operator.json(&["node", "list"]).await["nodes"][0]["state"], "draining");
+    visitor.press(&node, "node_resume", &[]).await;
+    visitor.until_shown(&node, "node_drain").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn viewer_sees_no_buttons_and_is_refused() {
+    let cluster = Cluster::start_secured("op-page-access", 1, 4).await;
+    let port = cluster.nodes[0].http_port;
+    let operator = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
+    let password = text(&operator.json(&["user", "create", "root", "--role", "admin"]).await["password"]);
+    operator.must(&["schedule", "create", "daily", "docs/examples/hello.yaml", "--every", "24h"]).await;
+    operator.must(&["trigger", "create", "in", "--webhook", "--auth", "header"]).await;
+    until_api(port).await;
+    let admin = Visitor::signed_in(port, "root", &password).await;
+    let key = secret_in(&admin.press("/keys", "key_create", &[("name", "report"), ("role", "viewer")]).await);
+    assert_eq!(operator.with_key(&key).json(&["whoami"]).await["role"], "viewer");
+    assert!(!admin.page("/keys").await.contains(&key), "the key is shown once");
+    let password = secret_in(&admin.press("/users", "user_create", &[("name", "ann"), ("role", "viewer")]).await);
+    admin.until_shown("/audit?entries-q=key.create", "root").await;
+    assert!(admin.press("/audit", "audit_verify", &[]).await.contains("No entry was changed"));
+
+    let (viewer, node) = (Visitor::signed_in(port, "ann", &password).await, &cluster.nodes[0].name);
+    let pages = format!(
+        "/queues /queues/default /dead-letters /schedules /schedules/daily /triggers /triggers/in /nodes /nodes/{node} \
+         /sites /sites/default /logs /users"
+    );
+    for path in pages.split(' ') {
+        assert!(!viewer.page(path).await.contains("/ui/do/"), "{path} has a button");
+    }
+    for path in ["/keys", "/audit", "/ui/do/queue_create"] {
+        assert_eq!(viewer.request("GET", path, "").await.0, 403, "{path}");
+    }
+    let token = between(&viewer.page("/settings").await, "data-token=\"", "\"").expect("a session has a token");
+    let (status, page) =
+        viewer.request("POST", "/ui/do/queue_pause?queue=default", &format!("x-csrf-token={token}")).await;
+    assert!(status == 403 && page.contains("queue.control"), "the role is the reason: {page}");
+    assert_eq!(operator.json(&["queue", "get", "default"]).await["paused"], false);
+    viewer.press("/settings", "logout", &[]).await;
+    assert_ne!(viewer.request("GET", "/settings", "").await.0, 200);
+}
