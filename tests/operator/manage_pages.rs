@@ -21,6 +21,13 @@ fn between(html: &str, start: &str, end: &str) -> Option<String> {
     Some(found.replace("&quot;", "\"").replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&"))
 }
 
+fn encoded(text: &str) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+    text.bytes()
+        .map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") })
+        .collect()
+}
+
 /// The fields that a browser sends for the form in `page`.
 fn fields(page: &str) -> Vec<(String, String)> {
     let form = page.split_once("<form class=\"ask\"").unwrap_or_else(|| panic!("no form in {page}")).1;
@@ -78,11 +85,10 @@ impl Visitor {
         let start = format!("/ui/do/{action}?");
         let page = self.page(path).await;
         let query = between(&page, &start, "\"").unwrap_or_else(|| panic!("no button for {action} in {page}"));
-        let (address, encode) =
-            (start + &query, |text: &str| text.bytes().map(|byte| format!("%{byte:02X}")).collect::<Vec<_>>().concat());
+        let address = start + &query;
         let entered = entered.iter().map(|(name, value)| (format!("/{name}"), (*value).to_owned()));
         let all = fields(&self.page(&address).await).into_iter().chain(entered);
-        let body: Vec<String> = all.map(|(name, value)| [name, encode(&value)].join("=")).collect();
+        let body: Vec<String> = all.map(|(name, value)| [name, encoded(&value)].join("=")).collect();
         self.request("POST", &address, &body.join("&")).await
     }
 
