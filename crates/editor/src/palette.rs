@@ -51,7 +51,7 @@ const EXAMPLES: [(&str, &str, &str, &str); 21] = [
     ("do", "group", "Group tasks", "do:\n  - step:\n      set:\n        done: true"),
     ("emit", "publish", "Publish an event",
         "emit:\n  event:\n    with:\n      source: https://example.com/\n      type: com.example.done"),
-    ("fork", "parallel", "Run branches at the same time",
+    ("fork", "parallel", "Run parallel branches",
         "fork:\n  branches:\n    - left:\n        set:\n          side: left\n    \
          - right:\n        set:\n          side: right"),
     ("listen", "receive", "Wait for an event", "listen:\n  to:\n    one:\n      with:\n        type: com.example.done"),

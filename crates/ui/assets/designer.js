@@ -113,10 +113,13 @@ function travel(from, to) {
   textChanged();
 }
 
+let redrawTimer = 0;
+
+// Some input methods send one event for each line of a text, so the slow steps run once after all of them.
 function textChanged() {
   unsent.clear();
-  drawGutter();
-  save();
+  clearTimeout(redrawTimer);
+  redrawTimer = setTimeout(() => (drawGutter(), save()));
   refreshSoon(true);
 }
 
