@@ -43,7 +43,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let shown = cards.iter().filter(|card| !card.0.is_empty()).count();
     let title =
         if shown == 0 { "No recent output".to_owned() } else { format!("Output of {}", text::count(shown, "job")) };
-    let details = html! { @if read > 0 { span.quiet { "among the latest " (read) " that run or have failed" } } };
+    let details = html! { @if read > 0 { span.quiet { "Searched: the latest " (text::count(read, "running or failed job")) } } };
     let filters = [
         Filter::Text("find", "Search the output"),
         Filter::Text("workflow", "namespace/workflow"),
