@@ -43,7 +43,7 @@ async fn run<'a>(script: &str, nodes: impl IntoIterator<Item = &'a TestNode>, fa
 
 /// Runs `script` on a new development fleet of `nodes` nodes. The script may write files for the workflow viewer and the form
 /// renderer to the directory `documents`.
-async fn run_on_fleet(script: &str, nodes: usize) {
+async fn run_on_fleet(script: &str, nodes: usize, mut facts: Value) {
     if !has_browser() {
         return;
     }
@@ -55,7 +55,8 @@ async fn run_on_fleet(script: &str, nodes: usize) {
     for _ in 0..nodes {
         cluster.add_node(&["--config", &config]).await;
     }
-    run(script, &cluster.nodes, json!({ "documents": documents })).await;
+    facts["documents"] = json!(documents);
+    run(script, &cluster.nodes, facts).await;
 }
 
 /// Waits until the node at `index` is connected to the only other site.
@@ -84,17 +85,22 @@ async fn empty_fleet_leads_to_a_first_job() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn operator_reruns_approves_reschedules_and_drains() {
-    run_on_fleet("operator", 2).await;
+    run_on_fleet("operator", 2, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pages_of_a_busy_fleet_fit_and_are_accessible() {
-    run_on_fleet("busy", 2).await;
+async fn pages_about_work_fit_and_are_accessible() {
+    run_on_fleet("busy", 2, json!({ "half": "work" })).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pages_for_management_fit_and_are_accessible() {
+    run_on_fleet("busy", 2, json!({ "half": "management" })).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pages_with_failures_fit_and_are_accessible() {
-    run_on_fleet("failed", 1).await;
+    run_on_fleet("failed", 1, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -116,17 +122,17 @@ async fn disconnected_site_is_shown_from_both_sides() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn user_text_never_becomes_markup() {
-    run_on_fleet("user-text", 1).await;
+    run_on_fleet("user-text", 1, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pages_work_by_keyboard_and_without_scripts() {
-    run_on_fleet("basics", 1).await;
+    run_on_fleet("basics", 1, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn job_page_keeps_attempts_and_stays_small() {
-    run_on_fleet("history", 1).await;
+    run_on_fleet("history", 1, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -142,5 +148,5 @@ async fn password_and_link_lead_to_working_forms() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn designer_creates_runs_and_deploys_a_workflow() {
-    run_on_fleet("designer", 1).await;
+    run_on_fleet("designer", 1, json!({})).await;
 }

@@ -43,7 +43,7 @@ await scenario('keys', {}, async person => {
 
 await scenario('pages and forms without scripts', { view: views[1], javaScriptEnabled: false }, async person => {
   const hasHeading = () => person.page.getByRole('heading', { level: 1 }).waitFor();
-  await visitAll(person, {}, hasHeading, () => false);
+  await visitAll(person, { wants: () => false }, hasHeading);
 
   await person.goTo('Workflows');
   await person.click('link', /greet/);

@@ -1,9 +1,9 @@
-// All pages and forms of a fleet with work of every kind.
+// All pages and forms of a fleet with work of every kind. They are too many for one test, so each run has one half.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Api, facts, finish, scenario, until } from './harness.mjs';
-import { tour } from './tour.mjs';
+import { MANAGEMENT, WORK, tour } from './tour.mjs';
 import { child, greet, list, payment, shell, workflow } from './workflows.mjs';
 
 const shipping = workflow('shipping', {
@@ -48,7 +48,10 @@ const named = {
   renderer: '/ui/form?schemaName=payment',
   parts: '/ui/parts',
 };
-const expected = ['job-logs', 'job-children', 'workflow-versions', 'approval', 'queue', 'schedule', 'trigger', 'node', 'site', 'form-job_cancel'];
-await scenario('tour of a busy fleet', {}, person => tour(person, 'busy', { named, expected, withForms: true, audits: () => true }));
+const halves = {
+  work: { sections: WORK, named, expected: ['job-logs', 'job-children', 'workflow-versions', 'approval', 'form-job_cancel'] },
+  management: { sections: MANAGEMENT, expected: ['queue', 'schedule', 'trigger', 'node', 'site', 'form-schedule_set'] },
+};
+await scenario(`tour of a busy fleet: ${facts.half}`, {}, person => tour(person, 'busy', { ...halves[facts.half], withForms: true, audits: () => true }));
 await api.post(`/jobs/${running}/cancel`);
 await finish();

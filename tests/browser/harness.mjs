@@ -33,8 +33,8 @@ const ALL_VIEWS = [view(1440, 900, 'light'), view(360, 740, 'dark'), view(360, 7
 export const views = ALL_VIEWS.slice(0, ['ci', 'long'].includes(process.env.FLEET_TEST_SIZE) ? 4 : 2);
 
 /** Calls `check` until it returns a true value without throwing, and returns that value. */
-export async function until(what, check) {
-  const deadline = Date.now() + WAIT_MS;
+export async function until(what, check, limitMs = WAIT_MS) {
+  const deadline = Date.now() + limitMs;
   for (;;) {
     let state;
     try {
@@ -42,7 +42,7 @@ export async function until(what, check) {
     } catch (error) {
       state = error.message;
     }
-    assert(Date.now() < deadline, `waited ${WAIT_MS} ms for ${what}; last state: ${state}`);
+    assert(Date.now() < deadline, `waited ${limitMs} ms for ${what}; last state: ${state}`);
     await pause(POLL_MS);
   }
 }
@@ -227,7 +227,9 @@ let browser;
 let running = 'the preparation';
 
 function launch() {
-  const executablePath = process.env.PATH.split(delimiter).map(folder => join(folder, 'chromium')).find(existsSync);
+  // The headless shell is Chromium without its own user interface, and needs less processor time.
+  const places = name => process.env.PATH.split(delimiter).map(folder => join(folder, name));
+  const executablePath = ['chromium-headless-shell', 'chromium'].flatMap(places).find(existsSync);
   // No name is resolved, so neither a page nor Chromium reaches another machine.
   const args = ['--disable-gpu', '--disable-quic', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'];
   return chromium.launch({ executablePath, args });

@@ -6,6 +6,8 @@ import { inspect } from './tour.mjs';
 import { list, order, raise, shell, soldOut, workflow } from './workflows.mjs';
 
 const ITERATIONS = 1_500;
+/** Each iteration waits for the disk. */
+const LONG_JOB_MS = 120_000;
 const PAGE_BYTES_MAX = 200_000;
 const ELEMENTS_MAX = 3_000;
 
@@ -70,7 +72,7 @@ await scenario('many jobs are run again at once', {}, async person => {
 });
 
 await scenario('a very long history gives small pages', {}, async person => {
-  await api.untilState(long, 'completed');
+  await until('the long job', async () => (await api.get(`/jobs/${long}`)).state === 'completed', LONG_JOB_MS);
   const { records } = await api.get(`/jobs/${long}/journal?recordsOnly=true`);
   assert(records.length >= ITERATIONS, `${records.length} records`);
   const task = new URLSearchParams({ task: (await api.get(`/jobs/${long}`)).tasks.find(task => task.name === 'announce').task });

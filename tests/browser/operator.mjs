@@ -12,6 +12,8 @@ await api.deploy(greet, nightly, payment);
 await inEachView('find a failure and run it again from the failed task', async person => {
   const folder = temporaryFolder();
   const failed = await api.run('shop/nightly-invoices', 'failed', { input: { folder } });
+  const exported = () => readFileSync(join(folder, 'exports'), 'utf8');
+  const before = exported();
   await api.run('shop/greet', 'completed');
   await person.open('/');
   const row = person.find('row', /shop\/nightly-invoices/);
@@ -27,7 +29,7 @@ await inEachView('find a failure and run it again from the failed task', async p
   await person.seesState('completed');
   assert.equal(person.clicks, 2, 'run it again');
   assert.equal((await api.get(new URL(person.page.url()).pathname)).retryOf, failed);
-  assert.equal(readFileSync(join(folder, 'exports'), 'utf8'), '12 invoices\n', 'the earlier step is not repeated');
+  assert.equal(exported(), before, 'the earlier step is not repeated');
 });
 
 await inEachView('decide an approval with a form', async person => {

@@ -3,29 +3,32 @@
 import assert from 'node:assert/strict';
 import { views } from './harness.mjs';
 
-const SECTIONS = 'jobs workflows approvals designer schedules triggers queues dead-letters nodes sites audit logs keys users settings';
-/** The pages that exist in every state, by name. */
-const FIXED = { overview: '/', ...Object.fromEntries(SECTIONS.split(' ').map(section => [section, `/${section}`])) };
+/** The sections, in two halves. Each has a page that exists in every state. */
+export const WORK = ['overview', 'jobs', 'workflows', 'approvals', 'designer'];
+export const MANAGEMENT = ['schedules', 'triggers', 'queues', 'dead-letters', 'nodes', 'sites', 'audit', 'logs', 'keys', 'users', 'settings'];
 const PAGES_MAX = 150;
 
-/** The kind of the page at `address`, such as `jobs`, `job-logs` or `form-job_cancel`. Nothing for downloads and other routes. */
-function kindOf(address) {
+/** The kind of the page at `address`, such as `jobs`, `job-logs` or `form-job_cancel`. Nothing for downloads and other sections. */
+function kindOf(address, sections) {
   const [section, ...rest] = address.pathname.split('/').slice(1);
-  if (address.searchParams.has('export') || address.searchParams.has('download')) return null;
+  if (address.searchParams.has('export')) return null;
   if (section === 'ui') return rest[0] === 'do' ? `form-${rest[1]}` : null;
-  if (!(section in FIXED)) return null;
+  if (!sections.includes(section)) return null;
   return [rest.length ? section.replace(/s$/, '') : section, address.searchParams.get('tab')].filter(Boolean).join('-');
 }
 
-/** Opens the fixed and `named` pages, and one of each further kind that they link to. Calls `check(name)` on each; returns the names. */
-export async function visitAll(person, named, check, wants = () => true) {
-  const pages = new Map(Object.entries({ ...FIXED, ...named }));
+/**
+ * Opens the `sections` and the `named` pages, and one page of each further kind that they link to and that it `wants`.
+ * Calls `check(name)` on each, and returns the names.
+ */
+export async function visitAll(person, { sections = [...WORK, ...MANAGEMENT], named = {}, wants = () => true }, check) {
+  const pages = new Map([...sections.map(section => [section, section === 'overview' ? '/' : `/${section}`]), ...Object.entries(named)]);
   for (const [name, path] of pages) {
     assert(pages.size <= PAGES_MAX, `too many kinds of pages: ${[...pages.keys()]}`);
     await person.open(path);
     const links = await person.page.evaluate(() => [...document.querySelectorAll('main a[href]')].map(link => link.getAttribute('href')));
     for (const address of links.map(link => new URL(link, person.page.url())).filter(address => address.origin === person.url)) {
-      const kind = kindOf(address);
+      const kind = kindOf(address, sections);
       if (kind && !pages.has(kind) && wants(kind)) pages.set(kind, address.pathname + address.search);
     }
     await check(name);
@@ -48,9 +51,9 @@ export async function inspect(person, name, isAudited) {
   }
 }
 
-/** Inspects all pages. `audits(name)` selects those for axe-core. Forms do not depend on the state, so one tour `withForms` is enough. */
-export async function tour(person, state, { named = {}, audits, withForms = false, expected = [] }) {
+/** Inspects all pages. `audits(name)` selects those for axe-core. Forms do not depend on the state, so one state has them. */
+export async function tour(person, state, { sections, named, audits, withForms = false, expected = [] }) {
   const check = name => inspect(person, `${state}-${name}`, audits(name));
-  const names = await visitAll(person, named, check, kind => withForms || !kind.startsWith('form-'));
+  const names = await visitAll(person, { sections, named, wants: kind => withForms || !kind.startsWith('form-') }, check);
   assert.deepEqual(expected.filter(name => !names.includes(name)), [], `no page links to these; found: ${names}`);
 }

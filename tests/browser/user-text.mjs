@@ -58,13 +58,14 @@ const resolved = await submit({ queue: 'texts', reference: 'resolved' });
 await until('the end of a job', async () => (await api.get(`/jobs/${resolved}`)).endedAt);
 await withLongest(note => api.post('/jobs/changes', { action: 'resolve', jobs: [resolved], note }));
 
-/** Checks the current page at both widths. */
-async function check(person) {
+/** Checks the current page at both widths. Saves screenshots if it has a `name`. */
+async function check(person, name) {
   const injected = await person.page.evaluate(() => [...document.querySelectorAll('[data-injected], [onerror]')].map(element => element.outerHTML));
   if (injected.length) person.note(`text became markup: ${injected[0]}`);
   for (const view of views.slice(0, 2).sort(view => (view.width === person.view.width ? -1 : 1))) {
-    await person.switchTo({ ...view, theme: 'light' });
+    await person.switchTo(view);
     await person.checkOverflow();
+    if (name) await person.screenshot(`text-${name}`);
   }
 }
 
@@ -110,11 +111,10 @@ await scenario('all pages and filters with such text', {}, async person => {
     'designer-workflow': `/designer?workflow=shop/failing&job=${failed}`,
   };
   const withText = ['overview', 'jobs', 'approvals', 'approval', 'job', 'job-logs', 'job-data', 'workflow', 'workflow-source', 'schedule'];
-  const names = await visitAll(person, named, async name => {
-    await check(person);
+  const names = await visitAll(person, { named }, async name => {
+    await check(person, (name in named || name === 'overview') && name);
     if (name.startsWith('form-')) return forms.set(name, person.page.url().replace(person.url, ''));
     if (withText.includes(name)) assert((await person.page.getByRole('main').textContent()).includes('data-injected'), `${name} shows the text`);
-    if (name in named || name === 'overview') await person.screenshot(`text-${name}`);
     const filters = person.page.locator('main form:not([method=post]):has(input[type=search][name])');
     if (!(await filters.count())) return;
     await sendFilled(person, filters.first(), LONG);
@@ -136,7 +136,7 @@ await scenario('all forms with such text', {}, async person => {
     await person.open(path + text);
     await check(person);
   }
-  // The audit log and the logs have recorded these requests.
-  await visitAll(person, {}, () => check(person), () => false);
+  // Lists, the audit log and the logs show what these requests have left.
+  await visitAll(person, { wants: () => false }, () => check(person));
 });
 await finish();
