@@ -213,3 +213,44 @@ async fn viewer_sees_no_buttons_and_is_refused() {
     viewer.press("/settings", "logout", &[]).await;
     assert_ne!(viewer.request("GET", "/settings", "").await.0, 200);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn link_cannot_make_a_button_do_more_than_it_says() {
+    let (_cluster, operator, visitor) = start("op-pages-links").await;
+    operator.json(&["user", "create", "ann", "--role", "viewer"]).await;
+    let toast = |done: &str| format!("/jobs?done={}", encoded(done));
+    assert!(visitor.page(&toast("user_disable?user=ann")).await.contains("Undo"));
+    assert!(!visitor.page(&toast("user_disable?user=ann&role=admin")).await.contains("Undo"));
+    for (address, status) in [
+        ("user_enable?user=ann&role=admin", 400),
+        ("user_disable?user=bob&user=ann", 400),
+        ("example?file=do", 400),
+        ("user_disable?user=ann&site=plant", 409),
+    ] {
+        assert_eq!(visitor.request("POST", &format!("/ui/do/{address}"), "").await.0, status, "{address}");
+    }
+    let user = operator.json(&["user", "list"]).await["users"][0].take();
+    assert_eq!((&user["role"], &user["disabled"]), (&json!("viewer"), &json!(false)));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn form_changes_only_what_its_visitor_changed() {
+    let (_cluster, operator, visitor) = start("op-pages-changes").await;
+    visitor
+        .press("/schedules", "schedule_create", &[("name", "daily"), ("workflow", HELLO), ("cron", "0 9 * * *")])
+        .await;
+    let address = "/ui/do/schedule_set?schedule=daily";
+    let earlier = fields(&visitor.page(address).await);
+    operator.must(&["schedule", "set", "daily", "--cron", "0 10 * * *"]).await;
+    let body: String = earlier.iter().map(|(name, value)| format!("{name}={}&", encoded(value))).collect();
+    assert_eq!(visitor.request("POST", address, &(body + "/priority=3")).await.0, 303);
+    let schedule = operator.json(&["schedule", "get", "daily"]).await;
+    assert_eq!((&schedule["cron"], &schedule["priority"]), (&json!("0 10 * * *"), &json!(3)));
+    let (status, page) = visitor.try_press("/schedules", "schedule_set", &[("cron", "")]).await;
+    assert!(status == 400 && page.contains("cannot be emptied"), "{status} {page}");
+
+    operator.json(&["user", "create", "ann", "--role", "viewer", "--namespace", "finance"]).await;
+    visitor.press("/users", "user_set", &[("scope/queues", "orders")]).await;
+    let scope = operator.json(&["user", "list"]).await["users"][0]["scope"].take();
+    assert_eq!((&scope["namespaces"], &scope["queues"]), (&json!(["finance"]), &json!(["orders"])));
+}

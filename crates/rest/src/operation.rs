@@ -19,7 +19,7 @@ use crate::input::check_names;
 const SITE: &str = "site";
 
 /// The beginnings of the names of operations that no command of `fleetctl` has.
-const WITHOUT_COMMAND: [&str; 4] = ["login", "logout", "lease", "job wait"];
+const WITHOUT_COMMAND: [&str; 5] = ["login", "logout", "lease", "job wait", "job change"];
 
 /// The HTTP method of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,9 +48,9 @@ pub struct Operation {
     /// The HTTP method.
     pub(crate) verb: Verb,
     /// The path below the prefix, with names in braces.
-    pub(crate) path: &'static str,
+    pub path: &'static str,
     /// One sentence for the documentation.
-    pub summary: &'static str,
+    pub(crate) summary: &'static str,
     /// The JSON Schema of the input, without references.
     pub input: Value,
     /// Returns the JSON Schema of the output.

@@ -32,14 +32,21 @@ function fail(message) {
 
 const draftKey = () => `designer:${new URL(location).searchParams.get('workflow') ?? ''}`;
 
+let lastDraft = '';
+
 function save() {
   const isChanged = source.value !== original;
   const [input, samples] = [byId('input').value, byId('samples').value];
   const texts = isChanged ? { source: source.value, original, drawn } : {};
   let note = isChanged ? 'Draft, saved in this browser' : '';
   try {
-    if (isChanged || input || samples) localStorage.setItem(draftKey(), JSON.stringify({ ...texts, input, samples }));
-    else localStorage.removeItem(draftKey());
+    const draft = isChanged || input || samples ? JSON.stringify({ ...texts, input, samples }) : '';
+    // Only a change in this tab replaces what another tab has saved.
+    if (draft !== lastDraft) {
+      if (draft) localStorage.setItem(draftKey(), draft);
+      else localStorage.removeItem(draftKey());
+    }
+    lastDraft = draft;
   } catch {
     note &&= 'This browser cannot save the draft';
   }
@@ -338,6 +345,7 @@ document.addEventListener('visibilitychange', () => document.hidden || enqueue(e
 // Start
 
 const draft = loadDraft();
+if (Object.keys(draft).length) lastDraft = JSON.stringify(draft);
 for (const id of ['input', 'samples']) byId(id).value = draft[id] ?? '';
 if (draft.source !== undefined) {
   source.value = draft.source;

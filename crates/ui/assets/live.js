@@ -15,7 +15,8 @@ function on(type, selector, handle) {
 // Siblings with different keys are never turned into each other. So a selected row stays with its job.
 function keyOf(node) {
   const attribute = name => node.getAttribute?.(name) ?? '';
-  return `${node.nodeName} ${attribute('id') || attribute('data-row').split('?')[0] || attribute('name') || attribute('action')}`;
+  const kind = /^(DIV|SECTION)$/.test(node.nodeName) ? node.classList[0] : '';
+  return `${node.nodeName} ${kind} ${attribute('id') || attribute('data-row').split('?')[0] || attribute('name') || attribute('action')}`;
 }
 
 // Makes `old` equal to `fresh`. Keeps what the visitor has changed, and the attributes of elements with `data-keep`.
@@ -55,19 +56,24 @@ async function fetchPage(address) {
   if (new URL(response.url).pathname.startsWith('/auth/')) location.reload();
   const page = new DOMParser().parseFromString(await response.text(), 'text/html');
   if (!$('#content', page)) throw new Error(`status ${response.status}`);
+  // A failure that will pass, such as the election of a leader.
+  page.isDelayed = response.status === 429 || response.status >= 500;
   return page;
 }
 
 const live = { stream: null, source: '', timer: 0, reading: 0, isStale: false, notBefore: 0 };
 
 // Shows the current state of this page, or the page at `address`.
-async function update(address = location.href) {
+async function update(address) {
   const [began, number] = [performance.now(), ++live.reading];
   clearTimeout(live.timer);
   Object.assign(live, { timer: 0, isStale: false, notBefore: Infinity });
-  const page = await fetchPage(address).catch(() => null);
+  const read = await fetchPage(address ?? location.href).catch(() => null);
   if (number !== live.reading) return true;
-  $('#offline')?.toggleAttribute('hidden', !!page);
+  // An error page must not replace a form that the visitor is filling in.
+  const page = read?.isDelayed && !address && !$('#content > [role=alert]') ? null : read;
+  const reason = (read && $('[role=alert] strong', read)?.textContent) || 'This node does not respond';
+  Object.assign($('#offline'), { hidden: !!page, textContent: page ? '' : `${reason}. The page shows its last known state.` });
   if (page) {
     const tails = $$('[data-tail]').filter(log => log.scrollHeight - log.scrollTop - log.clientHeight > 40);
     localize(page);
@@ -84,7 +90,7 @@ async function update(address = location.href) {
 
 function updateIn(delay) {
   clearTimeout(live.timer);
-  live.timer = setTimeout(update, Math.max(delay, live.notBefore - performance.now()));
+  live.timer = setTimeout(() => update(), Math.max(delay, live.notBefore - performance.now()));
 }
 
 function changed() {
@@ -118,7 +124,7 @@ function localize(page) {
 async function stay(address) {
   history.pushState(null, '', address);
   $('#content').ariaBusy = 'true';
-  if (!(await update())) location.reload();
+  if (!(await update(address))) location.reload();
   document.dispatchEvent(new Event('fleet:moved'));
 }
 

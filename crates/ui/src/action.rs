@@ -9,6 +9,8 @@ mod input;
 use std::sync::LazyLock;
 
 use axum::routing::get;
+use fleet_core::{Error, ErrorKind};
+use fleet_rest::Operation;
 use maud::{Markup, html};
 use serde_json::{Map, Value};
 
@@ -38,6 +40,9 @@ pub(crate) struct Action {
     pub(crate) title: &'static str,
     /// The toast, such as `The queue is paused`.
     pub(crate) done: &'static str,
+    /// The members that its address may fix, besides those in the path of the operation. All others are refused, so a link
+    /// from elsewhere cannot make a button do more than it says.
+    pub(crate) fixable: &'static [&'static str],
     /// The members of the input that the form asks for, unless they are fixed.
     pub(crate) fields: &'static [&'static str],
     /// Further ones under "More settings".
@@ -46,13 +51,19 @@ pub(crate) struct Action {
     /// further members that the form requires.
     pub(crate) keywords: fn() -> Value,
     pub(crate) reversal: Reversal,
-    /// An operation that takes the same fixed input, and the current values of the fields in its output. Only changed values are
-    /// then sent; an emptied field is `null` for `prepare`.
-    pub(crate) current: Option<(&'static str, fn(Value) -> Value)>,
+    /// An operation that reads the object, and a function that finds the values of the fields in its output. Only changed values
+    /// are then sent. An emptied field is `null`; it is refused unless `prepare` replaces or removes it.
+    pub(crate) current: Option<(&'static str, Current)>,
     /// Changes the input before it is sent.
     pub(crate) prepare: fn(&mut Map<String, Value>),
     pub(crate) then: Then,
 }
+
+/// Receives the output of an operation, and the fixed input of an action.
+type Current = fn(Value, &Value) -> Value;
+
+/// Operations without a parameter for the site that have the same effect whichever site is selected.
+const FOR_ANY_SITE: [&str; 6] = ["submit", "workflow delete", "site remove", "job recall", "outbox abandon", "logout"];
 
 /// Whether an action can be taken back.
 #[derive(Clone, Copy)]
@@ -100,6 +111,7 @@ impl Action {
             label,
             title,
             done,
+            fixable: &[],
             fields: &[],
             more_fields: &[],
             keywords: || Value::Null,
@@ -108,6 +120,16 @@ impl Action {
             prepare: |_| {},
             then: Then::Back,
         }
+    }
+
+    /// Whether the visitor may use it at the selected site.
+    fn check(&self, visit: &Visit) -> Result<(), Error> {
+        let is_possible = Operation::named(self.operation)?.is_for_sites() || FOR_ANY_SITE.contains(&self.operation);
+        if visit.is_elsewhere() && !is_possible {
+            let error = Error::new(ErrorKind::FailedPrecondition, "only the nodes of the selected site can do this");
+            return Err(error.with_next_step("Open the web UI of one of them."));
+        }
+        visit.check(self.operation)
     }
 
     /// A button for the object that `fixed` names; nothing if the visitor may not use it.
@@ -134,7 +156,7 @@ impl Action {
             Look::Small => "button small",
         };
         html! {
-            @if !visit.may(self.operation) {
+            @if self.check(visit).is_err() {
             } @else if asks {
                 a class=(class) href=(address) data-dialog { (label) }
             } @else {
@@ -173,20 +195,18 @@ pub(crate) fn toast(visit: &Visit) -> Markup {
     let done = Address::new(visit.done());
     let Some(action) = find(done.path()) else { return html! {} };
     let fixed = fixed(&done);
-    let undo = match action.reversal {
-        Reversal::Undo(id) => find(id).map(|undo| undo.labelled(visit, "Undo", &fixed, Look::Small)),
-        _ => None,
-    };
-    // The toast names the object that its button changes.
-    let object = fixed.first().filter(|_| undo.is_some());
-    let message = html! { (action.done) @if let Some((_, name)) = object { ": " (text::name(name)) } };
-    notice::toast(message, undo.unwrap_or_default())
+    // Anybody can write this address. So the toast names all that its button changes.
+    match (action.reversal, &fixed[..]) {
+        (Reversal::Undo(undo), [(_, object)]) => {
+            let button = find(undo).map(|undo| undo.labelled(visit, "Undo", &fixed, Look::Small));
+            notice::toast(html! { (action.done) ": " (text::name(object)) }, button.unwrap_or_default())
+        }
+        _ => notice::toast(html! { (action.done) }, html! {}),
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use fleet_rest::Operation;
-
     use super::*;
 
     #[test]

@@ -12,20 +12,17 @@ mod request;
 mod task;
 mod view;
 
-use std::time::Duration;
-
 use axum::body::Body;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use fleet_core::{Error, ErrorKind};
-use fleet_workflow::machine::on_big_stack;
 use serde_json::{Value, json};
-use tokio::sync::Semaphore;
 
 use self::draft::Draft;
 use self::request::{Command, Request, Tab};
 use self::view::{Facts, View};
 use crate::fields::Fields;
+use crate::heavy;
 use crate::page::{Page, Routes, show};
 use crate::visit::Visit;
 
@@ -33,10 +30,6 @@ use crate::visit::Visit;
 const READ: &str = "workflow get";
 /// The earlier runs to choose from.
 const JOBS_MAX: usize = 20;
-/// The longest wait for a turn in [`INTERPRETERS`].
-const TURN_WAIT_MAX: Duration = Duration::from_secs(10);
-/// Limits the threads that parse and interpret for designers, so that jobs keep their share of the machine.
-static INTERPRETERS: Semaphore = Semaphore::const_new(2);
 
 const NEW_WORKFLOW: &str = "# Add tasks from the palette, or type here.
 document:
@@ -100,7 +93,7 @@ async fn update(visit: Visit, body: Body) -> Response {
 }
 
 async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
-    let draft = interpret(move || Draft::new(request)).await?;
+    let draft = heavy::run(move || Draft::new(request)).await?;
     let outcome = match draft.request.command {
         Some(Command::Run) => publish::run(visit, &draft).await,
         Some(Command::Deploy) => publish::deploy(visit, &draft).await,
@@ -115,23 +108,14 @@ async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
     if let Some(name) = &draft.name {
         match draft.request.tab {
             Tab::Test => {
-                jobs = visit.glance("job list", json!({ "workflow": name.to_string(), "limit": JOBS_MAX })).await
+                jobs = visit
+                    .glance("job list", json!({ "workflow": name.to_string(), "limit": JOBS_MAX, "partial": true }))
+                    .await
             }
             Tab::Changes => deployed = publish::deployed(visit, name).await,
             Tab::Task | Tab::Add => {}
         }
     }
     let (visit, facts) = (visit.clone(), Facts { outcome, data, job, jobs, deployed });
-    interpret(move || View::new(&visit, &draft, facts)).await
-}
-
-/// Runs work whose time and stack depend on a workflow.
-async fn interpret<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {
-    let Ok(Ok(turn)) = tokio::time::timeout(TURN_WAIT_MAX, INTERPRETERS.acquire()).await else {
-        return Err(Error::new(ErrorKind::ResourceExhausted, "the node is busy with other designers")
-            .with_next_step("Try again."));
-    };
-    // The turn lasts as long as the work, also if the browser has left.
-    let done = tokio::task::spawn_blocking(move || (on_big_stack(work), turn).0).await;
-    done.ok().and_then(Result::ok).ok_or_else(|| Error::new(ErrorKind::Internal, "cannot process the workflow"))
+    heavy::run(move || View::new(&visit, &draft, facts)).await
 }

@@ -10,6 +10,7 @@ mod assets;
 mod demon;
 mod designer;
 mod fields;
+mod heavy;
 mod manage;
 mod page;
 mod pages;

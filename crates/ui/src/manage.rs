@@ -19,7 +19,7 @@ use crate::action::Action;
 use crate::address::Address;
 use crate::fields::Fields;
 use crate::page::{Page, Routes, show};
-use crate::pages::jobs;
+use crate::pages::{jobs, workflow};
 use crate::parts::{self, notice, text, time};
 use crate::visit::{SITE, Visit};
 
@@ -89,12 +89,8 @@ fn workflow_field(purpose: &str) -> Value {
 
 /// A link to the page of `workflow`, which may have a version; nothing if it is empty.
 fn workflow_link(visit: &Visit, workflow: &str) -> Markup {
-    let name = workflow.split(':').next().unwrap_or_default().split_once('/');
-    html! {
-        @if let Some((namespace, name)) = name {
-            a href=(visit.to("/workflows").below(namespace).below(name)) { (text::name(workflow)) }
-        }
-    }
+    let address = workflow::address(visit, workflow.split(':').next().unwrap_or_default());
+    html! { @if !workflow.is_empty() { a href=(address) { (text::name(workflow)) } } }
 }
 
 /// A member in milliseconds; nothing if it is missing or 0.
@@ -113,11 +109,6 @@ async fn latest_jobs(visit: &Visit, condition: &str, value: &str) -> Markup {
     html! { @if found.is_object() { (parts::sheet("Latest jobs", content)) } }
 }
 
-/// Whether the visitor has selected another site than that of this node.
-fn is_elsewhere(visit: &Visit) -> bool {
-    !["", visit.status().text("/site/name")].contains(&visit.query(SITE))
-}
-
 /// If another site is selected: the page in place of one whose operations work only at the site of this node.
 fn only_here(visit: &Visit, title: &str) -> Option<Page> {
     let here =
@@ -127,7 +118,7 @@ fn only_here(visit: &Visit, title: &str) -> Option<Page> {
         (parts::heading(title, html! {}, html! {}))
         section.sheet { (notice::empty(&reason, "Run `fleetctl --endpoint HOST:7000 open` with one of them.", here)) }
     };
-    is_elsewhere(visit).then(|| Page::new(title, content))
+    visit.is_elsewhere().then(|| Page::new(title, content))
 }
 
 /// A secret that no page shows again.

@@ -102,7 +102,7 @@ impl Page {
                     main #content tabindex="-1" data-stream=[&self.stream] data-refresh=[self.refresh_ms] {
                         (self.content)
                     }
-                    p.notice.waiting #offline role="alert" hidden { "This node does not respond. The page shows its last known state." }
+                    p.notice.waiting #offline role="alert" hidden {}
                     div #toasts role="status" { (action::toast(visit)) }
                     (navigation::help())
                 }

@@ -8,7 +8,7 @@ pub(crate) mod job;
 pub(crate) mod jobs;
 pub(crate) mod overview;
 pub(crate) mod sites;
-mod workflow;
+pub(crate) mod workflow;
 mod workflows;
 
 use axum::routing::post;

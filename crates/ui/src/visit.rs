@@ -130,6 +130,11 @@ impl Visit {
         other.unwrap_or_else(|| self.status().field("site"))
     }
 
+    /// Whether the visitor has selected another site than that of this node.
+    pub(crate) fn is_elsewhere(&self) -> bool {
+        !["", self.status().text("/site/name")].contains(&self.query(SITE))
+    }
+
     /// Why the selected site cannot respond, if this node knows a reason.
     pub(crate) fn trouble(&self) -> Option<Error> {
         let name = self.site().text("name");

@@ -6,7 +6,7 @@ use fleet_api::ui::{HOME, is_own_address};
 use fleet_core::{Error, ErrorKind};
 use fleet_rest::Operation;
 use maud::{Markup, html};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use super::{Action, BACK, Reversal, Then, find, fixed, input};
 use crate::address::Address;
@@ -15,6 +15,9 @@ use crate::page::{Page, respond};
 use crate::parts::form::{self, Filled, Form};
 use crate::parts::{self, notice, text};
 use crate::visit::{DONE, SITE, Visit};
+
+/// The field with the texts that a form showed at first. A save must not revert what others have changed since then.
+const SHOWN: &str = "shown";
 
 /// The action of a request.
 struct Asked<'a> {
@@ -31,7 +34,10 @@ impl<'a> Asked<'a> {
         let action = find(visit.segment("action"))
             .ok_or_else(|| Error::new(ErrorKind::NotFound, "this action does not exist"))?;
         let operation = Operation::named(action.operation)?;
-        let (fixed, keywords) = (input::typed(&operation.input, &fixed(&visit.here())), (action.keywords)());
+        action.check(visit)?;
+        let is_fixable = |name: &str| action.fixable.contains(&name) || operation.path.contains(&format!("{{{name}}}"));
+        let (fixed, keywords) =
+            (input::typed(&operation.input, &fixed(&visit.here()), is_fixable)?, (action.keywords)());
         let schemas = [action.fields, action.more_fields].map(|names| {
             let open: Vec<&str> = names.iter().copied().filter(|name| !fixed.contains_key(*name)).collect();
             input::form_schema(&operation.input, &open, &keywords)
@@ -45,28 +51,42 @@ impl<'a> Asked<'a> {
 
     /// The texts of all fields before the visitor changes them.
     async fn filled(&self) -> Result<Filled, Error> {
-        let current = match self.action.current {
-            Some((operation, values)) => values(self.visit.read(operation, Value::Object(self.fixed.clone())).await?),
-            None => Value::Null,
+        let Some((operation, values)) = self.action.current else {
+            return Ok(self.forms().iter().flat_map(|form| form.filled(&Value::Null)).collect());
         };
-        Ok(self.forms().iter().flat_map(|form| form.filled(&current)).collect())
+        let (known, mut which) = (&Operation::named(operation)?.input["properties"], self.fixed.clone());
+        which.retain(|name, _| known.get(name).is_some());
+        let current =
+            values(self.visit.read(operation, Value::Object(which)).await?, &Value::Object(self.fixed.clone()));
+        let mut filled: Filled = self.forms().iter().flat_map(|form| form.filled(&current)).collect();
+        filled.insert(SHOWN.to_owned(), json!(filled).to_string());
+        Ok(filled)
     }
 
     /// Runs the action. If it succeeds, `filled` also gets the texts that were sent.
     async fn run(&self, filled: &mut Filled) -> Result<Value, Error> {
-        let (mut input, before) = (self.fixed.clone(), self.filled().await?);
+        let before = match filled.get(SHOWN).and_then(|shown| serde_json::from_str(shown).ok()) {
+            Some(shown) => shown,
+            None => self.filled().await?,
+        };
+        let mut input = self.fixed.clone();
         for (form, names) in self.forms().iter().zip([self.action.fields, self.action.more_fields]) {
             input.extend(input::changes(&form.read(&before).unwrap_or_default(), &form.read(filled)?, names));
         }
         (self.action.prepare)(&mut input);
+        if let Some((name, _)) = input.iter().find(|(_, value)| value.is_null()) {
+            let error = Error::new(ErrorKind::InvalidInput, format!("`{name}` cannot be emptied"));
+            return Err(error.with_next_step("Enter another value, or delete the object and create it again."));
+        }
         let output = self.visit.call(self.action.operation, Value::Object(input.clone())).await?;
         filled.extend(input.into_iter().filter_map(|(name, value)| Some((name, value.as_str()?.to_owned()))));
         Ok(output)
     }
 
-    /// All fixed input. So a link from elsewhere cannot hide what the button does.
+    /// The site and all fixed input.
     fn objects(&self) -> Markup {
-        let mut facts = vec![(text::capital(SITE), text::name(self.visit.query(SITE)))];
+        let site = self.operation.input["properties"].get(SITE).map_or("", |_| self.visit.query(SITE));
+        let mut facts = vec![(text::capital(SITE), text::name(site))];
         for (name, value) in &self.fixed {
             match value {
                 Value::Object(members) => {
@@ -100,6 +120,7 @@ impl<'a> Asked<'a> {
         let content = html! {
             form.ask method="post" action=(here) {
                 (visit.token_field())
+                @if let Some(shown) = filled.get(SHOWN) { input type="hidden" name=(SHOWN) value=(shown); }
                 h1 { (action.title) }
                 @if let Some(error) = error { (notice::error(error, html! {})) }
                 (self.objects())
@@ -128,7 +149,6 @@ pub(crate) fn back(visit: &Visit) -> Address {
 pub(super) async fn ask(visit: Visit) -> Response {
     let page = async {
         let asked = Asked::of(&visit)?;
-        visit.check(asked.action.operation)?;
         Ok(asked.form(&asked.filled().await?, None))
     };
     respond(&visit, page.await).await

@@ -1,5 +1,6 @@
 //! The input of an action: the schema of its form, and the values from address and form. Pure.
 
+use fleet_core::{Error, ErrorKind};
 use serde_json::{Map, Value, json};
 
 use crate::fields::Fields;
@@ -29,9 +30,21 @@ pub(super) fn form_schema(input: &Value, names: &[&str], keywords: &Value) -> Va
 }
 
 /// The `fixed` parameters with their types in the operation's `input`.
-pub(super) fn typed(input: &Value, fixed: &[(&str, &str)]) -> Map<String, Value> {
+///
+/// # Errors
+/// `InvalidInput` if one is not fixable, or has a second value that the visitor would not expect.
+pub(super) fn typed(
+    input: &Value,
+    fixed: &[(&str, &str)],
+    is_fixable: impl Fn(&str) -> bool,
+) -> Result<Map<String, Value>, Error> {
     let mut values = Map::new();
     for (name, text) in fixed {
+        if !is_fixable(name) || values.get(*name).is_some_and(|earlier: &Value| !earlier.is_array()) {
+            let error =
+                Error::new(ErrorKind::InvalidInput, format!("this action does not take this `{name}` in its address"));
+            return Err(error.with_next_step("Use the button on the page of the object."));
+        }
         let types = input["properties"][name]["type"].to_string();
         if types.contains("array") {
             let items = values.entry(*name).or_insert_with(|| json!([]));
@@ -42,7 +55,7 @@ pub(super) fn typed(input: &Value, fixed: &[(&str, &str)]) -> Map<String, Value>
             values.insert((*name).to_owned(), value.unwrap_or_else(|| (*text).into()));
         }
     }
-    values
+    Ok(values)
 }
 
 /// The members of `entered` that differ from `before`. Those that are missing now are `null`.
@@ -66,7 +79,9 @@ mod tests {
     #[test]
     fn fixed_input_has_the_types_of_the_operation() {
         let input = json!({ "properties": { "a": { "type": "string" }, "b": { "type": ["boolean", "null"] }, "c": { "type": "array" } } });
-        let values = typed(&input, &[("a", "1"), ("b", "true"), ("c", "x"), ("c", "y")]);
+        let values = typed(&input, &[("a", "1"), ("b", "true"), ("c", "x"), ("c", "y")], |_| true).unwrap();
+        assert!(typed(&input, &[("a", "1"), ("a", "2")], |_| true).is_err());
+        assert!(typed(&input, &[("a", "1"), ("b", "true")], |name| name == "a").is_err());
         assert_eq!(Value::Object(values), json!({ "a": "1", "b": true, "c": ["x", "y"] }));
     }
 }

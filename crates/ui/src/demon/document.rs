@@ -44,7 +44,7 @@ pub(super) async fn load(documents: &dyn Documents, kind: DocumentKind, names: [
             Err(Error::new(ErrorKind::InvalidInput, format!("Either {remote} or {local} must be provided")))
         }
         ["", url] => {
-            let content = parse(&documents.fetch(url).await?)?;
+            let content = read(documents.fetch(url).await?).await?;
             Ok(Document { content, id: url.to_owned(), source: format!("remote:{url}") })
         }
         [name, _] => {
@@ -52,11 +52,15 @@ pub(super) async fn load(documents: &dyn Documents, kind: DocumentKind, names: [
                 DocumentKind::Workflow => (name.to_owned(), &["/document/name", "name", "id"]),
                 DocumentKind::Schema => (format!("{name}.json"), &["$id"]),
             };
-            let content = parse(&documents.read(kind, &path).await?)?;
+            let content = read(documents.read(kind, &path).await?).await?;
             let id = ids.iter().find_map(|key| content.field(key).as_str()).unwrap_or(name).to_owned();
             Ok(Document { content, id, source: "local".to_owned() })
         }
     }
+}
+
+async fn read(file: Vec<u8>) -> Result<Value, Error> {
+    crate::heavy::if_large(file.len(), move || parse(&file)).await?
 }
 
 fn parse(file: &[u8]) -> Result<Value, Error> {

@@ -2,13 +2,14 @@
 
 use axum::Extension;
 use axum::response::Response;
-use fleet_graph::{Graph, Mark};
+use fleet_graph::Graph;
 use maud::html;
 use serde_json::Value;
 
 use super::document::{self, Document};
 use super::{DocumentKind, Port, state};
 use crate::fields::{Fields, plain};
+use crate::heavy;
 use crate::page::{Page, respond};
 use crate::parts::{self, graph, json, text};
 use crate::visit::Visit;
@@ -27,7 +28,8 @@ pub(super) async fn page(Extension(documents): Port, visit: Visit) -> Response {
             let name = format!("{}/{}:{}", head.text("namespace"), head.text("name"), head.text("version"));
             // The file is worth showing also without a job, or while the site has no leader.
             let job = if head.is_object() { state::newest_job(&visit, &name).await.ok() } else { None };
-            Ok(show(&visit, &workflow, &job.unwrap_or_default()))
+            let visit = visit.clone();
+            heavy::run(move || show(&visit, &workflow, &job.unwrap_or_default())).await
         }
         Err(error) => document::choice(&visit, &*documents, DocumentKind::Workflow, &error).await,
     };
@@ -38,11 +40,7 @@ fn show(visit: &Visit, workflow: &Document, job: &Value) -> Page {
     let content = &workflow.content;
     let first = |keys: &[&str]| keys.iter().map(|key| plain(content.field(key))).find(|text| !text.is_empty());
     let name = first(&["/document/name", "name", "id"]).unwrap_or_else(|| workflow.id.clone());
-    let mark = |task: &Value| {
-        let runs = task.number("runs").try_into().unwrap_or(u32::MAX);
-        (task.text("task").to_owned(), Mark { state: task.text("state").to_owned(), runs })
-    };
-    let marks = job.items("tasks").iter().map(mark).collect();
+    let marks = graph::marks(job);
     let selected = Some(visit.query("task")).filter(|task| task.starts_with('/') && content.pointer(task).is_some());
     let is_paused = !visit.query(PAUSED).is_empty();
     let buttons = html! {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::fields::Fields;
 use crate::page::Page;
-use crate::pages::job::logs::{block, last_lines};
+use crate::pages::job::logs::{block, tail};
 use crate::pages::{jobs, sites};
 use crate::parts::filter::{self, Filter};
 use crate::parts::{self, notice, state, text, time};
@@ -43,7 +43,8 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let shown = cards.iter().filter(|card| !card.0.is_empty()).count();
     let title =
         if shown == 0 { "No recent output".to_owned() } else { format!("Output of {}", text::count(shown, "job")) };
-    let details = html! { @if read > 0 { span.quiet { "Searched: the latest " (text::count(read, "running or failed job")) } } };
+    let details =
+        html! { @if read > 0 { span.quiet { "Searched: the latest " (text::count(read, "running or failed job")) } } };
     let filters = [
         Filter::Text("find", "Search the output"),
         Filter::Text("workflow", "namespace/workflow"),
@@ -61,23 +62,12 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Logs", content).following(None, REFRESH_MS))
 }
 
-/// The last [`LINES_MAX`] lines of all `chunks` that contain `wanted`, with their chunks.
-fn tail<'a>(chunks: &'a [Value], wanted: &str) -> Vec<(&'a Value, Vec<&'a str>)> {
-    let (mut room, mut blocks) = (LINES_MAX, Vec::new());
-    for chunk in chunks.iter().rev() {
-        let lines = last_lines(chunk.text("text"), wanted, room);
-        room -= lines.len();
-        blocks.extend((!lines.is_empty()).then_some((chunk, lines)));
-    }
-    blocks.reverse();
-    blocks
-}
-
 /// Nothing if the job has no such output.
 async fn card(visit: Visit, job: Value) -> Markup {
     let output = visit.read("job logs", json!({ "job": job["jobId"] })).await;
     let chunks = output.as_ref().map_or(&[][..], |output| output.items("chunks"));
-    let (blocks, address) = (tail(chunks, &visit.query("find").to_lowercase()), jobs::address(&visit, &job));
+    let (blocks, address) =
+        (tail(chunks.iter(), &visit.query("find").to_lowercase(), LINES_MAX), jobs::address(&visit, &job));
     html! {
         @if !blocks.is_empty() || output.is_err() {
             section.sheet #{ "job-" (job.text("jobId")) } {

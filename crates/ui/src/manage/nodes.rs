@@ -4,7 +4,7 @@ use fleet_core::Error;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use super::{answer, count_in, extended, is_elsewhere};
+use super::{answer, count_in, extended};
 use crate::action::{self, Action, Look, Reversal, Then};
 use crate::address::Address;
 use crate::fields::{Fields, plain};
@@ -73,7 +73,7 @@ fn switch(visit: &Visit, node: &Value, look: Look) -> Markup {
 
 /// A site creates its own join tokens.
 fn add_machine(visit: &Visit) -> Markup {
-    html! { @if !is_elsewhere(visit) { (action::button_of("add_machine", visit, &[], Look::Main)) } }
+    action::button_of("add_machine", visit, &[], Look::Main)
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
@@ -117,7 +117,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let buttons = html! {
         (switch(&visit, &node, Look::Main))
         // The operation has no site, and would remove a node of that name here.
-        @if !is_elsewhere(&visit) && node["state"] != "left" { (REMOVE.button(&visit, &[("node", name)], Look::Plain)) }
+        @if node["state"] != "left" { (REMOVE.button(&visit, &[("node", name)], Look::Plain)) }
     };
     let member = |key: &str| text::name(&plain(&node[key]));
     let facts = parts::facts([

@@ -27,6 +27,10 @@ const CHANGE: Action = Action {
     fields: &["role"],
     more_fields: &["scope"],
     keywords: CREATE.keywords,
+    current: Some(("user list", |found, fixed| {
+        found.items("users").iter().find(|user| user["name"] == fixed["user"]).cloned().unwrap_or_default()
+    })),
+    prepare: |input| super::restore_defaults(input, &json!({ "scope": {} })),
     ..Action::new("user_set", "user set", ["Change", "Change the user", "The user is changed"])
 };
 const DISABLE: Action = Action {

@@ -31,6 +31,7 @@ const EXAMPLES: [[&str; 4]; 3] = [
 const SECOND_NODE: &str = "--name extra --data-dir ./fleet-extra --listen 127.0.0.1:7100 --http 127.0.0.1:8100";
 
 const RUN_EXAMPLE: Action = Action {
+    fixable: &["example"],
     prepare: example,
     then: Then::Open(job::address_of_new),
     ..Action::new("example", "submit", ["Run", "Run the example", "The job is submitted"])

@@ -7,10 +7,7 @@ mod outcome;
 mod task;
 mod tasks;
 
-use std::collections::BTreeMap;
-
 use fleet_core::Error;
-use fleet_graph::Mark;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
@@ -19,6 +16,7 @@ pub(super) use self::outcome::{ACTIONS, address_of_new};
 use super::jobs::{duration_ms, workflow_of};
 use super::{approvals, workflow};
 use crate::fields::Fields;
+use crate::heavy;
 use crate::page::Page;
 use crate::parts::{self, graph, json, state, text, time};
 use crate::visit::{SITE, Visit};
@@ -59,8 +57,9 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let job = visit.read("job get", which.clone()).await?;
     // Another site may be disconnected. The page links to it instead of waiting for it.
     let is_here = visit.site().is_null() || visit.site()["name"] == job["site"];
-    let here =
-        async |operation: &str, input: Value| if is_here { visit.glance(operation, input).await } else { Value::Null };
+    let here = async |operation: &str, input: Value| {
+        if is_here && visit.may(operation) { visit.read(operation, input).await } else { Ok(Value::Null) }
+    };
     let (namespace, name) = workflow_of(&job).split_once('/').unwrap_or_default();
     let (journal, approvals, definition, deployed) = tokio::join!(
         Box::pin(here("job journal", json!({ "job": job["jobId"], "recordsOnly": true }))),
@@ -68,7 +67,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         Box::pin(visit.glance("job definition", which.clone())),
         Box::pin(visit.glance("workflow get", json!({ "namespace": namespace, "name": name }))),
     );
-    let tab = visit.query("tab");
+    let (journal, approvals, tab) = (journal?, approvals?, visit.query("tab"));
     let output = if tab == "logs" { Some(visit.read("job logs", which).await) } else { None };
     let (tasks, is_deployed) = (job.items("tasks"), deployed.is_object());
     let selected =
@@ -80,6 +79,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         selected,
         is_deployed,
     };
+    let drawn = drawing(&shown, &definition["definition"]).await?;
     let tabs = TABS.into_iter().filter(|(name, _)| *name != "children" || shown.history.has_children());
     let base = super::jobs::address(&visit, &job).with("task", visit.query("task"));
     let content = html! {
@@ -100,13 +100,11 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
                     _ => { (tasks::timeline(&shown)) @if selected.is_some() { (task::details(&shown)) } @else { (data(&shown)) } }
                 }
             }
-            div.stack { (drawing(&shown, &definition["definition"])) (parts::sheet("Details", details(&shown, &approvals))) }
+            div.stack { (drawn) (parts::sheet("Details", details(&shown, &approvals))) }
         }
     };
     let page = Page::new(format!("{} ({})", workflow_of(&job), state::word(job.text("state"))), content);
-    // Only the own site reports changes, and nothing reports new output of processes.
-    let stream = visit.query(SITE).is_empty().then(|| format!("/api/v1/jobs/{}/live", shown.id()));
-    Ok(if shown.has_ended() { page.following(None, 60_000) } else { page.following(stream, 1_000) })
+    Ok(updating(page, &shown))
 }
 
 fn heading(shown: &Shown<'_>) -> Markup {
@@ -138,17 +136,25 @@ fn data(shown: &Shown<'_>) -> Markup {
     }
 }
 
-fn drawing(shown: &Shown<'_>, definition: &Value) -> Markup {
-    let mark = |task: &Value| {
-        let runs = task.number("runs").try_into().unwrap_or(u32::MAX);
-        (task.text("task").to_owned(), Mark { state: task.text("state").to_owned(), runs })
-    };
-    let marks: BTreeMap<_, _> = shown.job.items("tasks").iter().map(mark).collect();
-    let selected = shown.selected.map(|task| task.text("task"));
-    html! {
-        @if definition.is_object() {
-            (parts::sheet("Graph", graph::graph(shown.visit, definition.to_string().as_bytes(), marks, selected, true)))
-        }
+async fn drawing(shown: &Shown<'_>, definition: &Value) -> Result<Markup, Error> {
+    if !definition.is_object() {
+        return Ok(html! {});
+    }
+    let (visit, file, marks) = (shown.visit.clone(), definition.to_string(), graph::marks(shown.job));
+    let selected = shown.selected.map(|task| task.text("task").to_owned());
+    let (bytes, draw) = (file.len(), move || graph::graph(&visit, file.as_bytes(), marks, selected.as_deref(), true));
+    Ok(parts::sheet("Graph", heavy::if_large(bytes, draw).await?))
+}
+
+/// `page`, which updates itself as often as its job can change.
+fn updating(page: Page, shown: &Shown<'_>) -> Page {
+    // Only the own site reports changes, and nothing reports new output of processes.
+    let stream = shown.visit.query(SITE).is_empty().then(|| format!("/api/v1/jobs/{}/live", shown.id()));
+    match shown.job.text("state") {
+        _ if shown.has_ended() => page.following(None, 60_000),
+        "running" if shown.visit.query("tab") == "logs" => page.following(stream, 1_000),
+        "running" | "assigned" => page.following(stream, 3_000),
+        _ => page.following(stream, 10_000),
     }
 }
 

@@ -1,8 +1,9 @@
 //! The overview: whether all is well, what failed, and what needs a person.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
-use fleet_core::{Error, Timestamp};
+use fleet_core::Error;
 use futures_util::future::join_all;
 use maud::{Markup, html};
 use serde_json::{Value, json};
@@ -17,6 +18,8 @@ use crate::visit::Visit;
 const DAY_MS: u64 = 24 * 3_600_000;
 /// Jobs in the chart. With more jobs per day, it shows a shorter time.
 const CHARTED_MAX: u32 = 200;
+/// The latest failed jobs, among which those of the last day are searched.
+const FAILURES_READ: usize = 30;
 /// Entries of each list.
 const LISTED_MAX: usize = 6;
 /// Sites whose nodes are read. The cards of further ones have only their state.
@@ -25,9 +28,8 @@ const SITES_READ_MAX: usize = 12;
 const OTHER_SITE_TIME: Duration = Duration::from_millis(300);
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let since = Timestamp(visit.now_ms().saturating_sub(DAY_MS)).to_string();
-    let failures =
-        json!({ "state": jobs::FAILED, "since": since, "unresolved": true, "limit": LISTED_MAX, "partial": true });
+    // `since` would select by the time of the submission, but a job can fail days later.
+    let failures = json!({ "state": jobs::FAILED, "unresolved": true, "limit": FAILURES_READ, "partial": true });
     let (cards, latest, failed, approvals, dead, schedules) = tokio::join!(
         Box::pin(cards(&visit)),
         Box::pin(visit.glance("job list", json!({ "limit": CHARTED_MAX, "partial": true }))),
@@ -139,12 +141,18 @@ fn failures_today(visit: &Visit, failed: &Value) -> Markup {
         Column::new("Why", "reason"),
         Column::time("When", "endedAt", visit).wide(),
     ];
-    let none = html! { @if failed.is_object() { p.quiet { "No failure of the last 24 hours is open." } } };
+    let day = visit.now_ms().saturating_sub(DAY_MS);
+    let mut recent: Vec<Value> =
+        failed.items("jobs").iter().filter(|job| job.time("endedAt") >= Some(day)).cloned().collect();
+    recent.sort_by_key(|job| Reverse(job.time("endedAt")));
+    recent.truncate(LISTED_MAX);
+    let is_complete = failed.is_object() && (failed["next"].is_null() || !failed.items("jobs").is_empty());
+    let none = html! { @if is_complete { p.quiet { "No failure of the last 24 hours is open." } } };
     let table = Table::new(visit, "failures", columns).link(|job| jobs::address(visit, job)).brief().empty(none);
     html! {
-        (table.render(failed.items("jobs")))
+        (table.render(&recent))
         div.foot {
-            a href=(visit.to("/jobs").with("state", jobs::FAILED.join(",")).with("since", "24h")) { "All failures" }
+            a href=(visit.to("/jobs").with("state", jobs::FAILED.join(","))) { "All failures" }
             a href=(visit.to("/jobs")) { "All jobs" }
         }
     }
@@ -161,7 +169,7 @@ fn needs(visit: &Visit, approvals: &Value, has_dead_letters: bool) -> Markup {
             }
             @if approvals["next"].is_string() { li { a href=(visit.to("/approvals")) { "More approvals" } } }
             @if has_dead_letters { li { a href=(visit.to("/dead-letters")) { "Jobs that failed after all retries" } } }
-            @else if approvals.items("approvals").is_empty() { li.quiet { "Nothing waits for a person." } }
+            @else if approvals["approvals"] == json!([]) { li.quiet { "Nothing waits for a person." } }
         }
     }
 }

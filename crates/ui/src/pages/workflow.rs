@@ -13,6 +13,7 @@ use super::jobs::{self, workflow_of};
 use crate::action::{Action, Look, Reversal, Then};
 use crate::address::Address;
 use crate::fields::Fields;
+use crate::heavy;
 use crate::page::{Page, respond};
 use crate::parts::form::{self, Filled, Form};
 use crate::parts::table::{Column, Table};
@@ -20,6 +21,7 @@ use crate::parts::{self, diff, graph, notice, state, text, time};
 use crate::visit::Visit;
 
 const DELETE: Action = Action {
+    fixable: &["version"],
     reversal: Reversal::Final("This version is deleted at all sites. Its jobs continue."),
     then: Then::Open(|visit, _| visit.to("/workflows")),
     ..Action::new("workflow_delete", "workflow delete", ["Delete", "Delete the version", "The version is deleted"])
@@ -49,8 +51,15 @@ async fn get(visit: &Visit, version: &str) -> Result<Value, Error> {
 }
 
 /// The file of `workflow` as JSON.
-fn document(workflow: &Value) -> Value {
-    fleet_workflow::source::parse(workflow.text("file").as_bytes()).map(|tree| tree.root.to_value()).unwrap_or_default()
+async fn document(workflow: &Value) -> Result<Value, Error> {
+    let file = workflow.text("file").to_owned();
+    let parse = |file: String| fleet_workflow::source::parse(file.as_bytes()).map(|tree| tree.root.to_value());
+    heavy::if_large(file.len(), move || parse(file).unwrap_or_default()).await
+}
+
+async fn drawing(visit: &Visit, workflow: &Value) -> Result<Markup, Error> {
+    let (visit, file) = (visit.clone(), workflow.text("file").to_owned());
+    heavy::if_large(file.len(), move || graph::graph(&visit, file.as_bytes(), BTreeMap::new(), None, false)).await
 }
 
 /// The schema for the run form. One without fields leaves the whole input to be typed as JSON.
@@ -66,7 +75,8 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 
 async fn build(visit: &Visit, refused: Option<(&Filled, &Error)>) -> Result<Page, Error> {
     let workflow = get(visit, visit.query("version")).await?;
-    let (name, tab, document) = (workflow_of(&workflow), visit.query("tab"), document(&workflow));
+    let (name, tab, document) = (workflow_of(&workflow), visit.query("tab"), document(&workflow).await?);
+    let drawn = drawing(visit, &workflow).await?;
     let view = match tab {
         "source" => {
             let file = visit.offer("workflow.yaml", "text/plain; charset=utf-8", || workflow.text("file").to_owned());
@@ -87,7 +97,7 @@ async fn build(visit: &Visit, refused: Option<(&Filled, &Error)>) -> Result<Page
             }
             div.stack {
                 (schedules(visit, name).await)
-                (parts::sheet("Graph", graph::graph(visit, workflow.text("file").as_bytes(), BTreeMap::new(), None, false)))
+                (parts::sheet("Graph", drawn))
             }
         }
     };
@@ -119,7 +129,8 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
     };
     let submitted = async {
         let workflow = get(&visit, visit.query("version")).await?;
-        let input = Form::new(input_schema(&document(&workflow)), "input", "Input").read(&filled)?;
+        let document = document(&workflow).await?;
+        let input = Form::new(input_schema(&document), "input", "Input").read(&filled)?;
         visit
             .call(
                 "submit",

@@ -100,7 +100,8 @@ fn control(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str) -> Marku
                 select #(id) name=(name) required[required] aria-describedby=[hint] {
                     option value="" { @if required { "Select…" } @else { "Not set" } }
                     @for value in values {
-                        option value=(value) selected[value.to_string() == text] { (text::short(&plain(value), 100)) }
+                        @let json = value.to_string();
+                        option value=(json) selected[json == text] { (text::short(&plain(value), 100)) }
                     }
                 }
             };

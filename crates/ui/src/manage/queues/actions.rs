@@ -53,7 +53,7 @@ pub(super) const CHANGE: Action = Action {
     fields: &["workflow", "concurrency", "rateCount", "ratePerMs", "retries"],
     more_fields: MORE_RULES,
     keywords,
-    current: Some(("queue get", |mut queue| queue["rules"].take())),
+    current: Some(("queue get", |mut queue, _| queue["rules"].take())),
     prepare: remove_emptied_rules,
     ..Action::new("queue_set", "queue set", ["Change", "Change the queue", "The queue is changed"])
 };
@@ -104,6 +104,7 @@ fn remove_emptied_rules(input: &mut Map<String, Value>) {
         "retryFrom": "failed-task",
     });
     restore_defaults(input, &defaults);
+    input.retain(|_, value| !value.is_null());
     input.insert("clear".to_owned(), clear.into());
 }
 

@@ -26,6 +26,7 @@ const MORE_SETTINGS: &[&str] = &[
 ];
 
 pub(super) const CREATE: Action = Action {
+    fixable: &["workflow"],
     fields: &["name", "workflow", "cron", "zone", "everyMs"],
     more_fields: MORE_SETTINGS,
     keywords,
@@ -40,7 +41,7 @@ pub(super) const CHANGE: Action = Action {
     fields: &["cron", "zone", "everyMs", "workflow"],
     more_fields: MORE_SETTINGS,
     keywords,
-    current: Some(("schedule get", |schedule| schedule)),
+    current: Some(("schedule get", |schedule, _| schedule)),
     prepare: reset_emptied_settings,
     ..Action::new("schedule_set", "schedule set", ["Change", "Change the schedule", "The schedule is changed"])
 };
@@ -96,4 +97,9 @@ fn reset_emptied_settings(input: &mut Map<String, Value>) {
         "priority": 10, "jitterMs": 0, "startsAt": NO_TIME, "endsAt": NO_TIME, "maxRuns": 0, "calendar": {},
     });
     restore_defaults(input, &defaults);
+    // A new way to start replaces the old one.
+    let ways = ["cron", "everyMs", "afterMs", "at", "on"];
+    if ways.iter().any(|way| input.get(*way).is_some_and(|value| !value.is_null())) {
+        input.retain(|name, value| !value.is_null() || !ways.contains(&name.as_str()));
+    }
 }

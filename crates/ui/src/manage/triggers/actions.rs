@@ -45,7 +45,7 @@ pub(super) const CHANGE_WEBHOOK: Action = Action {
     fields: &["workflow", "methods", "wait"],
     more_fields: &["maxBodyBytes", "deliveryHeader", "cooldownMs", "eventType"],
     keywords,
-    current: Some(("trigger get", settings)),
+    current: Some(("trigger get", |trigger, _| settings(trigger))),
     prepare: reset_emptied_settings,
     ..Action::new("webhook_set", "trigger set", ["Change", "Change the trigger", "The trigger is changed"])
 };
@@ -56,6 +56,7 @@ pub(super) const CHANGE_FILES: Action = Action {
     ..CHANGE_WEBHOOK
 };
 pub(super) const SECRET: Action = Action {
+    fixable: &["auth"],
     fields: &["auth", "secret"],
     more_fields: &["header", "audience"],
     keywords,

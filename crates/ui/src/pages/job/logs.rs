@@ -9,7 +9,7 @@ use crate::fields::Fields;
 use crate::parts::filter::{self, Filter};
 use crate::parts::{notice, text, time};
 
-/// Lines that the page shows, from the end. The download has all.
+/// Lines that the page shows, from the end. The download has the last 64 KiB of each process.
 const LINES_MAX: usize = 2_000;
 /// Characters of one line that the page shows.
 const CHARACTERS_MAX: usize = 1_000;
@@ -19,7 +19,7 @@ const TAIL_LINES: usize = 20;
 const STREAMS: [(&str, &str); 3] = [("", "Both streams"), ("stdout", "stdout"), ("stderr", "stderr")];
 
 /// The last `max` lines of `output` that contain `wanted`.
-pub(crate) fn last_lines<'a>(output: &'a str, wanted: &str, max: usize) -> Vec<&'a str> {
+fn last_lines<'a>(output: &'a str, wanted: &str, max: usize) -> Vec<&'a str> {
     let mut lines: Vec<_> = output
         .lines()
         .rev()
@@ -28,6 +28,22 @@ pub(crate) fn last_lines<'a>(output: &'a str, wanted: &str, max: usize) -> Vec<&
         .collect();
     lines.reverse();
     lines
+}
+
+/// The last `max` lines of all `chunks` that contain `wanted`, with their chunks.
+pub(crate) fn tail<'a>(
+    chunks: impl DoubleEndedIterator<Item = &'a Value>,
+    wanted: &str,
+    max: usize,
+) -> Vec<(&'a Value, Vec<&'a str>)> {
+    let (mut room, mut blocks) = (max, Vec::new());
+    for chunk in chunks.rev() {
+        let lines = last_lines(chunk.text("text"), wanted, room);
+        room -= lines.len();
+        blocks.extend((!lines.is_empty()).then_some((chunk, lines)));
+    }
+    blocks.reverse();
+    blocks
 }
 
 /// `line` without the escape sequences that color a terminal.
@@ -51,12 +67,7 @@ pub(super) fn logs(shown: &Shown<'_>, output: &Result<Value, Error>) -> Markup {
         Err(error) => return notice::error(error, html! {}),
     };
     let (wanted, stream) = (visit.query("find").to_lowercase(), visit.query("stream"));
-    let (mut room, mut blocks) = (LINES_MAX, Vec::new());
-    for chunk in chunks.iter().rev().filter(|chunk| stream.is_empty() || chunk["stream"] == stream) {
-        let lines = last_lines(chunk.text("text"), &wanted, room);
-        room -= lines.len();
-        blocks.extend((!lines.is_empty()).then_some((chunk, lines)));
-    }
+    let blocks = tail(chunks.iter().filter(|chunk| stream.is_empty() || chunk["stream"] == stream), &wanted, LINES_MAX);
     let whole = || {
         chunks
             .iter()
@@ -66,7 +77,7 @@ pub(super) fn logs(shown: &Shown<'_>, output: &Result<Value, Error>) -> Markup {
     html! {
         (filter::bar(visit, &[Filter::Text("find", "Search the output"), Filter::Choice("stream", "Stream", &STREAMS)]))
         div.log #log tabindex="0" role="group" aria-label="Output" data-tail {
-            @for (chunk, lines) in blocks.iter().rev() {
+            @for (chunk, lines) in &blocks {
                 @let name = shown.history.task_of(chunk.text("task")).map_or(chunk.text("task"), |task| task.text("name"));
                 p.small.quiet title=(chunk.text("task")) {
                     strong { (text::name(name)) } " · " (chunk.text("stream")) " · " (text::name(chunk.text("node"))) " "
@@ -77,7 +88,7 @@ pub(super) fn logs(shown: &Shown<'_>, output: &Result<Value, Error>) -> Markup {
             @if blocks.is_empty() { p.quiet { "No line matches." } }
         }
         div.foot {
-            @if room == 0 { span.quiet { "The last 2,000 lines are shown." } }
+            span.quiet { "The last 64 KiB of each process, and at most 2,000 lines here." }
             a.end href=(visit.offer("output.txt", "text/plain; charset=utf-8", whole)) { "Download" }
         }
     }

@@ -12,6 +12,7 @@ use crate::parts::{notice, state, text, time};
 use crate::visit::Visit;
 
 pub(super) const RETRY: Action = Action {
+    fixable: &["from"],
     then: Then::Open(address_of_new),
     ..Action::new("job_retry", "job retry", ["Run again", "Run the job again", "This is the new job"])
 };
@@ -131,7 +132,9 @@ fn failure(shown: &Shown<'_>) -> Markup {
             }
         }
     };
-    let designer = visit.to("/designer").with("workflow", workflow_of(job)).with("job", shown.id());
+    let version = job.text("workflow").split_once(':').unwrap_or_default().1;
+    let designer =
+        visit.to("/designer").with("workflow", workflow_of(job)).with("version", version).with("job", shown.id());
     let buttons = html! {
         @if let Some(task) = task {
             (RETRY.labelled(visit, &format!("Run again from {}", text::short(name, 40)), &[("job", shown.id()), ("from", task.text("task"))], Look::Main))

@@ -15,6 +15,7 @@ use crate::visit::{SITE, Visit};
 macro_rules! change {
     ($verb:literal, $texts:expr) => {
         Action {
+            fixable: &["jobs", "filter", "page"],
             prepare: |input| drop(input.insert("action".to_owned(), $verb.into())),
             then: Then::Show(progress),
             ..Action::new(concat!("jobs_", $verb), "job change", $texts)

@@ -18,6 +18,8 @@ pub(super) struct Field<'a> {
     key: &'a str,
     pub(super) label: String,
     pub(super) schema: &'a Value,
+    /// The schema that may only refer to `schema`. Its default and description come first.
+    member: &'a Value,
     pub(super) kind: Kind<'a>,
     pub(super) is_required: bool,
 }
@@ -94,6 +96,7 @@ impl<'a> Builder<'a> {
                         key,
                         label: title.map_or_else(|| label(key), str::to_owned),
                         schema,
+                        member,
                         kind,
                         is_required,
                     }
@@ -124,7 +127,11 @@ impl<'a> Field<'a> {
         let mut builder = Builder { root, room: FIELDS_MAX };
         let schema = builder.resolve(root);
         let kind = builder.kind(schema, name, true, 0);
-        Self { name: name.to_owned(), key: "", label: label.to_owned(), schema, kind, is_required: false }
+        Self { name: name.to_owned(), key: "", label: label.to_owned(), schema, member: root, kind, is_required: false }
+    }
+
+    fn keyword(&self, name: &str) -> &'a Value {
+        self.member.get(name).unwrap_or(&self.schema[name])
     }
 
     /// The description, and how to type the value.
@@ -136,11 +143,11 @@ impl<'a> Field<'a> {
             Kind::Document => "JSON or YAML.",
             _ => "",
         };
-        format!("{} {how}", self.schema.text("description")).trim().to_owned()
+        format!("{} {how}", plain(self.keyword("description"))).trim().to_owned()
     }
 
     pub(super) fn write(&self, value: &Value, filled: &mut Filled) {
-        let value = if value.is_null() { &self.schema["default"] } else { value };
+        let value = if value.is_null() { self.keyword("default") } else { value };
         let text = match (&self.kind, value) {
             (Kind::Group(fields), _) => return fields.iter().for_each(|field| field.write(&value[field.key], filled)),
             (_, Value::Null) => return,
@@ -165,8 +172,9 @@ impl<'a> Field<'a> {
                 members.insert(field.key.to_owned(), field.read(filled)?);
             }
             members.retain(|_, value| !value.is_null());
-            // Checkboxes always have a value. They alone do not make an optional group present.
-            let is_present = self.is_required || members.values().any(|value| *value != false);
+            // Checkboxes always have a value. One that was never checked does not make an optional group present.
+            let has_unchecked = fields.iter().any(|field| *field.keyword("default") == true);
+            let is_present = self.is_required || has_unchecked || members.values().any(|value| *value != false);
             let is_root = self.key.is_empty() && !members.is_empty();
             return Ok(if is_present || is_root { Value::Object(members) } else { Value::Null });
         }

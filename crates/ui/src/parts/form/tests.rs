@@ -62,3 +62,12 @@ fn wrong_text_names_its_field() {
         assert!(error.message.starts_with(message), "{body}: {}", error.message);
     }
 }
+
+#[test]
+fn box_that_is_checked_by_default_can_be_unchecked() {
+    let enabled = json!({ "anyOf": [{ "type": "boolean" }, { "type": "null" }], "default": true });
+    let schema = json!({ "properties": { "notify": { "properties": { "enabled": enabled } } } });
+    let form = Form::new(&schema, "", "Input");
+    assert_eq!(form.read(&form.filled(&Value::Null)).unwrap(), json!({ "notify": { "enabled": true } }));
+    assert_eq!(form.read(&posted(b"/notify/enabled=false")).unwrap(), json!({ "notify": { "enabled": false } }));
+}
