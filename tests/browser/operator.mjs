@@ -17,7 +17,8 @@ await inEachView('find a failure and run it again from the failed task', async p
   await api.run('shop/greet', 'completed');
   await person.open('/');
   const row = person.find('row', /shop\/nightly-invoices/);
-  await person.sees(/exit\w* (with )?(code|status) 3/i, row);
+  const why = person.find('cell', /the archive is offline/, row);
+  assert(await why.evaluate(cell => cell.scrollWidth <= cell.clientWidth), 'the reason is not cut off');
   assert.equal(person.clicks, 0, 'which run failed and why');
 
   await person.click('link', /shop\/nightly-invoices/, row);

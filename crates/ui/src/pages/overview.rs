@@ -138,7 +138,7 @@ fn last_day(visit: &Visit, latest: &Value) -> Markup {
 fn failures_today(visit: &Visit, failed: &Value) -> Markup {
     let columns = vec![
         Column::new("Failed in the last 24 hours", "workflow").cell(jobs::name),
-        Column::new("Why", "reason"),
+        Column::new("Why", "reason").cell(|job| html! { span.whole { (text::name(job.text("reason"))) } }),
         Column::time("When", "endedAt", visit).wide(),
     ];
     let day = visit.now_ms().saturating_sub(DAY_MS);
