@@ -41,6 +41,17 @@ await scenario('keys', {}, async person => {
   await page.waitForURL(`**/jobs/${failed}`);
 });
 
+await scenario('a form keeps its text while the site does not respond', {}, async person => {
+  await person.open('/workflows/shop/greet');
+  await person.find('textbox', 'Name').fill('Ada');
+  const body = '<nav id=rail></nav><main id=content><div role=alert><strong>The site has no leader</strong></div></main>';
+  await person.page.route('**/workflows/shop/greet', route => route.fulfill({ status: 503, contentType: 'text/html', body }));
+  await person.sees('The site has no leader. The page shows its last known state.');
+  await person.page.unrouteAll();
+  await person.page.locator('#offline').waitFor({ state: 'hidden' });
+  assert.equal(await person.find('textbox', 'Name').inputValue(), 'Ada');
+});
+
 await scenario('pages and forms without scripts', { view: views[1], javaScriptEnabled: false }, async person => {
   const hasHeading = () => person.page.getByRole('heading', { level: 1 }).waitFor();
   await visitAll(person, { wants: () => false }, hasHeading);

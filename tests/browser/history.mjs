@@ -51,6 +51,25 @@ await scenario('a parent shows the error of its child, with input and error toge
   await person.sees('reserve failed: Out of stock');
 });
 
+await scenario('the main button works for a failure in a fork and for a raised error', {}, async person => {
+  const both = { fork: { branches: list({ rest: { wait: { seconds: 1 } }, scan: failsOnce() }) } };
+  const cases = [
+    [workflow('both', { both }), 'Run again from both', 'completed'],
+    [workflow('refuse', { refuse: raise('No') }), 'Run again from the beginning', 'failed'],
+  ];
+  for (const [definition, label, state] of cases) {
+    const job = await api.run(definition, 'failed');
+    await person.open(`/jobs/${job}`);
+    await person.page.getByRole('button', { name: label }).first().click();
+    await person.sees('This is the new job');
+    await api.untilState(new URL(person.page.url()).pathname.split('/').pop(), state);
+    // A second run needs a confirmation.
+    await person.open(`/jobs/${job}`);
+    await person.page.getByRole('link', { name: label }).first().click();
+    await person.sees('This job was already run again');
+  }
+});
+
 await scenario('many jobs are run again at once', {}, async person => {
   const definition = workflow('sync', { sync: raise('The ledger is locked') });
   const failed = await Promise.all([1, 2, 3, 4, 5].map(() => api.run(definition, 'failed')));
@@ -65,6 +84,7 @@ await scenario('many jobs are run again at once', {}, async person => {
   await until('all jobs to fail', async () => (await api.get('/jobs?workflow=shop/sync&state=failed')).jobs.length === 7);
   await person.open('/jobs?error=ledger');
   await person.click('link', 'Run again');
+  await person.sees('This changes 5 jobs.');
   await person.click('button', 'Run the jobs again', person.find('dialog'));
   await person.sees(/Finished: \d+ jobs changed/);
   const all = await repeated();

@@ -175,7 +175,7 @@ fn long_list_opens_only_at_important_tasks() {
     assert_eq!(shown(&graph.svg(&View::default())), 200, "without links nobody could open a group");
     let states = marks(&[("/do/0/step0", "completed"), ("/do/100/step100", "faulted")]);
     let svg = graph.svg(&View { marks: states, selected: Some("/do/199/step199"), ..linked() });
-    assert!(svg.contains(r#"<g class="faulted" data-task="/do/100/step100""#) && svg.contains(">failed 3×<"));
+    assert!(svg.contains(r#"<g class="faulted" data-task="/do/100/step100""#) && svg.contains(">failed, 3 runs<"));
     assert!(svg.contains(r#"data-name="step199" data-selected"#));
     assert_eq!(shown(&svg), 29);
     assert!(!svg.contains("completed"), "one completed task does not complete its group");

@@ -82,8 +82,9 @@ async function update(address) {
     for (const log of $$('[data-tail]')) if (!tails.includes(log)) log.scrollTop = log.scrollHeight;
     document.dispatchEvent(new Event('fleet:updated'));
   }
-  // A page takes at most a fifth of a core, however often the fleet changes.
-  live.notBefore = performance.now() + Math.max(page ? 400 : 2000, 4 * (performance.now() - began));
+  // A page takes about a fifth of a core at most, however often the fleet changes. A slow response can also mean trouble, so
+  // the pause has a limit.
+  live.notBefore = performance.now() + Math.min(5000, Math.max(page ? 400 : 2000, 4 * (performance.now() - began)));
   follow(!page);
   return !!page;
 }

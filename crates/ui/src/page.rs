@@ -71,8 +71,8 @@ impl Page {
             _ => "The request failed",
         };
         let links = html! {
-            @if visit.here().pairs().iter().any(|(name, _)| name != "site") {
-                a.button href=(visit.to(visit.here().path())) { "Remove the filters" }
+            @if error.kind == ErrorKind::InvalidInput && !visit.here().path().starts_with("/ui/do/") && !visit.here().pairs().is_empty() {
+                a.button href=(visit.to(visit.here().path())) { "Open this page without parameters" }
             }
             a.button href="/" { "Open the overview" }
         };

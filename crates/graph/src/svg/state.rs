@@ -44,7 +44,12 @@ impl State {
             "suspended" => "paused",
             other => other,
         };
-        if self.runs > 1 { format!("{word} {}×", self.runs) } else { word.to_owned() }
+        match (self.runs, word) {
+            (0 | 1, _) => word.to_owned(),
+            (runs, "completed") => format!("{word} {runs}×"),
+            // The state is that of the latest run only.
+            (runs, _) => format!("{word}, {runs} runs"),
+        }
     }
 
     pub(super) fn shape(&self, (x, y): Point) -> String {

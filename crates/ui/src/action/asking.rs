@@ -12,6 +12,7 @@ use super::{Action, BACK, Reversal, Then, find, fixed, input};
 use crate::address::Address;
 use crate::fields::plain;
 use crate::page::{Page, respond};
+use crate::pages::jobs;
 use crate::parts::form::{self, Filled, Form};
 use crate::parts::{self, notice, text};
 use crate::visit::{DONE, SITE, Visit};
@@ -113,7 +114,8 @@ impl<'a> Asked<'a> {
         }
     }
 
-    fn form(&self, filled: &Filled, error: Option<&Error>) -> Page {
+    async fn form(&self, filled: &Filled, error: Option<&Error>) -> Page {
+        let count = jobs::matching(self.visit, self.action.id, self.fixed.get("filter")).await;
         let (visit, action, [fields, more]) = (self.visit, self.action, self.forms());
         let here = visit.here();
         let consequence = if let Reversal::Final(consequence) = action.reversal { Some(consequence) } else { None };
@@ -124,13 +126,14 @@ impl<'a> Asked<'a> {
                 h1 { (action.title) }
                 @if let Some(error) = error { (notice::error(error, html! {})) }
                 (self.objects())
+                (count)
                 @if let Some(consequence) = consequence { p { (text::message(consequence)) " " strong { "This is final." } } }
                 (fields.render("ask", filled))
                 @if !action.more_fields.is_empty() {
                     details open[error.is_some()] { summary { "More settings" } (more.render("ask-more", filled)) }
                 }
                 div.buttons {
-                    button.main.danger[consequence.is_some()] { (action.title) }
+                    button.main.danger[consequence.is_some() && action.id != jobs::RETRY.id] { (action.title) }
                     a.button href=(back(visit)) data-close { "Back" }
                 }
                 @if let Some(command) = self.command() { p.hint { "On the command line: " code { (command) } } }
@@ -149,7 +152,7 @@ pub(crate) fn back(visit: &Visit) -> Address {
 pub(super) async fn ask(visit: Visit) -> Response {
     let page = async {
         let asked = Asked::of(&visit)?;
-        Ok(asked.form(&asked.filled().await?, None))
+        Ok(asked.form(&asked.filled().await?, None).await)
     };
     respond(&visit, page.await).await
 }
@@ -162,7 +165,7 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
         };
     let action = asked.action;
     let next = match (asked.run(&mut filled).await, action.then) {
-        (Err(error), _) => return respond(&visit, Ok(asked.form(&filled, Some(&error)))).await,
+        (Err(error), _) => return respond(&visit, Ok(asked.form(&filled, Some(&error)).await)).await,
         (Ok(output), Then::Show(show)) => {
             let content = html! {
                 div.ask { h1 { (action.done) } (show(&visit, &output, &filled)) div.buttons { a.button href=(back(&visit)) { "Back" } } }

@@ -25,7 +25,8 @@ pub(super) fn form_schema(input: &Value, names: &[&str], keywords: &Value) -> Va
         schema.extend(keywords[name].as_object().cloned().unwrap_or_default());
         ((*name).to_owned(), Value::Object(schema))
     };
-    let required = [input.items("required"), keywords.items("required")].concat();
+    let mut required = [input.items("required"), keywords.items("required")].concat();
+    required.retain(|required| names.iter().any(|name| required == name));
     json!({ "type": "object", "required": required, "properties": names.iter().map(member).collect::<Map<_, _>>() })
 }
 

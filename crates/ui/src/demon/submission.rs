@@ -4,22 +4,17 @@ use axum::Extension;
 use axum::body::Body;
 use axum::response::Response;
 use fleet_core::{Error, ErrorKind};
-use fleet_workflow::machine::effect::approval::check_response;
-use fleet_workflow::machine::on_big_stack;
 use serde_json::{Value, json};
-use tokio::sync::Semaphore;
 
 use super::document::{self, READ_RIGHT};
 use super::{DocumentKind, Documents, Port};
 use crate::fields::Fields;
+use crate::parts::form::validate;
 use crate::visit::Visit;
 
 /// The operation that a submission runs.
 pub(super) const PUBLISH: &str = "event publish";
 pub(super) const EVENT_TYPE: &str = "form.submitted";
-
-/// A schema can take long to check, so few checks run at the same time.
-static CHECKS: Semaphore = Semaphore::const_new(4);
 
 pub(super) async fn submit(Extension(documents): Port, visit: Visit, body: Body) -> Response {
     let submitted = async {
@@ -67,20 +62,4 @@ pub(super) async fn publish(visit: &Visit, id: &str, schema: Option<Value>, data
         validate(schema, data).await?;
     }
     visit.call(PUBLISH, json!({ "event": { "type": EVENT_TYPE, "source": "/ui/form", "data": content } })).await
-}
-
-async fn validate(schema: Value, data: Value) -> Result<(), Error> {
-    let busy = |_| Error::new(ErrorKind::ResourceExhausted, "this node is checking too many forms");
-    let permit = CHECKS.try_acquire().map_err(busy)?;
-    let check = move || {
-        let _permit = permit;
-        on_big_stack(|| check_response(&schema, &data))
-    };
-    let Ok(Ok(checked)) = tokio::task::spawn_blocking(check).await else {
-        return Err(Error::new(ErrorKind::Internal, "check the form"));
-    };
-    checked.map_err(|problems| {
-        Error::new(ErrorKind::InvalidInput, format!("cannot submit the form: {problems}"))
-            .with_next_step("Correct the data and submit it again.")
-    })
 }

@@ -46,7 +46,9 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     ];
     let empty = notice::empty("Nothing to decide", "A workflow asks a person with `call: approval`.", html! {});
     let link = |approval: &Value| visit.to("/approvals").below(approval.text("approvalId"));
+    let others = found.items("approvals").len() - approvals.len();
     let title = match approvals.len() {
+        count if others > 0 => format!("{} for you, {others} for others", text::count(count, "open approval")),
         0 => "No open approvals".to_owned(),
         _ if found["next"].is_string() => "Open approvals".to_owned(),
         count => text::count(count, "open approval"),

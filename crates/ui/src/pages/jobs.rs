@@ -2,11 +2,11 @@
 
 mod bulk;
 
-use fleet_core::{Error, ErrorKind, JobId, Timestamp};
+use fleet_core::{Error, ErrorKind, Timestamp};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
-pub(crate) use self::bulk::{ACTIONS, DISCARD, RESOLVE, RETRY, controls};
+pub(crate) use self::bulk::{ACTIONS, DISCARD, RESOLVE, RETRY, controls, matching};
 use crate::address::Address;
 use crate::fields::Fields;
 use crate::page::Page;
@@ -46,7 +46,7 @@ pub(crate) fn workflow_of(job: &Value) -> &str {
     job.text("workflow").split(':').next().unwrap_or_default()
 }
 
-/// The workflow, and the reference or the end of the id.
+/// The workflow, and the reference or the beginning of the id.
 pub(crate) fn name(job: &Value) -> Markup {
     let own = job["reference"].as_str().unwrap_or_else(|| text::short_id(job.text("jobId")));
     html! { (text::name(workflow_of(job))) " " span.quiet.small.wide { (text::name(own)) } }
@@ -64,13 +64,21 @@ pub(crate) fn rows(visit: &Visit, jobs: &[Value]) -> Vec<Value> {
     rows
 }
 
+/// The reason for the state, after the decision of an operator about it.
+fn reason(job: &Value) -> Markup {
+    html! {
+        @if let Some(kind) = job.field("/resolution/kind").as_str() { strong { (text::capital(kind)) ". " } }
+        (text::name(job.text("reason")))
+    }
+}
+
 /// The table for jobs.
 pub(crate) fn table(visit: &Visit) -> Table<'_> {
     let columns = vec![
         Column::new("Job", "workflow").cell(name),
         Column::new("Id", "jobId").hidden(),
         Column::state("State", "state"),
-        Column::new("Reason", "reason").wide(),
+        Column::new("Reason", "reason").cell(reason).wide(),
         Column::new("Node", "node").narrow().wide(),
         Column::duration("Took", "tookMs").wide(),
         Column::time("Submitted", "createdAt", visit),
@@ -113,7 +121,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let workflows = visit.glance("workflow list", json!({})).await;
     let id = visit.query("reference").trim();
     let empty = match (found["next"].is_string(), conditions.is_empty()) {
-        _ if id.parse::<JobId>().is_ok() => {
+        _ if id.len() >= 8 && id.chars().all(|digit| digit.is_ascii_hexdigit() || digit == '-') => {
             let open = html! { a.button.main href=(visit.to("/jobs").below(id)) { "Open the job" } };
             notice::empty("No job has this reference", "It looks like the id of a job.", open)
         }

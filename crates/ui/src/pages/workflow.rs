@@ -62,11 +62,9 @@ async fn drawing(visit: &Visit, workflow: &Value) -> Result<Markup, Error> {
     heavy::if_large(file.len(), move || graph::graph(&visit, file.as_bytes(), BTreeMap::new(), None, false)).await
 }
 
-/// The schema for the run form. One without fields leaves the whole input to be typed as JSON.
+/// The schema for the run form; `null` if the file has none.
 fn input_schema(document: &Value) -> &Value {
-    let schema = document.field("/input/schema/document");
-    let is_field = |name: &Value| name.as_str().is_some_and(|name| schema["properties"].get(name).is_some());
-    if schema.items("required").iter().all(is_field) { schema } else { &Value::Null }
+    document.field("/input/schema/document")
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
@@ -131,6 +129,10 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
         let workflow = get(&visit, visit.query("version")).await?;
         let document = document(&workflow).await?;
         let input = Form::new(input_schema(&document), "input", "Input").read(&filled)?;
+        if input_schema(&document).is_object() {
+            form::validate(input_schema(&document).clone(), if input.is_null() { json!({}) } else { input.clone() })
+                .await?;
+        }
         visit
             .call(
                 "submit",

@@ -1,8 +1,9 @@
-//! Forms that are generated from a JSON Schema. Pure.
+//! Forms that are generated from a JSON Schema.
 //!
 //! The name of a field is the JSON pointer of its value, after a prefix. A value that no simple field can hold is typed as JSON
 //! or YAML. The browser checks the constraints first; the operation that receives the value checks them again.
 
+mod check;
 mod field;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,7 @@ use fleet_core::{Error, ErrorKind};
 use maud::{Markup, html};
 use serde_json::Value;
 
+pub(crate) use self::check::validate;
 use self::field::{Field, Kind};
 use super::text;
 use crate::fields::{Fields, plain};
@@ -96,12 +98,13 @@ fn control(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str) -> Marku
     let limit = |key: &str| field.schema.get(key).filter(|value| value.is_number()).map(Value::to_string);
     let (kind, step) = match field.kind {
         Kind::Choice(values) => {
+            let are_texts = values.iter().all(|value| value.as_str().is_some_and(|text| !text.is_empty()));
             return html! {
                 select #(id) name=(name) required[required] aria-describedby=[hint] {
                     option value="" { @if required { "Select…" } @else { "Not set" } }
                     @for value in values {
                         @let json = value.to_string();
-                        option value=(json) selected[json == text] { (text::short(&plain(value), 100)) }
+                        option value=(json) selected[json == text] { (text::short(&if are_texts { plain(value) } else { json.clone() }, 100)) }
                     }
                 }
             };

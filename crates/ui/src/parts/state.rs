@@ -22,7 +22,7 @@ pub(crate) fn word(state: &str) -> String {
         "suspended" => "paused",
         "dead_lettered" => "dead letter",
         "silent" => "disconnected",
-        "unheard" => "never connected",
+        "unheard" => "no contact",
         "leaderless" => "no leader",
         other => other,
     }

@@ -53,9 +53,9 @@ pub(crate) fn count(count: impl TryInto<u64>, noun: &str) -> String {
     format!("{} {noun}{}", number(count), if count == 1 { "" } else { "s" })
 }
 
-/// The end of an id. The beginning is a time, which many ids share.
+/// The beginning of an id. Addresses and commands accept it if no other job was created in the same millisecond.
 pub(crate) fn short_id(id: &str) -> &str {
-    id.get(id.len().saturating_sub(8)..).unwrap_or(id)
+    id.get(..13).unwrap_or(id)
 }
 
 #[cfg(test)]

@@ -44,7 +44,7 @@ pub(crate) fn timeline(rows: &[Row]) -> Markup {
                     }
                     svg height="28" aria-hidden="true" { (bars(&row.spans, whole)) }
                     span.quiet.number {
-                        @match extent(&row.spans) { Some((from, to)) => (time::took(to - from)), None => "–" }
+                        @if row.spans.is_empty() { "–" } @else { (time::took(covered_ms(&row.spans))) }
                     }
                 }
             }
@@ -56,6 +56,13 @@ pub(crate) fn timeline(rows: &[Row]) -> Markup {
 fn extent<'a>(spans: impl IntoIterator<Item = &'a Span>) -> Option<(u64, u64)> {
     let times = spans.into_iter().map(|span| (span.from_ms, span.to_ms.max(span.from_ms)));
     times.reduce(|(from, to), (other_from, other_to)| (from.min(other_from), to.max(other_to)))
+}
+
+/// The time that `spans` cover, without the gaps between them.
+fn covered_ms(spans: &[Span]) -> u64 {
+    let mut times: Vec<_> = spans.iter().map(|span| (span.from_ms, span.to_ms)).collect();
+    times.sort_unstable();
+    times.into_iter().fold((0, 0), |(sum, end), (from, to)| (sum + to.saturating_sub(from.max(end)), to.max(end))).0
 }
 
 fn bars(spans: &[Span], (from, to): (u64, u64)) -> Markup {
@@ -81,6 +88,13 @@ fn bars(spans: &[Span], (from, to): (u64, u64)) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn gaps_and_overlaps_do_not_count() {
+        let spans =
+            [(50, 60), (0, 10), (5, 12)].map(|(from_ms, to_ms)| Span { from_ms, to_ms, tone: "", is_wait: false });
+        assert_eq!(covered_ms(&spans), 22);
+    }
 
     #[test]
     fn failure_stays_visible_among_twenty_thousand_runs() {

@@ -16,6 +16,8 @@ pub(super) struct Run<'a> {
     pub(super) span: Span,
     /// The id of its child job.
     pub(super) child: Option<&'a str>,
+    /// The node that had the job before this run, if it was another one.
+    pub(super) earlier_node: Option<&'a str>,
 }
 
 impl Run<'_> {
@@ -45,10 +47,10 @@ impl<'a> History<'a> {
         };
         let beginnings = tasks.keys().flat_map(parts).collect();
         let mut history = Self { records, runs: Vec::new(), by_task: HashMap::new(), tasks, beginnings };
-        let (mut previous_ms, mut begun) = (0, HashMap::new());
+        let (mut previous, mut begun) = (&Value::Null, HashMap::new());
         for record in records {
-            history.add(record, previous_ms, &mut begun);
-            previous_ms = record.number("/event/atMs");
+            history.add(record, previous, &mut begun);
+            previous = record;
         }
         for (position, run) in history.runs.iter().enumerate() {
             history.by_task.entry(run.task).or_default().push(position);
@@ -57,8 +59,8 @@ impl<'a> History<'a> {
     }
 
     /// `begun` has the positions of the runs of child jobs and approvals, by their ids.
-    fn add(&mut self, record: &'a Value, previous_ms: u64, begun: &mut HashMap<&'a str, usize>) {
-        let event = &record["event"];
+    fn add(&mut self, record: &'a Value, previous: &'a Value, begun: &mut HashMap<&'a str, usize>) {
+        let (event, previous_ms) = (&record["event"], previous.number("/event/atMs"));
         let Some(task) = self.task_of(event.text("path")) else { return };
         let (at_ms, id) = (event.number("atMs"), event.text("job"));
         let result = if event.field("/outcome/err").is_null() { "completed" } else { "faulted" };
@@ -87,7 +89,9 @@ impl<'a> History<'a> {
         // An approval has no version.
         let child = (!event.text("version").is_empty()).then_some(id);
         let span = Span { from_ms: if from_ms == 0 { at_ms } else { from_ms }, to_ms: at_ms, tone, is_wait };
-        self.runs.push(Run { task: task.text("task"), record, span, child });
+        let earlier_node =
+            previous["node"].as_str().filter(|node| record["node"].as_str().is_some_and(|own| own != *node));
+        self.runs.push(Run { task: task.text("task"), record, span, child, earlier_node });
     }
 
     /// The task of an effect. Its `path` is the task's pointer with numbers of iterations and attempts, and with encoded names.

@@ -11,14 +11,20 @@ use crate::pages::jobs::{FAILED, workflow_of};
 use crate::parts::{notice, state, text, time};
 use crate::visit::Visit;
 
-pub(super) const RETRY: Action = Action {
+const RETRY: Action = Action {
     fixable: &["from"],
     then: Then::Open(address_of_new),
     ..Action::new("job_retry", "job retry", ["Run again", "Run the job again", "This is the new job"])
 };
+/// The same for a job that someone has already run again.
+const RETRY_AGAIN: Action = Action {
+    id: "job_retry_again",
+    reversal: Reversal::Final("This job was already run again or resolved. Another run repeats its effects."),
+    ..RETRY
+};
 const CANCEL: Action = Action {
     reversal: Reversal::Final("Running tasks are stopped. Their effects so far remain."),
-    ..Action::new("job_cancel", "job cancel", ["Cancel", "Cancel the job", "The job is cancelled"])
+    ..Action::new("job_cancel", "job cancel", ["Cancel", "Cancel the job", "The job is being cancelled"])
 };
 const PAUSE: Action = Action {
     reversal: Reversal::Undo("job_resume"),
@@ -30,7 +36,7 @@ const RESUME: Action = Action {
 };
 const RECALL: Action =
     Action::new("job_recall", "job recall", ["Recall", "Recall the job", "The job is being recalled"]);
-pub(crate) const ACTIONS: [Action; 5] = [RETRY, CANCEL, PAUSE, RESUME, RECALL];
+pub(crate) const ACTIONS: [Action; 6] = [RETRY, RETRY_AGAIN, CANCEL, PAUSE, RESUME, RECALL];
 
 /// The page of the job that an operation has created.
 pub(crate) fn address_of_new(visit: &Visit, submitted: &Value) -> Address {
@@ -73,12 +79,38 @@ fn advice(error: &Value) -> &'static str {
     }
 }
 
+/// The task from which a new job can repeat `task`: itself, or the fork around it. `None` if that task had no external effect,
+/// so that it would end in the same way again.
+pub(super) fn restart_point<'a>(shown: &Shown<'a>, task: &Value) -> Option<&'a Value> {
+    let pointer = task.text("task").split("/fork/branches/").next()?;
+    let is_inside =
+        |other: &str| other.strip_prefix(pointer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
+    let has_effect = task["state"] == "cancelled" || shown.history.runs.iter().any(|run| is_inside(run.task));
+    shown.history.task(pointer).filter(|_| has_effect)
+}
+
+/// A button that runs the job again from the task `from`, or from its beginning.
+pub(super) fn retry(shown: &Shown<'_>, label: &str, from: Option<&Value>, look: Look) -> Markup {
+    let action = if shown.job["resolution"].is_null() { RETRY } else { RETRY_AGAIN };
+    action.labelled(
+        shown.visit,
+        label,
+        &[("job", shown.id()), ("from", from.map_or("", |task| task.text("task")))],
+        look,
+    )
+}
+
+/// The text of a button that starts at `task`.
+pub(super) fn from_label(task: &Value) -> String {
+    format!("Run again from {}", text::short(task.text("name"), 40))
+}
+
 pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
     let button = |action: Action| action.button(shown.visit, &[("job", shown.id())], Look::Plain);
     html! {
         button.scripted type="button" data-copy-link { "Copy link" }
         @match shown.job.text("state") {
-            _ if shown.has_ended() => (button(RETRY)),
+            _ if shown.has_ended() => (retry(shown, RETRY.label, None, Look::Plain)),
             "suspended" => { (button(RESUME)) (button(CANCEL)) }
             "transferring" => { (button(RECALL)) (button(CANCEL)) }
             _ => { (button(PAUSE)) (button(CANCEL)) }
@@ -136,8 +168,9 @@ fn failure(shown: &Shown<'_>) -> Markup {
     let designer =
         visit.to("/designer").with("workflow", workflow_of(job)).with("version", version).with("job", shown.id());
     let buttons = html! {
-        @if let Some(task) = task {
-            (RETRY.labelled(visit, &format!("Run again from {}", text::short(name, 40)), &[("job", shown.id()), ("from", task.text("task"))], Look::Main))
+        @match task.and_then(|task| restart_point(shown, task)) {
+            Some(from) => (retry(shown, &from_label(from), Some(from), Look::Main)),
+            None => (retry(shown, "Run again from the beginning", None, Look::Main)),
         }
         @if let Some(child) = runs.last().and_then(|run| run.child) { a.button href=(visit.to("/jobs").below(child)) { "Open the child job" } }
         @if visit.may("workflow deploy") { a.button href=(designer) { "Edit the workflow" } }

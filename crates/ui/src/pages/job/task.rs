@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 
 use super::history::Run;
-use super::outcome::{RETRY, words};
+use super::outcome::{from_label, restart_point, retry, words};
 use super::{Shown, logs};
 use crate::action::Look;
 use crate::fields::Fields;
@@ -32,8 +32,9 @@ pub(super) fn details(shown: &Shown<'_>) -> Markup {
                     @if let Some(child) = runs.last().and_then(|run| run.child) {
                         a.button.small href=(visit.to("/jobs").below(child)) { "Open the child job" }
                     }
-                    @if shown.has_ended() && has_run {
-                        (RETRY.labelled(visit, "Run again from here", &[("job", shown.id()), ("from", pointer)], Look::Small))
+                    @if let Some(from) = restart_point(shown, task).filter(|_| shown.has_ended() && has_run) {
+                        @let label = if from["task"] == pointer { "Run again from here".to_owned() } else { from_label(from) };
+                        (retry(shown, &label, Some(from), Look::Small))
                     }
                 }
             }

@@ -46,8 +46,10 @@ fn spans(shown: &Shown<'_>, task: &Value) -> Vec<Span> {
 
 fn row(shown: &Shown<'_>, task: &Value) -> Row {
     let (runs, failures) = (task.number("runs"), failures(shown, task));
+    let mut effects = shown.history.runs_of(task.text("task")).filter(|run| !run.span.is_wait);
     let label = html! {
         (text::name(task.text("name")))
+        @if let Some(node) = effects.find_map(|run| run.earlier_node) { " " span.note { "moved from " (text::name(node)) } }
         @if failures > 0 && (runs > 1 || task["state"] != "faulted") { " " span.faulted.note { (failures) " failed" } }
         @else if runs > 1 { " " span.note { (text::number(runs)) " ×" } }
     };

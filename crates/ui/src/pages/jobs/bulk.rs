@@ -3,7 +3,7 @@
 use fleet_api::changes::Rules;
 use fleet_api::pb::v1::{JobFilter, JobsAction};
 use maud::{Markup, html};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 use crate::action::{Action, BACK, COUNTED, Look, Reversal, Then};
 use crate::fields::{Fields, plain};
@@ -25,7 +25,9 @@ macro_rules! change {
 
 pub(crate) const RETRY: Action = Action {
     fields: &["fromBeginning"],
-    reversal: Reversal::Final("Each job runs again as a new job, from its failed task."),
+    reversal: Reversal::Final(
+        "Each job runs again as a new job, from its failed task if possible. A job is run again only once.",
+    ),
     ..change!("retry", ["Run again", "Run the jobs again", "Running jobs again"])
 };
 const CANCEL: Action = Action {
@@ -46,21 +48,28 @@ pub(crate) const DISCARD: Action = Action {
 };
 pub(crate) const ACTIONS: [Action; 6] = [RETRY, CANCEL, PAUSE, RESUME, RESOLVE, DISCARD];
 
+/// The conditions of the jobs that the action `id` changes, if it can change jobs with these `conditions`.
+fn narrowed(id: &str, conditions: &Value) -> Option<Value> {
+    let kind = JobsAction::from_str_name(&format!("JOBS_ACTION_{}", id.strip_prefix("jobs_")?.to_uppercase()))?;
+    let filter = JobFilter { states: conditions.items("state").iter().map(plain).collect(), ..JobFilter::default() };
+    let (filter, mut narrowed) = (Rules::of(kind).narrow(filter).ok()?, conditions.as_object()?.clone());
+    narrowed.insert("state".to_owned(), filter.states.into());
+    narrowed.extend(filter.unresolved.then(|| ("unresolved".to_owned(), true.into())));
+    Some(narrowed.into())
+}
+
 /// The actions that can change jobs with these `conditions`.
 pub(super) fn fitting(conditions: &Map<String, Value>) -> Vec<Action> {
-    let states: Vec<String> =
-        conditions.get("state").and_then(Value::as_array).into_iter().flatten().map(plain).collect();
-    let filter = JobFilter { states, ..JobFilter::default() };
-    let all = [
-        (RETRY, JobsAction::Retry),
-        (CANCEL, JobsAction::Cancel),
-        (PAUSE, JobsAction::Pause),
-        (RESUME, JobsAction::Resume),
-    ];
-    all.into_iter()
-        .filter(|(_, kind)| Rules::of(*kind).narrow(filter.clone()).is_ok())
-        .map(|(action, _)| action)
-        .collect()
+    let conditions = Value::Object(conditions.clone());
+    [RETRY, CANCEL, PAUSE, RESUME].into_iter().filter(|action| narrowed(action.id, &conditions).is_some()).collect()
+}
+
+/// How many jobs the action `id` would change; nothing if it has no `conditions`.
+pub(crate) async fn matching(visit: &Visit, id: &str, conditions: Option<&Value>) -> Markup {
+    let Some(filter) = conditions.and_then(|conditions| narrowed(id, conditions)) else { return html! {} };
+    let counted = visit.glance("job change", json!({ "action": "count", "filter": filter })).await;
+    let at_least = if counted["next"].is_string() { "at least " } else { "" };
+    html! { @if counted.is_object() { p { "This changes " strong { (at_least) (text::count(counted.number("matched"), "job")) } "." } } }
 }
 
 /// The buttons for the rows that are selected in a table with `selectable("jobs", …)`, and for all jobs with the `conditions`.
@@ -105,5 +114,20 @@ fn progress(visit: &Visit, step: &Value, entered: &Filled) -> Markup {
             }
         }
         @if has_errors { (notice::warning(html! { "Some jobs were not changed" }, errors, html! {})) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_actions_that_fit_the_states_are_offered() {
+        let ids = |conditions: Value| -> Vec<&str> {
+            fitting(conditions.as_object().unwrap()).iter().map(|action| action.id).collect()
+        };
+        assert_eq!(ids(json!({ "state": ["failed"] })), ["jobs_retry"]);
+        assert_eq!(ids(json!({ "state": ["queued"] })), ["jobs_cancel", "jobs_pause"]);
+        assert_eq!(ids(json!({})).len(), 4);
     }
 }

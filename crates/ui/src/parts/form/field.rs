@@ -73,17 +73,23 @@ impl<'a> Builder<'a> {
         match (kind, schema.text("format"), schema["properties"].as_object()) {
             ("string", "date-time", _) => Kind::Time,
             ("string", format, _) if format == "textarea" || schema.number("maxLength") > 200 => Kind::LongText,
+            ("string", ..) if schema.text("default").contains('\n') => Kind::LongText,
             ("string", ..) => Kind::Text,
             ("integer", "duration-ms", _) => Kind::Duration,
             ("integer", ..) => Kind::Integer,
             ("number", ..) => Kind::Number,
             ("boolean", ..) => Kind::Flag,
+            ("array", ..) if schema.items("default").iter().filter_map(Value::as_str).any(|item| !is_line(item)) => {
+                Kind::Document
+            }
             ("array", ..) => match self.resolve(&schema["items"]).text("type") {
                 "string" => Kind::Lines(Box::new(Kind::Text)),
                 "integer" | "number" => Kind::Lines(Box::new(Kind::Number)),
                 _ => Kind::Document,
             },
-            ("object" | "", _, Some(members)) if level < LEVELS_MAX && members.len() <= self.room => {
+            ("object" | "", _, Some(members))
+                if level < LEVELS_MAX && members.len() <= self.room && has_only_members(schema) =>
+            {
                 self.room -= members.len();
                 let field = |(key, member): (&'a String, &'a Value)| {
                     let name = format!("{name}/{}", key.replace('~', "~0").replace('/', "~1"));
@@ -106,6 +112,18 @@ impl<'a> Builder<'a> {
             _ => Kind::Document,
         }
     }
+}
+
+/// Whether `text` stays the same as one line of a list.
+fn is_line(text: &str) -> bool {
+    !text.is_empty() && text == text.trim() && !text.contains('\n')
+}
+
+/// Whether the `properties` of an object are all that a valid value needs.
+fn has_only_members(schema: &Value) -> bool {
+    let is_member = |name: &Value| name.as_str().is_some_and(|name| schema["properties"].get(name).is_some());
+    schema.items("required").iter().all(is_member)
+        && ["allOf", "anyOf", "oneOf", "if"].iter().all(|key| schema[key].is_null())
 }
 
 /// `Retry delay` for `retryDelay` and `retry_delay`.

@@ -71,3 +71,15 @@ fn box_that_is_checked_by_default_can_be_unchecked() {
     assert_eq!(form.read(&form.filled(&Value::Null)).unwrap(), json!({ "notify": { "enabled": true } }));
     assert_eq!(form.read(&posted(b"/notify/enabled=false")).unwrap(), json!({ "notify": { "enabled": false } }));
 }
+
+#[test]
+fn values_that_fields_would_change_are_typed_as_documents() {
+    let defaults = json!({ "lines": "a\nb", "list": ["a,b", " c"] });
+    let list = json!({ "type": "array", "items": { "type": "string" }, "default": defaults["list"] });
+    let schema = json!({ "properties": { "lines": { "type": "string", "default": defaults["lines"] }, "list": list } });
+    let form = Form::new(&schema, "", "Input");
+    assert_eq!(form.read(&form.filled(&Value::Null)).unwrap(), defaults);
+    assert_eq!(form.render("f", &Filled::new()).0.matches("<textarea").count(), 2);
+    let composed = json!({ "properties": { "a": { "type": "string" } }, "allOf": [{ "required": ["b"] }] });
+    assert_eq!(Form::new(&composed, "in", "Input").read(&posted(b"in=b:+1")).unwrap(), json!({ "b": 1 }));
+}
