@@ -14,7 +14,7 @@ await inEachView(`inspect site ${other} from site ${own}`, async person => {
   await person.open('/');
   await person.find('heading', '1 site working, 1 disconnected').waitFor();
   const card = person.page.getByRole('article').filter({ has: person.page.getByRole('heading', { name: other }) });
-  await person.sees(/Last contact.*continues to work on its own/, card);
+  await person.sees(/Last contact.*works on its own/, card);
   await person.click('link', other, card);
   await person.page.getByRole('heading', { level: 1, name: other }).waitFor();
   await person.sees(/disconnected/i);

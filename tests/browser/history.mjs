@@ -38,7 +38,7 @@ await scenario('a job that its queue has retried keeps the error and the output 
   const job = await api.run(workflow('scan', { scan: failsOnce() }), 'completed', { queue: 'scans' });
   await person.open(`/jobs/${job}?tab=logs`);
   for (const line of ['scanner is warming up', 'scanned']) await person.sees(line, person.find('group', 'Output'));
-  await person.page.getByText('1 failed attempt of the whole job').click();
+  await person.page.getByText('1 earlier attempt of the whole job failed').click();
   await person.sees(/^1\. .*\b7\b/, person.page.getByRole('listitem'));
 });
 

@@ -145,7 +145,7 @@ impl Visit {
             ),
             "silent" | "unheard" => (
                 format!("site {name} is disconnected"),
-                "It continues to work on its own, and each of its nodes serves these pages. Jobs for it wait here.",
+                "If its machines run, it works on its own, and each of its nodes serves these pages. Jobs for it wait here.",
             ),
             _ => return None,
         };

@@ -47,10 +47,10 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         html! { @if read > 0 { span.quiet { "Searched: the latest " (text::count(read, "running or failed job")) } } };
     let filters = [
         Filter::Text("find", "Search the output"),
-        Filter::Text("workflow", "namespace/workflow"),
+        Filter::Text("workflow", "Workflow"),
         Filter::Choice("state", "State", &STATES),
     ];
-    let next_step = "Shell commands, scripts and containers write here. The page of each job has all its output.";
+    let next_step = "Shell commands, scripts and containers write here. The page of each job has more of its output.";
     let content = html! {
         (parts::heading(&title, details, html! {}))
         (filter::bar(&visit, &filters))

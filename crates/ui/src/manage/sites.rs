@@ -91,7 +91,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
                 div.stack {
                     @if is_linked { (sites::card(&visit, site, nodes(&visit, site).await.items("nodes"))) }
                     @if !is_own { (outbox::jobs(&visit, site).await) }
-                    @if is_own && visit.may("site recover") { (health::recovery(name)) }
+                    @if is_own && site["state"] != "alive" && visit.may("site recover") { (health::recovery(name)) }
                 }
                 (parts::sheet("Details", details(&visit, site)))
             }

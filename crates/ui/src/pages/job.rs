@@ -113,7 +113,7 @@ fn heading(shown: &Shown<'_>) -> Markup {
         span #job-state role="status" { (state::badge(job.text("state"))) }
         span.quiet {
             (time::relative(job.time("createdAt"), now_ms))
-            @if let Some(ms) = duration_ms(job, now_ms) { @if shown.has_ended() { " · took " } @else { " · for " } (time::took(ms)) }
+            @if let Some(ms) = duration_ms(job, now_ms).filter(|_| shown.has_ended()) { " · took " (time::took(ms)) }
             @if job["state"] == "waiting" { " · " (outcome::awaited(shown)) }
             @if let Some(node) = job["node"].as_str() { " · on " (text::name(node)) }
             @for earlier in shown.history.nodes().iter().filter(|node| job["node"] != **node).take(3) {

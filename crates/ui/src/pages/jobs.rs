@@ -66,9 +66,12 @@ pub(crate) fn rows(visit: &Visit, jobs: &[Value]) -> Vec<Value> {
 
 /// The reason for the state, after the decision of an operator about it.
 fn reason(job: &Value) -> Markup {
+    // Of an approval, the question matters, not its id.
+    let question = job.text("reason").split_once(": ").filter(|_| job["state"] == "awaiting_approval");
+    let words = question.map_or(job.text("reason"), |(_, question)| question);
     html! {
         @if let Some(kind) = job.field("/resolution/kind").as_str() { strong { (text::capital(kind)) ". " } }
-        (text::name(job.text("reason")))
+        @if !words.is_empty() { bdi { (text::message(&text::short(words, 160))) } }
     }
 }
 
@@ -157,7 +160,7 @@ fn filters(visit: &Visit, workflows: &[Value]) -> Markup {
     names.dedup();
     let mut filters = vec![
         Filter::Text("error", "Search errors"),
-        Filter::Suggesting("workflow", "namespace/workflow", &names),
+        Filter::Suggesting("workflow", "Workflow", &names),
         Filter::Text("reference", "Reference or id"),
         Filter::Choice("state", "State", &STATES),
         Filter::Choice("since", "Submitted", &RANGES),

@@ -84,9 +84,11 @@ fn unfinished(visit: &Visit) -> Markup {
     let groups = [("running", &["assigned", "running"][..]), ("waiting", &["waiting"]), ("queued", &["queued"])];
     html! {
         @if visit.site().flag("own") {
-            @for (word, states) in groups {
-                @let count: u64 = states.iter().map(|state| visit.status()["jobs"].number(state)).sum();
-                a.quiet href=(visit.to("/jobs").with("state", states.join(","))) { (text::number(count)) " " (word) }
+            span.counts {
+                @for (word, states) in groups {
+                    @let count: u64 = states.iter().map(|state| visit.status()["jobs"].number(state)).sum();
+                    a.quiet href=(visit.to("/jobs").with("state", states.join(","))) { (text::number(count)) " " (word) }
+                }
             }
         } @else if visit.site().is_object() {
             span.quiet { "Jobs of site " (text::name(visit.site().text("name"))) }

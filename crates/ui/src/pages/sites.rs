@@ -50,7 +50,7 @@ pub(crate) fn card(visit: &Visit, site: &Value, nodes: &[Value]) -> Markup {
             p.small.quiet {
                 @if is_disconnected(site) {
                     @if site.time("heardAt").is_some() { "Last contact " (time::relative(site.time("heardAt"), visit.now_ms())) ". " }
-                    "It continues to work on its own. Jobs for it wait here."
+                    "If its machines run, it works on its own. Jobs for it wait here."
                 } @else if site.text("state") == "leaderless" {
                     "It accepts no jobs until most of its voting nodes are connected. "
                 }

@@ -36,6 +36,7 @@ pub(crate) fn took(ms: u64) -> String {
     };
     let seconds = ms / 1_000;
     match seconds {
+        0 if ms == 0 => "<1 ms".to_owned(),
         0 => format!("{ms} ms"),
         1..10 if ms % 1_000 >= 100 => format!("{seconds}.{} s", ms % 1_000 / 100),
         1..60 => format!("{seconds} s"),

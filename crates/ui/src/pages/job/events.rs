@@ -13,6 +13,7 @@ use crate::parts::{json, notice, text, time};
 
 const KINDS: [(&str, &str); 2] = [("", "All events"), ("failed", "Only failures")];
 
+/// A child is a child job or an approval.
 fn label(kind: &str) -> &str {
     match kind {
         "started" => "job started",
@@ -23,9 +24,9 @@ fn label(kind: &str) -> &str {
         "eventEmitted" => "event sent",
         "eventReceived" => "event received",
         "eventsRead" => "events read",
-        "childBegun" => "child job or approval began",
-        "childEnded" => "child job or approval ended",
-        "childLeft" => "child job or approval withdrawn",
+        "childBegun" => "child began",
+        "childEnded" => "child ended",
+        "childLeft" => "child cancelled",
         "continued" => "continued an earlier job",
         "retried" => "attempt failed",
         other => other,
@@ -54,7 +55,8 @@ pub(super) fn events(shown: &Shown<'_>) -> Markup {
         records.iter().filter(|record| visit.query("only").is_empty() || is_failure(record)).map(row).collect();
     let columns = vec![
         Column::new("Event", "position")
-            .cell(|row| html! { span.quiet { (row.number("position")) } " " (row.text("event")) }),
+            .cell(|row| html! { span.quiet { (row.number("position")) } " " (row.text("event")) })
+            .narrow(),
         Column::new("Kind", "event").hidden(),
         Column::new("Task", "task"),
         Column::new("Error", "error").wide(),

@@ -184,7 +184,7 @@ fn earlier_attempts(shown: &Shown<'_>) -> Markup {
     html! {
         @if !attempts.is_empty() {
             details.sheet #attempts {
-                summary { (text::count(attempts.len(), "failed attempt")) " of the whole job" }
+                summary { (text::count(attempts.len(), "earlier attempt")) " of the whole job failed" }
                 ul.list {
                     @for attempt in attempts {
                         li {

@@ -18,6 +18,9 @@ pub(super) fn details(shown: &Shown<'_>) -> Markup {
     let runs: Vec<&Run<'_>> = shown.history.runs_of(pointer).filter(|run| !run.span.is_wait).collect();
     let chosen =
         visit.query("run").parse::<usize>().ok().and_then(|number| Some((number, *runs.get(number.checked_sub(1)?)?)));
+    // The timeline shows the time of the effect alone, so this does too.
+    let effect = runs.last().filter(|_| task["endedAt"].is_string() && task["state"] != "cancelled");
+    let took = effect.map(|run| run.span.to_ms.saturating_sub(run.span.from_ms)).or(duration_ms(task, visit.now_ms()));
     let has_run = task["startedAt"].is_string();
     html! {
         section.task #task aria-label="Selected task" {
@@ -25,7 +28,7 @@ pub(super) fn details(shown: &Shown<'_>) -> Markup {
                 h2 { (text::name(task.text("name"))) }
                 (state::badge(task.text("state")))
                 span.quiet {
-                    @if let Some(ms) = duration_ms(task, visit.now_ms()) { (time::took(ms)) }
+                    @if let Some(ms) = took { (time::took(ms)) }
                     @if let Some(node) = task["node"].as_str() { " on " (text::name(node)) }
                 }
                 div.buttons.end {
