@@ -103,8 +103,8 @@ mod tests {
     #[test]
     fn latest_lines_of_a_job_are_kept() {
         let chunks = ["lost\n".to_owned(), "old\n".repeat(100), "new\n".to_owned()].map(|text| json!({ "text": text }));
-        let lengths: Vec<_> = tail(&chunks, "").iter().map(|(_, lines)| lines.len()).collect();
+        let lengths: Vec<_> = tail(chunks.iter(), "", LINES_MAX).iter().map(|(_, lines)| lines.len()).collect();
         assert_eq!(lengths, [LINES_MAX - 1, 1]);
-        assert_eq!(tail(&chunks, "lost").len(), 1);
+        assert_eq!(tail(chunks.iter(), "lost", LINES_MAX).len(), 1);
     }
 }
