@@ -45,6 +45,7 @@ await scenario('a form keeps its text while the site does not respond', {}, asyn
   await person.open('/workflows/shop/greet');
   await person.find('textbox', 'Name').fill('Ada');
   const body = '<nav id=rail></nav><main id=content><div role=alert><strong>The site has no leader</strong></div></main>';
+  person.expectedStatuses.add(503);
   await person.page.route('**/workflows/shop/greet', route => route.fulfill({ status: 503, contentType: 'text/html', body }));
   await person.sees('The site has no leader. The page shows its last known state.');
   await person.page.unrouteAll();

@@ -201,23 +201,28 @@ class Person {
   /** Notes the serious and critical findings of axe-core. */
   async checkAccessibility() {
     if (!(await this.page.evaluate('"axe" in window'))) await this.page.evaluate(`${readFileSync(require.resolve('axe-core/axe.min.js'))};0`);
-    const findings = await this.page.evaluate(async runOnly => {
+    const findings = await this.inTallWindow(() => this.page.evaluate(async runOnly => {
       const { violations } = await axe.run({ runOnly, resultTypes: ['violations'], preload: false });
       const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
       return serious.map(({ id, nodes }) => `${id} (${nodes.length}): ${nodes[0].html.slice(0, 200)} ${nodes[0].failureSummary.replace(/\s+/g, ' ')}`);
-    }, WCAG_22_AA);
+    }, WCAG_22_AA));
     for (const finding of findings) this.note(`axe at ${this.view.name}: ${finding}`);
+  }
+
+  /** Runs `work` in a window as high as the page. The navigation of phones then covers nothing, wherever the page is scrolled. */
+  async inTallWindow(work) {
+    const { cssContentSize } = await this.session.send('Page.getLayoutMetrics');
+    const { width } = this.view;
+    const height = Math.min(Math.ceil(cssContentSize.height), SCREENSHOT_HEIGHT_MAX);
+    if (height > this.view.height) await this.page.setViewportSize({ width, height });
+    const result = await work();
+    if (height > this.view.height) await this.page.setViewportSize({ width, height: this.view.height });
+    return result;
   }
 
   /** Saves `target/screenshots/NAME-WIDTH-THEME.png`. Playwright's own function would add a style, which the CSP forbids. */
   async screenshot(name) {
-    const { cssContentSize } = await this.session.send('Page.getLayoutMetrics');
-    const { width } = this.view;
-    const height = Math.min(Math.ceil(cssContentSize.height), SCREENSHOT_HEIGHT_MAX);
-    // A taller window keeps the navigation of phones at the bottom of the image.
-    if (height > this.view.height) await this.page.setViewportSize({ width, height });
-    const { data } = await this.session.send('Page.captureScreenshot', { optimizeForSpeed: true });
-    if (height > this.view.height) await this.page.setViewportSize({ width, height: this.view.height });
+    const { data } = await this.inTallWindow(() => this.session.send('Page.captureScreenshot', { optimizeForSpeed: true }));
     mkdirSync(SCREENSHOTS, { recursive: true });
     writeFileSync(join(SCREENSHOTS, `${name}-${this.view.name}.png`), data, 'base64');
   }

@@ -249,7 +249,7 @@ async fn form_changes_only_what_its_visitor_changed() {
     let (status, page) = visitor.try_press("/schedules", "schedule_set", &[("cron", "")]).await;
     assert!(status == 400 && page.contains("cannot be emptied"), "{status} {page}");
 
-    operator.json(&["user", "create", "ann", "--role", "viewer", "--namespace", "finance"]).await;
+    operator.json(&["user", "create", "ann", "--role", "viewer", "--namespaces", "finance"]).await;
     visitor.press("/users", "user_set", &[("scope/queues", "orders")]).await;
     let scope = operator.json(&["user", "list"]).await["users"][0]["scope"].take();
     assert_eq!((&scope["namespaces"], &scope["queues"]), (&json!(["finance"]), &json!(["orders"])));

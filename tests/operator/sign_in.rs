@@ -86,7 +86,7 @@ async fn password_and_link_give_a_browser_its_session() {
         assert!(browser.open(&link, &[]).await.text.contains("<button"));
         assert_eq!(browser.open(&format!("{base}/api/v1/jobs"), &[]).await.status, 401, "only the button signs in");
         let shown = browser.open(&link, &["-d", ""]).await;
-        assert!(shown.text.contains("Fleet HTTP API") && !shown.text.contains(&key), "{shown:?}");
+        assert!(shown.text.contains("Overview · Fleet") && !shown.text.contains(&key), "{shown:?}");
         assert_eq!(Browser(cluster.root().join("late")).open(&link, &["-d", ""]).await.status, 401);
         browser.change(base, "/queues/default/pause").await;
         let keys = format!("{base}/api/v1/keys");
