@@ -255,8 +255,8 @@ impl Robot {
                 Event::ChildBegun { path, at_ms, job: request.approval.to_string(), version: String::new() }
             }
             None => {
-                let (stdout_tail, stderr_tail) = (String::new(), String::new());
-                Event::EffectEnded { path, started_ms, at_ms, outcome, stdout_tail, stderr_tail }
+                let (stdout_tail, stderr_tail, session, files) = Default::default();
+                Event::EffectEnded { path, started_ms, at_ms, outcome, stdout_tail, stderr_tail, session, files }
             }
         };
         self.think(step, held_job.job, vec![event], approval.map(JournalMark::ApprovalAsked));

@@ -146,6 +146,8 @@ impl Interpreter {
                     outcome: Outcome::Ok(result_of(&effect)),
                     stdout_tail: String::new(),
                     stderr_tail: String::new(),
+                    session: None,
+                    files: Vec::new(),
                 },
                 Command::SetTimer { path, due_ms } => Event::TimerFired { path, at_ms: due_ms },
                 Command::Complete { output } => return Some(output).filter(|_| number != FRAGILE),

@@ -143,10 +143,10 @@ impl World<'_> {
                 Ok((part, _)) => Outcome::Ok(part),
                 Err(error) => Outcome::Err(error),
             },
+            Effect::Log(_) => Outcome::Ok(Value::Null),
             _ => self.samples.next(self.names.get(task).copied().unwrap_or_default()).outcome(),
         };
-        let (stdout_tail, stderr_tail) = Default::default();
-        Event::EffectEnded { path, started_ms: at_ms, at_ms, outcome, stdout_tail, stderr_tail }
+        Event::effect_ended(path, at_ms, outcome)
     }
 
     /// The next event for a listener. Each listener is offered every sample of its task once.

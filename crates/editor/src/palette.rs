@@ -24,7 +24,7 @@ pub struct Entry {
 
 /// Word, name, summary and body.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &str, &str, &str); 21] = [
+const EXAMPLES: [(&str, &str, &str, &str); 22] = [
     ("http", "request", "Send an HTTP request", "call: http\nwith:\n  method: get\n  endpoint: https://example.com/"),
     ("openapi", "operation", "Call an OpenAPI operation",
         "call: openapi\nwith:\n  document:\n    endpoint: https://example.com/openapi.json\n  operationId: listItems"),
@@ -40,6 +40,7 @@ const EXAMPLES: [(&str, &str, &str, &str); 21] = [
     ("mcp", "tool", "Use a tool of an MCP server",
         "call: mcp\nwith:\n  method: tools/list\n  transport:\n    http:\n      endpoint: https://example.com/mcp"),
     ("approval", "approve", "Wait for a person's decision", "call: approval\nwith:\n  title: Continue?"),
+    ("log", "note", "Write to the job's log", "call: log\nwith:\n  message: Hello"),
     ("container", "container", "Run a container", "run:\n  container:\n    image: alpine\n    command: echo Hello"),
     ("script", "script", "Run Python or JavaScript",
         "run:\n  script:\n    language: python\n    code: |\n      print(\"Hello\")"),

@@ -1,6 +1,6 @@
 //! The report of a run of an effect.
 
-use fleet_workflow::machine::event::Outcome;
+use fleet_workflow::machine::event::{JobFile, Outcome};
 
 /// How one run of an effect ended.
 #[derive(Clone, Debug, PartialEq)]
@@ -15,6 +15,10 @@ pub struct EffectReport {
     pub stdout: Vec<u8>,
     /// Standard error up to the limit of a process.
     pub stderr: Vec<u8>,
+    /// The session of a tool server, if it holds state after this call.
+    pub session: Option<String>,
+    /// The files that the effect produced, each with its content.
+    pub files: Vec<(JobFile, Vec<u8>)>,
 }
 
 /// Why the robot stopped an effect.
@@ -39,6 +43,14 @@ impl EffectReport {
 
     fn new(outcome: Result<Outcome, Interruption>) -> Self {
         let (stdout_tail, stderr_tail) = (String::new(), String::new());
-        Self { outcome, stdout_tail, stderr_tail, stdout: Vec::new(), stderr: Vec::new() }
+        Self {
+            outcome,
+            stdout_tail,
+            stderr_tail,
+            stdout: Vec::new(),
+            stderr: Vec::new(),
+            session: None,
+            files: Vec::new(),
+        }
     }
 }

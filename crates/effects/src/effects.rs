@@ -180,6 +180,8 @@ impl Effects {
             }
             Effect::Grpc(request) => self.call_grpc(context, request, mask).await,
             Effect::Mcp(request) => self.call_tool_server(context, request, mask).await,
+            Effect::Tool(request) => EffectReport::of(Outcome::Err(not_allowed(&format!("tool:{}", request.server)))),
+            Effect::Log(line) => self.inner.processes.log(&context, line),
             Effect::A2a(request) => self.call_agent(context, request, mask).await,
             Effect::Message(request) => {
                 let (deadline, around) = (context.deadline, context.clone());
@@ -216,6 +218,9 @@ impl Effects {
         self.inner.messages.end(Some(job));
         self.inner.processes.end_detached(Some(job)).await;
     }
+
+    /// Stops the tool servers of `job`.
+    pub async fn end_tools(&self, _job: JobId) {}
 
     /// Ends all detached processes, waits until they have exited, and closes all subscriptions.
     pub async fn end_all(&self) {

@@ -29,12 +29,13 @@ use tokio::time::Instant;
 
 use crate::effects::{Options, Stop, stopped, while_allowed};
 use crate::files::File;
-use crate::guard::protocol::{Ending, Launch};
+use crate::guard::protocol::{Ending, Launch, Stream};
 use crate::guard::removal;
 use crate::http::HttpClient;
 use crate::mcp::Session;
 use crate::platform;
 use crate::secrets::Mask;
+use captured::Captured;
 pub use container::engine_variables;
 use guarded::{ChildEvent, Guarded};
 use live::LiveOutput;
@@ -100,6 +101,19 @@ impl Processes {
         } else {
             self.detach(context, launch).await
         }
+    }
+
+    /// Reports `line` as if a process had printed it.
+    pub(crate) fn log(&self, context: &EffectContext, line: &str) -> EffectReport {
+        let mask = Mask::default();
+        if let Some(mut live) = LiveOutput::begin(self.options.output.as_ref(), context, &mask) {
+            live.add(Stream::Stdout, line.as_bytes());
+        }
+        let mut captured = Captured::default();
+        captured.add(line.as_bytes());
+        let output = captured.finish(&mask);
+        let stdout_tail = output.log_tail();
+        EffectReport { stdout_tail, stdout: output.into_log(), ..EffectReport::of(Outcome::Ok(Value::Null)) }
     }
 
     /// Ends the detached processes of `job`, or all, and waits until they have exited.

@@ -301,9 +301,7 @@ async fn run_workflow(text: &str, input: &Value, robot: &Effects) -> Value {
                 let run = robot.run(context(&path.0), &effect);
                 let outcome = tokio::time::timeout(BOUND, run).await.expect("it ends in time").outcome;
                 let outcome = outcome.expect("the effect is not interrupted");
-                let (stdout_tail, stderr_tail) = (String::new(), String::new());
-                let ended = Event::EffectEnded { path, started_ms: 1, at_ms: 1, outcome, stdout_tail, stderr_tail };
-                commands.extend(machine.apply(&ended));
+                commands.extend(machine.apply(&Event::effect_ended(path, 1, outcome)));
             }
             Command::Complete { output } => return output,
             other => panic!("{other:?}"),

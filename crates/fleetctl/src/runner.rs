@@ -188,6 +188,8 @@ impl Runner {
             | Effect::Message(_)
             | Effect::Workflow(_)
             | Effect::Secret(_)
+            | Effect::Tool(_)
+            | Effect::Log(_)
             | Effect::Approval(_) => {}
         }
         let (cancel, cancelled) = watch::channel(false);
@@ -272,7 +274,7 @@ async fn next_event(
 
 /// The event for the end of an effect; `None` if the effect was cancelled, because nobody waits for its result.
 fn effect_ended(finished: Finished) -> Option<Event> {
-    let EffectReport { outcome, stdout_tail, stderr_tail, .. } = finished.report;
+    let EffectReport { outcome, stdout_tail, stderr_tail, session, files, .. } = finished.report;
     Some(Event::EffectEnded {
         path: finished.path,
         started_ms: finished.started.0,
@@ -280,6 +282,8 @@ fn effect_ended(finished: Finished) -> Option<Event> {
         outcome: outcome.ok()?,
         stdout_tail,
         stderr_tail,
+        session,
+        files: files.into_iter().map(|(file, _)| file).collect(),
     })
 }
 

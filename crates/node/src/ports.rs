@@ -8,7 +8,7 @@ mod sites;
 
 use futures_util::future::BoxFuture;
 
-use fleet_core::{Error, JobId, NodeId};
+use fleet_core::{Error, JobId, NodeId, Timestamp};
 use fleet_store::record::ChildJob;
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
@@ -48,6 +48,11 @@ pub trait Effects: Send + Sync + 'static {
     /// Ends the detached processes of `job` (`await: false`) and returns after they have exited. Called when this robot
     /// stops running a job that has not ended.
     fn end_job(&self, job: JobId) -> BoxFuture<'static, ()>;
+
+    /// Stops the tool servers of `job`, which has ended or was parked. Its detached processes continue.
+    fn end_tools(&self, _job: JobId) -> BoxFuture<'static, ()> {
+        Box::pin(async {})
+    }
 }
 
 /// Interprets workflow definitions. Pure. Callers use threads with a large stack.
@@ -83,6 +88,10 @@ pub trait JobMachine: Send {
     /// The tasks that wait for events of the site.
     fn listeners(&self) -> Vec<Listener> {
         Vec::new()
+    }
+    /// Until when its tool servers hold state that it would lose if it left this robot.
+    fn sessions_until(&self) -> Option<Timestamp> {
+        None
     }
     /// Whether the listener at `path` accepts the event at `place`.
     fn wants(&self, _path: &EffectPath, _place: u64, _event: &CloudEvent) -> bool {

@@ -17,7 +17,7 @@ mod refusal;
 pub use access::AccessCommand;
 pub use action::{
     ACCESS_VERSION, Action, BASELINE_VERSION, CONTINUE_VERSION, Next, NodeAdmission, Records, Redeeming, ReleaseCause,
-    SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, TokenGrant, TrustEntry,
+    SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, TOOLS_VERSION, TokenGrant, TrustEntry,
 };
 pub use batch::{Batch, BatchError};
 pub use lease::{LeaseChange, LeaseCommand};
@@ -32,12 +32,16 @@ use fleet_store::record::CommandId;
 use serde::{Deserialize, Serialize};
 
 /// The newest version of commands that this program knows.
-pub const COMMAND_VERSION: u32 = ACCESS_VERSION;
+pub const COMMAND_VERSION: u32 = TOOLS_VERSION;
 
 /// The interpreter version to which a site with this gate of command versions pins jobs at their first start. All its
 /// nodes have it. Releases before version 6 derive the version from the definition, so 1 changes nothing.
 pub fn interpreter_of(gate: u32) -> u32 {
-    if gate >= CONTINUE_VERSION { 6 } else { 1 }
+    match gate {
+        TOOLS_VERSION.. => 7,
+        CONTINUE_VERSION.. => 6,
+        _ => 1,
+    }
 }
 
 /// A proposed change of the state.

@@ -75,4 +75,9 @@ impl ports::Effects for EffectsPort {
         let effects = self.effects.clone();
         async move { effects.end_job(job).await }.boxed()
     }
+
+    fn end_tools(&self, job: JobId) -> BoxFuture<'static, ()> {
+        let effects = self.effects.clone();
+        async move { effects.end_tools(job).await }.boxed()
+    }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use fleet_core::limits::COMPILED_BYTES_MAX;
-use fleet_core::{Digest, JobId};
+use fleet_core::{Digest, JobId, Timestamp};
 use fleet_node::ports::{Interpreter, JobMachine};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::command::{Command, EffectPath};
@@ -111,6 +111,10 @@ impl JobMachine for RunningMachine {
 
     fn task_events(&mut self, source: &str) -> Vec<CloudEvent> {
         self.0.task_events(source)
+    }
+
+    fn sessions_until(&self) -> Option<Timestamp> {
+        self.0.sessions_until_ms().map(Timestamp)
     }
 
     fn listeners(&self) -> Vec<Listener> {

@@ -127,14 +127,8 @@ mod tests {
 
     fn ended(path: &str, at_ms: u64, works: bool) -> Event {
         let error = || ErrorObject::standard("communication", 500, "down", "it is down");
-        Event::EffectEnded {
-            path: EffectPath(path.to_owned()),
-            started_ms: at_ms,
-            at_ms,
-            outcome: if works { Outcome::Ok(json!({})) } else { Outcome::Err(error()) },
-            stdout_tail: String::new(),
-            stderr_tail: String::new(),
-        }
+        let outcome = if works { Outcome::Ok(json!({})) } else { Outcome::Err(error()) };
+        Event::effect_ended(EffectPath(path.to_owned()), at_ms, outcome)
     }
 
     #[test]

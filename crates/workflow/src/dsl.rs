@@ -32,6 +32,7 @@ pub mod set;
 pub(crate) mod suggest;
 pub mod switch;
 pub mod task;
+pub mod tools;
 pub mod r#try;
 pub(crate) mod value;
 pub mod wait;
@@ -41,7 +42,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use self::authentication::{AuthenticationPolicy, AuthenticationReference};
-use self::call::{APPROVAL, Call};
+use self::call::Call;
 use self::component::Components;
 use self::data::{Input, Output};
 use self::document::Document;
@@ -56,7 +57,7 @@ use self::value::{literal, text, word};
 use crate::machine::PINNED_SINCE;
 use crate::machine::variables::Stage;
 use crate::problem::Problem;
-use crate::source::Node;
+use crate::source::{Content, Node};
 
 /// A valid workflow. Share it as `Arc<Workflow>`.
 #[derive(Clone, Debug, PartialEq)]
@@ -232,7 +233,9 @@ pub(crate) fn read_workflow(root: &Node, reader: &mut Reader) -> Option<Workflow
     let place = Place::root(root);
     let mut fields = Fields::open(&place, what, reader)?;
     let functions = root.get("use").and_then(|components| components.get("functions"));
-    reader.has_own_approval = functions.is_some_and(|functions| functions.get(APPROVAL).is_some());
+    if let Some(Content::Object(functions)) = functions.map(|functions| &functions.content) {
+        reader.own_functions = functions.iter().map(|function| function.key.clone()).collect();
+    }
     fields.optional("$schema", reader, text);
     let document = fields.required("document", reader, document::read);
     let input = fields.optional("input", reader, |place, reader| {

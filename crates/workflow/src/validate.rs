@@ -18,6 +18,7 @@ use crate::dsl::reader::Reader;
 use crate::dsl::resource::{Endpoint, SchemaContent};
 use crate::dsl::run::{RunTarget, ScriptCode};
 use crate::dsl::task::{Task, TaskKind};
+use crate::dsl::tools::TOOL_WORD;
 use crate::dsl::{JQ, Workflow, read_workflow};
 use crate::hosts;
 use crate::problem::{Problem, Severity};
@@ -97,8 +98,8 @@ const HOSTS_MAX: usize = 16;
 pub const SECRET_WORD: &str = "secret:";
 
 /// The capabilities that a robot needs to run the whole workflow, sorted: `container`, `http`, `kafka`, `script:js`,
-/// `script:python`, `shell`, `secret:NAME` for each secret, and `http:HOST` for each host written literally in the
-/// file.
+/// `script:python`, `shell`, `secret:NAME` for each secret, `tool:NAME` for each tool server of the robot, and
+/// `http:HOST` for each host written literally in the file.
 pub fn needs(workflow: &Workflow) -> Vec<String> {
     let mut needs = Needs::new(workflow);
     needs.schemas(workflow.input.as_ref(), workflow.output.as_ref(), None);
@@ -167,10 +168,9 @@ impl<'a> Needs<'a> {
                 self.token_host(call.authentication.as_ref());
             }
             TaskKind::Call(Call::Grpc(call)) => self.grpc(call),
-            TaskKind::Call(Call::Mcp(call)) => match &call.transport {
-                McpTransport::Http { endpoint, .. } => self.endpoint(endpoint),
-                McpTransport::Stdio { .. } => drop(self.found.insert("shell".to_owned())),
-            },
+            TaskKind::Call(Call::Mcp(call)) => self.transport(&call.transport),
+            TaskKind::Call(Call::Tool(call)) => self.tool_server(&call.server),
+            TaskKind::Call(Call::Log(_)) => {}
             TaskKind::Call(Call::A2a(call)) => {
                 // The address of the agent is in its card, which has not been read yet.
                 let card = call.agent_card.as_ref().map(|card| &card.endpoint);
@@ -209,6 +209,20 @@ impl<'a> Needs<'a> {
         self.found.insert("http".to_owned());
         self.host(&endpoint.uri);
         self.token_host(endpoint.authentication.as_ref());
+    }
+
+    fn transport(&mut self, transport: &McpTransport) {
+        match transport {
+            McpTransport::Http { endpoint, .. } => self.endpoint(endpoint),
+            McpTransport::Stdio { .. } => drop(self.found.insert("shell".to_owned())),
+        }
+    }
+
+    fn tool_server(&mut self, name: &str) {
+        match self.workflow.document.fleet.tool_server(name).transport {
+            Some(transport) => self.transport(&transport),
+            None => drop(self.found.insert(format!("{TOOL_WORD}{name}"))),
+        }
     }
 
     fn grpc(&mut self, call: &GrpcCall) {

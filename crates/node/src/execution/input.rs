@@ -33,6 +33,8 @@ pub struct AppliedEvent {
     pub listeners: Vec<Listener>,
     /// If the workflow ended with an error: where another attempt can avoid it.
     pub retry_from: Option<RetryFrom>,
+    /// Until when tool servers hold state of the job.
+    pub sessions_until: Option<Timestamp>,
 }
 
 /// Task events of the last record are published again only within this time. Later the site would take them for new
@@ -143,6 +145,7 @@ pub fn apply_events(
             commands,
             is_timed_out: machine.is_timed_out(),
             listeners: machine.listeners(),
+            sessions_until: machine.sessions_until(),
         })
     };
     events.into_iter().map(apply).collect()

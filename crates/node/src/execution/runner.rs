@@ -498,6 +498,8 @@ impl Execution<'_> {
             | EffectRequest::Process(_)
             | EffectRequest::Resource(_)
             | EffectRequest::Message(_)
+            | EffectRequest::Tool(_)
+            | EffectRequest::Log(_)
             | EffectRequest::Secret(_) => EffectFollowUp::Nothing,
         };
         let run = effects.run(effect, context);
@@ -509,7 +511,7 @@ impl Execution<'_> {
         if self.state.has_left() || !self.state.is_required(&ended.path) {
             return Ok(());
         }
-        let EffectReport { outcome, stdout_tail, stderr_tail, .. } = ended.report;
+        let EffectReport { outcome, stdout_tail, stderr_tail, session, files, .. } = ended.report;
         let Ok(outcome) = outcome else {
             self.state.interrupted(&ended.path);
             // The effect is still required, so its lease expired, or a guard did not receive the renewal. Leaves the
@@ -527,7 +529,8 @@ impl Execution<'_> {
             }
             (_, outcome) => {
                 let started_ms = ended.started.0;
-                Event::EffectEnded { path, started_ms, at_ms, outcome, stdout_tail, stderr_tail }
+                let files = files.into_iter().map(|(file, _)| file).collect();
+                Event::EffectEnded { path, started_ms, at_ms, outcome, stdout_tail, stderr_tail, session, files }
             }
         };
         self.apply_events(vec![event]).await

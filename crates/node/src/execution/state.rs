@@ -129,6 +129,8 @@ pub struct ExecutionState {
     written: u32,
     /// The journal length that the next effect start requires.
     gate: u32,
+    /// Until when the job keeps its slot for the sessions of its tool servers.
+    sessions_until: Option<Timestamp>,
     /// Records that are not committed yet.
     uncommitted: VecDeque<JournalRecord>,
     /// Size of these records and of the contents of child jobs in them.
@@ -174,6 +176,7 @@ impl ExecutionState {
             committed: journal_len,
             written: journal_len,
             gate: 0,
+            sessions_until: None,
             uncommitted: VecDeque::new(),
             uncommitted_bytes: 0,
             sent: None,
@@ -247,12 +250,13 @@ impl ExecutionState {
 
     /// Adds a new event and the machine's response to it.
     pub fn apply(&mut self, applied: AppliedEvent) -> Result<(), Error> {
-        let AppliedEvent { event, record, commands, is_timed_out, listeners, retry_from } = applied;
+        let AppliedEvent { event, record, commands, is_timed_out, listeners, retry_from, sessions_until } = applied;
         let position = self.written;
         self.write(&event, record);
         self.add_commands(commands)?;
         self.may_retry(retry_from, &event, position);
         self.is_timed_out = is_timed_out;
+        self.sessions_until = sessions_until;
         self.set_listeners(listeners);
         Ok(())
     }
@@ -521,7 +525,7 @@ impl ExecutionState {
 
     /// When to check again without another event.
     pub fn next_check(&self) -> Option<Timestamp> {
-        self.next_timer().into_iter().chain(self.first_batch_at).min()
+        self.next_timer().into_iter().chain(self.first_batch_at).chain(self.sessions_until).min()
     }
 
     /// Due time of the earliest timer.
@@ -544,6 +548,7 @@ impl ExecutionState {
     /// The steps to execute now.
     pub fn next(&mut self, now: Timestamp) -> Result<Vec<ExecutionCommand>, Error> {
         let mut commands: Vec<ExecutionCommand> = self.to_cancel.drain(..).map(ExecutionCommand::Cancel).collect();
+        self.sessions_until.take_if(|until| *until <= now);
         if self.has_left {
             commands.extend(self.save_locally());
             return Ok(commands);
@@ -631,7 +636,7 @@ impl ExecutionState {
             }
             None if !is_idle => Next::Continue,
             None if self.stop.is_some() => Next::HandBack,
-            None if self.is_disconnected || self.has_unread() => Next::Continue,
+            None if self.is_disconnected || self.has_unread() || self.sessions_until.is_some() => Next::Continue,
             None => {
                 let wake_at = self.timers.values().min().copied();
                 match wake_at {

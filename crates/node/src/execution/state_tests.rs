@@ -38,14 +38,7 @@ pub(in super::super) fn start(text: &str, on_lost: OnLost) -> Command {
 }
 
 fn ended(text: &str) -> Event {
-    Event::EffectEnded {
-        path: path(text),
-        started_ms: NOW.0,
-        at_ms: NOW.0,
-        outcome: Outcome::Ok(serde_json::Value::Null),
-        stdout_tail: String::new(),
-        stderr_tail: String::new(),
-    }
+    Event::effect_ended(path(text), NOW.0, Outcome::Ok(serde_json::Value::Null))
 }
 
 impl ExecutionState {
@@ -113,11 +106,8 @@ fn large_results_are_split_into_batches() {
     split(state.next(NOW).unwrap());
     split(state.next(LATER).unwrap());
     for name in names {
-        let Event::EffectEnded { path, started_ms, at_ms, stdout_tail, stderr_tail, .. } = ended(name) else {
-            panic!()
-        };
         let outcome = Outcome::Ok(serde_json::Value::String("x".repeat(28 * 1024)));
-        state.append_event(&Event::EffectEnded { path, started_ms, at_ms, outcome, stdout_tail, stderr_tail }).unwrap();
+        state.append_event(&Event::effect_ended(path(name), NOW.0, outcome)).unwrap();
     }
     state.add_commands(vec![Command::Complete { output: serde_json::Value::Null }]).unwrap();
     state.committed(1);
@@ -509,7 +499,15 @@ fn sent_after_failure(state: &mut ExecutionState, event: Event, retry_from: Opti
     let cancels = state.children().keys().map(|path| Command::Cancel { path: path.clone() });
     let error = ErrorObject::standard("communication", 500, "down", "it is down");
     let commands = cancels.chain([Command::Fail { error }]).collect();
-    let applied = AppliedEvent { event, record, commands, is_timed_out: false, listeners: Vec::new(), retry_from };
+    let applied = AppliedEvent {
+        event,
+        record,
+        commands,
+        is_timed_out: false,
+        listeners: Vec::new(),
+        retry_from,
+        sessions_until: None,
+    };
     state.apply(applied).unwrap();
     split(state.next(NOW).unwrap()).1.expect("the job ends")
 }

@@ -204,8 +204,9 @@ impl Jobs {
             let execution = runner::run(job, &deps, lease, control, &send);
             let how = std::panic::AssertUnwindSafe(execution).catch_unwind().await.unwrap_or(EndKind::HandedBack);
             tracing::debug!(?how, "job left its robot");
-            if how != EndKind::Finished {
-                deps.effects.end_job(held_job.job).await;
+            match how {
+                EndKind::Finished => deps.effects.end_tools(held_job.job).await,
+                _ => deps.effects.end_job(held_job.job).await,
             }
             send_to_robot(&robot, RobotMessage::Ended { held_job, how });
         };

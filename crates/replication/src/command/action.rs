@@ -20,6 +20,8 @@ pub const BASELINE_VERSION: u32 = 13;
 pub const CONTINUE_VERSION: u32 = 14;
 /// The version that introduced [`Action::Access`] and [`Action::Lease`].
 pub const ACCESS_VERSION: u32 = 15;
+/// The version of nodes that have interpreter 7, with tool servers and the files of jobs.
+pub const TOOLS_VERSION: u32 = 16;
 
 /// The change that a command requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

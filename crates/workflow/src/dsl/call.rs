@@ -7,8 +7,10 @@ pub mod asyncapi;
 pub mod function;
 pub mod grpc;
 pub mod http;
+pub mod log;
 pub mod mcp;
 pub mod openapi;
+pub mod tool;
 
 use self::a2a::A2aCall;
 use self::approval::ApprovalCall;
@@ -16,12 +18,15 @@ use self::asyncapi::AsyncApiCall;
 use self::function::FunctionCall;
 use self::grpc::GrpcCall;
 use self::http::HttpCall;
+use self::log::LogCall;
 use self::mcp::McpCall;
 use self::openapi::OpenApiCall;
+use self::tool::ToolCall;
 use super::describe::Presence;
 use super::fields::Fields;
 use super::reader::Reader;
 use super::task::TaskList;
+use super::tools::TOOLS_SINCE;
 use super::value::{object, text};
 
 /// A call.
@@ -41,6 +46,10 @@ pub enum Call {
     Mcp(Box<McpCall>),
     /// `call: approval`.
     Approval(Box<ApprovalCall>),
+    /// `call: log`.
+    Log(LogCall),
+    /// `call: SERVER.TOOL`.
+    Tool(ToolCall),
     /// A function.
     Function(FunctionCall),
 }
@@ -51,16 +60,13 @@ impl Call {
         match self {
             Self::AsyncApi(call) => call.task_lists(),
             Self::Http(_) | Self::OpenApi(_) | Self::Grpc(_) | Self::A2a(_) | Self::Mcp(_) => vec![],
-            Self::Approval(_) | Self::Function(_) => vec![],
+            Self::Approval(_) | Self::Log(_) | Self::Tool(_) | Self::Function(_) => vec![],
         }
     }
 }
 
-/// The name of the built-in function that waits for the decision of a person.
-pub(super) const APPROVAL: &str = "approval";
-
-/// The values of `call` that Fleet implements itself. Any other value is the name of a function.
-pub const BUILT_IN: [&str; 7] = ["http", "openapi", "grpc", "asyncapi", "a2a", "mcp", APPROVAL];
+/// The values of `call` that Fleet implements itself. Any other value is the name of a function or tool.
+pub const BUILT_IN: [&str; 8] = ["http", "openapi", "grpc", "asyncapi", "a2a", "mcp", "approval", "log"];
 
 pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Call> {
     let place = fields.take("call")?;
@@ -72,6 +78,7 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Call>
         _ => {}
     }
     let function = name?;
+    let is_own = reader.own_functions.contains(&function);
     match BUILT_IN.into_iter().find(|name| *name == function) {
         Some("http") => fields.required("with", reader, http::read).map(Box::new).map(Call::Http),
         Some("openapi") => fields.required("with", reader, openapi::read).map(Box::new).map(Call::OpenApi),
@@ -79,11 +86,18 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Call>
         Some("asyncapi") => fields.required("with", reader, asyncapi::read).map(Box::new).map(Call::AsyncApi),
         Some("a2a") => fields.required("with", reader, a2a::read).map(Box::new).map(Call::A2a),
         Some("mcp") => fields.required("with", reader, mcp::read).map(Box::new).map(Call::Mcp),
-        Some(APPROVAL) if !reader.has_own_approval => {
+        Some("approval") if !is_own => {
             reader.requires_interpreter(6);
             fields.required("with", reader, approval::read).map(Box::new).map(Call::Approval)
         }
+        Some("log") if !is_own => {
+            reader.requires_interpreter(TOOLS_SINCE);
+            fields.required("with", reader, log::read).map(Call::Log)
+        }
         _ => {
+            if !is_own && let Some(call) = tool::read(&function, fields, reader) {
+                return Some(Call::Tool(call));
+            }
             function::check(&place, &function, reader);
             let arguments = fields.optional("with", reader, object);
             Some(Call::Function(FunctionCall { function, arguments }))

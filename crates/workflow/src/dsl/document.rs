@@ -6,6 +6,7 @@ use super::duration::{self, Duration, Length};
 use super::fields::Fields;
 use super::reader::{Place, Reader};
 use super::schedule::SCHEDULES_SINCE;
+use super::tools::{self, FileRules, ToolServer};
 use super::value::{integer, list, literal, literal_object, text, word};
 use crate::source::Content;
 
@@ -33,7 +34,7 @@ pub struct Document {
 }
 
 /// `document.metadata.fleet`: where and how jobs of this workflow run. Other runtimes ignore it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct FleetSettings {
     /// Tags that a robot must have.
     pub tags: Vec<String>,
@@ -49,6 +50,17 @@ pub struct FleetSettings {
     pub finish_within_seconds: Option<u32>,
     /// How the workflow's schedule starts jobs.
     pub schedule: ScheduleSettings,
+    /// The tool servers that the robot keeps running for the job.
+    pub tools: Vec<ToolServer>,
+    /// How the files of the job are stored.
+    pub files: FileRules,
+}
+
+impl FleetSettings {
+    /// The tool server `name`. One that is not declared belongs to the robot.
+    pub fn tool_server(&self, name: &str) -> ToolServer {
+        self.tools.iter().find(|server| server.name == name).cloned().unwrap_or_else(|| ToolServer::of_robot(name))
+    }
 }
 
 /// `document.metadata.fleet.schedule`: how the `schedule` of a workflow starts jobs. Absent settings have their defaults.
@@ -149,6 +161,8 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
         reader.problem(place, "`finishWithinSeconds` requires `onDisconnect: finish`");
     }
     let schedule = fields.optional("schedule", reader, read_schedule).unwrap_or_default();
+    let tools = fields.optional("tools", reader, tools::read_servers).unwrap_or_default();
+    let files = fields.optional("files", reader, tools::read_file_rules).unwrap_or_default();
     fields.finish(what, reader);
     Some(FleetSettings {
         tags,
@@ -158,6 +172,8 @@ fn read_fleet(place: &Place<'_>, reader: &mut Reader) -> Option<FleetSettings> {
         on_disconnect: on_disconnect.unwrap_or_default(),
         finish_within_seconds,
         schedule,
+        tools,
+        files,
     })
 }
 
@@ -182,7 +198,7 @@ fn read_schedule(place: &Place<'_>, reader: &mut Reader) -> Option<ScheduleSetti
     Some(settings)
 }
 
-fn constant_milliseconds(place: &Place<'_>, reader: &mut Reader) -> Option<u64> {
+pub(super) fn constant_milliseconds(place: &Place<'_>, reader: &mut Reader) -> Option<u64> {
     match duration::read(place, reader)? {
         Duration::Fixed(Length { months: 0, milliseconds }) => Some(milliseconds),
         Duration::Fixed(_) | Duration::Expression(_) => {

@@ -188,8 +188,10 @@ pub(crate) struct Reader {
     pub(crate) locals: Vec<String>,
     /// All variables that any task adds, for the components that tasks refer to.
     pub(crate) all_locals: BTreeSet<String>,
-    /// Whether `use.functions` has an `approval`. It takes precedence over the built-in function.
-    pub(crate) has_own_approval: bool,
+    /// The names in `use.functions`. They take precedence over `approval`, `log` and tools.
+    pub(crate) own_functions: BTreeSet<String>,
+    /// The names in `metadata.fleet.tools`.
+    pub(crate) tool_servers: BTreeSet<String>,
     /// The stage at which the current part is evaluated.
     stage: Stage,
     /// Whether the current part is in `use`.
@@ -213,7 +215,8 @@ impl Reader {
             schemas: Vec::new(),
             locals: Vec::new(),
             all_locals: BTreeSet::new(),
-            has_own_approval: false,
+            own_functions: BTreeSet::new(),
+            tool_servers: BTreeSet::new(),
             stage: Stage::TaskBody,
             in_component: false,
             is_sent: false,

@@ -7,13 +7,15 @@ pub mod approval;
 pub mod call;
 mod fields;
 pub(super) mod redacted;
+pub mod tool;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use self::approval::ApprovalQuestion;
-use self::call::{A2aRequest, GrpcRequest, McpRequest, McpTransport};
+use self::call::{A2aRequest, GrpcRequest, McpRequest};
 pub use self::redacted::{Pairs, Redacted, TokenSettings, Uri};
+use self::tool::ToolRequest;
 use super::event::ErrorObject;
 use super::message::MessageRequest;
 use super::secret::SecretEffect;
@@ -47,24 +49,26 @@ pub enum Effect {
     /// `call: approval`. Its result is [`Event::ChildBegun`](super::event::Event::ChildBegun), whose record opens the
     /// approval. Without a fleet, it is the data of the form.
     Approval(Box<ApprovalQuestion>),
+    /// `call: SERVER.TOOL`.
+    Tool(Box<ToolRequest>),
+    /// `call: log`: a line for the job's log.
+    Log(String),
 }
 
 impl Effect {
     /// Every capability that [`Self::capability`] may return.
     pub const CAPABILITIES: [&str; 5] = ["http", "shell", "script:python", "script:js", "container"];
 
-    /// The capability that a robot must allow for this effect, if any. Each secret has a capability of its own.
+    /// The capability that a robot must allow for this effect, if any. Each secret and each tool server of the
+    /// robot has a capability of its own.
     pub fn capability(&self) -> Option<&'static str> {
         Some(match self {
-            Self::Emit(_) | Self::Workflow(_) | Self::Approval(_) => return None,
+            Self::Emit(_) | Self::Workflow(_) | Self::Approval(_) | Self::Log(_) => return None,
             // The robot decides whether a job may read its files.
             Self::Resource(request) if !hosts::is_http(request.uri.public()) => return None,
             Self::Http(_) | Self::Resource(_) | Self::Grpc(_) | Self::A2a(_) | Self::Message(_) => "http",
-            Self::Mcp(request) => match request.transport {
-                McpTransport::Http { .. } => "http",
-                // The server can be any program.
-                McpTransport::Stdio { .. } => "shell",
-            },
+            Self::Mcp(request) => request.transport.capability(),
+            Self::Tool(request) => request.transport.as_ref()?.capability(),
             Self::Secret(sealed) => return sealed.effect.capability(),
             Self::Process(request) => match &request.program {
                 Program::Shell { .. } => "shell",
@@ -73,6 +77,14 @@ impl Effect {
                 Program::Script { language: ScriptLanguage::Js, .. } => "script:js",
             },
         })
+    }
+
+    /// The effect itself, or the one that it wraps until its secrets are inserted.
+    pub fn without_secrets(&self) -> &Self {
+        match self {
+            Self::Secret(sealed) => &sealed.effect,
+            effect => effect,
+        }
     }
 }
 

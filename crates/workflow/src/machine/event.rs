@@ -42,6 +42,12 @@ pub enum Event {
         /// Last bytes of its standard error, empty if it has none.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         stderr_tail: String,
+        /// The session of a tool server, if it holds state after this call.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        session: Option<String>,
+        /// The files that it produced.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        files: Vec<JobFile>,
     },
     /// The robot was lost while running an effect with `onLost: fail`.
     EffectLost {
@@ -139,6 +145,34 @@ pub enum Event {
     },
 }
 
+impl Event {
+    /// The end of an effect that took no time and has only an outcome.
+    pub fn effect_ended(path: EffectPath, at_ms: u64, outcome: Outcome) -> Self {
+        let (stdout_tail, stderr_tail, session, files) = Default::default();
+        Self::EffectEnded { path, started_ms: at_ms, at_ms, outcome, stdout_tail, stderr_tail, session, files }
+    }
+}
+
+/// A file that a task produced. Nodes store its content outside of the journal.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct JobFile {
+    /// Its name, without a folder or control characters. Several files of a job may have the same name.
+    pub name: String,
+    /// Its media type, as the tool reported it.
+    pub media_type: String,
+    /// Its size in bytes.
+    pub size: u64,
+    /// The SHA-256 of its content, in hexadecimal.
+    pub sha256: String,
+    /// Whether a majority of the site's voters stores it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replicated: bool,
+    /// How long the workflow wants to keep it, milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep_ms: Option<u64>,
+}
+
 /// The result or error of an effect.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -219,6 +253,11 @@ impl ErrorObject {
             detail: Some(detail.into()),
             response: None,
         }
+    }
+
+    /// Whether it has the standard type `lost`.
+    pub fn is_lost(&self) -> bool {
+        self.type_uri.strip_prefix(Self::TYPE_BASE) == Some("lost")
     }
 
     /// The error of a job whose interpreter exceeded its time limit ([`Event::Overrun`]).

@@ -59,8 +59,19 @@ pub(super) struct State {
     /// Schemas that the job has read from other files, by their index in the definition.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) schemas: BTreeMap<usize, Value>,
+    /// The sessions of tool servers that hold state, by the name of the server.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) sessions: BTreeMap<String, Session>,
     /// One for each task of the definition.
     pub(super) reports: Vec<Report>,
+}
+
+/// A session of a tool server.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Session {
+    pub(super) id: String,
+    /// When the robot stops the server, unless there is another call.
+    pub(super) idle_until_ms: u64,
 }
 
 /// One run of one task.

@@ -13,6 +13,7 @@ pub(super) mod function;
 pub(super) mod grpc;
 pub(super) mod http;
 pub(super) mod listen;
+pub(super) mod log;
 pub(super) mod r#loop;
 pub(super) mod mcp;
 mod oauth;
@@ -23,6 +24,7 @@ pub(super) mod retry;
 pub(super) mod sequence;
 pub(super) mod set;
 pub(super) mod switch;
+pub(super) mod tool;
 pub(super) mod r#try;
 pub(super) mod wait;
 
@@ -37,12 +39,14 @@ use self::function::Function;
 use self::grpc::Grpc;
 use self::http::Http;
 use self::listen::{Each, Listen};
+use self::log::Log;
 use self::r#loop::For;
 use self::mcp::Mcp;
 use self::openapi::OpenApi;
 use self::process::Process;
 use self::raise::Raise;
 use self::switch::Switch;
+use self::tool::Tool;
 use self::r#try::Try;
 use super::Machine;
 use super::event::ErrorObject;
@@ -69,12 +73,14 @@ pub(super) enum Kind {
     Grpc(Box<Grpc>),
     Http(Box<Http>),
     Listen(Box<Listen>),
+    Log(Log),
     Mcp(Box<Mcp>),
     OpenApi(Box<OpenApi>),
     Process(Box<Process>),
     Raise(Box<Raise>),
     Set(Template),
     Switch(Switch),
+    Tool(Box<Tool>),
     Try(Box<Try>),
     Wait(Delay),
 }
@@ -106,6 +112,8 @@ impl Kind {
             TaskKind::Call(Call::Approval(call)) => {
                 approval::compile(builder, pointer, call).map(Box::new).map(Self::Approval)
             }
+            TaskKind::Call(Call::Log(call)) => log::compile(builder, pointer, call).map(Self::Log),
+            TaskKind::Call(Call::Tool(call)) => tool::compile(builder, pointer, call).map(Box::new).map(Self::Tool),
             TaskKind::Call(Call::Function(call)) => function::compile(builder, pointer, call),
             TaskKind::Run(run) => process::compile(builder, pointer, run),
             TaskKind::Raise(definition) => raise::compile(builder, pointer, definition).map(Box::new).map(Self::Raise),
@@ -145,12 +153,14 @@ impl Machine {
             Kind::Grpc(plan) => self.start_grpc(id, plan),
             Kind::Http(plan) => self.start_http(id, plan),
             Kind::Listen(plan) => self.start_listen(id, plan),
+            Kind::Log(plan) => self.start_log(id, plan),
             Kind::Mcp(plan) => self.start_mcp(id, plan),
             Kind::OpenApi(plan) => self.start_openapi(id, plan),
             Kind::Process(plan) => self.start_process(id, plan),
             Kind::Raise(plan) => self.raise(id, plan),
             Kind::Set(template) => self.set(id, template),
             Kind::Switch(plan) => self.switch(id, plan),
+            Kind::Tool(plan) => self.start_tool(id, plan),
             Kind::Try(plan) => self.start_try(id, plan),
             Kind::Wait(delay) => self.start_wait(id, delay),
         }

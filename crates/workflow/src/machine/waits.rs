@@ -21,8 +21,9 @@ impl Machine {
                     waiting.started = true;
                 }
             }
-            Event::EffectEnded { path, outcome, .. } => {
+            Event::EffectEnded { path, outcome, session, .. } => {
                 let Some(waiting) = self.take_outstanding(path, Purpose::is_effect) else { return };
+                self.note_session(&waiting.command, outcome, session.as_ref());
                 match (waiting.activation, waiting.purpose, outcome) {
                     (None, ..) => {
                         let begun = self.schema_read(path, outcome);
@@ -33,8 +34,9 @@ impl Machine {
                 }
             }
             Event::EffectLost { path, .. } => {
-                if let Some(id) = self.take_outstanding(path, Purpose::is_effect).and_then(|waiting| waiting.activation)
-                {
+                let Some(waiting) = self.take_outstanding(path, Purpose::is_effect) else { return };
+                self.note_session(&waiting.command, &Outcome::Err(fault::lost()), None);
+                if let Some(id) = waiting.activation {
                     self.fault(id, fault::lost());
                 }
             }
@@ -82,7 +84,7 @@ impl Machine {
             Outcome::Ok(value) => {
                 let goes_on = match &self.workflow.tasks[activation.task].kind {
                     Kind::Process(plan) => !plan.awaits,
-                    Kind::AsyncApi(_) => true,
+                    Kind::AsyncApi(_) | Kind::Log(_) => true,
                     Kind::Approval(plan) => !plan.has_form(),
                     _ => false,
                 };
@@ -108,7 +110,7 @@ impl Machine {
             Kind::AsyncApi(plan) => self.continue_with_messages(id, plan, part),
             Kind::Foreign(plan) => self.function_read(id, plan, part),
             Kind::A2a(_) | Kind::Approval(_) | Kind::Child(_) | Kind::Emit(_) | Kind::Function(_) => Ok(()),
-            Kind::Grpc(_) | Kind::Http(_) => Ok(()),
+            Kind::Grpc(_) | Kind::Http(_) | Kind::Log(_) | Kind::Tool(_) => Ok(()),
             Kind::Do(_) | Kind::For(_) | Kind::Fork(_) | Kind::Listen(_) | Kind::Mcp(_) | Kind::Process(_) => Ok(()),
             Kind::Raise(_) | Kind::Set(_) | Kind::Switch(_) | Kind::Try(_) | Kind::Wait(_) => Ok(()),
         };

@@ -20,6 +20,9 @@ pub(super) fn check(root: &Node, reader: &mut Reader) {
         let key = reference.component.key();
         let hint = match reader.suggestion(&reference.name, names.iter().copied()) {
             Some(close) => format!("did you mean `{close}`?"),
+            None if reference.component == Component::Function && reference.name.contains('.') => {
+                "if it is a tool, add its server to `metadata.fleet.tools`".to_owned()
+            }
             None if names.is_empty() => format!("`use.{key}` is missing or empty"),
             None => {
                 format!("use one of {}", names.iter().take(NAMES_LISTED).copied().collect::<Vec<_>>().join(", "))

@@ -196,6 +196,8 @@ pub(crate) fn ended(path: &EffectPath, at_ms: u64, outcome: Outcome) -> Event {
         outcome,
         stdout_tail: String::new(),
         stderr_tail: String::new(),
+        session: None,
+        files: Vec::new(),
     }
 }
 
@@ -320,6 +322,8 @@ pub(crate) fn web(effect: &Effect, path: &str) -> Outcome {
         },
         Effect::Grpc(request) => Outcome::Ok(json!({"method": request.method, "got": request.arguments})),
         Effect::Mcp(request) => Outcome::Ok(json!({"method": request.method, "got": request.parameters})),
+        Effect::Tool(request) => Outcome::Ok(json!({"tool": request.tool, "got": request.arguments})),
+        Effect::Log(_) => Outcome::Ok(json!(null)),
         Effect::A2a(request) if request.method == "tasks/get" => {
             Outcome::Err(ErrorObject::standard("runtime", 500, "agent failed", "no such task"))
         }

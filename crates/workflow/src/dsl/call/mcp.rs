@@ -110,7 +110,7 @@ fn read_transport(place: &Place<'_>, reader: &mut Reader) -> Option<(McpTranspor
     Some((transport?, options))
 }
 
-fn read_http(place: &Place<'_>, reader: &mut Reader) -> Option<McpTransport> {
+pub(in crate::dsl) fn read_http(place: &Place<'_>, reader: &mut Reader) -> Option<McpTransport> {
     let what = "the HTTP transport";
     let mut fields = Fields::open(place, what, reader)?;
     let endpoint = fields.required("endpoint", reader, read_endpoint);
@@ -119,7 +119,7 @@ fn read_http(place: &Place<'_>, reader: &mut Reader) -> Option<McpTransport> {
     Some(McpTransport::Http { endpoint: endpoint?, headers })
 }
 
-fn read_stdio(place: &Place<'_>, reader: &mut Reader) -> Option<McpTransport> {
+pub(in crate::dsl) fn read_stdio(place: &Place<'_>, reader: &mut Reader) -> Option<McpTransport> {
     let what = "the stdio transport";
     let mut fields = Fields::open(place, what, reader)?;
     let command = fields.required("command", reader, template);

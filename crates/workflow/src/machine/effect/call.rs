@@ -73,6 +73,16 @@ pub enum McpTransport {
     },
 }
 
+impl McpTransport {
+    pub(super) fn capability(&self) -> &'static str {
+        match self {
+            Self::Http { .. } => "http",
+            // The server can be any program.
+            Self::Stdio { .. } => "shell",
+        }
+    }
+}
+
 /// A call to an agent (DSL reference, "A2A Call").
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct A2aRequest {

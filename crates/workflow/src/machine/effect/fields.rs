@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::approval::ApprovalQuestion;
 use super::call::{A2aRequest, Address, Agent, GrpcRequest, McpRequest, McpTransport};
 use super::redacted::{Insertable, Pairs, Redacted, RedactedField};
+use super::tool::{FileRules, ToolRequest};
 use super::{
     Authentication, ContainerRequest, Effect, HttpOutput, HttpRequest, ProcessRequest, ProcessReturn, Program,
     PullPolicy, ResourcePart, ResourceRequest, ScriptLanguage, ScriptSource, TokenRequest, TokenSource,
@@ -64,6 +65,7 @@ impl Part for Value {}
 impl Part for ApprovalQuestion {}
 impl Part for Bindings {}
 impl Part for CloudEvent {}
+impl Part for FileRules {}
 impl Part for HttpOutput {}
 impl Part for ProcessReturn {}
 impl Part for Protocol {}
@@ -109,6 +111,7 @@ structs! {
     Address { uri, authentication }
     GrpcRequest { proto, service, method, host, port, is_tls, authentication, arguments }
     McpRequest { protocol_version, client, method, parameters, timeout_ms, transport }
+    ToolRequest { server, transport, tool, arguments, session, idle_ms, total_ms, is_stateless, files }
     A2aRequest { agent, method, parameters }
     MessageRequest { protocol, server, address, exchange, bindings, authentication, step }
 }
@@ -116,7 +119,7 @@ structs! {
 enums! {
     Effect {
         Http(request), Grpc(request), Mcp(request), A2a(request), Process(request), Emit(event), Resource(request),
-        Message(request), Workflow(request), Secret(request), Approval(question)
+        Message(request), Workflow(request), Secret(request), Approval(question), Tool(request), Log(line)
     }
     Authentication { Basic { username, password }, Bearer { token }, Digest { username, password }, Token(request) }
     TokenSource { Endpoint(uri), Authority(uri), Settings { settings, is_discovered } }

@@ -29,22 +29,13 @@ pub(in super::super) struct Mcp {
 }
 
 #[derive(Debug)]
-enum Transport {
+pub(super) enum Transport {
     Http(Endpoint, Pairs),
     Stdio(Template, Vec<Template>, Pairs),
 }
 
 pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &McpCall) -> Option<Mcp> {
-    let transport = match &call.transport {
-        Definition::Http { endpoint, headers } => {
-            Transport::Http(compile_endpoint(builder, pointer, endpoint)?, compile_texts(builder, pointer, headers)?)
-        }
-        Definition::Stdio { command, arguments, environment } => Transport::Stdio(
-            builder.text(pointer, command)?,
-            arguments.iter().map(|text| builder.text(pointer, text)).collect::<Option<_>>()?,
-            compile_texts(builder, pointer, environment)?,
-        ),
-    };
+    let transport = compile_transport(builder, pointer, &call.transport)?;
     let mut client = Vec::new();
     if let Some(own) = &call.client {
         let description = own.description.iter().map(|text| ("description", text));
@@ -62,6 +53,19 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &McpCall) 
     })
 }
 
+pub(super) fn compile_transport(builder: &mut Builder<'_>, pointer: &str, transport: &Definition) -> Option<Transport> {
+    Some(match transport {
+        Definition::Http { endpoint, headers } => {
+            Transport::Http(compile_endpoint(builder, pointer, endpoint)?, compile_texts(builder, pointer, headers)?)
+        }
+        Definition::Stdio { command, arguments, environment } => Transport::Stdio(
+            builder.text(pointer, command)?,
+            arguments.iter().map(|text| builder.text(pointer, text)).collect::<Option<_>>()?,
+            compile_texts(builder, pointer, environment)?,
+        ),
+    })
+}
+
 fn compile_texts(builder: &mut Builder<'_>, pointer: &str, texts: &[(String, String)]) -> Option<Pairs> {
     let entries = texts.iter().map(|(name, text)| Some((name.clone(), builder.text(pointer, text)?)));
     entries.collect::<Option<_>>().map(Pairs::Entries)
@@ -71,21 +75,7 @@ impl Machine {
     pub(super) fn start_mcp(&mut self, id: ActivationId, plan: &Mcp) -> Result<(), ErrorObject> {
         let effect = self.make_effect(|machine| {
             let text = |template: &Template| machine.evaluate_body(id, template).map(|value| to_text(&value));
-            let transport = match &plan.transport {
-                Transport::Http(endpoint, headers) => {
-                    let (uri, authentication) = machine.evaluate_http_endpoint(id, endpoint)?;
-                    let headers = machine.evaluate_pairs(id, Some(headers), "headers")?;
-                    McpTransport::Http {
-                        endpoint: Address { uri: uri.into(), authentication },
-                        headers: headers.into(),
-                    }
-                }
-                Transport::Stdio(command, arguments, environment) => McpTransport::Stdio {
-                    command: text(command)?,
-                    arguments: arguments.iter().map(text).collect::<Result<Vec<_>, _>>()?.into(),
-                    environment: machine.evaluate_pairs(id, Some(environment), "environment")?.into(),
-                },
-            };
+            let transport = machine.evaluate_transport(id, &plan.transport)?;
             let client = plan.client.iter().map(|(name, value)| Ok(((*name).to_owned(), Value::from(text(value)?))));
             let client = client.collect::<Result<Map<String, Value>, ErrorObject>>()?;
             let due_ms = plan.timeout.as_ref().map(|delay| machine.due_ms(id, delay)).transpose()?;
@@ -100,6 +90,26 @@ impl Machine {
         })?;
         self.start_effect(id, effect);
         Ok(())
+    }
+
+    pub(super) fn evaluate_transport(
+        &self,
+        id: ActivationId,
+        transport: &Transport,
+    ) -> Result<McpTransport, ErrorObject> {
+        let text = |template: &Template| self.evaluate_body(id, template).map(|value| to_text(&value));
+        Ok(match transport {
+            Transport::Http(endpoint, headers) => {
+                let (uri, authentication) = self.evaluate_http_endpoint(id, endpoint)?;
+                let headers = self.evaluate_pairs(id, Some(headers), "headers")?;
+                McpTransport::Http { endpoint: Address { uri: uri.into(), authentication }, headers: headers.into() }
+            }
+            Transport::Stdio(command, arguments, environment) => McpTransport::Stdio {
+                command: text(command)?,
+                arguments: arguments.iter().map(text).collect::<Result<Vec<_>, _>>()?.into(),
+                environment: self.evaluate_pairs(id, Some(environment), "environment")?.into(),
+            },
+        })
     }
 
     /// The parameters for a tool server or agent, which must be an object.

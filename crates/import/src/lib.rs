@@ -1,0 +1,1 @@
+//! Converts workflow files of CasareRPA and Demon to standard workflows. Pure.

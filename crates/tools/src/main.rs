@@ -1,0 +1,3 @@
+//! The program `fleet-tools`.
+
+fn main() {}

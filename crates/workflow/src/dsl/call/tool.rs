@@ -1,0 +1,31 @@
+//! `call: SERVER.TOOL`: a tool of a server that the robot keeps running for the job.
+
+use serde_json::{Map, Value};
+
+use crate::dsl::fields::Fields;
+use crate::dsl::reader::Reader;
+use crate::dsl::tools::{STANDARD_SERVERS, TOOLS_SINCE};
+use crate::dsl::value::object;
+
+/// A call of a tool.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ToolCall {
+    /// A name in `metadata.fleet.tools`, or one of [`STANDARD_SERVERS`].
+    pub server: String,
+    /// The name of the tool.
+    pub tool: String,
+    /// Its arguments.
+    pub arguments: Map<String, Value>,
+}
+
+/// Reads the call of `name`. `None` if it names no tool.
+pub(super) fn read(name: &str, fields: &mut Fields<'_>, reader: &mut Reader) -> Option<ToolCall> {
+    // These characters belong to functions of catalogs and files.
+    let (server, tool) = name.split_once('.').filter(|(_, tool)| !tool.is_empty() && !tool.contains(['@', ':']))?;
+    if !STANDARD_SERVERS.contains(&server) && !reader.tool_servers.contains(server) {
+        return None;
+    }
+    reader.requires_interpreter(TOOLS_SINCE);
+    let arguments = reader.sending(|reader| fields.optional("with", reader, object)).unwrap_or_default();
+    Some(ToolCall { server: server.to_owned(), tool: tool.to_owned(), arguments })
+}

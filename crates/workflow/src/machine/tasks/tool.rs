@@ -1,0 +1,84 @@
+//! `call: SERVER.TOOL`: one effect for each call.
+//!
+//! The journal records which session holds state after a call, such as an open page. The next call names this session,
+//! so a robot that does not have it raises a `lost` error and runs nothing. After that error, the next call starts a new
+//! session.
+
+use super::super::Machine;
+use super::super::command::Command;
+use super::super::effect::Effect;
+use super::super::effect::tool::ToolRequest;
+use super::super::event::{ErrorObject, Outcome};
+use super::super::plan::{Builder, optional};
+use super::super::state::{ActivationId, Session};
+use super::mcp::{Transport, compile_transport};
+use crate::dsl::call::tool::ToolCall;
+use crate::dsl::tools::ToolServer;
+use crate::expr::Template;
+
+/// A call of a tool.
+#[derive(Debug)]
+pub(in super::super) struct Tool {
+    server: ToolServer,
+    transport: Option<Transport>,
+    tool: String,
+    arguments: Template,
+}
+
+pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &ToolCall) -> Option<Tool> {
+    let server = builder.workflow.document.fleet.tool_server(&call.server);
+    Some(Tool {
+        transport: optional(server.transport.as_ref(), |transport| compile_transport(builder, pointer, transport))?,
+        server,
+        tool: call.tool.clone(),
+        arguments: builder.value(pointer, &call.arguments.clone().into())?,
+    })
+}
+
+impl Machine {
+    pub(super) fn start_tool(&mut self, id: ActivationId, plan: &Tool) -> Result<(), ErrorObject> {
+        let ToolServer { name, idle_ms, total_ms, is_stateless, .. } = &plan.server;
+        let effect = self.make_effect(|machine| {
+            let transport = plan.transport.as_ref().map(|transport| machine.evaluate_transport(id, transport));
+            Ok(Effect::Tool(Box::new(ToolRequest {
+                server: name.clone(),
+                transport: transport.transpose()?,
+                tool: plan.tool.clone(),
+                arguments: machine.evaluate_body(id, &plan.arguments)?.to_json().into(),
+                session: machine.state.sessions.get(name).map(|session| session.id.clone()),
+                idle_ms: *idle_ms,
+                total_ms: *total_ms,
+                is_stateless: *is_stateless,
+                files: machine.workflow.workflow().document.fleet.files,
+            })))
+        })?;
+        self.start_effect(id, effect);
+        Ok(())
+    }
+
+    /// Records the `session` that holds state after the effect of `command`, if that is the call of a tool.
+    pub(in super::super) fn note_session(&mut self, command: &Command, outcome: &Outcome, session: Option<&String>) {
+        let Command::Start { effect, .. } = command else { return };
+        let Effect::Tool(request) = effect.without_secrets() else { return };
+        let sessions = &mut self.state.sessions;
+        if let Some(id) = session {
+            let idle_until_ms = self.state.now_ms.saturating_add(request.idle_ms);
+            sessions.insert(request.server.clone(), Session { id: id.clone(), idle_until_ms });
+            return;
+        }
+        // Other errors, such as a timeout, say nothing about the session.
+        let is_over = match outcome {
+            Outcome::Ok(_) => true,
+            Outcome::Err(error) => error.is_lost(),
+        };
+        // A parallel branch may have started a new session.
+        if is_over && sessions.get(&request.server).map(|session| &session.id) == request.session.as_ref() {
+            sessions.remove(&request.server);
+        }
+    }
+
+    /// Until when a tool server holds state that the job would lose if it left its robot, milliseconds since the epoch.
+    pub fn sessions_until_ms(&self) -> Option<u64> {
+        self.state.sessions.values().map(|session| session.idle_until_ms).max()
+    }
+}
