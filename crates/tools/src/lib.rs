@@ -2,3 +2,39 @@
 //!
 //! Each server speaks the Model Context Protocol. A robot starts one process for each job and server, or calls this
 //! program on another machine over HTTP.
+
+mod browser;
+mod cli;
+mod platform;
+
+use fleet_toolkit::Server;
+
+pub use cli::run;
+
+/// A server that this program offers.
+struct Offer {
+    /// The first part of `call: SERVER.TOOL`.
+    name: &'static str,
+    /// One line for `fleet-tools list`.
+    summary: &'static str,
+    /// Starts a session. It opens nothing before the first call.
+    start: fn() -> Box<dyn Server>,
+    /// Why this machine cannot run the server, if so. Robots ask at their start, so it must not start a program.
+    obstacle: fn() -> Option<String>,
+}
+
+/// All servers, sorted by name.
+const SERVERS: &[Offer] = &[
+    Offer {
+        name: "browser",
+        summary: "Web pages in Chromium, Chrome or Edge",
+        start: browser::server,
+        obstacle: browser::obstacle,
+    },
+    Offer {
+        name: "files",
+        summary: "Files, folders, archives and CSV",
+        start: fleet_toolkit::files::server,
+        obstacle: || None,
+    },
+];

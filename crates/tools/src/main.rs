@@ -1,3 +1,7 @@
-//! The program `fleet-tools`.
+//! The program `fleet-tools`. The library of this crate implements it.
 
-fn main() {}
+use std::process::ExitCode;
+
+fn main() -> ExitCode {
+    fleet_tools::run()
+}
