@@ -1,0 +1,1 @@
+# Functions of the data nodes. They may call those of `prelude.jq`.

@@ -1,0 +1,136 @@
+//! The parameters of one node, as its conversion sees them.
+//!
+//! A parameter comes from a connected data port, else from the configuration with its references resolved, else from the
+//! default. `names` lists all spellings of a parameter, separated by spaces; the first that the file uses wins.
+
+use serde_json::{Map, Value, json};
+
+use super::expr::Expr;
+use super::graph::Vertex;
+use super::scope::Scope;
+
+/// A node that is being converted.
+pub(crate) struct Node<'a> {
+    pub(super) vertex: &'a Vertex,
+    pub(super) scope: &'a Scope<'a>,
+}
+
+impl Node<'_> {
+    /// The node's id.
+    pub(crate) fn id(&self) -> &str {
+        &self.vertex.id
+    }
+
+    /// The configuration as the file has it.
+    pub(crate) fn config(&self) -> &Map<String, Value> {
+        &self.vertex.config
+    }
+
+    /// A parameter as the configuration has it. Empty text counts only if no other spelling has a value.
+    pub(crate) fn raw(&self, names: &str) -> Option<&Value> {
+        let values = || names.split(' ').filter_map(|name| self.config().get(name)).filter(|value| !value.is_null());
+        values().find(|value| *value != "").or_else(|| values().next())
+    }
+
+    /// The value at a connected data port.
+    pub(crate) fn connected(&self, names: &str) -> Option<Expr> {
+        let input = names.split(' ').find_map(|name| self.vertex.inputs.iter().find(|input| input.port == name))?;
+        Some(self.scope.port(input.source, &input.source_port))
+    }
+
+    /// A parameter, if the file has it.
+    pub(crate) fn get(&self, names: &str) -> Option<Expr> {
+        let configured = self.raw(names).map(|value| self.scope.resolve(value));
+        match (self.connected(names), configured) {
+            (Some(port), Some(other)) if other != "".into() => Some(port.pipe(format!("or_else({other})"))),
+            (port, configured) => port.or(configured),
+        }
+    }
+
+    /// A parameter, if the file has it and it is not empty text.
+    pub(crate) fn given(&self, names: &str) -> Option<Expr> {
+        self.get(names).filter(|value| *value != "".into())
+    }
+
+    /// A parameter without which the node cannot run.
+    pub(crate) fn required(&self, names: &str) -> Result<Expr, String> {
+        self.given(names).ok_or_else(|| format!("`{}` is missing", first(names)))
+    }
+
+    /// A parameter of any type.
+    pub(crate) fn any(&self, names: &str, default: impl Into<Value>) -> Expr {
+        self.get(names).unwrap_or_else(|| default.into().into())
+    }
+
+    /// A parameter as text.
+    pub(crate) fn text(&self, names: &str, default: &str) -> Expr {
+        self.any(names, default).text()
+    }
+
+    /// A parameter as a number.
+    pub(crate) fn number(&self, names: &str, default: impl Into<Value>) -> Expr {
+        self.given(names).map_or_else(|| default.into().into(), Expr::number)
+    }
+
+    /// A parameter as a whole number.
+    pub(crate) fn integer(&self, names: &str, default: i64) -> Expr {
+        self.given(names).map_or_else(|| default.into(), Expr::integer)
+    }
+
+    /// A parameter as a boolean.
+    pub(crate) fn flag(&self, names: &str, default: bool) -> Expr {
+        self.given(names).map_or_else(|| default.into(), Expr::flag)
+    }
+
+    /// A parameter as an array, empty by default.
+    pub(crate) fn list(&self, names: &str) -> Expr {
+        self.given(names).map_or_else(|| json!([]).into(), Expr::list)
+    }
+
+    /// A parameter as an object, empty by default.
+    pub(crate) fn dict(&self, names: &str) -> Expr {
+        self.given(names).map_or_else(|| json!({}).into(), Expr::dict)
+    }
+
+    /// A parameter that selects the behavior, in lower case. It must be a constant.
+    pub(crate) fn choice(&self, names: &str, default: &str) -> Result<String, String> {
+        let value = self.given(names).unwrap_or_else(|| default.into()).text();
+        let text = value.constant().and_then(Value::as_str).ok_or_else(|| not_constant(names))?;
+        Ok(text.trim().to_lowercase())
+    }
+
+    /// A boolean that selects the behavior. It must be a constant.
+    pub(crate) fn is_set(&self, names: &str, default: bool) -> Result<bool, String> {
+        self.flag(names, default).constant().and_then(Value::as_bool).ok_or_else(|| not_constant(names))
+    }
+
+    /// A number that selects the behavior. It must be a constant.
+    pub(crate) fn amount(&self, names: &str, default: f64) -> Result<f64, String> {
+        let amount = self.number(names, default).constant().and_then(Value::as_f64).filter(|amount| *amount >= 0.0);
+        amount.ok_or_else(|| format!("`{}` must be a constant number of at least 0", first(names)))
+    }
+
+    /// A parameter that names a variable, with or without `{{ }}`.
+    pub(crate) fn name(&self, names: &str) -> Option<String> {
+        let name = self.raw(names)?.as_str()?.trim().trim_start_matches("{{").trim_end_matches("}}").trim();
+        (!name.is_empty()).then(|| name.to_owned())
+    }
+
+    /// The value of a variable or of a path in it; `null` if it is not set.
+    pub(crate) fn variable(&self, name: &str) -> Expr {
+        self.scope.variable(name)
+    }
+
+    /// Reports a difference from the original that does not prevent the conversion.
+    pub(crate) fn warn(&self, message: impl std::fmt::Display) {
+        self.scope.warn(message.to_string());
+    }
+}
+
+fn first(names: &str) -> &str {
+    names.split(' ').next().unwrap_or_default()
+}
+
+fn not_constant(names: &str) -> String {
+    format!("`{}` must be a constant, not a reference or a connection", first(names))
+}

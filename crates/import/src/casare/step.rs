@@ -1,0 +1,62 @@
+//! The conversion of one node that has no control flow of its own: what it does, and its output ports.
+
+use serde_json::Value;
+
+use super::expr::Expr;
+use super::node::Node;
+
+/// A row in a table of node types: the name and its aliases, separated by spaces, and the conversion.
+pub(crate) type NodeType = (&'static str, fn(&Node<'_>) -> Outcome);
+
+/// The step, or the reason why the node's configuration is invalid.
+pub(crate) type Outcome = Result<Step, String>;
+
+/// One task.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Step {
+    /// The task without `output` and `export`. `None`: the step only computes its ports.
+    pub(super) task: Option<Value>,
+    /// A jq program that returns an object of ports.
+    pub(super) object: Option<String>,
+    /// Further ports.
+    pub(super) ports: Vec<(String, Expr)>,
+    /// Other names of ports, each with its port.
+    pub(super) aliases: Vec<(&'static str, &'static str)>,
+    /// Variables, each with the port that has its new value.
+    pub(super) variables: Vec<(String, &'static str)>,
+}
+
+impl Step {
+    /// A step with one port, which a jq program computes. `error("...")` in the program fails the node.
+    pub(crate) fn value(port: &str, program: impl std::fmt::Display) -> Self {
+        Self::default().port(port, Expr::jq(program))
+    }
+
+    /// A step whose jq program returns an object with all ports.
+    pub(crate) fn object(program: impl Into<String>) -> Self {
+        Self { object: Some(program.into()), ..Self::default() }
+    }
+
+    /// A step that runs a task. In its ports, `.` is the output of the task.
+    pub(crate) fn task(task: Value) -> Self {
+        Self { task: Some(task), ..Self::default() }
+    }
+
+    /// Adds a port.
+    pub(crate) fn port(mut self, name: &str, value: Expr) -> Self {
+        self.ports.push((name.to_owned(), value));
+        self
+    }
+
+    /// Lets other nodes read `port` by another name.
+    pub(crate) fn alias(mut self, alias: &'static str, port: &'static str) -> Self {
+        self.aliases.push((alias, port));
+        self
+    }
+
+    /// Stores the value of `port` in a variable, if there is a name.
+    pub(crate) fn store(mut self, variable: Option<String>, port: &'static str) -> Self {
+        self.variables.extend(variable.map(|name| (name, port)));
+        self
+    }
+}

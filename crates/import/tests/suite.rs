@@ -1,0 +1,6 @@
+//! Converts files of other systems and runs the results on the interpreter.
+
+#[path = "suite/casare.rs"]
+mod casare;
+#[path = "suite/driver.rs"]
+mod driver;
