@@ -2,5 +2,7 @@
 
 #[path = "suite/casare.rs"]
 mod casare;
+#[path = "suite/demon.rs"]
+mod demon;
 #[path = "suite/driver.rs"]
 mod driver;
