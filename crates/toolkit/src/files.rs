@@ -1,8 +1,60 @@
 //! The server `files`: files, folders, archives and CSV.
+//!
+//! The public modules also serve the other servers that read and write files or tables.
 
-use crate::{Server, Toolset};
+mod content;
+pub mod csv;
+pub mod disk;
+mod folders;
+mod pack;
+mod records;
+pub mod table;
+mod text;
+mod unpack;
+
+use serde_json::Value;
+
+pub use content::media_type;
+
+use crate::{Call, Failure, Server, Toolset};
+
+/// Largest result of a tool, in bytes of JSON. It leaves room for the rest of a task's record of 1 MiB.
+pub const RESULT_BYTES_MAX: usize = 1_000_000;
 
 /// A new session.
 pub fn server() -> Box<dyn Server> {
-    Box::new(Toolset::new(()))
+    let tools = Toolset::new(())
+        .tool("read", "Reads a file. Returns `content`, `size` and `encoding`.", stateless(content::read))
+        .tool("write", "Creates or replaces a file. Returns `path` and `size`.", stateless(content::write))
+        .tool("append", "Adds text to the end of a file. Returns `path` and `size`.", stateless(content::append))
+        .tool("info", "Returns `exists`, `type`, `size` and `modified` of a path.", stateless(folders::info))
+        .tool("list", "Lists a folder. Returns `entries`, `count` and `total`.", stateless(folders::list))
+        .tool("copy", "Copies a file or folder. Returns `path` and `size`.", stateless(folders::copy))
+        .tool("move", "Moves or renames a file or folder. Returns `path` and `moved`.", stateless(folders::relocate))
+        .tool("delete", "Deletes a file or folder. Returns `path` and `deleted`.", stateless(folders::delete))
+        .tool("makeFolder", "Creates a folder. Returns `path` and `created`.", stateless(folders::make))
+        .tool("pack", "Creates an archive. Returns `path`, `count` and `size`.", stateless(pack::pack))
+        .tool("unpack", "Extracts an archive. Returns `path`, `files` and `count`.", stateless(unpack::unpack))
+        .tool("readCsv", "Reads a CSV file. Returns `columns`, `rows`, `count` and `total`.", stateless(records::read))
+        .tool("writeCsv", "Writes rows to a CSV file. Returns `path` and `count`.", stateless(records::write))
+        .tool("keep", "Stores a file or text with the job. Returns `name` and `size`.", stateless(content::keep));
+    Box::new(tools)
+}
+
+/// Adapts a tool that needs only its arguments to [`Toolset::tool`].
+pub fn stateless<A, R>(tool: fn(A) -> Result<R, Failure>) -> impl Fn(&mut (), A, &Call) -> Result<R, Failure> {
+    move |(), arguments, _| tool(arguments)
+}
+
+/// Returns `result` if it is small enough.
+///
+/// # Errors
+/// If it exceeds [`RESULT_BYTES_MAX`]. The message ends with `advice`.
+pub fn bounded(result: Value, advice: &str) -> Result<Value, Failure> {
+    if result.to_string().len() > RESULT_BYTES_MAX { Err(too_large(advice)) } else { Ok(result) }
+}
+
+/// The failure for a result above [`RESULT_BYTES_MAX`].
+pub fn too_large(advice: &str) -> Failure {
+    Failure::invalid(format!("the result exceeds {RESULT_BYTES_MAX} bytes of JSON; {advice}"))
 }

@@ -1,0 +1,266 @@
+//! The tools that list, copy, move and delete. A task may run again after a crash, so each succeeds if its work is done.
+
+use std::fs::{self, Metadata};
+use std::io::{self, BufRead, BufReader, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use globset::{GlobBuilder, GlobMatcher};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::bounded;
+use super::disk::{self, Entry, cannot, refuse};
+use crate::Failure;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct OnePath {
+    /// The file or folder.
+    path: PathBuf,
+}
+
+#[derive(Clone, Copy, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+enum Only {
+    #[default]
+    All,
+    Files,
+    Folders,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct List {
+    /// The folder.
+    path: PathBuf,
+    /// A pattern such as *.pdf, in any case. With a slash, it applies to the path below the folder.
+    pattern: Option<String>,
+    /// Whether to include the content of subfolders.
+    #[serde(default)]
+    recursive: bool,
+    /// Which entries to return. Default: all.
+    #[serde(default)]
+    only: Only,
+    /// How many entries to skip.
+    #[serde(default)]
+    offset: usize,
+    /// The most entries to return. Default: all.
+    limit: Option<usize>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Transfer {
+    /// The file or folder.
+    from: PathBuf,
+    /// Its new path. A path that ends with a slash, or an existing folder for a file, receives it under its name.
+    to: PathBuf,
+    /// Whether to replace files that have other content.
+    #[serde(default)]
+    overwrite: bool,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Delete {
+    /// The file or folder. A link is deleted, not its target.
+    path: PathBuf,
+    /// Whether to delete a folder that is not empty.
+    #[serde(default)]
+    recursive: bool,
+}
+
+/// Selects entries by a pattern.
+pub(super) struct Filter(Option<GlobMatcher>);
+
+impl Filter {
+    pub(super) fn new(pattern: Option<&str>) -> Result<Self, Failure> {
+        let Some(pattern) = pattern else { return Ok(Self(None)) };
+        let anywhere = if pattern.contains('/') { pattern.to_owned() } else { format!("**/{pattern}") };
+        let glob = GlobBuilder::new(&anywhere).case_insensitive(true).literal_separator(true).build();
+        let glob = glob.map_err(|error| Failure::invalid(format!("wrong pattern `{pattern}`: {}", error.kind())))?;
+        Ok(Self(Some(glob.compile_matcher())))
+    }
+
+    pub(super) fn accepts(&self, entry: &Entry) -> bool {
+        self.0.as_ref().is_none_or(|matcher| matcher.is_match(&entry.relative))
+    }
+}
+
+pub(super) fn info(OnePath { path }: OnePath) -> Result<Value, Failure> {
+    let mut result = match fs::metadata(&path) {
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+            return Ok(json!({"path": path, "exists": false}));
+        }
+        metadata => describe(&path, &metadata.map_err(cannot("read", &path))?),
+    };
+    result["exists"] = true.into();
+    Ok(result)
+}
+
+pub(super) fn list(List { path, pattern, recursive, only, offset, limit }: List) -> Result<Value, Failure> {
+    let filter = Filter::new(pattern.as_deref())?;
+    let mut found = disk::walk(&path, recursive || pattern.is_some_and(|pattern| pattern.contains('/')))?;
+    found.retain(|entry| {
+        filter.accepts(entry)
+            && match only {
+                Only::All => true,
+                Only::Files => entry.path.is_file(),
+                Only::Folders => entry.path.is_dir(),
+            }
+    });
+    let page = found.iter().skip(offset).take(limit.unwrap_or(usize::MAX));
+    let entries: Vec<_> = page
+        .map(|entry| describe(&entry.path, fs::metadata(&entry.path).as_ref().unwrap_or(&entry.metadata)))
+        .collect();
+    let result = json!({"entries": entries, "count": entries.len(), "total": found.len()});
+    bounded(result, "list the folder in parts with `offset` and `limit`")
+}
+
+pub(super) fn copy(transfer: Transfer) -> Result<Value, Failure> {
+    let to = transfer.target();
+    Ok(json!({"path": to, "size": copy_all(&transfer.from, &to, transfer.overwrite)?}))
+}
+
+pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
+    let (from, to) = (transfer.from.as_path(), transfer.target());
+    let failed = cannot("move", from);
+    let metadata = match fs::symlink_metadata(from) {
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            return transfer
+                .earlier_target()
+                .map(|to| json!({"path": to, "moved": false}))
+                .ok_or_else(|| failed(error));
+        }
+        other => other.map_err(failed)?,
+    };
+    if metadata.is_symlink() && to.exists() {
+        // The link may point to `to`, which the move would then destroy.
+        return Err(refuse("move", from, "it is a link, and its new path exists"));
+    }
+    if !transfer.overwrite && metadata.is_file() {
+        require_no_conflict(from, &to)?;
+    }
+    disk::make_parent(&to)?;
+    match fs::rename(from, &to) {
+        Err(error) if matches!(error.kind(), ErrorKind::CrossesDevices | ErrorKind::DirectoryNotEmpty) => {
+            copy_all(from, &to, transfer.overwrite)?;
+            if metadata.is_dir() { fs::remove_dir_all(from) } else { fs::remove_file(from) }.map_err(failed)?;
+        }
+        other => other.map_err(failed)?,
+    }
+    Ok(json!({"path": to, "moved": true}))
+}
+
+pub(super) fn delete(Delete { path, recursive }: Delete) -> Result<Value, Failure> {
+    // Without a final slash, which would make the system follow a link.
+    let path: PathBuf = path.components().collect();
+    // An empty variable in "${folder}/" gives such a path.
+    if path.file_name().is_none() {
+        return Err(refuse("delete", &path, "the path must end with the name of a file or folder"));
+    }
+    let deleted = fs::symlink_metadata(&path).and_then(|metadata| match (metadata.is_dir(), recursive) {
+        (true, true) => fs::remove_dir_all(&path),
+        (true, false) => fs::remove_dir(&path),
+        (false, _) => fs::remove_file(&path),
+    });
+    match deleted {
+        Ok(()) => Ok(json!({"path": path, "deleted": true})),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(json!({"path": path, "deleted": false})),
+        Err(error) if error.kind() == ErrorKind::DirectoryNotEmpty => {
+            Err(refuse("delete", &path, "the folder is not empty; set `recursive: true`"))
+        }
+        Err(error) => Err(cannot("delete", &path)(error)),
+    }
+}
+
+pub(super) fn make(OnePath { path }: OnePath) -> Result<Value, Failure> {
+    let created = !path.is_dir();
+    fs::create_dir_all(&path).map_err(cannot("create the folder", &path))?;
+    Ok(json!({"path": path, "created": created}))
+}
+
+impl Transfer {
+    fn target(&self) -> PathBuf {
+        let is_into = self.names_folder() || self.to.is_dir() && !self.from.is_dir();
+        if is_into { self.to.join(disk::name(&self.from)) } else { self.to.clone() }
+    }
+
+    fn names_folder(&self) -> bool {
+        self.to.to_string_lossy().ends_with(std::path::is_separator)
+    }
+
+    /// Where an earlier run has put the missing source. A name with an extension is not taken for a renamed folder.
+    fn earlier_target(&self) -> Option<PathBuf> {
+        let may_be_renamed_folder = !self.names_folder() && self.from.extension().is_none();
+        let candidates = [Some(self.target()), may_be_renamed_folder.then(|| self.to.clone())];
+        candidates.into_iter().flatten().find(|path| path.exists())
+    }
+}
+
+fn describe(path: &Path, metadata: &Metadata) -> Value {
+    let (kind, size) = match (metadata.is_file(), metadata.is_dir()) {
+        (true, _) => ("file", metadata.len()),
+        (_, true) => ("folder", 0),
+        _ => ("other", 0),
+    };
+    let modified = metadata.modified().ok().and_then(|time| jiff::Timestamp::try_from(time).ok());
+    let modified = modified.map(|time| format!("{time:.0}"));
+    json!({"path": path.to_string_lossy(), "name": disk::name(path), "type": kind, "size": size, "modified": modified})
+}
+
+/// Copies a file, or merges a folder into `to`. Returns the number of bytes.
+fn copy_all(from: &Path, to: &Path, overwrite: bool) -> Result<u64, Failure> {
+    if !from.is_dir() {
+        return copy_file(from, to, overwrite);
+    }
+    let existing = to.ancestors().find_map(|folder| fs::canonicalize(Path::new(".").join(folder)).ok());
+    let source = fs::canonicalize(from).map_err(cannot("copy", from))?;
+    if existing.is_some_and(|existing| existing.starts_with(source)) {
+        return Err(refuse("copy", from, "the target is inside this folder"));
+    }
+    let (entries, mut size) = (disk::walk(from, true)?, 0);
+    fs::create_dir_all(to).map_err(cannot("create the folder", to))?;
+    for entry in entries {
+        let target = to.join(entry.path.strip_prefix(from).unwrap_or(Path::new(&entry.relative)));
+        if entry.metadata.is_dir() {
+            fs::create_dir_all(&target).map_err(cannot("create the folder", &target))?;
+        } else {
+            size += copy_file(&entry.path, &target, overwrite)?;
+        }
+    }
+    Ok(size)
+}
+
+fn copy_file(from: &Path, to: &Path, overwrite: bool) -> Result<u64, Failure> {
+    let (mut source, failed) = (disk::open(from)?, cannot("copy", from));
+    let metadata = source.metadata().map_err(failed)?;
+    if !overwrite && to.exists() {
+        return require_no_conflict(from, to).map(|()| metadata.len());
+    }
+    disk::replace(to, |target| {
+        target.set_permissions(metadata.permissions()).and_then(|()| io::copy(&mut source, target)).map_err(failed)
+    })
+}
+
+/// Fails if `to` exists and differs from the file `from`.
+fn require_no_conflict(from: &Path, to: &Path) -> Result<(), Failure> {
+    if !to.exists() {
+        return Ok(());
+    }
+    let (mut one, mut other) = (BufReader::new(disk::open(from)?), BufReader::new(disk::open(to)?));
+    loop {
+        let left = one.fill_buf().map_err(cannot("read", from))?;
+        let right = other.fill_buf().map_err(cannot("read", to))?;
+        let length = left.len().min(right.len());
+        if left.is_empty() && right.is_empty() {
+            return Ok(());
+        }
+        if length == 0 || left[..length] != right[..length] {
+            return Err(refuse("write", to, "it exists with other content; set `overwrite: true` to replace it"));
+        }
+        one.consume(length);
+        other.consume(length);
+    }
+}

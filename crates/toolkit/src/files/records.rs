@@ -1,0 +1,115 @@
+//! The tools `readCsv` and `writeCsv`.
+
+use std::path::PathBuf;
+
+use encoding_rs::UTF_8;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::csv::{self, Csv};
+use super::disk::{self, refuse};
+use super::table::{self, Record, Table};
+use super::text;
+use crate::Failure;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct ReadCsv {
+    /// The file.
+    path: PathBuf,
+    /// Whether the first row names the columns. Rows are then objects, otherwise arrays. Default: true.
+    header: Option<bool>,
+    /// The line where the table starts, if there is a title above it.
+    first_row: Option<usize>,
+    /// The character between values. Default: detected.
+    separator: Option<String>,
+    /// The encoding, such as windows-1252. Default: detected.
+    encoding: Option<String>,
+    /// How many rows to skip below the header.
+    #[serde(default)]
+    offset: usize,
+    /// The most rows to return. Default: all.
+    limit: Option<usize>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct WriteCsv {
+    /// The file. Missing folders are created.
+    path: PathBuf,
+    /// The rows, as objects or arrays.
+    rows: Vec<Record>,
+    /// The names and order of the columns. Default: the keys of the rows.
+    columns: Option<Vec<String>>,
+    /// Whether the first row of the file names the columns. Default: true.
+    header: Option<bool>,
+    /// Whether to add the rows to an existing file, in its columns, separator and encoding.
+    #[serde(default)]
+    append: bool,
+    /// The character between values. Default: a comma.
+    separator: Option<String>,
+    /// The encoding, such as windows-1252. Default: utf-8.
+    encoding: Option<String>,
+    /// Whether to write a byte order mark and Windows line breaks, so that Excel recognizes UTF-8.
+    #[serde(default)]
+    excel: bool,
+    /// Whether to leave text such as =A1 as it is. By default it gets an apostrophe, so that it cannot run.
+    #[serde(default)]
+    formulas: bool,
+}
+
+pub(super) fn read(arguments: ReadCsv) -> Result<Value, Failure> {
+    let ReadCsv { path, header, first_row, separator, encoding, offset, limit } = arguments;
+    let refused = |reason| refuse("read", &path, reason);
+    let separator = separator.as_deref().map(parse_separator).transpose().map_err(refused)?;
+    let csv = Csv::parse(&disk::read(&path, csv::BYTES_MAX)?, encoding.as_deref(), separator).map_err(refused)?;
+    let table = Table::new(csv.rows, header.unwrap_or(true), first_row).map_err(refused)?;
+    let mut result = table.page(offset, limit, &json!(""))?;
+    result["separator"] = char::from(csv.separator).to_string().into();
+    result["encoding"] = csv.encoding.name().to_lowercase().into();
+    Ok(result)
+}
+
+pub(super) fn write(arguments: WriteCsv) -> Result<Value, Failure> {
+    let (path, count) = (arguments.path.clone(), arguments.rows.len());
+    let mut bytes = if arguments.append && path.exists() { disk::read(&path, csv::BYTES_MAX)? } else { Vec::new() };
+    let added = continuation(&bytes, arguments).map_err(|reason| refuse("write", &path, reason))?;
+    bytes.extend(added);
+    disk::write(&path, &bytes)?;
+    Ok(json!({"path": path, "count": count, "size": bytes.len()}))
+}
+
+/// The bytes to add after `existing`.
+fn continuation(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String> {
+    let WriteCsv { rows, columns, header, separator, encoding, excel, formulas, .. } = arguments;
+    let mut csv = Csv::parse(existing, encoding.as_deref(), separator.as_deref().map(parse_separator).transpose()?)?;
+    let mut columns = columns.unwrap_or_else(|| table::keys(&rows));
+    let mut lines = Vec::new();
+    if header.unwrap_or(true) && !columns.is_empty() {
+        match csv.rows.iter().find(|row| row.filled() > 0) {
+            Some(head) => {
+                let names = table::unique_names(&head.cells);
+                table::require_columns(&names, &columns)?;
+                columns = names;
+            }
+            None => lines.push(columns.iter().map(|name| json!(name)).collect()),
+        }
+    }
+    lines.extend(table::arrange(rows, &columns)?);
+    let mut start = if csv.has_final_break { "" } else { csv.line_break };
+    if excel && existing.is_empty() {
+        csv.line_break = "\r\n";
+        start = if csv.encoding == UTF_8 { "\u{feff}" } else { "" };
+    }
+    let added = csv::format(&lines, csv.separator, csv.line_break, formulas);
+    text::encode(&format!("{start}{added}"), csv.encoding, existing.is_empty())
+}
+
+fn parse_separator(text: &str) -> Result<u8, String> {
+    match text.as_bytes() {
+        b"tab" | b"\\t" => Ok(b'\t'),
+        [byte] if !b"\"\r\n\0".contains(byte) => Ok(*byte),
+        _ => Err(format!("`{text}` is not a separator; give one character such as `;`, or `tab`")),
+    }
+}

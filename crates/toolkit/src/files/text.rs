@@ -1,0 +1,49 @@
+//! Converts between text and bytes. A character that cannot be converted is an error, never a replacement character.
+
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+
+/// The encoding with this label, such as `utf-8`, `latin-1` or `cp1252`.
+pub(super) fn named(label: &str) -> Result<&'static Encoding, String> {
+    let label = label.to_lowercase();
+    let spellings = [label.replace("-sig", ""), label.replace('_', "-"), label.replace(['-', '_'], "")];
+    let found = spellings.iter().find_map(|spelling| Encoding::for_label_no_replacement(spelling.as_bytes()));
+    found.ok_or_else(|| format!("there is no encoding `{label}`; use one such as utf-8, utf-16 or windows-1252"))
+}
+
+/// The most likely encoding of `bytes`.
+pub(super) fn detect(bytes: &[u8]) -> &'static Encoding {
+    // In UTF-16, every other byte of digits, separators and Latin letters is zero.
+    let pairs = || bytes.chunks_exact(2).take(1024);
+    let zeros = |at: usize| pairs().filter(|pair| pair[at] == 0 && pair[1 - at] != 0).count();
+    match Encoding::for_bom(bytes) {
+        Some((encoding, _)) => encoding,
+        None if zeros(1) * 3 > pairs().count() => UTF_16LE,
+        None if zeros(0) * 3 > pairs().count() => UTF_16BE,
+        None if str::from_utf8(bytes).is_ok() => UTF_8,
+        None => WINDOWS_1252,
+    }
+}
+
+/// The text in `bytes` and its encoding. A byte order mark takes precedence over `label` and is removed.
+pub(super) fn decode(bytes: &[u8], label: Option<&str>) -> Result<(String, &'static Encoding), String> {
+    let (text, encoding, is_malformed) = label.map_or_else(|| Ok(detect(bytes)), named)?.decode(bytes);
+    if is_malformed {
+        return Err(format!("it is not valid {}; it is incomplete or needs another `encoding`", encoding.name()));
+    }
+    if text.contains('\0') {
+        return Err("it is not a text file".to_owned());
+    }
+    Ok((text.into_owned(), encoding))
+}
+
+/// `text` in `encoding`. UTF-16 gets a byte order mark if the text `is_start` of a file.
+pub(super) fn encode(text: &str, encoding: &'static Encoding, is_start: bool) -> Result<Vec<u8>, String> {
+    if encoding == UTF_16LE || encoding == UTF_16BE {
+        let units = is_start.then_some(0xfeff).into_iter().chain(text.encode_utf16());
+        return Ok(units.flat_map(if encoding == UTF_16LE { u16::to_le_bytes } else { u16::to_be_bytes }).collect());
+    }
+    match text.chars().find(|one| !one.is_ascii() && encoding.encode(one.encode_utf8(&mut [0; 4])).2) {
+        Some(missing) => Err(format!("{} has no character `{missing}`; use a file in utf-8", encoding.name())),
+        None => Ok(encoding.encode(text).0.into_owned()),
+    }
+}

@@ -1,0 +1,162 @@
+//! The tool `unpack`. It reads an archive twice: it writes nothing until all names, sizes and checksums have passed.
+
+use std::fs::{self, File};
+use std::io::{self, BufReader, Read, Seek};
+use std::path::{Path, PathBuf};
+
+use flate2::read::MultiGzDecoder;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::bounded;
+use super::disk::{self, ENTRIES_MAX, cannot, refuse};
+use crate::Failure;
+
+const MEGABYTES_DEFAULT: u64 = 1024;
+/// Room for the header, long name and padding of a tar entry.
+const TAR_HEADER_BYTES: u64 = 2048;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Unpack {
+    /// The zip, tar or tar.gz archive.
+    path: PathBuf,
+    /// The folder for its content. Files with the same names are replaced.
+    to: PathBuf,
+    /// The limit for the extracted content, in MiB. Default: 1024.
+    max_megabytes: Option<u64>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    File,
+    Folder,
+    /// A link or device, which is never created.
+    Other,
+}
+
+struct Member<'a> {
+    name: String,
+    kind: Kind,
+    /// As the archive states it.
+    size: u64,
+    content: &'a mut dyn Read,
+}
+
+type Visit<'a> = &'a mut dyn FnMut(Member<'_>) -> Result<(), Failure>;
+
+pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value, Failure> {
+    let megabytes = max_megabytes.unwrap_or(MEGABYTES_DEFAULT);
+    let bytes_max = megabytes.min(1 << 30) << 20;
+    let mut file = disk::open(&path)?;
+    let (mut files, mut skipped, mut count, mut size) = (Vec::new(), Vec::new(), 0, 0);
+    visit(&path, &mut file, bytes_max, &mut |member| {
+        count += 1;
+        if count > ENTRIES_MAX {
+            return Err(refuse("unpack", &path, format!("it has more than {ENTRIES_MAX} entries")));
+        }
+        let target = target(&to, &member.name).map_err(|reason| refuse("unpack", &path, reason))?;
+        let room = bytes_max - size;
+        size += match member.size {
+            stated if stated > room => room + 1,
+            _ => {
+                io::copy(&mut member.content.take(room + 1), &mut io::sink()).map_err(|error| damaged(&path, error))?
+            }
+        };
+        if size > bytes_max {
+            return Err(refuse("unpack", &path, format!("its content exceeds {megabytes} MiB; raise `maxMegabytes`")));
+        }
+        match member.kind {
+            Kind::File => files.push(target.to_string_lossy().into_owned()),
+            Kind::Other => skipped.push(member.name),
+            Kind::Folder => {}
+        }
+        Ok(())
+    })?;
+    let result = json!({"path": to, "files": files, "count": files.len(), "size": size, "skipped": skipped});
+    let result = bounded(result, "the archive has too many names; split it")?;
+    fs::create_dir_all(&to).map_err(cannot("create the folder", &to))?;
+    visit(&path, &mut file, bytes_max, &mut |member| {
+        let target = target(&to, &member.name).map_err(|reason| refuse("unpack", &path, reason))?;
+        let failed = cannot("write", &target);
+        match member.kind {
+            Kind::File => disk::replace(&target, |file| io::copy(member.content, file).map(drop).map_err(failed)),
+            Kind::Folder => fs::create_dir_all(&target).map_err(failed),
+            Kind::Other => Ok(()),
+        }
+    })?;
+    Ok(result)
+}
+
+/// The path for the entry `name`, if it stays inside `folder`. Archives from Windows may separate with `\`.
+fn target(folder: &Path, name: &str) -> Result<PathBuf, String> {
+    let outside = || format!("the entry `{name}` leads out of the target folder");
+    if name.starts_with(['/', '\\']) || name.get(1..2) == Some(":") {
+        return Err(outside());
+    }
+    let mut path = folder.to_owned();
+    for part in name.split(['/', '\\']).filter(|part| !matches!(*part, "" | ".")) {
+        path.push(part);
+        if part == ".." || !path.starts_with(folder) || path.is_symlink() {
+            return Err(outside());
+        }
+    }
+    Ok(path)
+}
+
+/// Calls `each` for all entries. The first bytes determine the format.
+fn visit(path: &Path, file: &mut File, bytes_max: u64, each: Visit<'_>) -> Result<(), Failure> {
+    let mut magic = [0; 2];
+    let start = file.rewind().and_then(|()| file.read_exact(&mut magic)).and_then(|()| file.rewind());
+    start.map_err(|error| damaged(path, error))?;
+    // The tar library reads long names into memory before it returns their entry.
+    let stream_max = bytes_max + ENTRIES_MAX as u64 * TAR_HEADER_BYTES;
+    match &magic {
+        b"PK" if disk::extension(path) != "tar" => visit_zip(path, file, each),
+        [0x1f, 0x8b] => visit_tar(path, &mut MultiGzDecoder::new(file).take(stream_max), each),
+        _ => visit_tar(path, &mut BufReader::new(file).take(stream_max), each),
+    }
+}
+
+fn visit_zip(path: &Path, file: &mut File, each: Visit<'_>) -> Result<(), Failure> {
+    let mut archive = zip::ZipArchive::new(BufReader::new(file)).map_err(|error| damaged(path, error))?;
+    for index in 0..archive.len() {
+        if archive.by_index_raw(index).is_ok_and(|entry| entry.encrypted()) {
+            return Err(refuse("unpack", path, "it is encrypted; use an archive without a password"));
+        }
+        let mut entry = archive.by_index(index).map_err(|error| damaged(path, error))?;
+        let kind = match (entry.is_symlink(), entry.is_dir()) {
+            (true, _) => Kind::Other,
+            (_, true) => Kind::Folder,
+            _ => Kind::File,
+        };
+        // Many programs write UTF-8 without declaring it.
+        let name = str::from_utf8(entry.name_raw()).unwrap_or(entry.name()).to_owned();
+        each(Member { name, kind, size: entry.size(), content: &mut entry })?;
+    }
+    Ok(())
+}
+
+fn visit_tar(path: &Path, input: &mut dyn Read, each: Visit<'_>) -> Result<(), Failure> {
+    // The library's messages quote the bytes of the header.
+    let unreadable = |_| damaged(path, "a header is wrong or missing");
+    let mut archive = tar::Archive::new(input);
+    for entry in archive.entries().map_err(unreadable)? {
+        let mut entry = entry.map_err(unreadable)?;
+        let kind = match entry.header().entry_type() {
+            tar::EntryType::Regular | tar::EntryType::Continuous | tar::EntryType::GNUSparse => Kind::File,
+            tar::EntryType::Directory => Kind::Folder,
+            tar::EntryType::XGlobalHeader => continue,
+            _ => Kind::Other,
+        };
+        let name = String::from_utf8_lossy(&entry.path_bytes()).into_owned();
+        each(Member { name, kind, size: entry.size(), content: &mut entry })?;
+    }
+    // The checksum of gzip follows the last entry.
+    io::copy(archive.into_inner(), &mut io::sink()).map(drop).map_err(|error| damaged(path, error))
+}
+
+fn damaged(path: &Path, cause: impl std::fmt::Display) -> Failure {
+    refuse("unpack", path, format!("it is damaged, incomplete, or not a zip, tar or tar.gz archive ({cause})"))
+}
