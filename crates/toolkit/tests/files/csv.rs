@@ -1,0 +1,76 @@
+//! `readCsv` and `writeCsv`.
+
+use std::fs;
+
+use serde_json::json;
+
+use super::{Folder, utf16};
+
+#[test]
+fn all_ways_to_save_a_table_give_the_same_rows() {
+    let folder = Folder::new();
+    let files: [Vec<u8>; 9] = [
+        "name,sum\nJürgen,\"1,5\"\n".into(),
+        "\u{feff}name;sum\r\nJürgen;1,5\r\n".into(),
+        "name;sum\rJürgen;1,5".into(),
+        "sep=:\r\nname:sum\r\nJürgen:1,5\r\n".into(),
+        "\n;;\n name ;sum;\n\nJürgen;1,5;\n;;\n".into(),
+        "\"name\"|\"sum\"\n\"Jürgen\"|\"1,5\"".into(),
+        b"name;sum\nJ\xfcrgen;1,5\n".into(),
+        utf16("\u{feff}name\tsum\r\nJürgen\t1,5\r\n", u16::to_le_bytes),
+        utf16("name\tsum\nJürgen\t1,5\n", u16::to_be_bytes),
+    ];
+    for bytes in files {
+        folder.put("a.csv", &bytes);
+        let rows = &folder.call("readCsv", json!({"path": "~/a.csv"}))["rows"];
+        assert_eq!(*rows, json!([{"name": "Jürgen", "sum": "1,5"}]), "{}", bytes.escape_ascii());
+    }
+}
+
+#[test]
+fn ambiguous_and_incomplete_tables_name_the_row() {
+    let folder = Folder::new();
+    let files = [
+        ("a,b\r\n\r\n1,\"2\r\n3,4\r\n", "quote in row 3"),
+        ("a,b,c\n1,2,3\n4,5", "middle of row 3"),
+        ("a,b\n1,2\n3,4,5\n", "row 3 has 3 values"),
+        ("Sales;\n\na;b\n1;2\n", "set `firstRow`"),
+    ];
+    for (text, cause) in files {
+        folder.put("a.csv", text);
+        folder.fails("readCsv", json!({"path": "~/a.csv"}), cause);
+    }
+    let read = folder.call("readCsv", json!({"path": "~/a.csv", "firstRow": 3}));
+    assert_eq!(json!([read["rows"], read["rowNumbers"]]), json!([[{"a": "1", "b": "2"}], [4]]));
+    folder.put("a.csv", "a,,a\n1,2,3\n");
+    assert_eq!(folder.call("readCsv", json!({"path": "~/a.csv"}))["columns"], json!(["a", "column2", "a_2"]));
+}
+
+#[test]
+fn large_tables_are_read_in_parts() {
+    let folder = Folder::new();
+    folder.put("a.csv", (0..2000).map(|number| format!("{number},{}\n", "x".repeat(600))).collect::<String>());
+    folder.fails("readCsv", json!({"path": "~/a.csv", "header": false}), "`offset`");
+    let read = folder.call("readCsv", json!({"path": "~/a.csv", "header": false, "offset": 1990, "limit": 3}));
+    assert_eq!(json!([read["rows"][0][0], read["count"], read["total"]]), json!(["1990", 3, 2000]));
+}
+
+#[test]
+fn written_formulas_are_defused_unless_wanted() {
+    let folder = Folder::new();
+    let rows = json!([{"a": "=1+1", "b": -5}, {"b": "+49 30 1", "a": "-A1", "c": "x,\"y\""}]);
+    folder.call("writeCsv", json!({"path": "~/a.csv", "rows": rows}));
+    assert_eq!(folder.text("a.csv"), "a,b,c\n'=1+1,-5,\n'-A1,+49 30 1,\"x,\"\"y\"\"\"\n");
+    folder
+        .call("writeCsv", json!({"path": "~/a.csv", "rows": rows, "columns": ["a"], "formulas": true, "excel": true}));
+    assert_eq!(folder.text("a.csv"), "\u{feff}a\r\n=1+1\r\n-A1\r\n");
+}
+
+#[test]
+fn appended_rows_follow_the_existing_file() {
+    let folder = Folder::new();
+    folder.put("a.csv", b"name;sum\r\nJ\xfcrgen;1");
+    folder.call("writeCsv", json!({"path": "~/a.csv", "append": true, "rows": [{"sum": 2, "name": "Zoë"}]}));
+    folder.fails("writeCsv", json!({"path": "~/a.csv", "append": true, "rows": [{"total": 2}]}), "no column `total`");
+    assert_eq!(fs::read(folder.path("a.csv")).expect("bytes"), b"name;sum\r\nJ\xfcrgen;1\r\nZo\xeb;2\r\n");
+}
