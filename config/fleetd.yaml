@@ -85,6 +85,12 @@ robot:
     # Names of secrets that jobs may use, or `*` for all. With `shell` or `script` this is no protection: programs run as the
     # user of fleetd and can read all its files.
     secrets: []
+    # Standard tool servers that jobs may use: `browser`, `desktop`, `email`, `files`, `pdf`, `sheet`, `sql`, or `*` for all. All but
+    # `files` need the program `fleet-tools`. Tools can read and write the files of the user of fleetd and reach every host, so allow
+    # them only where you would allow `shell`. Each one that works here becomes the tag `tool:NAME`.
+    tools: []
+  # Other MCP servers that jobs may use by name, each with its program and arguments: `{git: [uvx, mcp-server-git]}`.
+  tools: {}
   # Directory with one file per secret. For a missing file, the variable FLEET_SECRET_NAME is used.
   secrets-dir: /etc/fleet/secrets
   # Certificates for connections of jobs to servers: HTTP, gRPC, OAuth and message brokers. Changed files are used from the next

@@ -27,6 +27,7 @@ use crate::messages::Messages;
 use crate::process::{OutputReceiver, Processes};
 use crate::resource::Resources;
 use crate::secrets::{Mask, SecretProvider, Secrets};
+use crate::tools::{InstalledTools, Tools};
 
 /// Settings of [`Effects`].
 #[derive(Clone, Debug)]
@@ -61,6 +62,8 @@ pub struct Options {
     pub detached_max: usize,
     /// Receives the output of processes while they run.
     pub output: Option<Arc<dyn OutputReceiver>>,
+    /// The tool servers that effects may use by their name.
+    pub tools: InstalledTools,
 }
 
 /// The machine's part of the environment of every child process.
@@ -97,6 +100,7 @@ impl Default for Options {
             guard_dir: None,
             detached_max: 256,
             output: None,
+            tools: InstalledTools::default(),
         }
     }
 }
@@ -114,6 +118,7 @@ struct Inner {
     messages: Messages,
     resources: Resources,
     processes: Processes,
+    tools: Tools,
     secrets: Secrets,
     allowed: BTreeSet<String>,
     http_timeout: Duration,
@@ -130,10 +135,11 @@ impl Effects {
         let grpc = GrpcClient::new(http.clone(), tls.clone());
         let messages = Messages::new(http.clone(), &tls);
         let processes = Processes::new(&options, http.clone());
+        let tools = Tools::new(&options, http.clone());
         let Options { allowed, http_timeout, secrets, nearby_files, .. } = options;
         let secrets = Secrets::new(secrets, &allowed);
         let resources = Resources { http: http.clone(), allowed: allowed.clone(), nearby_files };
-        let inner = Inner { http, grpc, messages, resources, processes, secrets, allowed, http_timeout };
+        let inner = Inner { http, grpc, messages, resources, processes, tools, secrets, allowed, http_timeout };
         Ok(Self { inner: Arc::new(inner) })
     }
 
@@ -180,7 +186,7 @@ impl Effects {
             }
             Effect::Grpc(request) => self.call_grpc(context, request, mask).await,
             Effect::Mcp(request) => self.call_tool_server(context, request, mask).await,
-            Effect::Tool(request) => EffectReport::of(Outcome::Err(not_allowed(&format!("tool:{}", request.server)))),
+            Effect::Tool(request) => self.call_tool(context, request, mask).await,
             Effect::Log(line) => self.inner.processes.log(&context, line),
             Effect::A2a(request) => self.call_agent(context, request, mask).await,
             Effect::Message(request) => {
@@ -212,19 +218,23 @@ impl Effects {
         self.inner.processes.remove_due(now).await;
     }
 
-    /// Ends the detached processes of `job` (`await: false`), waits until they have exited, and closes the job's
+    /// Ends the tool servers and detached processes of `job`, waits until they have exited, and closes the job's
     /// subscriptions. Call it when this robot stops running a job that has not ended.
     pub async fn end_job(&self, job: JobId) {
         self.inner.messages.end(Some(job));
+        self.end_tools(job).await;
         self.inner.processes.end_detached(Some(job)).await;
     }
 
-    /// Stops the tool servers of `job`.
-    pub async fn end_tools(&self, _job: JobId) {}
+    /// Stops the tool servers of `job` and waits until they have exited.
+    pub async fn end_tools(&self, job: JobId) {
+        self.inner.tools.end(Some(job)).await;
+    }
 
-    /// Ends all detached processes, waits until they have exited, and closes all subscriptions.
+    /// Ends all tool servers and detached processes, waits until they have exited, and closes all subscriptions.
     pub async fn end_all(&self) {
         self.inner.messages.end(None);
+        self.inner.tools.end(None).await;
         self.inner.processes.end_detached(None).await;
     }
 }

@@ -64,6 +64,8 @@ enum Purpose {
     RedirectedCall,
     /// A call that follows redirects, with secrets that a redirect would send to its target.
     SecretCall,
+    /// Like [`Self::SecretCall`], with a response that may contain files.
+    ToolCall,
     /// A file.
     File,
 }
@@ -80,7 +82,11 @@ impl Purpose {
 
     /// Largest response body, bytes.
     fn bytes_max(self) -> usize {
-        if self == Self::File { RESOURCE_BYTES_MAX } else { EFFECT_RESULT_BYTES_MAX }
+        match self {
+            Self::File => RESOURCE_BYTES_MAX,
+            Self::ToolCall => crate::tools::MESSAGE_BYTES_MAX,
+            Self::Call | Self::RedirectedCall | Self::SecretCall => EFFECT_RESULT_BYTES_MAX,
+        }
     }
 }
 
@@ -203,7 +209,7 @@ impl HttpClient {
         let client = match purpose {
             Purpose::Call => &self.clients.direct,
             Purpose::RedirectedCall => &self.clients.redirecting,
-            Purpose::SecretCall => &self.clients.staying,
+            Purpose::SecretCall | Purpose::ToolCall => &self.clients.staying,
             Purpose::File => {
                 self.nearby.check(&prepared.url).map_err(refused)?;
                 &self.clients.fetching

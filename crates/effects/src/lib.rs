@@ -23,6 +23,7 @@ mod process;
 mod resource;
 mod rpc;
 mod secrets;
+mod tools;
 
 /// Whether this program is built with Kafka. Its robots then have the capability `kafka`.
 pub const SPEAKS_KAFKA: bool = cfg!(feature = "kafka");
@@ -37,3 +38,4 @@ pub use http::proxy::{Proxies, Proxy};
 pub use http::public_client::PublicClient;
 pub use process::{OutputReceiver, ProcessRun, engine_variables};
 pub use secrets::{SecretFiles, SecretProvider, SecretVariables};
+pub use tools::InstalledTools;

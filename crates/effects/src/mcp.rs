@@ -10,8 +10,10 @@
 //! of its own, which do not end with the lease, and drops the members of a result that it does not know.
 
 mod over_http;
+mod remote_session;
 
 pub(crate) use over_http::Server;
+pub(crate) use remote_session::RemoteSession;
 
 use fleet_workflow::machine::effect::call::McpRequest;
 use fleet_workflow::machine::event::ErrorObject;
@@ -27,7 +29,7 @@ const DISCOVER: u64 = 3;
 const SESSIONLESS: &str = "2026-07-28";
 
 /// The first message: the client and the version of the protocol.
-fn initialize(request: &McpRequest) -> Value {
+pub(crate) fn initialize(request: &McpRequest) -> Value {
     let parameters =
         json!({"protocolVersion": request.protocol_version, "capabilities": {}, "clientInfo": client(request)});
     rpc::request(INITIALIZE, "initialize", Some(&parameters))
@@ -40,21 +42,21 @@ fn client(request: &McpRequest) -> Value {
 }
 
 /// The message that follows the server's response to the first one.
-fn initialized() -> Value {
+pub(crate) fn initialized() -> Value {
     rpc::notification("notifications/initialized")
 }
 
-fn call(request: &McpRequest) -> Value {
+pub(crate) fn call(request: &McpRequest) -> Value {
     rpc::request(CALL, &request.method, request.parameters.expose().as_ref())
 }
 
 /// Tests whether the server accepts requests without a session.
-fn discover(request: &McpRequest) -> Value {
+pub(crate) fn discover(request: &McpRequest) -> Value {
     sessionless(request, DISCOVER, "server/discover", Map::new())
 }
 
 /// The call without a session.
-fn sessionless_call(request: &McpRequest) -> Value {
+pub(crate) fn sessionless_call(request: &McpRequest) -> Value {
     let parameters = request.parameters.expose().as_ref().and_then(Value::as_object);
     sessionless(request, CALL, &request.method, parameters.cloned().unwrap_or_default())
 }
@@ -171,14 +173,14 @@ impl<'a> Session<'a> {
 }
 
 /// The response to a request of the server. The client supports only `ping`.
-fn serve(method: &Value, id: &Value) -> Value {
+pub(crate) fn serve(method: &Value, id: &Value) -> Value {
     if method == "ping" {
         return json!({"jsonrpc": "2.0", "id": id, "result": {}});
     }
     json!({"jsonrpc": "2.0", "id": id, "error": {"code": -32601, "message": "method not found"}})
 }
 
-fn line(message: &Value) -> String {
+pub(crate) fn line(message: &Value) -> String {
     format!("{message}\n")
 }
 

@@ -23,7 +23,7 @@ pub(crate) use tokio::net::unix::pipe;
 pub(crate) use tree::{ExitStatus, Tree};
 
 /// This executable, even if its file was replaced.
-const THIS_EXECUTABLE: &str = "/proc/self/exe";
+pub(crate) const THIS_EXECUTABLE: &str = "/proc/self/exe";
 
 /// Starts a guard with `arguments`, in its own process group and with an empty environment.
 pub(crate) fn start_guard(arguments: &[OsString]) -> io::Result<tokio::process::Child> {

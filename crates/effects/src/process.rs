@@ -10,6 +10,7 @@ mod guarded;
 mod live;
 mod outcome;
 mod plan;
+mod server_process;
 mod tool_server;
 
 use std::collections::BTreeMap;
@@ -42,6 +43,7 @@ use live::LiveOutput;
 pub use live::{OutputReceiver, ProcessRun};
 use plan::EffectIdentity;
 pub(crate) use plan::Server;
+pub(crate) use server_process::ServerProcess;
 
 /// Time for a tool server to exit by itself after its call.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(2);

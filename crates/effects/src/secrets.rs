@@ -159,7 +159,7 @@ fn refused(title: &str, detail: String) -> ErrorObject {
 }
 
 /// Removes secrets from results. Apply it before a result is cut or encoded, because that could hide a secret from it.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Mask(Vec<String>);
 
 impl Mask {
@@ -180,10 +180,17 @@ impl Mask {
             }
         }
         texts.retain(|text| text.len() >= MASKED_BYTES_MIN);
+        let mut mask = Self::default();
+        mask.extend(&Self(texts));
+        mask
+    }
+
+    /// Adds the secrets of `other`.
+    pub(crate) fn extend(&mut self, other: &Self) {
+        self.0.extend_from_slice(&other.0);
         // The longest first, because one secret may contain another.
-        texts.sort_by(|one, other| other.len().cmp(&one.len()).then_with(|| one.cmp(other)));
-        texts.dedup();
-        Self(texts)
+        self.0.sort_by(|one, other| other.len().cmp(&one.len()).then_with(|| one.cmp(other)));
+        self.0.dedup();
     }
 
     /// The length of the longest secret, bytes.

@@ -227,6 +227,9 @@ pub(crate) struct RunFlags {
     /// Print changes of tasks and the output of their processes
     #[arg(short, long)]
     pub(crate) verbose: bool,
+    /// Folder for the files of the job, such as screenshots [default: a new temporary folder]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) files: Option<std::path::PathBuf>,
 }
 
 /// Flags of `validate`.

@@ -1,7 +1,10 @@
 //! Runs one workflow in this process. The interpreter ([`Machine`]) decides every step; this driver adds the clock,
 //! timers, effects and Ctrl-C. There is no journal: the run ends with the process.
 
+mod files;
+
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock, Timestamp};
@@ -18,7 +21,7 @@ use tokio::task::JoinSet;
 
 use crate::commands::{approval, is_interactive};
 use crate::error::internal;
-use crate::render;
+use crate::{progress, render};
 
 /// The result of a run.
 #[derive(Debug)]
@@ -53,16 +56,19 @@ pub(crate) struct Runner {
     events: Vec<CloudEvent>,
     /// Events that are being emitted.
     emitting: BTreeMap<EffectPath, CloudEvent>,
+    /// The folder for files that tools return.
+    folder: PathBuf,
 }
 
 impl Runner {
-    /// A run of `machine` that has not started. `verbose` prints its tasks.
+    /// A run of `machine` that has not started. `verbose` prints its tasks. The job's files are saved in `folder`.
     pub(crate) fn new(
         machine: Machine,
         effects: Effects,
         job_id: JobId,
         node_name: &'static str,
         verbose: bool,
+        folder: Option<PathBuf>,
     ) -> Self {
         let shown = verbose.then(Vec::new);
         Self {
@@ -76,6 +82,7 @@ impl Runner {
             cancels: BTreeMap::new(),
             events: Vec::new(),
             emitting: BTreeMap::new(),
+            folder: folder.unwrap_or_else(|| std::env::temp_dir().join(format!("fleet-{job_id}"))),
         }
     }
 
@@ -178,6 +185,8 @@ impl Runner {
 
     fn start(&mut self, path: EffectPath, effect: Effect, deadline_ms: Option<u64>) {
         match &effect {
+            // With `--verbose`, the output of all effects is printed when they end.
+            Effect::Log(line) if self.shown.is_none() => line.lines().for_each(say),
             Effect::Emit(event) => drop(self.emitting.insert(path.clone(), event.clone())),
             Effect::Http(_)
             | Effect::Grpc(_)
@@ -204,13 +213,14 @@ impl Runner {
             deadline: deadline_ms.map(Timestamp),
             lease: Lease::unlimited(),
         };
-        let effects = self.effects.clone();
+        let (effects, folder) = (self.effects.clone(), self.folder.clone());
         self.running.spawn(async move {
             let started = SystemClock.now();
             let report = match effect {
                 Effect::Approval(question) if is_interactive() => decide(*question, context.cancelled).await,
                 effect => effects.run(context, &effect).await,
             };
+            report.files.iter().for_each(|(file, bytes)| files::save(&folder, &file.name, bytes));
             Finished { path, started, report }
         });
     }
@@ -298,6 +308,12 @@ async fn reached(due: Option<(EffectPath, Timestamp)>) -> EffectPath {
         // In steps, because the wall clock may be changed while this waits.
         tokio::time::sleep(remaining.min(Duration::from_secs(60))).await;
     }
+}
+
+/// Prints a line of the workflow in place of the progress line.
+fn say(line: &str) {
+    progress::show("");
+    render::say(&render::plain(line));
 }
 
 fn show_output(line: &str) {

@@ -15,6 +15,7 @@ use serde::Serialize;
 
 use fleet_core::{JobId, NodeId, SessionId, Timestamp};
 use fleet_store::record::EXTERNAL_TAG;
+use fleet_workflow::dsl::tools::STANDARD_SERVERS;
 use fleet_workflow::{SECRET_WORD, hosts};
 
 use crate::queue::{ClassKey, Queue, QueuedJob};
@@ -107,6 +108,14 @@ impl fmt::Display for UnplacedReason {
                         f,
                         "no node provides the secret `{name}`; add `{name}` to `robot.allow.secrets` {IN_SETTINGS}"
                     )
+                }
+                Some(("tool", name)) if STANDARD_SERVERS.contains(&name) => {
+                    let install = if name == "files" { "" } else { "install `fleet-tools`, " };
+                    let allow = format!("add `{name}` to `robot.allow.tools` {IN_SETTINGS}");
+                    write!(f, "no node has the tool server `{name}`; {install}{allow}")
+                }
+                Some(("tool", name)) => {
+                    write!(f, "no node has the tool server `{name}`; add it to `robot.tools` {IN_SETTINGS}")
                 }
                 Some((key, value)) => {
                     write!(f, "no node may run a {key} in {value}; add `{value}` to `robot.allow.{key}` {IN_SETTINGS}")

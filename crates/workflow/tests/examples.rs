@@ -66,14 +66,7 @@ fn run(name: &str, input: &Value, answer: fn(&Effect) -> Value) -> Value {
         let mut outstanding = machine.outstanding();
         outstanding.sort_by_key(|command| matches!(command, Command::SetTimer { .. }));
         let event = match outstanding.into_iter().next() {
-            Some(Command::Start { path, effect, .. }) => Event::EffectEnded {
-                path,
-                started_ms: at_ms,
-                at_ms,
-                outcome: Outcome::Ok(answer(&effect)),
-                stdout_tail: String::new(),
-                stderr_tail: String::new(),
-            },
+            Some(Command::Start { path, effect, .. }) => Event::effect_ended(path, at_ms, Outcome::Ok(answer(&effect))),
             Some(Command::SetTimer { path, due_ms }) => {
                 at_ms = at_ms.max(due_ms);
                 Event::TimerFired { path, at_ms }

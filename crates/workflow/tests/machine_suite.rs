@@ -22,4 +22,5 @@ mod scripted;
 mod secrets;
 mod semantics;
 mod tokens;
+mod tools;
 mod versions;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use fleet_core::{Clock, SystemClock, Timestamp};
 use fleet_effect_api::{EffectContext, EffectReport};
 use fleet_workflow::machine::effect::call::{A2aRequest, GrpcRequest, McpRequest, McpTransport};
+use fleet_workflow::machine::effect::tool::ToolRequest;
 use fleet_workflow::machine::event::Outcome;
 
 use super::{Effects, Stop, while_allowed};
@@ -42,6 +43,11 @@ impl Effects {
                 self.inner.processes.run_tool_server(context, request, server, mask).await
             }
         }
+    }
+
+    pub(super) async fn call_tool(&self, context: EffectContext, request: &ToolRequest, mask: &Mask) -> EffectReport {
+        let deadline = self.call_deadline(&context, None);
+        self.inner.tools.call(context, deadline, request, mask).await
     }
 
     async fn run_call(

@@ -46,6 +46,8 @@ pub(crate) struct Launch {
     pub(crate) environment: Vec<(String, String)>,
     /// Its working directory; the guard's own directory if absent.
     pub(crate) work_dir: Option<PathBuf>,
+    /// Whether `TMPDIR` is a new folder, which the guard deletes at the end.
+    pub(crate) has_temporary_dir: bool,
     /// Its standard input.
     pub(crate) stdin: String,
     /// Whether the standard input stays open for more data.

@@ -28,8 +28,8 @@ pub(crate) async fn guard(lock_path: Option<PathBuf>) -> io::Result<()> {
     let (mut orders, mut reports) = link::open()?;
     reports.queue(&FromGuard::Ready);
     reports.write_all().await;
-    let Some(ToGuard::Start(launch)) = orders.next().await else { return Ok(()) };
-    let ending = match prepare(&launch, lock_path.as_deref().and_then(Path::parent)) {
+    let Some(ToGuard::Start(mut launch)) = orders.next().await else { return Ok(()) };
+    let ending = match prepare(&mut launch, lock_path.as_deref().and_then(Path::parent)) {
         Ok(prepared) => watch(*launch, prepared, &mut orders, &mut reports).await?,
         Err(message) => Ending::NotStarted(message),
     };
@@ -43,7 +43,7 @@ pub(crate) async fn guard(lock_path: Option<PathBuf>) -> io::Result<()> {
 struct Prepared {
     program: PathBuf,
     arguments: Vec<OsString>,
-    /// Directory with the script's file; deleted when dropped.
+    /// Directory with the script's file, or the child's temporary files; deleted when dropped.
     _scratch: Option<TempDir>,
     /// File for the pending removal, in case this guard is killed; deleted when dropped.
     _pending: Option<TempPath>,
@@ -51,7 +51,7 @@ struct Prepared {
     guard_dir: Option<PathBuf>,
 }
 
-fn prepare(launch: &Launch, guard_dir: Option<&Path>) -> Result<Prepared, String> {
+fn prepare(launch: &mut Launch, guard_dir: Option<&Path>) -> Result<Prepared, String> {
     let search_path = launch.environment.iter().rev().find(|(name, _)| name == "PATH");
     let program = platform::find_program(&launch.program, search_path.map_or("", |(_, value)| value.as_str()))
         .ok_or_else(|| format!("there is no program `{}` in PATH", launch.program))?;
@@ -61,6 +61,11 @@ fn prepare(launch: &Launch, guard_dir: Option<&Path>) -> Result<Prepared, String
         let (directory, file) =
             write_script(script).map_err(|error| format!("cannot write the script to a file: {error}"))?;
         arguments.push(file.into_os_string());
+        scratch = Some(directory);
+    } else if launch.has_temporary_dir {
+        let directory = tempfile::Builder::new().prefix("fleet-tool-").tempdir();
+        let directory = directory.map_err(|error| format!("cannot create a temporary folder: {error}"))?;
+        launch.environment.push(("TMPDIR".to_owned(), directory.path().display().to_string()));
         scratch = Some(directory);
     }
     arguments.extend(launch.arguments.iter().map(OsString::from));

@@ -23,13 +23,13 @@ impl HttpClient {
         credentials: &Credentials<'_>,
         purpose: Purpose,
     ) -> Result<HttpResponse, ErrorObject> {
-        let follows = matches!(purpose, Purpose::RedirectedCall | Purpose::SecretCall);
+        let follows = matches!(purpose, Purpose::RedirectedCall | Purpose::SecretCall | Purpose::ToolCall);
         let step = if follows { Purpose::Call } else { purpose };
         let (mut request, mut authorization, mut is_answered) = (prepared.clone(), None, false);
         for _ in 0..REQUESTS_MAX {
             let response = self.send(&request, authorization.take(), step).await?;
             if let Some(next) = request.redirected(&response).filter(|_| follows) {
-                if purpose == Purpose::SecretCall {
+                if matches!(purpose, Purpose::SecretCall | Purpose::ToolCall) {
                     hosts::check_origin(std::slice::from_ref(&request.url), &next.url)
                         .map_err(|refusal: Refusal| refusal.to_error_object())?;
                 }

@@ -42,6 +42,15 @@ impl HttpClient {
     /// # Errors
     /// If the status is not a success, or the response has no valid messages.
     pub(crate) async fn post(&self, post: Post<'_>, mask: &Mask) -> Result<Reply, ErrorObject> {
+        self.post_for(Purpose::SecretCall, post, mask).await
+    }
+
+    /// As [`Self::post`], with room for files in the response.
+    pub(crate) async fn post_to_tool(&self, post: Post<'_>, mask: &Mask) -> Result<Reply, ErrorObject> {
+        self.post_for(Purpose::ToolCall, post, mask).await
+    }
+
+    async fn post_for(&self, purpose: Purpose, post: Post<'_>, mask: &Mask) -> Result<Reply, ErrorObject> {
         let accept = ("Accept".to_owned(), "application/json, text/event-stream".to_owned());
         let request = HttpRequest {
             method: if post.message.is_some() { "POST" } else { "DELETE" }.to_owned(),
@@ -58,7 +67,7 @@ impl HttpClient {
         let mut prepared = prepared.named_as(&public);
         prepared.awaits = post.awaits;
         let authentication = post.address.authentication.as_ref();
-        let response = self.exchange(post.key, &prepared, authentication, Purpose::SecretCall).await?;
+        let response = self.exchange(post.key, &prepared, authentication, purpose).await?;
         response::check_status(&prepared, &response, false, mask)?;
         let messages = messages(&response).map_err(|error| {
             let detail = format!("the response to {prepared} is not JSON: {error}");

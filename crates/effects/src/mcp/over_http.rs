@@ -17,11 +17,11 @@ use crate::rpc;
 use crate::secrets::Mask;
 
 /// Header with the id of the session.
-const SESSION: &str = "Mcp-Session-Id";
+pub(super) const SESSION: &str = "Mcp-Session-Id";
 /// Header with the version of the protocol that the server chose.
-const VERSION: &str = "MCP-Protocol-Version";
+pub(super) const VERSION: &str = "MCP-Protocol-Version";
 /// Timeout for closing the session.
-const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A server that is called over HTTP.
 pub(crate) struct Server<'a> {
@@ -129,7 +129,7 @@ impl Server<'_> {
     }
 }
 
-fn routing_headers(message: &Value) -> impl Iterator<Item = (String, String)> {
+pub(super) fn routing_headers(message: &Value) -> impl Iterator<Item = (String, String)> {
     let (method, parameters) = (message["method"].as_str().unwrap_or_default(), &message["params"]);
     let name = match method {
         "tools/call" | "prompts/get" => parameters["name"].as_str(),

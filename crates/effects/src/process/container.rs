@@ -109,6 +109,7 @@ pub(super) fn launch(
         environment: variables,
         work_dir: options.work_dir.clone(),
         stdin: request.stdin.expose().clone().unwrap_or_default(),
+        has_temporary_dir: false,
         keeps_stdin: false,
         captures: request.awaits,
         results: super::plan::results(request.returns),

@@ -21,6 +21,8 @@ const READ_BYTES: usize = 16 * 1024;
 pub(crate) struct Guarded {
     process: Child,
     orders: ChildStdin,
+    /// The rest of orders whose writing was cancelled. Without it, the guard would misread the next order.
+    unsent: Vec<u8>,
     reports: ChildStdout,
     buffer: Box<[u8]>,
     decoder: Decoder,
@@ -56,6 +58,7 @@ impl Guarded {
         let mut guarded = Self {
             process,
             orders,
+            unsent: Vec::new(),
             reports,
             buffer: vec![0; READ_BYTES].into_boxed_slice(),
             decoder: Decoder::default(),
@@ -143,8 +146,12 @@ impl Guarded {
     }
 
     async fn order(&mut self, order: &ToGuard) -> io::Result<()> {
-        let frame = encode_to_guard(order).map_err(io::Error::other)?;
-        self.orders.write_all(&frame).await
+        self.unsent.extend(encode_to_guard(order).map_err(io::Error::other)?);
+        while !self.unsent.is_empty() {
+            let written = self.orders.write(&self.unsent).await.inspect_err(|_| self.unsent.clear())?;
+            self.unsent.drain(..written);
+        }
+        Ok(())
     }
 
     async fn receive(&mut self) -> io::Result<Option<FromGuard>> {

@@ -8,6 +8,7 @@ mod detached;
 mod fixture;
 mod live;
 mod output;
+mod sessions;
 mod starter;
 mod tools;
 
@@ -39,7 +40,15 @@ fn main() -> ExitCode {
 }
 
 fn cases() -> impl Iterator<Item = Case> {
-    let groups =
-        [attached::CASES, containers::CASES, detached::CASES, live::CASES, output::CASES, starter::CASES, tools::CASES];
+    let groups = [
+        attached::CASES,
+        containers::CASES,
+        detached::CASES,
+        live::CASES,
+        output::CASES,
+        starter::CASES,
+        tools::CASES,
+        sessions::CASES,
+    ];
     groups.into_iter().flatten().copied()
 }

@@ -53,7 +53,7 @@ open("ended", "w").write("bye\n")
 "#;
 
 /// Runs a test if Python is installed, which the server needs.
-fn with_python(case: impl FnOnce()) {
+pub(crate) fn with_python(case: impl FnOnce()) {
     match std::process::Command::new("python3").arg("--version").output() {
         Ok(_) => case(),
         Err(error) => println!("skipped: no python3: {error}"),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind, JobId};
-use fleet_effects::{BaseEnvironment, Effects, Options, Proxies, SecretProvider, SecretVariables};
+use fleet_effects::{BaseEnvironment, Effects, InstalledTools, Options, Proxies, SecretProvider, SecretVariables};
 use fleet_workflow::Severity;
 use fleet_workflow::dsl::call::Call;
 use fleet_workflow::dsl::task::{Task, TaskKind};
@@ -29,6 +29,9 @@ pub(crate) async fn run(flags: RunFlags, format: Format) -> Result<(), Failure> 
     let job_id = JobId::generate();
     let is_approval = |task: &&Task| matches!(task.kind, TaskKind::Call(Call::Approval(_)));
     let asks = workflow.workflow().all_tasks().iter().any(is_approval);
+    // A function in another file may call any standard server, so only a workflow without calls needs none.
+    let calls = |task: &&Task| matches!(task.kind, TaskKind::Call(Call::Function(_) | Call::Tool(_)));
+    let servers = Vec::from_iter(workflow.workflow().all_tasks().iter().any(calls).then(|| "*".to_owned()));
     let context = JobContext { job_id: job_id.to_string(), runtime_version: env!("CARGO_PKG_VERSION").to_owned() };
     let machine = Machine::start(workflow, context, &input);
     // The workflow runs as its user, so it may use and call everything that the user can.
@@ -38,7 +41,9 @@ pub(crate) async fn run(flags: RunFlags, format: Format) -> Result<(), Failure> 
     let secrets: Vec<Arc<dyn SecretProvider>> = vec![Arc::new(SecretVariables::among(std::env::vars_os()))];
     let environment = environment();
     let engine_variables = fleet_effects::engine_variables(std::env::vars_os());
+    let tools = InstalledTools::detect(&servers, &environment, Vec::from_iter(std::env::vars_os())).await;
     let options = Options {
+        tools,
         allowed,
         allowed_hosts,
         nearby_files: true,
@@ -50,7 +55,7 @@ pub(crate) async fn run(flags: RunFlags, format: Format) -> Result<(), Failure> 
     };
     let effects =
         Effects::new(options).map_err(|error| Error::new(error.kind(), error.to_string()).with_source(error))?;
-    let run = Runner::new(machine, effects, job_id, NODE_NAME, flags.verbose).run();
+    let run = Runner::new(machine, effects, job_id, NODE_NAME, flags.verbose, flags.files).run();
     // The lines of tasks show progress already, and a progress line would cover a question at the terminal.
     let ended =
         if flags.verbose || asks { run.await } else { progress::during(&format!("running {}", flags.file), run).await };
@@ -68,7 +73,7 @@ pub(super) fn compile(file: &str, bytes: &[u8], interpreter: Option<u32>) -> Res
         problems.iter().for_each(|problem| render::say(&validate::line(file, problem)));
         Failure::Printed(ErrorKind::InvalidInput)
     };
-    let mut parsed = fleet_workflow::parse(bytes).map_err(|problems| refuse(&problems))?;
+    let mut parsed = fleet_import::parse(bytes).map_err(|problems| refuse(&problems))?;
     if !parsed.warnings.is_empty() {
         return Err(refuse(&fleet_workflow::unsupported(&parsed.workflow)));
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use fleet_core::{Error, ErrorKind};
 use fleet_effects::{ClientFiles, Proxy, TlsFiles};
 use fleet_services::ProviderSettings;
+use fleet_workflow::dsl::tools::{STANDARD_SERVERS, is_server_name};
 use serde_json::{Map, Value};
 
 use super::settings::{LogFormat, RobotAllow, ViewerSettings};
@@ -55,6 +56,8 @@ pub struct FileConfig {
     pub slots: Option<u32>,
     /// `robot.allow`
     pub allow: Option<RobotAllow>,
+    /// `robot.tools`
+    pub tools: Vec<(String, String, Vec<String>)>,
     /// `robot.secrets-dir`
     pub secrets_dir: Option<PathBuf>,
     /// `robot.tls`
@@ -160,9 +163,11 @@ fn read_robot(mut robot: Section<'_>, config: &mut FileConfig) {
             script: allow.strings_of("script", &["python", "js"]),
             container: allow.boolean("container").unwrap_or(default.container),
             secrets: allow.strings("secrets"),
+            tools: allow.strings_of("tools", &[STANDARD_SERVERS.as_slice(), &["*"]].concat()),
         });
         allow.finish();
     }
+    config.tools = read_tools(robot.section("tools"));
     config.secrets_dir = robot.string("secrets-dir").map(PathBuf::from);
     config.tls = read_tls(robot.section("tls"));
     if let Some(Err(problem)) = robot.string("proxy").map(|proxy| proxy.parse().map(|proxy| config.proxy = Some(proxy)))
@@ -171,6 +176,21 @@ fn read_robot(mut robot: Section<'_>, config: &mut FileConfig) {
     }
     config.no_proxy = robot.list("no-proxy");
     robot.finish();
+}
+
+fn read_tools(mut tools: Section<'_>) -> Vec<(String, String, Vec<String>)> {
+    let mut servers = Vec::new();
+    for name in tools.left.keys().cloned().collect::<Vec<_>>() {
+        let Some(mut command) = tools.list(&name) else { continue };
+        if !is_server_name(&name) {
+            tools.problems.push(format!("{}: a name has lowercase letters, digits and hyphens", tools.key(&name)));
+        } else if command.is_empty() {
+            tools.problems.push(format!("{}: expected a program and its arguments", tools.key(&name)));
+        } else {
+            servers.push((name, command.remove(0), command));
+        }
+    }
+    servers
 }
 
 fn read_viewer(mut viewer: Section<'_>) -> ViewerSettings {

@@ -84,11 +84,20 @@ pub struct RobotAllow {
     pub container: bool,
     /// Secrets by name, or `*`.
     pub secrets: Vec<String>,
+    /// Standard tool servers by name, or `*`.
+    pub tools: Vec<String>,
 }
 
 impl Default for RobotAllow {
     fn default() -> Self {
-        Self { http: vec!["*".to_owned()], shell: false, script: Vec::new(), container: false, secrets: Vec::new() }
+        Self {
+            http: vec!["*".to_owned()],
+            shell: false,
+            script: Vec::new(),
+            container: false,
+            secrets: Vec::new(),
+            tools: Vec::new(),
+        }
     }
 }
 
@@ -101,6 +110,7 @@ impl RobotAllow {
             script: vec!["python".to_owned(), "js".to_owned()],
             container: true,
             secrets: vec!["*".to_owned()],
+            tools: vec!["*".to_owned()],
         }
     }
 
@@ -223,6 +233,8 @@ pub struct Settings {
     pub slots: u32,
     /// Actions allowed to jobs on this machine.
     pub allow: RobotAllow,
+    /// Tool servers of this machine: the name, the program and its arguments.
+    pub tools: Vec<(String, String, Vec<String>)>,
     /// Directory with a file for each secret.
     pub secrets_dir: PathBuf,
     /// Files with certificates for connections of jobs.
@@ -292,6 +304,7 @@ impl Settings {
             tags,
             slots: slots.unwrap_or(host.cores.saturating_mul(2).min(limits::SLOTS_MAX)),
             allow: if flags.dev { RobotAllow::everything() } else { file.allow.unwrap_or_default() },
+            tools: file.tools,
             secrets_dir: file.secrets_dir.unwrap_or_else(|| PathBuf::from(SECRETS_DIR)),
             tls: file.tls,
             proxy: file.proxy,

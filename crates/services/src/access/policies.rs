@@ -15,9 +15,9 @@ use fleet_store::state::access;
 use super::change;
 use crate::fleet::is_name;
 
-/// The capabilities that name no host or secret.
-const CAPABILITIES: [&str; 9] =
-    [ANY, "container", "http", "kafka", "script", "script:js", "script:python", "secret", "shell"];
+/// The capabilities that name no host, secret or tool.
+const CAPABILITIES: [&str; 10] =
+    [ANY, "container", "http", "kafka", "script", "script:js", "script:python", "secret", "shell", "tool"];
 /// From a second to 366 days.
 const PERIOD_MS: RangeInclusive<u64> = 1_000..=366 * 86_400_000;
 /// Every start of a job reads the policies.
@@ -38,11 +38,15 @@ fn check(policy: &v1::Policy) -> Result<(), String> {
     if namespace != ANY && !is_name(&namespace.to_ascii_lowercase()) {
         return Err("the namespace must be the name of one, or `*` for each".to_owned());
     }
-    let named = capability.strip_prefix("http:").or_else(|| capability.strip_prefix("secret:")).unwrap_or_default();
+    let named =
+        ["http:", "secret:", "tool:"].into_iter().find_map(|word| capability.strip_prefix(word)).unwrap_or_default();
     let is_plain = named.bytes().all(|byte| byte.is_ascii_graphic() && !b"*/".contains(&byte));
     let has_name = is_plain && (1..=OBJECT_NAME_BYTES_MAX).contains(&named.len());
     if !has_name && !CAPABILITIES.contains(&capability.as_str()) {
-        return Err(format!("the capability must be one of {}, http:HOST and secret:NAME", CAPABILITIES.join(", ")));
+        return Err(format!(
+            "the capability must be one of {}, http:HOST, secret:NAME and tool:NAME",
+            CAPABILITIES.join(", ")
+        ));
     }
     let has_port = named.contains(':') && !named.ends_with(']');
     if capability.starts_with("http:") && (has_port || named.contains(char::is_uppercase)) {

@@ -180,5 +180,11 @@ pub(crate) fn all() -> Vec<Fixture<'static>> {
     let plain = TABLE.into_iter().map(|(name, tasks)| fixture(name, compile(&workflow(tasks))));
     let others = WITH_COMPONENTS.into_iter();
     let others = others.map(|(name, tasks, components)| fixture(name, with_components(tasks, components)));
-    plain.chain(others).chain(messages::fixtures()).chain(versions::fixtures()).chain(approvals::fixtures()).collect()
+    plain
+        .chain(others)
+        .chain(messages::fixtures())
+        .chain(versions::fixtures())
+        .chain(approvals::fixtures())
+        .chain(super::tools::fixtures())
+        .collect()
 }

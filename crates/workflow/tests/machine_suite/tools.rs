@@ -1,0 +1,143 @@
+//! `call: SERVER.TOOL` and `call: log`: their requests, the sessions in the journal, and a restart after a lost session.
+
+use fleet_workflow::machine::command::Command;
+use fleet_workflow::machine::effect::Effect;
+use fleet_workflow::machine::effect::tool::ToolRequest;
+use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
+use fleet_workflow::machine::{CompiledWorkflow, Machine};
+use serde_json::{Value, json};
+
+use crate::machine_suite::driver::{START_MS, compile, context, workflow};
+use crate::machine_suite::fixtures::Fixture;
+
+/// A workflow with these settings in `metadata.fleet`.
+fn with_settings(settings: &str, rest: &str) -> String {
+    format!("document: {{dsl: 1.0.3, namespace: a, name: b, version: 1.0.0, metadata: {{fleet: {settings}}}}}\n{rest}")
+}
+
+/// A workflow for the stored journals.
+pub(crate) fn fixtures() -> Vec<Fixture<'static>> {
+    let settings = "{tools: {git: {stdio: {command: git-tools}, idle: PT1M}}, files: {replicate: true, keep: P1D}}";
+    let tasks = "do:\n- a: {call: browser.open, with: {url: '${ .url }'}}\n\
+                 - b: {call: log, with: {message: 'got ${ .got }', level: info}}\n- c: {call: git.repo.status}";
+    vec![Fixture { name: "tools", workflow: compile(&with_settings(settings, tasks)), input: json!({"url": "u"}) }]
+}
+
+/// A job whose events are also replayed from the beginning, as after a crash.
+struct Job {
+    compiled: std::sync::Arc<CompiledWorkflow>,
+    journal: Vec<Event>,
+}
+
+impl Job {
+    fn start(file: &str) -> Self {
+        Self { compiled: compile(file), journal: vec![Event::Started { at_ms: START_MS }] }
+    }
+
+    fn machine(&self) -> Machine {
+        Machine::replay(self.compiled.clone(), context(), &json!({}), &self.journal).0
+    }
+
+    /// Ends the first outstanding call, and returns its tool and session.
+    fn respond(&mut self, outcome: Outcome, session: Option<&str>) -> (String, Option<String>) {
+        let outstanding = self.machine().outstanding();
+        let Some(Command::Start { path, effect: Effect::Tool(request), .. }) = outstanding.first() else {
+            panic!("{outstanding:?}")
+        };
+        let mut event = Event::effect_ended(path.clone(), START_MS, outcome);
+        if let Event::EffectEnded { session: own, .. } = &mut event {
+            *own = session.map(str::to_owned);
+        }
+        self.journal.push(event);
+        let ToolRequest { tool, session, .. } = ToolRequest::clone(request);
+        (tool, session)
+    }
+}
+
+fn done() -> Outcome {
+    Outcome::Ok(json!({}))
+}
+
+fn failed(kind: &str) -> Outcome {
+    Outcome::Err(ErrorObject::standard(kind, 500, "t", "d"))
+}
+
+fn called(tool: &str, session: Option<&str>) -> (String, Option<String>) {
+    (tool.to_owned(), session.map(str::to_owned))
+}
+
+#[test]
+fn try_starts_a_new_session_after_a_lost_one() {
+    let tasks = "- t:\n    try: [{a: {call: browser.open}}, {b: {call: browser.click}}, {c: {call: browser.close}}]\n\
+                 \x20   catch: {errors: {with: {type: 'https://serverlessworkflow.io/spec/1.0.0/errors/lost'}}, retry: {}}\n\
+                 - d: {call: browser.open}";
+    let mut job = Job::start(&workflow(tasks));
+    assert_eq!(job.respond(done(), Some("first")), called("open", None));
+    assert_eq!(job.machine().sessions_until_ms(), Some(START_MS + 600_000));
+    assert_eq!(job.respond(failed("lost"), None), called("click", Some("first")));
+    if let [Command::SetTimer { path, .. }] = job.machine().outstanding().as_slice() {
+        job.journal.push(Event::TimerFired { path: path.clone(), at_ms: START_MS });
+    }
+    assert_eq!(job.respond(done(), Some("second")), called("open", None));
+    assert_eq!(job.respond(done(), Some("second")), called("click", Some("second")));
+    assert_eq!(job.respond(done(), None), called("close", Some("second")));
+    assert_eq!(job.machine().sessions_until_ms(), None, "a server without state does not keep the job in its slot");
+    assert_eq!(job.respond(done(), None), called("open", None));
+}
+
+#[test]
+fn other_errors_keep_the_session() {
+    let tasks = "- a: {call: browser.open}\n- t: {try: [{b: {call: browser.click}}], catch: {}}\n\
+                 - s: {call: sql.query}\n- c: {call: browser.read}";
+    let mut job = Job::start(&workflow(tasks));
+    job.respond(done(), Some("first"));
+    job.respond(failed("timeout"), None);
+    assert_eq!(job.respond(done(), None), called("query", None), "each server has its own session");
+    assert_eq!(job.respond(done(), None), called("read", Some("first")));
+}
+
+#[test]
+fn log_has_its_level_and_passes_its_input_on() {
+    let tasks = compile(&workflow("- l: {call: log, with: {message: 'n is ${ .n }', level: warning}}"));
+    let mut machine = Machine::start(tasks, context(), &json!({"n": 3}));
+    let commands = machine.apply(&Event::Started { at_ms: START_MS });
+    let [Command::Start { path, effect, .. }] = commands.as_slice() else { panic!("{commands:?}") };
+    assert_eq!(*effect, Effect::Log("warning: n is 3\n".to_owned()));
+    let ended = machine.apply(&Event::effect_ended(path.clone(), START_MS, Outcome::Ok(Value::Null)));
+    assert_eq!(ended, [Command::Complete { output: json!({"n": 3}) }]);
+}
+
+#[test]
+fn servers_decide_the_needs_of_a_job() {
+    let settings = "{tools: {git: null, own: {stdio: {command: x}}, unused: {}, \
+                    browser: {http: {endpoint: 'https://pc/browser', headers: {K: '${ $secrets.pc }'}}}}}";
+    let tasks = "use: {secrets: [pc]}\n\
+                 do: [{a: {call: git.log}}, {b: {call: own.x}}, {c: {call: browser.open}}, {d: {call: files.read}}]";
+    let workflow = fleet_workflow::parse(with_settings(settings, tasks).as_bytes()).unwrap().workflow;
+    let needs = ["http", "http:pc", "secret:pc", "shell", "tool:files", "tool:git"];
+    assert_eq!((fleet_workflow::needs(&workflow), workflow.interpreter), (needs.map(str::to_owned).to_vec(), 7));
+}
+
+#[test]
+fn own_functions_keep_their_names() {
+    let tasks = "use: {functions: {log: {set: {a: 1}}, files.read: {set: {b: 2}}}}\n\
+                 do: [{a: {call: log, with: {x: 1}}}, {b: {call: files.read}}]";
+    let workflow = fleet_workflow::parse(with_settings("{}", tasks).as_bytes()).unwrap().workflow;
+    assert_eq!((fleet_workflow::needs(&workflow).len(), workflow.interpreter), (0, 2));
+}
+
+#[test]
+fn wrong_declarations_are_refused() {
+    for (settings, call, part) in [
+        ("{}", "git.log", "add its server to `metadata.fleet.tools`"),
+        ("{tools: [Git]}", "Git.log", "not a valid name"),
+        ("{tools: git}", "files.read", "a list of names or an object"),
+        ("{tools: {git: {idle: PT0S}}}", "git.log", "more than 0"),
+        ("{tools: {git: {stdio: {command: x}, http: {endpoint: 'http://h'}}}}", "git.log", "either"),
+        ("{files: {replicated: true}}", "files.read", "did you mean `replicate`?"),
+    ] {
+        let file = with_settings(settings, &format!("do: [{{a: {{call: {call}}}}}]"));
+        let problems = fleet_workflow::parse(file.as_bytes()).expect_err(part);
+        assert!(problems.len() == 1 && problems[0].message.contains(part), "{problems:?}");
+    }
+}
