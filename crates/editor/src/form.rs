@@ -1,10 +1,10 @@
-//! The form of a task. Its fields come from the validator ([`describe`]), and its values from the text.
+//! The form of a task. Its fields come from the validator ([`describe`]) or the schema of a tool, and its values from the text.
 
 use fleet_workflow::dsl::describe::{self, Presence, Shape};
 use fleet_workflow::source::{Content, Node};
 
 use crate::layout::{self, Layout, descend, members};
-use crate::{Edit, Edited, Error, apply, fragment};
+use crate::{Edit, Edited, Error, apply, fragment, tools};
 
 /// How a value is entered.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,6 +32,8 @@ pub struct Field {
     pub control: Control,
     /// Its value as the control shows it; empty if it is missing.
     pub value: String,
+    /// What it means; may be empty.
+    pub hint: &'static str,
 }
 
 /// The fields of a task, without its inner tasks.
@@ -58,22 +60,64 @@ pub fn fields(text: &str, task: &str) -> Result<Vec<Field>, Error> {
             continue;
         }
         let control = control(field.shape.as_ref(), value, inside(&field.pointer).map(|inner| inner.key).collect());
-        let value = match (value.map(Node::to_value), &control) {
-            (None, _) => String::new(),
-            (Some(value), Control::Yaml(_)) => descend(node, parent)
-                .and_then(|parent| fragment::extract(&layout, parent, field.key))
-                .unwrap_or_else(|| value.to_string()),
-            (Some(value), _) => value.as_str().map_or_else(|| value.to_string(), str::to_owned),
-        };
+        let value = shown(&layout, descend(node, parent), field.key, &control);
         fields.push(Field {
             pointer: field.pointer.clone(),
             is_required: field.presence == Presence::Required && descend(node, parent).is_some(),
             is_common: common.iter().any(|common| field.pointer.split('/').nth(1) == Some(common.key)),
             control,
             value,
+            hint: "",
         });
     }
+    if let Some(arguments) = tool_fields(&layout, node) {
+        fields.retain(|field| field.pointer.split('/').nth(1) != Some("with"));
+        fields.extend(arguments);
+    }
     Ok(fields)
+}
+
+/// The value of `key` in `parent` as `control` shows it.
+fn shown(layout: &Layout<'_>, parent: Option<&Node>, key: &str, control: &Control) -> String {
+    let Some((parent, value)) = parent.and_then(|parent| Some((parent, parent.get(key)?.to_value()))) else {
+        return String::new();
+    };
+    match control {
+        Control::Yaml(_) => fragment::extract(layout, parent, key).unwrap_or_else(|| value.to_string()),
+        _ => value.as_str().map_or_else(|| value.to_string(), str::to_owned),
+    }
+}
+
+/// A field for each argument, if `task` calls a standard tool and has no other arguments, which such fields would hide.
+fn tool_fields(layout: &Layout<'_>, task: &Node) -> Option<Vec<Field>> {
+    let call = task.get("call")?.to_value();
+    let tool = tools::all().iter().find(|tool| call == tool.call)?;
+    let with = task.get("with");
+    let is_known = |key: &str| tool.arguments.iter().any(|argument| argument.name == key);
+    let fits = |with: &Node| {
+        matches!(with.content, Content::Object(_)) && members(with).iter().all(|member| is_known(&member.key))
+    };
+    let field = |argument: &'static tools::Argument| {
+        let value = with.and_then(|with| with.get(argument.name)).map(|value| &value.content);
+        let control = match (&argument.control, value) {
+            (control, None) | (control @ Control::Text, Some(Content::Text(_))) => control.clone(),
+            (Control::Choice(words), Some(Content::Text(word))) if words.contains(&word.as_str()) => {
+                argument.control.clone()
+            }
+            (Control::Choice(words), Some(Content::Boolean(_))) if words.contains(&"true") => argument.control.clone(),
+            (Control::Yaml(keys), _) => Control::Yaml(keys.clone()),
+            _ => Control::Yaml(Vec::new()),
+        };
+        Field {
+            pointer: format!("/with/{}", argument.name),
+            is_required: argument.is_required,
+            is_common: false,
+            value: shown(layout, with, argument.name, &control),
+            control,
+            hint: &argument.hint,
+        }
+    };
+    with.is_none_or(fits).then(|| tool.arguments.iter().map(field).collect())
 }
 
 /// Sets a field to the text of its control. An empty text removes the field, and the optional objects that become empty.

@@ -14,6 +14,7 @@ mod layout;
 mod outline;
 pub mod palette;
 mod splice;
+mod tools;
 
 pub use diff::{Change, Line, diff};
 pub use edit::{Edit, Edited, Target, apply};

@@ -6,6 +6,7 @@ use fleet_workflow::dsl::task::KIND_KEYS;
 use fleet_workflow::source;
 
 use crate::fragment::string;
+use crate::tools;
 
 /// A task that can be inserted.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,6 +89,18 @@ pub fn entries() -> Vec<Entry> {
         Some(Entry { kind, word, summary, name, body })
     };
     words().into_iter().filter_map(entry).collect()
+}
+
+/// An entry for each standard tool. Its word is the value of `call`.
+pub fn tools() -> Vec<Entry> {
+    let entry = |tool: &'static tools::Tool| Entry {
+        kind: "call",
+        word: &tool.call,
+        summary: tool.description.split(". ").next().unwrap_or_default().trim_end_matches('.'),
+        name: tool.name,
+        body: &tool.body,
+    };
+    tools::all().iter().map(entry).collect()
 }
 
 /// The fields of a task that runs the latest version of a deployed workflow.

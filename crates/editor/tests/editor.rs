@@ -222,13 +222,34 @@ fn dry(text: &str, input: &Value, samples: &str) -> DryRun {
 #[test]
 fn every_kind_has_an_example_that_runs() {
     assert_eq!(palette::entries().len(), palette::words().len());
-    assert_eq!(palette::words().len(), 21);
+    assert_eq!(palette::words().len(), 22);
     for entry in palette::entries() {
         let (text, task) = edited(&format!("{HEAD}do: []\n"), &insert(Target::Inside("/do".to_owned()), entry.body));
         assert!(entry.kind == "do" || form::fields(&text, &task).unwrap().iter().any(|field| !field.is_common));
         let end = dry(&text, &json!({}), "").end;
         assert_eq!(matches!(end, End::Completed(_)), entry.word != "raise", "{}: {end:?}", entry.word);
     }
+}
+
+#[test]
+fn standard_tools_have_forms_from_their_schemas() {
+    let inserted = |body| edited(&format!("{HEAD}do: []\n"), &insert(Target::Inside("/do".to_owned()), body));
+    for entry in palette::tools() {
+        let (text, task) = inserted(entry.body);
+        assert!(matches!(dry(&text, &json!({}), "").end, End::Completed(_)), "{text}");
+        let fields = form::fields(&text, &task).unwrap();
+        assert!(fields.iter().all(|field| field.pointer != "/with"), "{}", entry.word);
+    }
+    let (text, task) = inserted("call: browser.open");
+    let text = form::change(&text, &task, "/with/url", "https://a.example/?q=#1").unwrap().text;
+    let text = form::change(&text, &task, "/with/headless", "false").unwrap().text;
+    let with = &fleet_workflow::parse(text.as_bytes()).unwrap().workflow.source.pointer(&task).unwrap()["with"].clone();
+    assert_eq!(*with, json!({"url": "https://a.example/?q=#1", "headless": false}));
+    let fields = form::fields(&text, &task).unwrap();
+    let headless = fields.iter().find(|field| field.pointer == "/with/headless").unwrap();
+    assert!(headless.control == form::Control::Choice(vec!["true", "false"]) && !headless.hint.is_empty());
+    let (text, task) = inserted("call: browser.open\nwith: {newer: 1}");
+    assert!(form::fields(&text, &task).unwrap().iter().any(|field| field.value.contains("newer")), "nothing is hidden");
 }
 
 #[test]

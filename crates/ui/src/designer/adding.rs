@@ -30,8 +30,9 @@ pub(super) fn places(selected: Option<&OutlinedTask>) -> Markup {
 }
 
 pub(super) fn palette(deployed: &[Value]) -> Markup {
-    let entries = palette::entries();
+    let entries = [palette::entries(), palette::tools()].concat();
     let group = |entry: &palette::Entry| match entry.kind {
+        "call" if entry.word.contains('.') => "Tools",
         "call" => "Calls",
         "run" => "Programs",
         _ => "Flow and data",
@@ -39,7 +40,7 @@ pub(super) fn palette(deployed: &[Value]) -> Markup {
     let names: BTreeSet<_> =
         deployed.iter().map(|one| format!("{}/{}", one.text("namespace"), one.text("name"))).collect();
     html! {
-        @for title in ["Flow and data", "Calls", "Programs"] {
+        @for title in ["Flow and data", "Calls", "Programs", "Tools"] {
             section {
                 h3 { (title) }
                 @for entry in entries.iter().filter(|entry| group(entry) == title) {

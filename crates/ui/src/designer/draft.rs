@@ -48,6 +48,13 @@ impl Draft {
             Some(Err(reason)) => refusal = Some(reason),
             None => {}
         }
+        let mut differences = Vec::new();
+        if let Some(Ok(converted)) = fleet_import::convert(request.source.as_bytes()) {
+            request.source = converted.yaml();
+            // Their positions are those of the replaced text.
+            let at_start = |warning| Problem { pointer: String::new(), line: 1, column: 1, ..warning };
+            differences = converted.warnings.into_iter().map(at_start).collect();
+        }
         let root = source::parse(request.source.as_bytes()).ok().map(|tree| tree.root);
         let member = |key| root.as_ref().and_then(|root| root.get(key));
         let has_tasks = member("do").is_some_and(|tasks| matches!(tasks.content, Content::Array(_)));
@@ -65,8 +72,8 @@ impl Draft {
             Name { namespace, name, version }
         });
         let name = name.filter(|name| !name.namespace.is_empty() && !name.name.is_empty());
-        let (workflow, problems) = match fleet_workflow::parse(request.source.as_bytes()) {
-            Ok(parsed) => (Some(parsed.workflow), [parsed.warnings, parsed.notes].concat()),
+        let (workflow, problems) = match fleet_import::parse(request.source.as_bytes()) {
+            Ok(parsed) => (Some(parsed.workflow), [differences, parsed.warnings, parsed.notes].concat()),
             Err(problems) => (None, problems),
         };
         let input = match fleet_editor::parse_value(&request.input) {
@@ -86,7 +93,7 @@ fn edit(request: &Request) -> Option<Result<Edited, String>> {
     let task = request.selected.clone();
     let edit = match request.command.as_ref()? {
         Command::Insert { word, target } => {
-            let entry = palette::entries().into_iter().find(|entry| entry.word == word);
+            let entry = palette::entries().into_iter().chain(palette::tools()).find(|entry| entry.word == word);
             let (name, body) = match (entry, word.split_once('/')) {
                 (Some(entry), _) => (entry.name, entry.body.to_owned()),
                 (None, Some((namespace, name))) => (name, palette::deployed(namespace, name)),
@@ -122,6 +129,15 @@ mod tests {
         let line = Some(draft.request.source.lines().count());
         let draft = Draft::new(Request { line, command: None, ..draft.request });
         assert_eq!(draft.request.selected, "/do/1/loop/do/0/step");
+    }
+
+    #[test]
+    fn pasted_file_of_another_system_is_converted() {
+        let source =
+            "id: r\nversion: 1.0.0\nstates: [{name: a, type: task, action: {functionRef: {refName: echo}}, end: true}]"
+                .to_owned();
+        let draft = Draft::new(Request { source, ..Request::default() });
+        assert!(draft.workflow.is_some() && draft.tasks.is_some_and(|tasks| !tasks.is_empty()));
     }
 
     #[test]

@@ -64,6 +64,7 @@ fn render(draft: &Draft, field: &Field) -> Markup {
             }
             div #(notes) {
                 @if let Some(problem) = problem { p.refusal { (text::message(&text::capital(problem))) } }
+                @if !field.hint.is_empty() { p.hint { (text::message(field.hint)) } }
                 @if !keys.is_empty() { p.hint { "Keys: " (keys.join(", ")) } }
             }
         }

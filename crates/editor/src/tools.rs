@@ -1,0 +1,100 @@
+//! The standard tools, from the output of `fleet-tools describe`: a task for the palette and a form for each of them.
+
+use std::sync::LazyLock;
+
+use serde_json::{Map, Value};
+
+use crate::form::Control;
+
+/// The tools of each server. A test of `fleet-tools` compares this file with the program.
+static SERVERS: LazyLock<Map<String, Value>> =
+    LazyLock::new(|| serde_json::from_str(include_str!("tools.json")).unwrap_or_default());
+
+static TOOLS: LazyLock<Vec<Tool>> = LazyLock::new(|| {
+    let of_server = |(server, tools): (&'static String, &'static Value)| {
+        tools.as_array().into_iter().flatten().map(move |tool| Tool::new(server, tool))
+    };
+    SERVERS.iter().flat_map(of_server).collect()
+});
+
+/// A standard tool.
+#[derive(Debug)]
+pub(crate) struct Tool {
+    /// The value of `call`: `SERVER.TOOL`.
+    pub(crate) call: String,
+    pub(crate) name: &'static str,
+    pub(crate) description: &'static str,
+    /// The fields of a task with its required arguments, as YAML.
+    pub(crate) body: String,
+    pub(crate) arguments: Vec<Argument>,
+}
+
+/// An argument of a tool.
+#[derive(Debug)]
+pub(crate) struct Argument {
+    pub(crate) name: &'static str,
+    pub(crate) is_required: bool,
+    pub(crate) control: Control,
+    pub(crate) hint: String,
+}
+
+pub(crate) fn all() -> &'static [Tool] {
+    &TOOLS
+}
+
+impl Tool {
+    fn new(server: &str, tool: &'static Value) -> Self {
+        let (name, schema) = (text(&tool["name"]), &tool["inputSchema"]);
+        let is_required = |name: &str| schema["required"].as_array().is_some_and(|names| names.contains(&name.into()));
+        let properties = schema["properties"].as_object().into_iter().flatten();
+        let mut arguments: Vec<Argument> = properties
+            .map(|(name, schema)| Argument {
+                name,
+                is_required: is_required(name),
+                control: control(schema),
+                hint: hint(schema),
+            })
+            .collect();
+        arguments.sort_by_key(|argument| !argument.is_required);
+        let required = arguments.iter().filter(|argument| argument.is_required);
+        let with: String = required.map(|Argument { name, .. }| format!("\n  {name}: ${{ .{name} }}")).collect();
+        let call = format!("{server}.{name}");
+        let body = if with.is_empty() { format!("call: {call}") } else { format!("call: {call}\nwith:{with}") };
+        Self { call, name, description: text(&tool["description"]), body, arguments }
+    }
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+fn hint(schema: &Value) -> String {
+    match &schema["default"] {
+        Value::Null => text(&schema["description"]).to_owned(),
+        default => format!("{} Default: {default}.", text(&schema["description"])),
+    }
+}
+
+fn control(schema: &'static Value) -> Control {
+    let has_type = |name: &str| {
+        schema["type"] == name || schema["type"].as_array().is_some_and(|types| types.contains(&name.into()))
+    };
+    match words(schema) {
+        Some(words) => Control::Choice(words),
+        None if has_type("boolean") => Control::Choice(vec!["true", "false"]),
+        None if has_type("string") => Control::Text,
+        None => Control::Yaml(schema["properties"].as_object().into_iter().flatten().map(|(key, _)| &**key).collect()),
+    }
+}
+
+/// The allowed values, if the schema allows only certain texts or `null`.
+fn words(schema: &'static Value) -> Option<Vec<&'static str>> {
+    if let Some(alternatives) = schema["oneOf"].as_array().or(schema["anyOf"].as_array()) {
+        let given = alternatives.iter().filter(|alternative| alternative["type"] != "null");
+        return given.map(words).collect::<Option<Vec<_>>>().map(|words| words.concat());
+    }
+    match (schema["const"].as_str(), schema["enum"].as_array()) {
+        (Some(word), _) => Some(vec![word]),
+        (None, values) => Some(values?.iter().filter_map(Value::as_str).collect()),
+    }
+}
