@@ -58,8 +58,8 @@ const DOCUMENTS: &[(&str, &[u8], ErrorKind, &str)] = &[
         InvalidInput,
         "finishWithinSeconds",
     ),
-    ("a CasareRPA graph", b"{\"nodes\": {}, \"connections\": []}", InvalidInput, "CasareRPA"),
-    ("a Demon ritual", b"{\"id\": \"r\", \"states\": []}", InvalidInput, "Demon"),
+    ("a CasareRPA graph", b"{\"nodes\": {}, \"connections\": []}", InvalidInput, "EMPTY_WORKFLOW"),
+    ("a Demon ritual", b"{\"id\": \"r\", \"states\": []}", InvalidInput, "states"),
 ];
 
 pub(crate) async fn check(fixture: &mut Fixture) {

@@ -50,6 +50,7 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Run(flags) => run::run(flags, format).await,
         Command::Validate(flags) => validate::run(&flags, format),
         Command::Explain(flags) => explain::run(&flags, format),
+        Command::Workflow(workflow::Command::Convert(flags)) => workflow::converting::run(&flags, format),
         Command::Version => version::run(format),
         Command::Completion { shell } => completion::run(shell),
         online => {

@@ -89,6 +89,20 @@ impl Intake {
         self.heavily(file.len(), move |intake| intake.definition(&file).map(|known| known.name.clone())).await
     }
 
+    /// `file` as the catalog stores it. A file of another system is converted, so that its jobs do not depend on the
+    /// version of the converter. An invalid file is returned unchanged.
+    ///
+    /// # Errors
+    /// `InvalidInput` if the file is too large.
+    pub async fn standard(&self, file: Vec<u8>) -> Result<Vec<u8>, Error> {
+        check_file(&file)?;
+        self.heavily(file.len(), move |_| match fleet_import::convert(&file) {
+            Some(Ok(converted)) => Ok(converted.yaml().into_bytes()),
+            _ => Ok(file),
+        })
+        .await
+    }
+
     /// Where the workflow in `file` starts jobs.
     ///
     /// # Errors
@@ -231,7 +245,7 @@ fn check_size(what: &str, length: usize, bound: usize) -> Result<(), Error> {
 }
 
 fn parse(file: &[u8]) -> Result<Workflow, Error> {
-    let workflow = fleet_workflow::parse(file).map_err(|problems| refused(in_words(&problems)))?.workflow;
+    let workflow = fleet_import::parse(file).map_err(|problems| refused(in_words(&problems)))?.workflow;
     let unsupported = fleet_workflow::unsupported(&workflow);
     if unsupported.is_empty() {
         return Ok(workflow);

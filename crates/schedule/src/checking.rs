@@ -7,7 +7,7 @@ use crate::Recurrence;
 
 /// The problems of `file`, which include those of its cron expression.
 pub fn problems(file: &[u8]) -> Vec<Problem> {
-    match fleet_workflow::parse(file) {
+    match fleet_import::parse(file) {
         Ok(parsed) => {
             let schedule = schedule_problem(file, &parsed.workflow).into_iter().collect();
             [parsed.warnings, parsed.notes, schedule].concat()

@@ -1,7 +1,6 @@
 //! Reads a file and returns a valid [`Workflow`], or every problem of the file with its position.
 
 mod expression;
-mod foreign;
 mod function;
 mod reference;
 mod schema;
@@ -47,9 +46,6 @@ pub fn parse_definition(json: &[u8]) -> Result<Parsed, Vec<Problem>> {
 
 fn read(tree: Result<Tree, SyntaxError>) -> Result<Parsed, Vec<Problem>> {
     let tree = tree.map_err(|error| vec![problem(error)])?;
-    if let Some(problem) = foreign::recognise(&tree.root) {
-        return Err(vec![problem]);
-    }
     let mut reader = Reader::new();
     for error in tree.errors {
         reader.problem_at(error.pointer, error.position, error.message);

@@ -54,7 +54,7 @@ async fn workflows(old: &Client) -> String {
     let wrong = json!({ "workflow_json": file, "trigger_type": "scheduled", "schedule_cron": "often" });
     assert_eq!(old.send(422, "POST /workflows", wrong).await["error"]["code"], "VALIDATION_ERROR");
     old.call(404, "GET /workflows/shop:report:4.0.0").await;
-    old.send(501, "POST /workflows", json!({ "workflow_json": { "nodes": {} } })).await;
+    old.send(422, "POST /workflows", json!({ "workflow_json": { "nodes": {} } })).await;
     let job = text(&sent["job_id"]);
     native.until_state(&job, "completed").await;
     job

@@ -13,7 +13,7 @@ pub(crate) fn run(flags: &ExplainFlags, format: Format) -> Result<(), Failure> {
     let bytes = read_workflow(&flags.file)?;
     let compiled = compile(&flags.file, &bytes, None)?;
     if flags.svg {
-        return svg(&bytes);
+        return svg(compiled.workflow().source.to_string().as_bytes());
     }
     let explained = explain(compiled.workflow());
     Ok(render::data(format, &explained, || text(&explained))?)

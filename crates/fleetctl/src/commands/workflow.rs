@@ -1,5 +1,6 @@
 //! `workflow`: manages the named workflows in the fleet's catalog.
 
+pub(super) mod converting;
 mod importing;
 
 use std::io::{self, Write};
@@ -58,6 +59,8 @@ pub(crate) enum Command {
         #[arg(value_name = "NAMESPACE/NAME:VERSION")]
         workflow: String,
     },
+    /// Write a CasareRPA or Demon file as a standard workflow; needs no fleet
+    Convert(converting::Flags),
     /// Export all deployed workflows to one file, for `import`
     Export {
         /// File to write; `-` writes to standard output
@@ -113,6 +116,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             Ok(render::data(session.format, &views::Workflow::with_file(&found), text)?)
         }
         Command::Delete { workflow } => delete(session, &workflow).await,
+        Command::Convert(flags) => converting::run(&flags, session.format),
         Command::Export { file } => export(session, &file).await,
         Command::Import { file, on_conflict } => import(session, &file, on_conflict).await,
     }
@@ -189,10 +193,12 @@ async fn schedule(
 fn check(files: &[(&str, Vec<u8>)]) -> Result<(), Failure> {
     let mut bad = false;
     for (file, bytes) in files {
-        if let Err(problems) = fleet_workflow::parse(bytes) {
-            bad = true;
-            problems.iter().for_each(|problem| render::say(&line(file, problem)));
-        }
+        let problems = match fleet_import::convert(bytes) {
+            Some(converted) => converted.map(|converted| converted.warnings),
+            None => fleet_workflow::parse(bytes).map(|_| Vec::new()),
+        };
+        bad |= problems.is_err();
+        problems.unwrap_or_else(|errors| errors).iter().for_each(|problem| render::say(&line(file, problem)));
     }
     if bad { Err(Failure::Printed(ErrorKind::InvalidInput)) } else { Ok(()) }
 }

@@ -1,4 +1,4 @@
-//! Workflows. A submission deploys a Serverless Workflow document, and then starts or schedules it.
+//! Workflows. A submission deploys a graph or a Serverless Workflow document, and then starts or schedules it.
 
 use fleet_api::methods::Method;
 use fleet_core::{Error, ErrorKind};
@@ -24,9 +24,6 @@ fn submission(input: &Value) -> Result<(String, Start<'_>), Error> {
     let unsupported =
         |message: &str, next_step: &str| Error::new(ErrorKind::Unsupported, message).with_next_step(next_step);
     let file = match definition {
-        Value::Object(graph) if graph.contains_key("nodes") => {
-            return Err(unsupported("cannot run a graph of CasareRPA", "Send a Serverless Workflow document."));
-        }
         Value::Object(_) => definition.to_string(),
         Value::String(file) => file.clone(),
         _ => return Err(invalid("send the workflow in `workflow_json` or `workflow_data`")),
