@@ -201,6 +201,8 @@ impl Machine {
         match last {
             // At the start, the error depends only on the input.
             Event::Started { .. } | Event::EffectLost { .. } | Event::Overrun { .. } => None,
+            // The call would name the same session again, and no `try` has started a new one.
+            Event::EffectEnded { .. } if error.is_lost() => Some(RetryFrom::Beginning),
             _ if is_failure(last, error) => Some(RetryFrom::Failure),
             _ => Some(RetryFrom::Beginning),
         }

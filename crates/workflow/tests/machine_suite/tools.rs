@@ -4,6 +4,7 @@ use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::effect::tool::ToolRequest;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
+use fleet_workflow::machine::retrying::RetryFrom;
 use fleet_workflow::machine::{CompiledWorkflow, Machine};
 use serde_json::{Value, json};
 
@@ -94,6 +95,16 @@ fn other_errors_keep_the_session() {
     job.respond(failed("timeout"), None);
     assert_eq!(job.respond(done(), None), called("query", None), "each server has its own session");
     assert_eq!(job.respond(done(), None), called("read", Some("first")));
+}
+
+#[test]
+fn attempt_after_a_lost_session_starts_at_the_beginning() {
+    for (kind, expected) in [("lost", RetryFrom::Beginning), ("timeout", RetryFrom::Failure)] {
+        let mut job = Job::start(&workflow("- a: {call: browser.open}\n- b: {call: browser.click}"));
+        job.respond(done(), Some("first"));
+        job.respond(failed(kind), None);
+        assert_eq!(job.machine().retry_from(job.journal.last().unwrap()), Some(expected));
+    }
 }
 
 #[test]
