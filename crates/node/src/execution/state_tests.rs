@@ -229,6 +229,15 @@ fn only_long_waits_park_the_job() {
 }
 
 #[test]
+fn open_tool_session_delays_parking_until_its_idle_limit() {
+    let (mut state, until) = (state(1), Timestamp(NOW.0 + 60_000));
+    state.sessions_until = Some(until);
+    state.add_commands(vec![Command::SetTimer { path: path("w"), due_ms: NOW.0 + 3_600_000 }]).unwrap();
+    assert_eq!((split(state.next(NOW).unwrap()).1, state.next_check()), (None, Some(until)));
+    assert!(matches!(split(state.next(until).unwrap()).1.unwrap().next, Next::Park { .. }));
+}
+
+#[test]
 fn pause_lets_running_effects_finish() {
     let mut state = state(1);
     state.add_commands(vec![start("a", OnLost::Retry)]).unwrap();
