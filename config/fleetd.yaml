@@ -121,6 +121,18 @@ jobs:
   # request with the idempotency key of a deleted job starts a new job. Default: no limit. The leader's value applies.
   keep-count: null
 
+# The files of jobs on this node: screenshots, downloads and reports. Copies from other robots count too. A file beyond a limit
+# fails its task.
+files:
+  # Most files of one job. Files with the same content count once.
+  job-count: 1000
+  # Most bytes of one job's files.
+  job-bytes: 268435456
+  # Most disk space for the files of all jobs, in bytes.
+  node-bytes: 4294967296
+  # Days to keep a file. A workflow can request less with `metadata.fleet.files.keep`.
+  keep-days: 30
+
 actors:
   # Connections between the nodes of a site for live status. Without them, the status of other nodes may lag. Turn them off in
   # networks that limit connections.

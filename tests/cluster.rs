@@ -9,6 +9,7 @@ mod children;
 mod cut_off;
 mod events;
 mod frozen;
+mod job_files;
 mod job_search;
 mod jobs;
 mod joining;

@@ -21,9 +21,10 @@ const WITH_SECRET: [&str; 6] = [
 ];
 /// Requests whose first text is a secret, which no log may have.
 const SECRET_FIRST: [&str; 1] = [".fleet.v1.JoinRequest"];
-const FILES: [&str; 13] = [
+const FILES: [&str; 14] = [
     "fleet/v1/fleet.proto",
     "fleet/v1/approval.proto",
+    "fleet/v1/file.proto",
     "fleet/v1/key.proto",
     "fleet/v1/lease.proto",
     "fleet/v1/policy.proto",

@@ -59,6 +59,7 @@ async fn objects_are_those_of_the_command_line() {
         (format!("/jobs/{job}"), vec!["job", "get", &job]),
         (format!("/jobs/{job}/journal"), vec!["job", "journal", &job]),
         (format!("/jobs/{job}/logs"), vec!["job", "logs", &job]),
+        (format!("/jobs/{job}/files"), vec!["job", "files", &job]),
         (
             "/jobs?queue=orders&state=completed&state=failed&limit=5".to_owned(),
             vec!["job", "list", "--queue", "orders"],

@@ -55,10 +55,11 @@ impl Team {
 }
 
 /// Commands that a team may run for its own objects, in this order, and not for those of another team.
-const COMMANDS: [&str; 19] = [
+const COMMANDS: [&str; 20] = [
     "job get JOB",
     "job journal JOB",
     "job logs JOB",
+    "job files JOB",
     "approval get JOB",
     "approval grant JOB",
     "job watch JOB",
@@ -98,6 +99,9 @@ async fn team_uses_only_its_own_objects() {
     }
     let by_key = [("X-API-Key", key.as_str())];
     assert_eq!(send(port, "GET", &bank.fill("/api/v1/jobs/JOB"), &by_key, "").await.0, 403);
+    for (team, status) in [(&bank, 403), (&shop, 404)] {
+        assert_eq!(send(port, "GET", &team.fill("/api/v1/jobs/JOB/files/1.1"), &by_key, "").await.0, status);
+    }
     let params = json!({ "name": "job_get", "arguments": { "job": bank.job } });
     let call = json!({ "jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params }).to_string();
     assert!(send(port, "POST", "/mcp", &by_key, &call).await.1.to_string().contains("outside your scope"));

@@ -68,6 +68,8 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
             let nodes = vec![v1::NodeLogPosition { node_id: id(), position: 7 }];
             v1::GetLiveLogsRequest { job, from: Some(v1::LogPosition { records: 1, nodes }) }.encode_to_vec()
         }
+        Method::FleetListJobFiles => v1::ListJobFilesRequest { job, from: 1 }.encode_to_vec(),
+        Method::FleetGetJobFile => v1::GetJobFileRequest { job, file: text("1.1"), offset: 7 }.encode_to_vec(),
         Method::FleetControlJob => v1::ControlJobRequest { job, action: 1, ..Default::default() }.encode_to_vec(),
         Method::FleetRetryJob => v1::RetryJobRequest { job, new_job_id: id(), from: None }.encode_to_vec(),
         Method::FleetDrainNode => v1::DrainNodeRequest { node, drain: true, deadline_ms: Some(9) }.encode_to_vec(),
@@ -188,6 +190,14 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::PeerKeepOutput => {
             let parts = br#"{"position":1,"startedMs":1,"path":"/a","stream":"stdout","text":"x"}"#.to_vec();
             peer::KeepOutputRequest { job: id(), parts }.encode_to_vec()
+        }
+        Method::PeerKeepFile => {
+            peer::FilePart { job: id(), sha256: vec![7; 32], keep_ms: Some(7), content: payload(random) }
+                .encode_to_vec()
+        }
+        Method::PeerFindFiles => peer::FindFilesRequest { jobs: vec![id()], sha256: vec![vec![7; 32]] }.encode_to_vec(),
+        Method::PeerReadFile => {
+            peer::ReadFileRequest { jobs: vec![id()], sha256: vec![7; 32], offset: 7 }.encode_to_vec()
         }
         Method::SitesRelay | Method::SitesDeliver => {
             let topic = peer::SiteMessageTopic::Client.into();

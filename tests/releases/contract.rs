@@ -229,7 +229,7 @@ fn add_answers(opened: &mut Opened, names: &mut Names) {
         ask(&tool, verb, &[&workflow]);
     }
     for id in opened.ids() {
-        for verb in ["job get", "job journal", "job logs", "job watch"] {
+        for verb in ["job get", "job journal", "job logs", "job files", "job watch"] {
             ask(&tool, verb, &[&id]);
         }
     }

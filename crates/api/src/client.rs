@@ -202,6 +202,16 @@ impl FleetClient {
         self.call(Repeat::Safe, request, |mut stub, request| async move { stub.get_live_logs(request).await }).await
     }
 
+    /// Returns a page of a job's files.
+    pub async fn list_job_files(&self, request: v1::ListJobFilesRequest) -> Result<v1::ListJobFilesResponse, Error> {
+        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.list_job_files(request).await }).await
+    }
+
+    /// Returns a part of a job's file.
+    pub async fn get_job_file(&self, request: v1::GetJobFileRequest) -> Result<v1::GetJobFileResponse, Error> {
+        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.get_job_file(request).await }).await
+    }
+
     /// Cancels, pauses or resumes a job. Safe to repeat: the request has an id.
     pub async fn control_job(&self, request: v1::ControlJobRequest) -> Result<v1::Job, Error> {
         self.call(Repeat::Safe, request, |mut stub, request| async move { stub.control_job(request).await }).await

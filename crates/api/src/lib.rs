@@ -13,6 +13,7 @@ pub mod client;
 pub mod connect;
 pub mod credential;
 pub mod cut;
+pub mod download;
 pub mod identity;
 pub mod methods;
 pub mod output;

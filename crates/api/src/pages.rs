@@ -1,4 +1,4 @@
-//! Joins responses that come in pages: jobs, and the tasks, journal and output of a job. The caller passes the function
+//! Joins responses that come in pages: jobs, and the tasks, journal, output and files of a job. The caller passes the function
 //! that sends one request.
 
 use std::future::Future;
@@ -136,6 +136,26 @@ where
             return Ok(joined(chunks));
         }
     }
+}
+
+/// All files of `job`.
+///
+/// # Errors
+/// Those of `list`.
+pub async fn files<Reply>(
+    list: impl Fn(v1::ListJobFilesRequest) -> Reply,
+    job: String,
+) -> Result<Vec<v1::JobFile>, Error>
+where
+    Reply: Future<Output = Result<v1::ListJobFilesResponse, Error>>,
+{
+    let (mut files, mut next) = (Vec::new(), Some(0));
+    while let Some(from) = next {
+        let page = list(v1::ListJobFilesRequest { job: job.clone(), from }).await?;
+        files.extend(page.files);
+        next = page.next;
+    }
+    Ok(files)
 }
 
 #[cfg(test)]

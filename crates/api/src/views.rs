@@ -9,6 +9,7 @@
 mod approval;
 mod audit;
 mod event;
+mod file;
 mod job;
 mod key;
 mod lease;
@@ -35,6 +36,7 @@ use serde_json::Value;
 pub use approval::{Approval, Approvals, DecidedApproval};
 pub use audit::{AuditCopies, AuditCopy, AuditEntries, AuditEntry};
 pub use event::{Event, Events, PublishedEvent, Subscription, Subscriptions};
+pub use file::{JobFile, JobFiles, size};
 pub use job::{Job, JobDefinition, JobJournal, JobLogs, Jobs, JournalRecord, LogChunk, SubmittedJob, Task};
 pub use key::{Caller, ChangedUser, CreatedKey, DeletedRole, Key, Keys, RevokedKey, Role, Roles, Session, User, Users};
 pub use lease::{Claim, Lease};

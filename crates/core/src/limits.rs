@@ -138,6 +138,20 @@ pub const LIVE_OUTPUT_WAITING_MAX: usize = 512;
 pub const LIVE_OUTPUT_COPIES_WAITING_MAX: usize = 16;
 /// Most ended processes whose complete output a robot writes to its disk concurrently.
 pub const JOB_LOG_WRITES_MAX: usize = 16;
+/// Largest file of a job, bytes.
+pub const JOB_FILE_BYTES_MAX: usize = 32 * MIB;
+/// Most bytes of a job's file in one message. A slow link between sites must transfer them within a call's deadline.
+pub const JOB_FILE_PART_BYTES_MAX: usize = 256 * KIB;
+/// Most copies of other robots' files that a node receives concurrently. Further ones wait.
+pub const JOB_FILE_COPIES_AT_ONCE_MAX: usize = 4;
+/// Most files of one job on a node, unless its settings differ.
+pub const JOB_FILES_DEFAULT: u64 = 1_000;
+/// Most bytes of one job's files on a node, unless its settings differ.
+pub const JOB_FILES_BYTES_DEFAULT: u64 = 256 * MIB as u64;
+/// Most disk space for the files of all jobs on a node, bytes, unless its settings differ.
+pub const NODE_FILES_BYTES_DEFAULT: u64 = 4_096 * MIB as u64;
+/// Longest retention of a job's file on a node, unless its settings differ.
+pub const JOB_FILES_KEEP_DEFAULT: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 /// A node rejects new jobs while its store has less free space than this, bytes.
 pub const STORE_RESERVE_BYTES: u64 = 256 * MIB as u64;
 /// Highest priority; the lowest is 0.

@@ -124,7 +124,7 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
     let trust = TrustKeeper::new(identity.node_id, enrolled.sealing_key, tls.trust.validity.clone());
     let interpreter = InterpreterPort::default();
     let intake = Intake::new(identity.site.clone(), interpreter.clone());
-    let effects = parts::open_effects(settings, directory, Workflows::new(catalog.clone(), intake)).await?;
+    let effects = parts::open_effects(settings, directory, &site, Workflows::new(catalog.clone(), intake)).await?;
     let (gossip_keys, seeds) = (watch::Sender::new(identity.keyring()), seeds::configured(settings, beginning));
     let (sites, home) = between_sites::links(&site, &membership, &identity, &tls.trust, seeds);
     let (task_events, told) = mpsc::channel(TASK_EVENTS_WAITING_MAX);
@@ -150,6 +150,7 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
         catalog,
         interpreter,
         logs: effects.port.logs().clone(),
+        files: effects.port.files().clone(),
         links,
         links_wanted: settings.actor_links,
         sites,
@@ -299,6 +300,7 @@ fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: O
             Arc::clone(&parts.home),
         )),
         around.peer.spawn(fleet_services::copy_output(parts.site.clone(), parts.logs.clone())),
+        tokio::spawn(fleet_services::delete_old_files(parts.site.clone(), parts.files.clone())),
         around.peer.spawn(parts.events().take_over(Arc::new(parts.sites.clone()))),
         around.peer.spawn(file_triggers::run(parts.clone(), around.settings.tags.clone())),
         tokio::spawn(counts::run(parts.site.clone())),

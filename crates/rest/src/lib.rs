@@ -7,6 +7,7 @@
 mod browser;
 mod calls;
 mod feed;
+mod files;
 mod input;
 mod legacy;
 mod live;
@@ -26,6 +27,7 @@ mod socket;
 pub use browser::open_in_browser;
 pub use calls::{Calls, Transport};
 pub use feed::{Description, Feed, FeedWriter, Kind, Place, Subject};
+pub use files::IMAGE_TYPES;
 pub use mcp::{Assistant, Reply};
 pub use operation::Operation;
 pub use plain::plain_routes;

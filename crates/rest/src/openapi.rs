@@ -6,6 +6,7 @@ use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 
 use crate::feed::Kind;
+use crate::files;
 use crate::live;
 use crate::operation::{Operation, Verb};
 use crate::router::PREFIX;
@@ -23,6 +24,7 @@ pub(crate) fn document(operations: &[Operation]) -> Value {
         let path = paths.entry(operation.path).or_insert_with(|| json!({}));
         path[verb(operation.verb)] = described(operation, &output.into());
     }
+    paths.insert(files::PATH.to_owned(), json!({ "get": file_content() }));
     paths.insert(live::JOB_PATH.to_owned(), json!({ "get": live_job() }));
     paths.insert(live::ALL_PATH.to_owned(), json!({ "get": live_all() }));
     let mut schemas = generator.take_definitions(true);
@@ -135,6 +137,24 @@ fn responses(media_type: &str, schema: &Value) -> Value {
         "200": { "description": "Success", "content": { media_type: { "schema": schema } } },
         "4XX": refused("The request is refused"),
         "5XX": refused("The request failed"),
+    })
+}
+
+fn file_content() -> Value {
+    let text = json!({ "type": "string" });
+    let mut responses = responses(files::BYTES, &json!({}));
+    for image_type in files::IMAGE_TYPES {
+        responses["200"]["content"][image_type] = json!({ "schema": {} });
+    }
+    json!({
+        "operationId": "job_file_download",
+        "summary": "Download a file of a job",
+        "parameters": [
+            { "name": "job", "in": "path", "required": true, "schema": text },
+            { "name": "file", "in": "path", "required": true, "schema": text },
+            { "name": "site", "in": "query", "required": false, "schema": { "type": "string", "minLength": 1 } },
+        ],
+        "responses": responses,
     })
 }
 

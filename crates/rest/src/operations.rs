@@ -70,9 +70,10 @@ mod tests {
     use crate::openapi::{document, is_required, parameters};
 
     /// Methods without an operation.
-    const WITHOUT: [(Method, &str); 5] = [
+    const WITHOUT: [(Method, &str); 6] = [
         (Method::FleetGetProvider, "the page `/auth/oidc` calls it"),
         (Method::FleetGetLogs, "`GetLiveLogs` returns more"),
+        (Method::FleetGetJobFile, "its route returns bytes instead of JSON"),
         (Method::FleetPublishEvents, "`/events` outside the API takes batches"),
         (Method::FleetFireTrigger, "nodes call it for webhooks"),
         (Method::AdmissionJoin, "nodes call it to join"),

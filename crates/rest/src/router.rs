@@ -8,7 +8,7 @@ use axum::extract::{Query, RawPathParams, Request};
 use axum::http::{Extensions, HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodFilter, get, on, post};
+use axum::routing::{MethodFilter, MethodRouter, get, on, post};
 use fleet_core::{Digest, Error, ErrorKind};
 use fleet_http::{problem, read_body, with_status};
 use serde_json::Value;
@@ -20,7 +20,7 @@ use crate::live;
 use crate::operation::{Operation, Verb, parse, schema};
 use crate::origin::other_page;
 use crate::page::{self, Page};
-use crate::{legacy, mcp, openapi, operations, sign_in, socket};
+use crate::{files, legacy, mcp, openapi, operations, sign_in, socket};
 
 /// The start of all paths.
 pub const PREFIX: &str = "/api/v1";
@@ -49,6 +49,7 @@ pub fn routes(caller: Caller, feed: Feed, pages: Router) -> Router {
         };
         router = router.route(operation.path, on(filter(operation.verb), handler));
     }
+    router = router.route(files::PATH, file_content(Arc::clone(&caller)));
     let assistants = Arc::clone(&caller);
     let assist = move |query: Query<Vec<Parameter>>, request: Request| {
         let caller = Arc::clone(&assistants);
@@ -92,6 +93,16 @@ pub fn routes(caller: Caller, feed: Feed, pages: Router) -> Router {
     };
     let router = router.method_not_allowed_fallback(wrong_method).fallback(unknown);
     outside.nest(PREFIX, router).layer(middleware::from_fn(check_page))
+}
+
+/// The route for the content of a job's file.
+fn file_content(caller: Caller) -> MethodRouter {
+    let schema = Arc::new(schema::<files::Which>());
+    get(move |path: RawPathParams, query: Query<Vec<Parameter>>, request: Request| {
+        let which = input(&schema, own(&path, files::PATH), query.0, b"").and_then(|input| parse(input.into()));
+        let calls = caller(request.extensions());
+        async move { async { files::content(calls, which?).await }.await.unwrap_or_else(|error| problem(&error)) }
+    })
 }
 
 /// Refuses requests of other web pages.

@@ -1,5 +1,5 @@
 //! Runs the effects of this robot with `fleet-effects`. Stores the complete output of their processes; the journal
-//! contains only its end.
+//! contains only its end. Stores their files before the journal lists them.
 
 use std::time::Duration;
 
@@ -12,7 +12,8 @@ use fleet_workflow::machine::event::ErrorObject;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
-use super::{JobLogs, Workflows};
+use super::job_files::FileKeeper;
+use super::{JobFiles, JobLogs, Workflows};
 
 /// Interval of the check for containers to remove.
 const REMOVE_EVERY: Duration = Duration::from_secs(30);
@@ -22,18 +23,25 @@ const REMOVE_EVERY: Duration = Duration::from_secs(30);
 pub struct EffectsPort {
     effects: Effects,
     logs: JobLogs,
+    keeper: FileKeeper,
     workflows: Workflows,
 }
 
 impl EffectsPort {
-    /// Runs effects with `effects` and stores their output in `logs`. Jobs find other workflows in `workflows`.
-    pub fn new(effects: Effects, logs: JobLogs, workflows: Workflows) -> Self {
-        Self { effects, logs, workflows }
+    /// Runs effects with `effects` and stores their output in `logs` and their files with `keeper`. Jobs find other
+    /// workflows in `workflows`.
+    pub fn new(effects: Effects, logs: JobLogs, keeper: FileKeeper, workflows: Workflows) -> Self {
+        Self { effects, logs, keeper, workflows }
     }
 
     /// The output of this robot's processes.
     pub fn logs(&self) -> &JobLogs {
         &self.logs
+    }
+
+    /// The files of jobs on this node.
+    pub fn files(&self) -> &JobFiles {
+        self.keeper.files()
     }
 
     /// Removes containers after their time to stay, as long as the node runs.
@@ -52,10 +60,11 @@ impl EffectsPort {
 
 impl ports::Effects for EffectsPort {
     fn run(&self, effect: Effect, context: ports::EffectContext) -> BoxFuture<'static, ports::EffectReport> {
-        let (effects, logs) = (self.effects.clone(), self.logs.clone());
+        let (effects, logs, keeper) = (self.effects.clone(), self.logs.clone(), self.keeper.clone());
         async move {
             let (job, path, deadline) = (context.job, context.path.clone(), context.deadline);
-            let mut report = effects.run(context, &effect).await;
+            let report = effects.run(context.clone(), &effect).await;
+            let mut report = keeper.keep(context, report).await;
             let left = deadline.map_or(Duration::MAX, |deadline| deadline.saturating_since(SystemClock.now()));
             // The timeout of a task can end its effect first, which then has no record.
             let is_recorded = report.outcome.is_ok() && !left.is_zero();

@@ -1,11 +1,12 @@
 //! The parts of a node that run workflows: they check workflow files, compile definitions, run effects, and store the
-//! output of processes.
+//! output of processes and the files of jobs.
 //!
 //! Decisions about jobs are made in `fleet-node`; the effects themselves are in `fleet-effects`.
 
 mod effects;
 mod intake;
 mod interpreter;
+pub mod job_files;
 pub mod job_logs;
 mod kept;
 mod platform;
@@ -15,5 +16,6 @@ pub use effects::EffectsPort;
 pub use fleet_effects::JsonClient;
 pub use intake::{Intake, Targets};
 pub use interpreter::InterpreterPort;
+pub use job_files::JobFiles;
 pub use job_logs::JobLogs;
 pub use workflows::Workflows;

@@ -25,7 +25,7 @@ use fleet_node::catalog::SiteCatalogSync;
 use fleet_node::links::Links;
 use fleet_node::ports::Sites;
 use fleet_replication::command::Action;
-use fleet_runtime::{Intake, InterpreterPort, JobLogs};
+use fleet_runtime::{Intake, InterpreterPort, JobFiles, JobLogs};
 use fleet_sites::SiteLinks;
 use fleet_store::StateReader;
 use fleet_store::record::{JobState, NodeRecord};
@@ -36,6 +36,7 @@ use tokio::sync::watch as tokio_watch;
 use super::access::provider::Provider;
 use super::access::users::{self, LogIns};
 use super::elsewhere::OtherSites;
+use super::files::{Files, LocalFiles};
 use super::jobs::Jobs;
 use super::output::ProcessOutput;
 use super::{Events, convert, doctor, live, removal};
@@ -53,6 +54,7 @@ pub(crate) struct FleetService {
     pub(crate) intake: Intake,
     jobs: Jobs,
     output: ProcessOutput,
+    files: Files,
     links: Option<Links>,
     links_wanted: bool,
     reserve_bytes: u64,
@@ -84,6 +86,8 @@ pub struct FleetServiceParts {
     pub interpreter: InterpreterPort,
     /// The output of processes.
     pub logs: JobLogs,
+    /// The files of jobs on this node.
+    pub files: JobFiles,
     /// Links to other nodes' actors, if they could be started.
     pub links: Option<Links>,
     /// Whether links are enabled.
@@ -114,6 +118,7 @@ impl FleetService {
             root,
             interpreter,
             logs,
+            files,
             links,
             links_wanted,
             reserve_bytes,
@@ -126,6 +131,7 @@ impl FleetService {
         let jobs = Jobs::new(site.clone(), interpreter.clone());
         let intake = Intake::new(identity.site.clone(), interpreter);
         let output = ProcessOutput::new(site.clone(), membership.clone(), logs);
+        let files = Files::new(site.clone(), membership.clone(), LocalFiles::new(files));
         let events = Events::new(site.clone(), node.clone(), reserve_bytes);
         Self {
             site,
@@ -138,6 +144,7 @@ impl FleetService {
             intake,
             jobs,
             output,
+            files,
             links,
             links_wanted,
             reserve_bytes,

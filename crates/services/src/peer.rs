@@ -25,6 +25,7 @@ use tonic::{Request, Response, Status, Streaming};
 use super::access::audit;
 use super::admission::certificate_row;
 use super::convert::peer_gossip_keys;
+use super::files::LocalFiles;
 use super::output::ProcessOutput;
 
 /// The deadline for a certificate from the leader. It is shorter than that of the node that requested it.
@@ -40,6 +41,7 @@ pub(crate) struct PeerService {
     gossip_keys: watch::Receiver<Keyring>,
     trust: TrustKeeper,
     output: ProcessOutput,
+    files: LocalFiles,
 }
 
 impl PeerService {
@@ -50,8 +52,9 @@ impl PeerService {
         gossip_keys: watch::Receiver<Keyring>,
         trust: TrustKeeper,
         output: ProcessOutput,
+        files: LocalFiles,
     ) -> Self {
-        Self { site, node, gossip_keys, trust, output }
+        Self { site, node, gossip_keys, trust, output, files }
     }
 
     /// The gossip keys, if `caller` belongs to the site by the same state.
@@ -258,6 +261,31 @@ impl Peer for PeerService {
         let entries = audit::entries_of(&entries).map_err(|error| status_of(&error))?;
         let kept = audit::keep(&self.site, node, (start, batch), entries).await;
         kept.map(|()| Response::new(peer::AuditKept {})).map_err(|error| status_of(&error))
+    }
+
+    async fn keep_file(
+        &self,
+        request: Request<Streaming<peer::FilePart>>,
+    ) -> Result<Response<peer::KeepFileResponse>, Status> {
+        PeerIdentity::of_request(request.extensions()).require_node().map_err(|error| status_of(&error))?;
+        self.files.keep(request.into_inner()).await.map_err(|error| status_of(&error))?;
+        Ok(Response::new(peer::KeepFileResponse {}))
+    }
+
+    async fn find_files(
+        &self,
+        request: Request<peer::FindFilesRequest>,
+    ) -> Result<Response<peer::FindFilesResponse>, Status> {
+        PeerIdentity::of_request(request.extensions()).require_node().map_err(|error| status_of(&error))?;
+        self.files.find(request.get_ref()).map(Response::new).map_err(|error| status_of(&error))
+    }
+
+    async fn read_file(
+        &self,
+        request: Request<peer::ReadFileRequest>,
+    ) -> Result<Response<peer::ReadFileResponse>, Status> {
+        PeerIdentity::of_request(request.extensions()).require_node().map_err(|error| status_of(&error))?;
+        self.files.read(request.into_inner()).await.map(Response::new).map_err(|error| status_of(&error))
     }
 }
 

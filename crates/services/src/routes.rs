@@ -36,6 +36,7 @@ use crate::admission::AdmissionService;
 use crate::catalog::CatalogService;
 use crate::elsewhere::{ClientCalls, ToMeantSite};
 use crate::feed;
+use crate::files::LocalFiles;
 use crate::fleet::{FleetService, FleetServiceParts};
 use crate::hooks::Hooks;
 use crate::outbox::OutboxService;
@@ -99,6 +100,7 @@ impl ServiceParts {
 
         let (identity, membership) = (parts.identity.clone(), parts.membership.clone());
         let output = ProcessOutput::new(site.clone(), membership.clone(), parts.logs.clone());
+        let files = LocalFiles::new(parts.files.clone());
         let admission = AdmissionService::new(site.clone(), identity, trust.clone(), membership.clone(), parts.root);
         let admission = AdmissionServer::new(admission);
         let outbox = OutboxService::new(site.clone(), node.clone(), parts.interpreter.clone(), Arc::clone(&sites));
@@ -116,7 +118,7 @@ impl ServiceParts {
             .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
         let hooks = Arc::new(Hooks::new(site.clone(), node.clone(), reserve_bytes));
-        let peer = PeerServer::new(PeerService::new(site, node, gossip_keys, trust, output))
+        let peer = PeerServer::new(PeerService::new(site, node, gossip_keys, trust, output, files))
             .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
         let fleet = FleetServer::new(service.clone())

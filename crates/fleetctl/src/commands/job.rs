@@ -2,6 +2,7 @@
 
 mod details;
 mod export;
+mod files;
 mod listing;
 
 use clap::{Args, Subcommand};
@@ -93,6 +94,8 @@ pub(crate) enum Command {
     },
     /// Show a job's output (last 64 KiB per process), also while it runs
     Logs(logs::Flags),
+    /// List or download a job's files, such as screenshots and reports
+    Files(files::Flags),
     /// Show a job's journal, and the input and output of its tasks
     Journal(Which),
     /// Print the workflow as a job runs it, also if it was not deployed
@@ -137,6 +140,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         }
         Command::Recall { job } => outbox::recall(session, job).await,
         Command::Logs(flags) => logs::run(session, flags).await,
+        Command::Files(flags) => files::run(session, flags).await,
         Command::Journal(which) => journal(session, which).await,
         Command::Definition(which) => definition(session, which).await,
         Command::Cancel(targets) => control(session, targets, v1::JobAction::Cancel, v1::JobsAction::Cancel).await,

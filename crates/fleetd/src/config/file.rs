@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
 use fleet_effects::{ClientFiles, Proxy, TlsFiles};
+use fleet_runtime::job_files::FileLimits;
 use fleet_services::ProviderSettings;
 use fleet_workflow::dsl::tools::{STANDARD_SERVERS, is_server_name};
 use serde_json::{Map, Value};
@@ -74,6 +75,8 @@ pub struct FileConfig {
     pub keep_days: Option<u64>,
     /// `jobs.keep-count`
     pub keep_count: Option<u64>,
+    /// `files`, with the defaults for absent keys
+    pub files: FileLimits,
     /// `actors.links`
     pub actor_links: Option<bool>,
     /// `log.level`
@@ -136,6 +139,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     config.keep_days = jobs.number("keep-days", KEEP_DAYS_MIN, 36_500);
     config.keep_count = jobs.number("keep-count", 1, 1_000_000_000);
     jobs.finish();
+    config.files = read_files(top.section("files"));
     let mut actors = top.section("actors");
     config.actor_links = actors.boolean("links");
     actors.finish();
@@ -191,6 +195,20 @@ fn read_tools(mut tools: Section<'_>) -> Vec<(String, String, Vec<String>)> {
         }
     }
     servers
+}
+
+fn read_files(mut section: Section<'_>) -> FileLimits {
+    let default = FileLimits::default();
+    let keep = section.number("keep-days", 1, 36_500).map(|days| Duration::from_secs(days * 24 * 60 * 60));
+    let limits = FileLimits {
+        job_count: section.number("job-count", 0, 100_000).unwrap_or(default.job_count),
+        job_bytes: section.number("job-bytes", 0, u64::MAX).unwrap_or(default.job_bytes),
+        node_bytes: section.number("node-bytes", 0, u64::MAX).unwrap_or(default.node_bytes),
+        keep: keep.unwrap_or(default.keep),
+        ..default
+    };
+    section.finish();
+    limits
 }
 
 fn read_viewer(mut viewer: Section<'_>) -> ViewerSettings {
@@ -395,6 +413,7 @@ mod tests {
         assert_eq!(config.secrets_dir.as_deref(), Some(Path::new(super::super::settings::SECRETS_DIR)));
         assert_eq!(config.grace, Some(Duration::from_secs(10)));
         assert_eq!((config.keep_days, config.keep_count), (Some(KEEP_DAYS_MIN), None));
+        assert_eq!(config.files, FileLimits::default());
         assert_eq!(config.actor_links, Some(true));
         assert_eq!((config.tls, config.proxy, config.no_proxy), (TlsFiles::default(), None, None));
     }

@@ -8,6 +8,7 @@ use clap::Args;
 use fleet_core::{Error, ErrorKind, SiteName, limits};
 use fleet_effects::{Proxy, SPEAKS_KAFKA, TlsFiles};
 use fleet_node::placement::HOST_CAPABILITY;
+use fleet_runtime::job_files::FileLimits;
 use fleet_services::ProviderSettings;
 use fleet_trust::identity::{is_host_port, is_plain};
 use fleet_workflow::SECRET_WORD;
@@ -259,6 +260,8 @@ pub struct Settings {
     pub ended_jobs_kept: Duration,
     /// Most ended jobs to keep.
     pub ended_jobs_max: Option<u64>,
+    /// Limits and retention of the files of jobs.
+    pub files: FileLimits,
     /// Nodes to join; empty: found a fleet.
     pub seeds: Vec<String>,
     /// File with a join token.
@@ -318,6 +321,7 @@ impl Settings {
                 .keep_days
                 .map_or(limits::ENDED_JOB_RETENTION, |days| Duration::from_secs(days * 24 * 60 * 60)),
             ended_jobs_max: file.keep_count,
+            files: file.files,
             grace: file.grace.unwrap_or(Duration::from_secs(10)),
             seeds: file.seeds,
             token_file: file.token_file,

@@ -27,8 +27,9 @@ use fleet_node::placement::INTERPRETER_CAPABILITY;
 use fleet_node::ports::Sites;
 use fleet_node::{Node, NodeConfig, NodePorts, SiteGroup};
 use fleet_replication::{Group, GroupConfig};
-use fleet_runtime::{EffectsPort, InterpreterPort, JobLogs, Workflows};
-use fleet_services::{Events, FleetServiceParts, Provider, ServiceParts, ServiceRoutes, SiteUsers};
+use fleet_runtime::job_files::{FileKeeper, FileLimits};
+use fleet_runtime::{EffectsPort, InterpreterPort, JobFiles, JobLogs, Workflows};
+use fleet_services::{Events, FleetServiceParts, Provider, ServiceParts, ServiceRoutes, SiteUsers, VoterReplicas};
 use fleet_sites::{Home, SiteLinks};
 use fleet_store::Store;
 use fleet_store::record::Keyring;
@@ -74,6 +75,8 @@ pub(super) struct Parts {
     pub(super) interpreter: InterpreterPort,
     /// The output of processes.
     pub(super) logs: JobLogs,
+    /// The files of jobs on this node.
+    pub(super) files: JobFiles,
     pub(super) links: Option<Links>,
     /// Whether actor links are enabled.
     pub(super) links_wanted: bool,
@@ -111,6 +114,7 @@ impl Parts {
                 root: Digest::of(&self.tls.trust.root),
                 interpreter: self.interpreter.clone(),
                 logs: self.logs.clone(),
+                files: self.files.clone(),
                 links: self.links.clone(),
                 links_wanted: self.links_wanted,
                 reserve_bytes: self.reserve_bytes,
@@ -322,6 +326,7 @@ pub(super) struct OpenedEffects {
 pub(super) async fn open_effects(
     settings: &Settings,
     directory: &DataDir,
+    site: &Site,
     workflows: Workflows,
 ) -> Result<OpenedEffects, Error> {
     let guard_dir = directory.path().join("guards");
@@ -355,8 +360,9 @@ pub(super) async fn open_effects(
     if gone.is_ok() {
         effects.remove_left().await;
     }
+    let keeper = FileKeeper::new(open_files(settings, directory)?, Arc::new(VoterReplicas(site.clone())));
     Ok(OpenedEffects {
-        port: EffectsPort::new(effects, logs, workflows),
+        port: EffectsPort::new(effects, logs, keeper, workflows),
         guards_gone: gone.is_ok(),
         tools: tools.words(),
     })
@@ -374,6 +380,13 @@ async fn installed_tools(settings: &Settings) -> InstalledTools {
         tracing::warn!(server, reason, "an allowed tool server is not available");
     }
     tools
+}
+
+fn open_files(settings: &Settings, directory: &DataDir) -> Result<JobFiles, Error> {
+    let limits = FileLimits { reserve_bytes: settings.reserve_bytes, ..settings.files };
+    let disk = directory.path().to_owned();
+    JobFiles::open(directory.path(), limits, move || crate::platform::free_bytes(&disk).ok())
+        .map_err(|source| Error::new(ErrorKind::Internal, "open the files of jobs").with_source(source))
 }
 
 /// The OpenID provider in the settings.

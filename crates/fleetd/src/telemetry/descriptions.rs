@@ -27,6 +27,8 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ("fleet_group_blobs_missing", "Large inputs and results that this node still has to fetch"),
     ("fleet_group_elections_started", "Elections that this node requested"),
     ("fleet_group_entry_commands", "Commands per log entry"),
+    ("fleet_job_files", "Files of jobs on this node"),
+    ("fleet_job_files_bytes", "Disk space of the files of jobs on this node"),
     ("fleet_jobs", "Jobs of the site by state"),
     ("fleet_kept_journals", "Results from work while disconnected that still have to be delivered"),
     (DROPPED_LINES, "Log lines that could not be written"),

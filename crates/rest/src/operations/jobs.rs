@@ -7,7 +7,7 @@ use fleet_api::pages;
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::fleet_client::FleetClient;
 use fleet_api::pb::v1::outbox_client::OutboxClient;
-use fleet_api::views::{Job, JobDefinition, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob};
+use fleet_api::views::{Job, JobDefinition, JobFiles, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob};
 use fleet_core::{Error, JobId};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -41,6 +41,7 @@ pub(super) fn operations() -> Vec<Operation> {
         Operation::new("job journal", Method::FleetGetJournal, (Get, "/jobs/{job}/journal"), "Show the journal of a job, and the input and output of its tasks", journal),
         Operation::new("job definition", Method::FleetGetJob, (Get, "/jobs/{job}/definition"), "Show the workflow as a job runs it", definition),
         Operation::new("job logs", Method::FleetGetLiveLogs, (Get, "/jobs/{job}/logs"), "Show the output of a job's processes (last 64 KiB per process), also while it runs", logs),
+        Operation::new("job files", Method::FleetListJobFiles, (Get, "/jobs/{job}/files"), "List the files of a job, such as screenshots and reports", files),
         Operation::new("job cancel", Method::FleetControlJob, (Post, "/jobs/{job}/cancel"), "Cancel a job", cancel),
         Operation::new("job pause", Method::FleetControlJob, (Post, "/jobs/{job}/pause"), "Pause a job before its next effect", pause),
         Operation::new("job resume", Method::FleetControlJob, (Post, "/jobs/{job}/resume"), "Resume a paused job", resume),
@@ -201,6 +202,12 @@ async fn logs(calls: Calls, which: Which) -> Result<JobLogs, Error> {
     let _permit = WHOLE_JOBS.acquire().await;
     let chunks = pages::output(|request| calls.fleet(FleetClient::get_live_logs, request), which.job).await?;
     Ok(JobLogs::from(&chunks[..]))
+}
+
+async fn files(calls: Calls, which: Which) -> Result<JobFiles, Error> {
+    let _permit = WHOLE_JOBS.acquire().await;
+    let files = pages::files(|request| calls.fleet(FleetClient::list_job_files, request), which.job).await?;
+    Ok(JobFiles::from(&files[..]))
 }
 
 async fn cancel(calls: Calls, which: Which) -> Result<Job, Error> {

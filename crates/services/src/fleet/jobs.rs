@@ -197,6 +197,28 @@ impl FleetService {
         if has_more { Ok(response) } else { self.output.read(id, job.node, &nodes, response).await }
     }
 
+    /// A page of a job's files, from the site that has the job.
+    pub(super) async fn files_here(self, request: v1::ListJobFilesRequest) -> Result<v1::ListJobFilesResponse, Error> {
+        match self.find(&request.job).await? {
+            (reader, id, None) => self.files.list(reader, id, request.from).await,
+            (_, id, Some(site)) => {
+                let there = v1::ListJobFilesRequest { job: id.to_string(), ..request };
+                self.others.ask(&site, "ListJobFiles", &there).await
+            }
+        }
+    }
+
+    /// A part of a job's file, from the site that has the job.
+    pub(super) async fn file_here(self, request: v1::GetJobFileRequest) -> Result<v1::GetJobFileResponse, Error> {
+        match self.find(&request.job).await? {
+            (reader, id, None) => self.files.read(reader, id, &request.file, request.offset).await,
+            (_, id, Some(site)) => {
+                let there = v1::GetJobFileRequest { job: id.to_string(), ..request };
+                self.others.ask(&site, "GetJobFile", &there).await
+            }
+        }
+    }
+
     /// The job that `named` names, the reader that found it, and the other site that has it, if any.
     async fn find(&self, named: &str) -> Result<(StateReader, JobId, Option<SiteName>), Error> {
         let reader = self.site.current_reader().await?;

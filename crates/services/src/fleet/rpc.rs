@@ -63,6 +63,22 @@ impl Fleet for FleetService {
         answer(&self.site, request, |r| here.get_live_logs_here(r), FleetClient::get_live_logs).await
     }
 
+    async fn list_job_files(
+        &self,
+        request: Request<v1::ListJobFilesRequest>,
+    ) -> Result<Response<v1::ListJobFilesResponse>, Status> {
+        let here = self.clone();
+        answer(&self.site, request, |r| here.files_here(r), FleetClient::list_job_files).await
+    }
+
+    async fn get_job_file(
+        &self,
+        request: Request<v1::GetJobFileRequest>,
+    ) -> Result<Response<v1::GetJobFileResponse>, Status> {
+        let here = self.clone();
+        answer(&self.site, request, |r| here.file_here(r), FleetClient::get_job_file).await
+    }
+
     async fn control_job(&self, request: Request<v1::ControlJobRequest>) -> Result<Response<v1::Job>, Status> {
         let here = self.clone();
         answer(&self.site, request, |r| here.control_here(r), FleetClient::control_job).await

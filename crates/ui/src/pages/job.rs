@@ -1,6 +1,7 @@
 //! The page of a job. It opens at the task that failed or runs, with the cause and the next step at the top.
 
 mod events;
+mod files;
 mod history;
 pub(crate) mod logs;
 mod outcome;
@@ -22,10 +23,11 @@ use crate::parts::{self, graph, json, state, text, time};
 use crate::visit::{SITE, Visit};
 
 /// Parameter and label of each view.
-const TABS: [(&str, &str); 6] = [
+const TABS: [(&str, &str); 7] = [
     ("", "Timeline"),
     ("tasks", "Tasks"),
     ("logs", "Logs"),
+    ("files", "Files"),
     ("data", "Input and output"),
     ("events", "Events"),
     ("children", "Child jobs"),
@@ -36,6 +38,8 @@ struct Shown<'a> {
     visit: &'a Visit,
     job: &'a Value,
     history: History<'a>,
+    /// The job's files, if the view needs them.
+    files: &'a [Value],
     /// The task whose details are shown.
     selected: Option<&'a Value>,
     /// Whether the catalog has a version of the job's workflow.
@@ -68,7 +72,10 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         Box::pin(visit.glance("workflow get", json!({ "namespace": namespace, "name": name }))),
     );
     let (journal, approvals, tab) = (journal?, approvals?, visit.query("tab"));
-    let output = if tab == "logs" { Some(visit.read("job logs", which).await) } else { None };
+    let output = if tab == "logs" { Some(visit.read("job logs", which.clone()).await) } else { None };
+    let has_files = files::has_files(journal.items("records")) && visit.may("job files");
+    let needs_files = tab == "files" || (has_files && (job["error"].is_object() || !visit.query("task").is_empty()));
+    let listed = if needs_files { visit.read("job files", which).await } else { Ok(Value::Null) };
     let (tasks, is_deployed) = (job.items("tasks"), deployed.is_object());
     let selected =
         tasks.iter().find(|task| task["task"] == visit.query("task")).or_else(|| outcome::central_task(&job));
@@ -76,11 +83,13 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         visit: &visit,
         job: &job,
         history: History::of(tasks, journal.items("records")),
+        files: listed.as_ref().map(|listed| listed.items("files")).unwrap_or_default(),
         selected,
         is_deployed,
     };
     let drawn = drawing(&shown, &definition["definition"]).await?;
     let tabs = TABS.into_iter().filter(|(name, _)| *name != "children" || shown.history.has_children());
+    let tabs = tabs.filter(|(name, _)| *name != "files" || has_files || tab == "files");
     let base = super::jobs::address(&visit, &job).with("task", visit.query("task"));
     let content = html! {
         (heading(&shown))
@@ -93,6 +102,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
                 (parts::tabs("Views of the job", tabs.map(|(name, label)| (label, base.clone().with("tab", name), name == tab))))
                 @match (tab, &output) {
                     (_, Some(output)) => (logs::logs(&shown, output)),
+                    ("files", _) => (files::files(&shown, &listed)),
                     ("data", _) => (data(&shown)),
                     ("events", _) => (events::events(&shown)),
                     ("children", _) => (events::children(&shown)),

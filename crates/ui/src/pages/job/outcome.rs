@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use serde_json::Value;
 
-use super::Shown;
+use super::{Shown, files};
 use crate::action::{Action, Look, Reversal, Then};
 use crate::address::Address;
 use crate::fields::{Fields, milliseconds};
@@ -151,6 +151,7 @@ fn failure(shown: &Shown<'_>) -> Markup {
     let failures = runs.iter().filter(|run| !run.error().is_null()).count();
     let reason = html! {
         @if let Some(detail) = error["detail"].as_str() { p { (text::message(&text::short(detail, 600))) } }
+        @if let Some(task) = task { (files::of_failure(shown, task)) }
         p.quiet {
             "Failed " (time::relative(job.time("endedAt"), visit.now_ms()))
             @if failures > 1 { ", after " (failures) " attempts" }

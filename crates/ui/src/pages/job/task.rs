@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::history::Run;
 use super::outcome::{from_label, restart_point, retry, words};
-use super::{Shown, logs};
+use super::{Shown, files, logs};
 use crate::action::Look;
 use crate::fields::Fields;
 use crate::pages::jobs::duration_ms;
@@ -42,6 +42,8 @@ pub(super) fn details(shown: &Shown<'_>) -> Markup {
                 }
             }
             @if has_run { (values(shown, task, chosen)) } @else { p.quiet { "This task has not run." } }
+            // The notice at the top has the screenshot of the task that failed the job.
+            @if chosen.is_none() && shown.job.text("/error/instance") != pointer { (files::of_failure(shown, task)) }
             @if let Some(run) = chosen.map(|(_, run)| run).or(runs.last().copied()) { (logs::of_record(run.record)) }
             @if runs.len() > 1 { (all_runs(shown, &runs)) }
         }

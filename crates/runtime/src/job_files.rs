@@ -1,0 +1,186 @@
+//! The content of jobs' files on this node's disk: `files/JOB/SHA256` in the data directory. The journal has their names.
+//! `index` decides about limits and retention, and `keeper` stores the files of an effect.
+//!
+//! Invariants: a file has its final name only when all of it is on the disk. Limits refuse new files, and never delete
+//! stored ones. Methods that use the disk may block.
+
+mod disk;
+mod index;
+mod keeper;
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use fleet_core::limits::JOB_FILE_PART_BYTES_MAX;
+use fleet_core::{Digest, Error, ErrorKind, JobId, Timestamp};
+use metrics::gauge;
+
+pub use index::FileLimits;
+use index::{Index, Stored};
+pub use keeper::{FileKeeper, Replicas};
+
+/// The directory of all files, in the data directory.
+const DIRECTORY: &str = "files";
+
+/// A file to store. Cheap to clone.
+#[derive(Clone)]
+pub struct NewFile {
+    /// Its job.
+    pub job: JobId,
+    /// The SHA-256 that its content must have.
+    pub digest: Digest,
+    /// How long the workflow wants to keep it, milliseconds.
+    pub keep_ms: Option<u64>,
+    /// Its content.
+    pub content: Arc<Vec<u8>>,
+}
+
+/// The files on one node. A cheap handle.
+#[derive(Clone)]
+pub struct JobFiles(Arc<Shared>);
+
+struct Shared {
+    directory: PathBuf,
+    /// Measures the free space of the disk.
+    free_bytes: Box<dyn Fn() -> Option<u64> + Send + Sync>,
+    /// Held during each change of the disk, so that two files cannot both take the last room. Lock it before `index`.
+    changing: Mutex<()>,
+    index: Mutex<Index>,
+}
+
+impl JobFiles {
+    /// The files in `data_dir`. Deletes the remains of interrupted writes.
+    ///
+    /// # Errors
+    /// If the directory cannot be created or read.
+    pub fn open(
+        data_dir: &Path,
+        limits: FileLimits,
+        free_bytes: impl Fn() -> Option<u64> + Send + Sync + 'static,
+    ) -> io::Result<Self> {
+        let (directory, mut index) = (data_dir.join(DIRECTORY), Index::new(limits));
+        for (job, digest, stored) in disk::scan(&directory)? {
+            index.insert(job, digest, stored);
+        }
+        let shared =
+            Shared { directory, free_bytes: Box::new(free_bytes), changing: Mutex::new(()), index: index.into() };
+        let files = Self(Arc::new(shared));
+        files.report();
+        Ok(files)
+    }
+
+    /// Stores `file` durably. If its job has the same content already, the retention begins again.
+    ///
+    /// # Errors
+    /// `ResourceExhausted` at a limit, `InvalidInput` if the content has another checksum, `Internal` if the disk fails.
+    pub fn put(&self, file: &NewFile, now: Timestamp) -> Result<(), Error> {
+        let NewFile { job, digest, keep_ms, ref content } = *file;
+        if Digest::of(content) != digest {
+            return Err(Error::new(ErrorKind::InvalidInput, "the content does not match its checksum"));
+        }
+        let (_changing, size) = (self.changing(), content.len() as u64);
+        let admit = || {
+            let free_bytes = (self.0.free_bytes)();
+            self.index().admit(job, digest, size, free_bytes)
+        };
+        if admit().is_err() {
+            self.delete(|index| index.expired(now));
+            admit()?;
+        }
+        // The name of the file depends on its retention, and a job has one name for each content.
+        let keep_ms = self.index().get(job, digest).map_or(keep_ms, |earlier| earlier.keep_ms);
+        let stored = Stored { size, at: now, keep_ms };
+        disk::write(&self.path(job, digest, stored), content, now)
+            .map_err(|source| Error::new(ErrorKind::Internal, "write to the disk").with_source(source))?;
+        self.index().insert(job, digest, stored);
+        self.report();
+        Ok(())
+    }
+
+    /// The `digests` whose content one of `jobs` has here. It does not use the disk.
+    pub fn find(&self, jobs: &[JobId], digests: &[Digest], now: Timestamp) -> Vec<Digest> {
+        let index = self.index();
+        digests.iter().copied().filter(|digest| index.find(jobs, *digest, now).is_some()).collect()
+    }
+
+    /// The part from `offset` of a file of one of `jobs`. `None` if this node does not have the file. A read of the first
+    /// part verifies all parts and deletes a damaged file, so that readers use another copy.
+    ///
+    /// # Errors
+    /// `Internal` if the disk fails.
+    pub fn read(&self, jobs: &[JobId], digest: Digest, offset: u64, now: Timestamp) -> Result<Option<Vec<u8>>, Error> {
+        let Some((job, stored)) = self.index().find(jobs, digest, now) else { return Ok(None) };
+        let length = if offset == 0 { stored.size } else { JOB_FILE_PART_BYTES_MAX as u64 };
+        match disk::read(&self.path(job, digest, stored), offset.min(stored.size), length) {
+            Ok(mut content) if offset > 0 || Digest::of(&content) == digest => {
+                content.truncate(JOB_FILE_PART_BYTES_MAX);
+                Ok(Some(content))
+            }
+            Err(source) if source.kind() != io::ErrorKind::NotFound => {
+                Err(Error::new(ErrorKind::Internal, "read a job's file from the disk").with_source(source))
+            }
+            Ok(_) | Err(_) => {
+                tracing::warn!(%job, %digest, "a file of a job is damaged or missing on this node");
+                let _changing = self.changing();
+                // The job may have stored it again in the meantime.
+                self.delete(|index| {
+                    (index.get(job, digest) == Some(stored)).then_some((job, digest)).into_iter().collect()
+                });
+                Ok(None)
+            }
+        }
+    }
+
+    /// The jobs that have files here.
+    pub fn jobs(&self) -> Vec<JobId> {
+        self.index().jobs()
+    }
+
+    /// Deletes the files whose retention has ended, and all files of `deleted_jobs`.
+    pub fn sweep(&self, now: Timestamp, deleted_jobs: &[JobId]) {
+        let _changing = self.changing();
+        self.delete(|index| index.expired(now));
+        self.delete(|index| deleted_jobs.iter().flat_map(|job| index.files_of(*job)).collect());
+    }
+
+    /// Deletes the selected files. The caller holds `changing`.
+    fn delete(&self, select: impl FnOnce(&Index) -> Vec<(JobId, Digest)>) {
+        let selected = select(&self.index());
+        for (job, digest) in selected {
+            let Some(stored) = self.index().get(job, digest) else { continue };
+            match disk::remove(&self.path(job, digest, stored)) {
+                Ok(()) => self.index().remove(job, digest),
+                Err(error) => tracing::warn!(%job, %digest, %error, "a file of a job was not deleted"),
+            }
+        }
+        self.report();
+    }
+
+    fn report(&self) {
+        let (count, bytes) = self.index().totals();
+        gauge!("fleet_job_files").set(count as f64);
+        gauge!("fleet_job_files_bytes").set(bytes as f64);
+    }
+
+    fn path(&self, job: JobId, digest: Digest, stored: Stored) -> PathBuf {
+        disk::path(&self.0.directory, job, digest, stored.keep_ms)
+    }
+
+    fn changing(&self) -> MutexGuard<'_, ()> {
+        self.0.changing.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn index(&self) -> MutexGuard<'_, Index> {
+        self.0.index.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Runs `work`, which uses the disk, on a thread that may block.
+///
+/// # Errors
+/// Those of `work`; `Internal` if it panics.
+pub async fn on_disk<T: Send + 'static>(work: impl FnOnce() -> Result<T, Error> + Send + 'static) -> Result<T, Error> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|source| Error::new(ErrorKind::Internal, "use the files of jobs").with_source(source))?
+}

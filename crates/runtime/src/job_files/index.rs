@@ -1,0 +1,136 @@
+//! The files that a node stores: whether one more fits, and when each expires. Pure.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fleet_core::limits::{
+    JOB_FILES_BYTES_DEFAULT, JOB_FILES_DEFAULT, JOB_FILES_KEEP_DEFAULT, NODE_FILES_BYTES_DEFAULT, STORE_RESERVE_BYTES,
+};
+use fleet_core::{Digest, Error, ErrorKind, JobId, Timestamp};
+
+/// The unit of disk space. A small file needs a whole block.
+const BLOCK_BYTES: u64 = 4096;
+
+/// A node's settings for the files of jobs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FileLimits {
+    /// Most files of one job.
+    pub job_count: u64,
+    /// Most bytes of one job.
+    pub job_bytes: u64,
+    /// Most disk space for all jobs, bytes.
+    pub node_bytes: u64,
+    /// Longest retention.
+    pub keep: Duration,
+    /// Disk space that must stay free, bytes.
+    pub reserve_bytes: u64,
+}
+
+impl Default for FileLimits {
+    fn default() -> Self {
+        Self {
+            job_count: JOB_FILES_DEFAULT,
+            job_bytes: JOB_FILES_BYTES_DEFAULT,
+            node_bytes: NODE_FILES_BYTES_DEFAULT,
+            keep: JOB_FILES_KEEP_DEFAULT,
+            reserve_bytes: STORE_RESERVE_BYTES,
+        }
+    }
+}
+
+/// A stored file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Stored {
+    pub(super) size: u64,
+    /// When it was last stored.
+    pub(super) at: Timestamp,
+    /// How long the workflow wants to keep it, milliseconds.
+    pub(super) keep_ms: Option<u64>,
+}
+
+/// All stored files.
+pub(super) struct Index {
+    limits: FileLimits,
+    files: BTreeMap<(JobId, Digest), Stored>,
+    /// Their disk space.
+    bytes: u64,
+}
+
+impl Index {
+    pub(super) fn new(limits: FileLimits) -> Self {
+        Self { limits, files: BTreeMap::new(), bytes: 0 }
+    }
+
+    /// Whether `job` may store a content of `size` bytes. Content that the job has already counts once.
+    pub(super) fn admit(&self, job: JobId, digest: Digest, size: u64, free_bytes: Option<u64>) -> Result<(), Error> {
+        let FileLimits { job_count, job_bytes, node_bytes, reserve_bytes, .. } = self.limits;
+        let is_new = self.get(job, digest).is_none();
+        let (count, bytes) =
+            self.of_job(job).fold((1, size), |(count, bytes), (_, file)| (count + 1, bytes + file.size));
+        let (reason, setting) = if is_new && count > job_count {
+            (format!("a job may store at most {job_count} files"), "raise `files.job-count`")
+        } else if is_new && bytes > job_bytes {
+            (format!("the files of a job may have at most {job_bytes} bytes"), "raise `files.job-bytes`")
+        } else if is_new && self.bytes + space(size) > node_bytes {
+            (format!("the files of all jobs may have at most {node_bytes} bytes"), "raise `files.node-bytes`")
+        } else if free_bytes.is_some_and(|free| free.saturating_sub(space(size)) < reserve_bytes) {
+            (format!("{reserve_bytes} bytes of the disk must stay free"), "free space, or lower `store.reserve-bytes`")
+        } else {
+            return Ok(());
+        };
+        Err(Error::new(ErrorKind::ResourceExhausted, format!("{reason}; {setting} in the node's fleetd.yaml")))
+    }
+
+    pub(super) fn insert(&mut self, job: JobId, digest: Digest, stored: Stored) {
+        self.remove(job, digest);
+        self.files.insert((job, digest), stored);
+        self.bytes += space(stored.size);
+    }
+
+    pub(super) fn remove(&mut self, job: JobId, digest: Digest) {
+        self.bytes -= self.files.remove(&(job, digest)).map_or(0, |stored| space(stored.size));
+    }
+
+    pub(super) fn get(&self, job: JobId, digest: Digest) -> Option<Stored> {
+        self.files.get(&(job, digest)).copied()
+    }
+
+    /// The first of `jobs` that has the content and still keeps it.
+    pub(super) fn find(&self, jobs: &[JobId], digest: Digest, now: Timestamp) -> Option<(JobId, Stored)> {
+        let mut found = jobs.iter().filter_map(|job| Some((*job, self.get(*job, digest)?)));
+        found.find(|(_, stored)| !self.is_expired(stored, now))
+    }
+
+    pub(super) fn expired(&self, now: Timestamp) -> Vec<(JobId, Digest)> {
+        self.files.iter().filter(|(_, stored)| self.is_expired(stored, now)).map(|(key, _)| *key).collect()
+    }
+
+    pub(super) fn files_of(&self, job: JobId) -> impl Iterator<Item = (JobId, Digest)> {
+        self.of_job(job).map(|(key, _)| *key)
+    }
+
+    pub(super) fn jobs(&self) -> Vec<JobId> {
+        let mut jobs: Vec<JobId> = self.files.keys().map(|(job, _)| *job).collect();
+        jobs.dedup();
+        jobs
+    }
+
+    /// The number of files, and their disk space.
+    pub(super) fn totals(&self) -> (usize, u64) {
+        (self.files.len(), self.bytes)
+    }
+
+    fn of_job(&self, job: JobId) -> impl Iterator<Item = (&(JobId, Digest), &Stored)> {
+        self.files.range((job, Digest([0; 32]))..=(job, Digest([u8::MAX; 32])))
+    }
+
+    fn is_expired(&self, stored: &Stored, now: Timestamp) -> bool {
+        let wanted = stored.keep_ms.map_or(Duration::MAX, Duration::from_millis);
+        now.saturating_since(stored.at) >= wanted.min(self.limits.keep)
+    }
+}
+
+/// The disk space of a file with `size` bytes.
+fn space(size: u64) -> u64 {
+    size.max(1).next_multiple_of(BLOCK_BYTES)
+}
