@@ -10,7 +10,7 @@ use clap_complete::Shell;
 use fleet_toolkit::{Call, Description, Failure, FailureKind, File};
 use serde_json::{Map, Value, json};
 
-use crate::{Offer, SERVERS};
+use crate::{Offer, SERVERS, http};
 
 const AFTER_HELP: &str = "\
 Examples:
@@ -64,6 +64,8 @@ enum Command {
         #[arg(value_parser = server_parser())]
         server: &'static Offer,
     },
+    /// Serve sessions over HTTP to clients that have the key, until Ctrl-C
+    Http(http::Options),
     /// Print a completion script for a shell
     Completion {
         /// The shell
@@ -102,6 +104,7 @@ fn execute(command: Command) -> Result<(), Failure> {
             fleet_toolkit::stdio::serve(server.name, (server.start)().as_mut(), io::stdin().lock(), io::stdout())
                 .map_err(|error| Failure::io("exchange messages with the client", &error))
         }
+        Command::Http(options) => http::serve(&options),
         Command::Completion { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut Cli::command(), "fleet-tools", &mut script);

@@ -5,11 +5,16 @@
 
 mod browser;
 mod cli;
+mod desktop;
+mod http;
 mod platform;
 
 use fleet_toolkit::Server;
 
 pub use cli::run;
+
+/// The variable with the key of the HTTP server. Programs that tools start do not inherit it.
+const KEY_VARIABLE: &str = "FLEET_TOOLS_KEY";
 
 /// A server that this program offers.
 struct Offer {
@@ -30,6 +35,12 @@ const SERVERS: &[Offer] = &[
         summary: "Web pages in Chromium, Chrome or Edge",
         start: browser::server,
         obstacle: browser::obstacle,
+    },
+    Offer {
+        name: "desktop",
+        summary: "Clipboard and notifications",
+        start: desktop::server,
+        obstacle: platform::desktop::obstacle,
     },
     Offer {
         name: "files",

@@ -1,9 +1,53 @@
-//! The code that differs between operating systems.
+//! The code that differs between operating systems. Most of it uses `cfg!`, so every build checks all variants.
 
-use std::path::PathBuf;
+pub(crate) mod browser;
+pub(crate) mod desktop;
+
+use std::io;
+use std::path::{Path, PathBuf};
 
 /// The first file with this name in the folders of `PATH`.
 pub(crate) fn find_program(name: &str) -> Option<PathBuf> {
     let name = format!("{name}{}", std::env::consts::EXE_SUFFIX);
     std::env::split_paths(&std::env::var_os("PATH")?).map(|folder| folder.join(&name)).find(|path| path.is_file())
+}
+
+/// Whether `path` belongs to root.
+#[cfg(unix)]
+pub(crate) fn is_owned_by_root(path: &Path) -> bool {
+    path.metadata().is_ok_and(|metadata| std::os::unix::fs::MetadataExt::uid(&metadata) == 0)
+}
+
+/// Whether `path` belongs to root.
+#[cfg(windows)]
+pub(crate) fn is_owned_by_root(_: &Path) -> bool {
+    false
+}
+
+/// Listens for Ctrl-C and the system's request to stop. The result completes at the first of them.
+#[cfg(unix)]
+pub(crate) fn stop_request() -> io::Result<impl Future<Output = Option<()>>> {
+    use tokio::signal::unix::{SignalKind, signal};
+    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    Ok(async move {
+        tokio::select! { got = interrupt.recv() => got, got = terminate.recv() => got }
+    })
+}
+
+/// Listens for Ctrl-C and the closing of the console. The result completes at the first of them.
+#[cfg(windows)]
+pub(crate) fn stop_request() -> io::Result<impl Future<Output = Option<()>>> {
+    use tokio::signal::windows::{ctrl_c, ctrl_close};
+    let (mut interrupt, mut close) = (ctrl_c()?, ctrl_close()?);
+    Ok(async move {
+        tokio::select! { got = interrupt.recv() => got, got = close.recv() => got }
+    })
+}
+
+/// A temporary folder that other users cannot read.
+pub(crate) fn private_folder(prefix: &str) -> io::Result<tempfile::TempDir> {
+    let mut builder = tempfile::Builder::new();
+    #[cfg(unix)]
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+    builder.prefix(prefix).tempdir()
 }

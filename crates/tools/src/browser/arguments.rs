@@ -1,13 +1,45 @@
 //! The arguments of the browser tools. The comment of a field is its help in forms.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
+use fleet_toolkit::Failure;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+const TIMEOUT_SECONDS_DEFAULT: f64 = 30.0;
+const TIMEOUT_SECONDS_MAX: f64 = 3_600.0;
+
+/// Arguments with a time limit.
+pub(super) trait Timed {
+    fn timeout_seconds(&self) -> Option<f64>;
+
+    fn limit(&self) -> Result<Duration, Failure> {
+        match self.timeout_seconds().unwrap_or(TIMEOUT_SECONDS_DEFAULT) {
+            seconds @ 0.0..=TIMEOUT_SECONDS_MAX => Ok(Duration::from_secs_f64(seconds)),
+            _ => Err(Failure::invalid(format!("`timeoutSeconds` must be between 0 and {TIMEOUT_SECONDS_MAX}"))),
+        }
+    }
+}
+
+macro_rules! timed {
+    ($($arguments:ty),+ => |$own:ident| $seconds:expr) => {
+        $(impl Timed for $arguments {
+            fn timeout_seconds(&self) -> Option<f64> {
+                let $own = self;
+                $seconds
+            }
+        })+
+    };
+}
+
+timed!(Open, Limit, Tab, Evaluate => |own| own.timeout_seconds);
+timed!(Click, Hover, Type, Press, Select, Check, Upload => |own| own.target.timeout_seconds);
+timed!(Wait, Read, Table, Screenshot, Download => |own| own.target.timeout_seconds);
+
 /// The arguments that choose an element, and the time to wait for it.
-#[derive(Clone, Default, Deserialize, JsonSchema)]
+#[derive(Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Target {
     /// The element as one text: CSS, `text=Save`, `label=Email`, `role=button[name="Save"]`, `xpath=...` or `//...`.
@@ -106,7 +138,7 @@ pub(super) struct Click {
     pub(super) wait_until: Option<Readiness>,
 }
 
-#[derive(Clone, Copy, Default, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Button {
     #[default]
@@ -230,7 +262,7 @@ pub(super) struct Read {
     pub(super) limit: Option<u32>,
 }
 
-#[derive(Clone, Copy, Default, Deserialize, serde::Serialize, JsonSchema)]
+#[derive(Clone, Copy, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Property {
     #[default]

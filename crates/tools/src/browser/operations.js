@@ -1,0 +1,243 @@
+// The operations that tools run in a page. `find` chooses an element, and later operations use it.
+
+/** A longer result cannot be returned, so the page does not send it. */
+const CHARACTERS_MAX = 2 ** 20;
+/** Fields that take a value and not a sequence of keys. */
+const PICKERS = ["color", "date", "datetime-local", "month", "range", "time", "week"];
+const TEXT_FIELD = "textarea, input:not([type=checkbox], [type=radio], [type=file], [type=image], " + BUTTON_INPUT + ")";
+const CHECKABLE = "input:is([type=checkbox], [type=radio]), [aria-checked]";
+
+const problem = (kind, state) => new Problem(kind, `${globalThis.chosenAs} ${state}`);
+const isEnabled = (element) => !is(element, ":disabled") && !element.closest("[aria-disabled=true]");
+const isChecked = (element) => (is(element, "input") ? element.checked : attribute(element, "aria-checked") === "true");
+const brief = (element) => `<${element.localName}${attribute(element, "id") ? ` id="${attribute(element, "id")}"` : ""}>`;
+
+/** For each need: its test, and the problem of an element that fails it. */
+const NEEDS = {
+  visible: [isVisible, "waiting", "is not visible"],
+  enabled: [isEnabled, "waiting", "is disabled"],
+  writable: [(element) => !element.readOnly, "waiting", "is read-only"],
+  frame: [(element) => is(element, "iframe, frame"), "invalid", "is not a frame"],
+  field: [(element) => is(element, TEXT_FIELD) || element.isContentEditable, "invalid", "is not a text field"],
+  select: [(element) => is(element, "select"), "invalid", "is not a `select` element; click it and then its option"],
+  checkable: [(element) => is(element, CHECKABLE), "invalid", "is not a checkbox or radio button"],
+};
+
+function chosen() {
+  if (!globalThis.chosen?.isConnected) throw new Problem("waiting", "the element is still changing");
+  return globalThis.chosen;
+}
+
+function notifyChange(element) {
+  for (const name of ["input", "change"]) element.dispatchEvent(new Event(name, { bubbles: true, composed: true }));
+}
+
+function propertyOf(element, { property, attribute: name }) {
+  if (name) return attribute(element, name);
+  const readers = {
+    text: () => (is(element, TEXT_FIELD) ? element.value : textOf(element).trim()),
+    value: () => element.value ?? null,
+    html: () => element.innerHTML,
+    outerHtml: () => element.outerHTML,
+    checked: () => isChecked(element),
+    visible: () => isVisible(element),
+  };
+  return readers[property]();
+}
+
+function part(value, { offset, limit }) {
+  if (typeof value !== "string") return value;
+  const [start, length] = [offset ?? 0, Math.min(limit ?? Infinity, CHARACTERS_MAX)];
+  // A character has up to two units.
+  return Array.from(value.slice(0, 2 * (start + length))).slice(start, start + length).join("");
+}
+
+/** The element that receives the mouse. Pages often hide a checkbox and style its label. */
+function surfaceOf(element) {
+  const { width, left, right } = element.getBoundingClientRect();
+  const isUsable = isVisible(element) && width > 2 && right > -scrollX && left < document.documentElement.scrollWidth;
+  return (!isUsable && [...(element.labels ?? [])].find(isVisible)) || element;
+}
+
+/** The middle of the part of the element that is in the viewport. A link may have a box on each of several lines. */
+function middleOf(element) {
+  const box = [...element.getClientRects()].find((one) => one.width && one.height) ?? element.getBoundingClientRect();
+  const middle = (start, end, size) => (Math.max(start, 0) + Math.min(end, size)) / 2;
+  return [middle(box.left, box.right, innerWidth), middle(box.top, box.bottom, innerHeight)];
+}
+
+function rowsOf(table) {
+  const cell = (element) => ({
+    text: normalized(textOf(element)),
+    rows: element.rowSpan ?? 1,
+    columns: element.colSpan ?? 1,
+    isHeader: is(element, "th, [role=columnheader]"),
+  });
+  const rows = [...(table.rows ?? table.querySelectorAll("[role=row]"))].filter((row) => row.checkVisibility() && row.parentElement !== table.tFoot);
+  return rows.map((row) => {
+    const cells = [...(row.cells ?? row.querySelectorAll("[role$=cell], [role$=header]"))];
+    return { isHead: row.parentElement === table.tHead, cells: cells.filter((one) => one.checkVisibility()).map(cell) };
+  });
+}
+
+const OPERATIONS = {
+  find({ selector, needs }) {
+    const found = findBest(selector);
+    if (!found) throw new Problem("missing", `no element matches ${selector.description}`);
+    // For these needs, a label stands for its field.
+    const element = (needs.includes("control") && !is(found, "input, select, textarea") && found.closest("label")?.control) || found;
+    Object.assign(globalThis, { chosen: element, chosenAs: selector.description });
+    for (const [test, kind, state] of needs.map((need) => NEEDS[need]).filter(Boolean)) {
+      if (!test(element)) throw problem(kind, state);
+    }
+  },
+
+  absent({ selector, mayBeHidden }) {
+    if (findAll(selector).some((element) => !mayBeHidden || isVisible(element))) {
+      throw new Problem("waiting", `${selector.description} is still ${mayBeHidden ? "visible" : "present"}`);
+    }
+  },
+
+  /** Scrolls to the element if necessary, and returns a point on it. */
+  aim({ isNested }) {
+    const element = surfaceOf(chosen());
+    if (!isVisible(element)) throw problem("waiting", "is not visible");
+    if (isNested || !element.contains(element.getRootNode().elementFromPoint(...middleOf(element)))) {
+      element.scrollIntoView({ block: "center", inline: "center", behavior: "instant" });
+    }
+    return middleOf(element);
+  },
+
+  /** Checks that the mouse is over the element, and returns the point again. */
+  hit() {
+    const element = surfaceOf(chosen());
+    // In quirks mode, a bare `:hover` matches only links.
+    if (is(element, ":is(:hover)")) return middleOf(element);
+    const cover = document.elementFromPoint(...middleOf(element));
+    throw problem("waiting", `is covered by ${cover && !element.contains(cover) ? brief(cover) : "another element"}`);
+  },
+
+  /** The origin and scale of the content of a frame. */
+  origin() {
+    const frame = chosen();
+    const [box, style] = [frame.getBoundingClientRect(), getComputedStyle(frame)];
+    const scale = box.width / frame.offsetWidth || 1;
+    const [left, top] = [frame.clientLeft + parseFloat(style.paddingLeft), frame.clientTop + parseFloat(style.paddingTop)];
+    return [box.left + left * scale, box.top + top * scale, scale];
+  },
+
+  corners() {
+    chosen().scrollIntoView({ block: "nearest", inline: "nearest", behavior: "instant" });
+    const { left, top, right, bottom } = chosen().getBoundingClientRect();
+    return [[left, top], [right, bottom]];
+  },
+
+  focus() {
+    const element = chosen();
+    element.focus();
+    if (!element.getRootNode().activeElement?.contains(element) || (element !== document.body && document.activeElement === document.body && !element.isContentEditable)) {
+      throw problem("waiting", "does not take the focus");
+    }
+  },
+
+  /** Prepares a field for `value`. Returns `done` if it has the value, `end` if the cursor must move, otherwise `ready`. */
+  prepare({ value, clear }) {
+    const field = chosen();
+    OPERATIONS.focus();
+    const isPicker = is(field, "input") && PICKERS.includes(field.type);
+    // The browser would drop or cut such a value silently. The messages omit the value, which may be a password.
+    if (isPicker || field.type === "number") {
+      const trial = Object.assign(field.cloneNode(), { value });
+      if (trial.value !== value.toLowerCase() && trial.value !== value) throw problem("invalid", `does not accept this value: its type is \`${field.type}\``);
+    } else if (field.maxLength >= 0 && value.length + (clear ? 0 : field.value.length) > field.maxLength) {
+      throw problem("invalid", `accepts at most ${field.maxLength} characters`);
+    }
+    if (isPicker) {
+      field.value = value;
+      notifyChange(field);
+      return "done";
+    }
+    if (!is(field, TEXT_FIELD)) {
+      getSelection().selectAllChildren(field);
+      if (!clear) getSelection().collapseToEnd();
+    } else if (clear) {
+      field.select();
+    } else if (field.selectionStart === null) {
+      return "end";
+    } else {
+      field.setSelectionRange(field.value.length, field.value.length);
+    }
+    return "ready";
+  },
+
+  select({ values, position }) {
+    const list = chosen();
+    const options = [...list.options];
+    const byText = (value) => options.find((option) => fits({ whole: value }, option.label)) ?? options.find((option) => fits({ part: value }, option.label, true));
+    const wanted = position === null ? values.map((value) => options.find((option) => option.value === value) ?? byText(value)) : [options[position]];
+    if (wanted.length > 1 && !list.multiple) throw problem("invalid", "allows only one option");
+    if (wanted.includes(undefined)) {
+      const known = options.slice(0, 20).map((option) => JSON.stringify(option.label.slice(0, 50))).join(", ");
+      throw problem("missing", `has no option ${JSON.stringify(position ?? values[wanted.indexOf(undefined)])} among ${known || "none"}`);
+    }
+    if (!wanted.every(isEnabled)) throw problem("waiting", "has the option, but it is disabled");
+    for (const option of options) option.selected = wanted.includes(option);
+    notifyChange(list);
+    return wanted.map((option) => option.value);
+  },
+
+  /** Whether a click is necessary to reach the state. */
+  differs({ checked }) {
+    if (!checked && isChecked(chosen()) && chosen().type === "radio") throw problem("invalid", "is a radio button; check another one instead");
+    return isChecked(chosen()) !== checked;
+  },
+
+  /** For a file field, whether it allows several files; otherwise null. */
+  fileField: () => (is(chosen(), "input[type=file]") ? chosen().multiple : null),
+
+  read: (options) => part(propertyOf(chosen(), options), options),
+
+  readPage(options) {
+    const isSource = ["html", "outerHtml"].includes(options.property);
+    const element = (!isSource && document.body) || document.documentElement;
+    return part(propertyOf(element, isSource ? { ...options, property: "outerHtml" } : options), options);
+  },
+
+  readAll(options) {
+    const [all, start] = [findAll(options.selector), options.offset ?? 0];
+    const values = all.slice(start, start + (options.limit ?? Infinity)).map((element) => part(propertyOf(element, options), {}));
+    return { values, count: all.length };
+  },
+
+  table() {
+    const css = "table, [role=table], [role=grid], [role=treegrid]";
+    const table = is(chosen(), css) ? chosen() : (chosen().querySelector(css) ?? chosen().closest(css));
+    if (!table) throw problem("missing", "has no table");
+    if (table.closest("[aria-busy=true]")) throw problem("waiting", "is busy");
+    return rowsOf(table);
+  },
+
+  /** Whether the link to the next page of a table is usable. Many sites mark it only with a class. */
+  hasNext({ selector }) {
+    const next = findBest(selector);
+    return Boolean(next) && isVisible(next) && isEnabled(next) && ![next, next.parentElement].some((one) => is(one, ".disabled"));
+  },
+
+  frames: () =>
+    byCss(document, "iframe, frame").map((frame, position) => {
+      const key = ["id", "name"].find((name) => attribute(frame, name));
+      const selector = key ? `${frame.localName}[${key}="${CSS.escape(attribute(frame, key))}"]` : `iframe, frame >> nth=${position}`;
+      return { selector, name: frame.name, url: frame.src, visible: isVisible(frame) };
+    }),
+
+  status: () => performance.getEntriesByType("navigation")[0]?.responseStatus || null,
+};
+
+function run(name, options) {
+  try {
+    return { value: OPERATIONS[name](options) };
+  } catch (error) {
+    if (error instanceof Problem) return error;
+    throw error;
+  }
+}
