@@ -66,10 +66,7 @@ fn recover(page: &Page, tab: &Target, message: &mut String) -> bool {
     if is_navigating {
         page.connection.send(Command::new(&tab.session, "Page.stopLoading", json!({})));
     }
-    let hangs = |session: &str, limit| {
-        let probe = page.within(limit).command(session, "Runtime.evaluate", json!({"expression": "0"}));
-        matches!(probe, Err(Problem::Final(_)))
-    };
+    let hangs = |session: &str, limit| matches!(page.within(limit).probe(session), Err(Problem::Final(_)));
     let Some(stuck) = sessions.iter().find(|session| hangs(session, Duration::ZERO)) else { return true };
     page.connection.send(Command::new(stuck, "Runtime.terminateExecution", json!({})));
     // A timer may start the script again just after the first probe.

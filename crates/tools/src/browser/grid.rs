@@ -27,6 +27,12 @@ struct Cell {
     is_header: bool,
 }
 
+impl Cell {
+    fn height(&self) -> usize {
+        if self.rows == 0 { usize::MAX } else { self.rows }
+    }
+}
+
 /// A table in which every row has a text for every column.
 #[derive(PartialEq)]
 pub(super) struct Grid {
@@ -38,21 +44,25 @@ pub(super) struct Grid {
 impl Grid {
     pub(super) fn new(mut rows: Vec<Row>, has_header: bool) -> Result<Self, Failure> {
         rows.retain(|row| !row.cells.is_empty());
+        let has_notices = rows.iter().any(|row| row.cells.len() > 1);
+        // The number of rows into which cells from above still reach.
+        let mut covered: usize = 0;
+        // One cell across the table is a title or a notice such as "Loading", not data.
+        rows.retain(|row| {
+            let is_notice = has_notices && covered == 0 && matches!(&row.cells[..], [only] if only.columns > 1);
+            let spans = row.cells.iter().map(|cell| cell.height() - 1);
+            covered = spans.chain([covered.saturating_sub(1)]).max().unwrap_or_default();
+            !is_notice
+        });
         let marked = match rows.iter().take_while(|row| row.is_head).count() {
             0 => rows.iter().take_while(|row| row.cells.iter().all(|cell| cell.is_header)).count(),
             head => head,
         };
         let header_length = if has_header { marked.max(1).min(rows.len()) } else { 0 };
-        // One cell across the table is a heading or a notice such as "Loading", not data.
-        let is_notice = |row: &Row| matches!(&row.cells[..], [only] if only.columns > 1);
         let mut texts = expand(&rows)?;
         let width = texts.iter().map(Vec::len).max().unwrap_or_default();
-        let body = texts.split_off(header_length).into_iter().zip(&rows[header_length..]);
-        let body = body.filter(|(_, row)| !(is_notice(row) && row.cells[0].columns >= width)).map(|(mut texts, _)| {
-            texts.resize(width, String::new());
-            texts
-        });
-        Ok(Self { rows: body.collect(), columns: names(&texts, width) })
+        texts.iter_mut().for_each(|row| row.resize(width, String::new()));
+        Ok(Self { rows: texts.split_off(header_length), columns: names(&texts, width) })
     }
 }
 
@@ -67,14 +77,8 @@ fn expand(rows: &[Row]) -> Result<Vec<Vec<String>>, Failure> {
             column += spans.iter().skip(column).take_while(|(_, left)| *left > 0).count();
             let end = column + cell.columns.clamp(1, COLUMNS_MAX);
             spans.resize(spans.len().max(end), ("", 0));
-            spans[column..end].fill((&cell.text, if cell.rows == 0 { usize::MAX } else { cell.rows }));
+            spans[column..end].fill((&cell.text, cell.height()));
             column = end;
-        }
-        // Notices often span more columns than the table has.
-        if let ([only], Some(width)) = (&row.cells[..], result.first().map(Vec::len))
-            && only.columns > width
-        {
-            spans.truncate(width);
         }
         bytes += spans.iter().map(|(text, _)| text.len() + size_of::<String>()).sum::<usize>();
         if spans.len() > COLUMNS_MAX || bytes > BYTES_MAX {

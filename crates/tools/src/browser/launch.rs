@@ -141,9 +141,10 @@ impl Process {
         let ready = connection
             .request(Command::to_browser("Browser.setDownloadBehavior", downloads), deadline)
             .and_then(|_| connection.request(Command::attach("", "page"), deadline))
-            .and_then(|_| connection.wait(deadline, |model| model.current().map(drop)));
+            .and_then(|_| connection.wait(deadline, |model| model.current().cloned()))
+            .and_then(|tab| tab.map(|tab| connection.request(Command::probe(&tab.session), deadline)).transpose());
         match ready {
-            Ok(Some(())) => Ok(connection),
+            Ok(Some(_)) => Ok(connection),
             _ if connection.is_closed() => Err("it has exited".to_owned()),
             _ => Err("it has not opened a page".to_owned()),
         }

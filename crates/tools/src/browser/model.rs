@@ -30,6 +30,12 @@ impl Command {
         Self::new("", method, parameters)
     }
 
+    /// Does nothing. Its response shows that the page has handled earlier commands. A new tab must respond before it
+    /// navigates: its process crashes if the commands of its setup arrive during a navigation.
+    pub(super) fn probe(session: &str) -> Self {
+        Self::new(session, "Runtime.evaluate", json!({"expression": "0"}))
+    }
+
     /// Asks for a session for every target of this kind. A new target waits until its session is set up.
     pub(super) fn attach(session: &str, kind: &str) -> Self {
         let parameters =

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::arguments::{Limit, Open, Readiness};
 use super::connection::Problem;
 use super::model::{Frame, Model, Navigation, Target, text};
-use super::page::{Page, Place};
+use super::page::{Page, Place, crashed};
 use super::{tabs, url};
 
 /// The time for the browser to begin a navigation that a page has requested. It ignores some requests silently.
@@ -37,7 +37,7 @@ pub(super) fn open(page: &Page, address: Option<&str>, wants_tab: bool, options:
     // Only a new document has a loader.
     let is_new = response.get("loaderId").is_some();
     let readiness = options.wait_until.unwrap_or_default();
-    page.until(LOADING, |model| {
+    until_loaded(page, |model| {
         let frame = model.frames.get(&tab.id)?;
         (!is_new || frame.committed_at > since && is_ready(frame, readiness)).then_some(())
     })?;
@@ -90,9 +90,17 @@ fn load(page: &Page, tab: &Target, method: &'static str, parameters: Value) -> R
     page.command(&tab.session, method, parameters)?;
     // An entry of the history may belong to any frame.
     let is_moved = |frame: &Frame| frame.tab == tab.id && frame.moved_at > since;
-    page.until(LOADING, |model| model.frames.values().any(is_moved).then_some(()))?;
+    until_loaded(page, |model| model.frames.values().any(is_moved).then_some(()))?;
     settle(page, &tab.id, since, Readiness::Load, |_, frame| is_moved(frame))?;
     Ok(json!({}))
+}
+
+/// Waits until `probe` returns a value. A crash of the page ends the wait.
+fn until_loaded<T>(page: &Page, mut probe: impl FnMut(&Model) -> Option<T>) -> Result<T, Failure> {
+    page.until(LOADING, |model| match model.current() {
+        Some(tab) if tab.has_crashed => Some(Err(crashed())),
+        _ => probe(model).map(Ok),
+    })?
 }
 
 /// The model's clock.
@@ -125,7 +133,7 @@ fn settle(
     let is_busy = |frame: &Frame| {
         frame.navigation == Navigation::Started || frame.committed_at > since && frame.stage < readiness
     };
-    let (is_new, unreachable) = page.until(LOADING, |model| {
+    let (is_new, unreachable) = until_loaded(page, |model| {
         let main = model.frames.get(tab).filter(|frame| frame.committed_at > since);
         let unreachable = main.and_then(|frame| frame.unreachable_url.clone());
         (!any(model, &is_busy)).then(|| (any(model, &|frame| frame.committed_at > since), unreachable))

@@ -64,6 +64,11 @@ impl<'a> Page<'a> {
         self.connection.request(Command::new(session, method, parameters), self.deadline + GRACE)
     }
 
+    /// See [`Command::probe`].
+    pub(super) fn probe(&self, session: &str) -> Result<(), Problem> {
+        self.connection.request(Command::probe(session), self.deadline + GRACE).map(drop)
+    }
+
     pub(super) fn browser_command(&self, method: &'static str, parameters: Value) -> Result<Value, Problem> {
         self.command("", method, parameters)
     }
@@ -91,11 +96,10 @@ impl<'a> Page<'a> {
     }
 
     pub(super) fn tab(&self) -> Result<Target, Failure> {
-        let lost = |cause| Failure::new(FailureKind::Lost, format!("{cause}; start again with `browser.open`"));
         match self.connection.model(|model| model.current().cloned()) {
-            Some(tab) if tab.has_crashed => Err(lost("the page has crashed")),
+            Some(tab) if tab.has_crashed => Err(crashed()),
             Some(tab) => Ok(tab),
-            None => Err(lost("all tabs are closed")),
+            None => Err(Failure::new(FailureKind::Lost, "all tabs are closed; start again with `browser.open`")),
         }
     }
 
@@ -168,6 +172,10 @@ impl<'a> Page<'a> {
             self.command(session, "Page.createIsolatedWorld", json!({"frameId": frame, "worldName": "fleet"}))?;
         Ok(Scope { session: session.to_owned(), frame: frame.to_owned(), context: world["executionContextId"].take() })
     }
+}
+
+pub(super) fn crashed() -> Failure {
+    Failure::new(FailureKind::Lost, "the page has crashed; start again with `browser.open`")
 }
 
 /// The first line of the exception in the response to a script.

@@ -47,9 +47,11 @@ pub(super) fn describe(page: &Page, tab: &Target) -> Result<Value, Problem> {
 /// Opens an empty tab.
 pub(super) fn create(page: &Page) -> Result<Target, Failure> {
     let id = text(&page.browser_command("Target.createTarget", json!({"url": "about:blank"}))?["targetId"]);
-    page.until("the new tab has not opened", |model| {
+    let tab = page.until("the new tab has not opened", |model| {
         model.frames.get(&id).filter(|frame| frame.stage >= Readiness::Load).and(model.target(&id)).cloned()
-    })
+    })?;
+    page.probe(&tab.session)?;
+    Ok(tab)
 }
 
 /// Makes `tab` the current one.

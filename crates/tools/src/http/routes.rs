@@ -72,6 +72,9 @@ async fn handle(State(service): State<Arc<Service>>, request: Request) -> Result
     let bytes = read(&head.headers, body).await?;
     let message: Value = serde_json::from_slice(&bytes)
         .map_err(|error| reject(StatusCode::BAD_REQUEST, format!("the message is not JSON: {error}")))?;
+    if !message.is_object() {
+        return Err(reject(StatusCode::BAD_REQUEST, "a message must be a JSON object"));
+    }
     let id = match id {
         _ if message["method"] == "initialize" && message.get("id").is_some() => {
             service.sessions.start(server).ok_or_else(|| {

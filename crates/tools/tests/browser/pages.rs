@@ -1,0 +1,196 @@
+//! Navigation, files, dialogs, frames and tabs.
+
+use serde_json::{Value, json};
+
+use super::Browser;
+
+const LOGIN: &str = "<title>Sign in</title><form method=post action=/login><label>User <input name=user></label>
+    <label>Password <input name=password type=password></label><button>Sign in</button></form>";
+
+#[test]
+fn login_keeps_its_cookie_until_the_browser_closes() {
+    let Some(mut browser) = Browser::start() else { return };
+    let account = json!({"url": browser.site.url("/account")});
+    assert_eq!(browser.show(LOGIN)["status"], 200);
+    browser.call("type", json!({"label": "User", "value": "ada"}));
+    browser.call("type", json!({"label": "Password", "value": "päss \"'<"}));
+    let result = browser.call("click", json!({"role": "button", "name": "Sign in"}));
+    assert_eq!(result, json!({"url": account["url"], "title": "Account"}));
+    assert_eq!(browser.call("back", json!({}))["title"], "Sign in");
+    assert_eq!(browser.call("forward", json!({}))["title"], "Account");
+    browser.fails("forward", json!({}), "runtime 404", "no next page");
+    browser.evaluate("document.title = 'changed'");
+    assert_eq!(browser.call("reload", json!({}))["title"], "Account");
+    browser.show(LOGIN);
+    browser.call("type", json!({"label": "User", "value": "bob", "press": "Enter"}));
+    assert_eq!(browser.call("read", json!({}))["value"], "Wrong: user=bob&password=");
+    browser.call("close", json!({}));
+    browser.fails("open", account, "authorization 403", "status 403");
+}
+
+#[test]
+fn actions_wait_for_slow_pages_and_only_for_them() {
+    let Some(mut browser) = Browser::start() else { return };
+    let image = browser.site.add_slow("");
+    let slow = browser.site.add_slow(&format!("<body onload=\"document.title = 'loaded'\"><img src={image}>"));
+    let links = format!(
+        "<title>links</title><a href={slow}>slow</a> <a href=#part>part</a> <a href=/empty>empty</a> <a href=javascript:void(0)>script</a>
+        <button onclick=\"history.pushState(0, '', '/pushed/7')\">push</button> <button onclick=\"setTimeout(() => location = '{slow}', 300)\">later</button>
+        <button onclick=\"document.body.append(Object.assign(document.createElement('iframe'), {{src: '/never'}}))\">banner</button>"
+    );
+    browser.show(&links);
+    for text in ["part", "empty", "script", "push", "banner", "part"] {
+        assert_eq!(browser.call("click", json!({"text": text}))["title"], "links", "{text}");
+    }
+    browser.call("wait", json!({"url": "/pushed/*#part", "waitUntil": "commit"}));
+    assert_eq!(browser.call("click", json!({"text": "slow"}))["title"], "loaded");
+    browser.show(&links);
+    browser.call("click", json!({"text": "later"}));
+    assert_eq!(browser.call("wait", json!({"url": "/slow/"}))["title"], "loaded");
+    assert_eq!(browser.call("open", json!({"url": slow, "waitUntil": "networkIdle"}))["title"], "loaded");
+    let endless = browser.site.add("<title>endless</title><img src=/never>");
+    assert_eq!(browser.call("open", json!({"url": endless, "waitUntil": "domContentLoaded"}))["title"], "endless");
+}
+
+#[test]
+fn downloads_reach_the_job_or_a_path() {
+    let Some(mut browser) = Browser::start() else { return };
+    let page = browser
+        .show("<a href=/report>Report</a> <a href=/report target=_blank>Popup</a> <a href=/broken.zip>Broken</a>");
+    let [moved, report] = ["/moved", "/report"].map(|path| browser.site.url(path));
+    browser.fails("download", json!({"url": moved}), "authorization 403", "status 403");
+    browser.evaluate("document.cookie = 'user=ada; path=/'");
+    let kept = browser.outcome("download", json!({"text": "Report"}));
+    assert_eq!(kept.files, [("M%C3%A4rz.csv".to_owned(), b"a;b\n1;2\n".to_vec())], "{}", kept.message);
+    let folder = browser.folder.path().to_owned();
+    let cases = [
+        (json!({"url": moved, "path": "in/"}), "in/notes.txt", "plain notes"),
+        (json!({"url": report, "path": "in"}), "in/März.csv", "a;b\n1;2\n"),
+        (json!({"text": "Popup", "path": "in/", "fileName": "../up.csv"}), "in/up.csv", "a;b\n1;2\n"),
+    ];
+    for (arguments, path, content) in cases {
+        let written = browser.outcome("download", arguments);
+        assert_eq!(written.value["path"], json!(folder.join(path)), "{}", written.message);
+        assert_eq!((&written.value["url"], written.files.len()), (&page["url"], 0));
+        assert_eq!(std::fs::read_to_string(folder.join(path)).expect("it exists"), content);
+    }
+    browser.call("click", json!({"text": "Report"}));
+    assert_eq!(browser.call("download", json!({}))["size"], 8);
+    browser.fails("download", json!({"text": "Broken", "path": "broken.zip"}), "communication 503", "interrupted");
+    assert!(!folder.join("broken.zip").exists());
+}
+
+#[test]
+fn uploads_reach_the_server() {
+    let Some(mut browser) = Browser::start() else { return };
+    for (name, content) in [("a.txt", "first"), ("ü b.txt", "second"), ("c.txt", "third")] {
+        std::fs::write(browser.folder.path().join(name), content).expect("it is written");
+    }
+    browser.show(
+        "<form method=post action=/echo enctype=multipart/form-data><input id=many name=many type=file multiple>
+        <input id=one name=one type=file hidden><button type=button onclick=one.click()>Attach</button><button>Send</button></form>",
+    );
+    browser.fails("upload", json!({"css": "#one", "path": "none.txt"}), "runtime 404", "cannot upload `none.txt`");
+    browser.fails("upload", json!({"css": "#one", "paths": ["a.txt", "c.txt"]}), "validation 400", "only one file");
+    browser.call("upload", json!({"css": "#many", "paths": ["a.txt", "ü b.txt"]}));
+    browser.call("upload", json!({"text": "Attach", "path": "c.txt"}));
+    browser.call("click", json!({"text": "Send"}));
+    let received = browser.text("body").to_string();
+    assert!(["first", "ü b.txt", "second", "third"].iter().all(|part| received.contains(part)), "{received}");
+}
+
+#[test]
+fn dialogs_are_answered_and_reported() {
+    let Some(mut browser) = Browser::start() else { return };
+    let opened = browser.show(
+        "<button onclick=\"document.title = confirm('Delete?')\">Delete</button> <button onclick=\"document.title = prompt('Name?')\">Ask</button>
+        <script>alert('Hello'); onbeforeunload = event => event.preventDefault()</script>",
+    );
+    assert_eq!(opened["dialogs"], json!([{"type": "alert", "message": "Hello", "accepted": true}]));
+    let cancelled = browser.call("click", json!({"text": "Delete"}));
+    assert_eq!(cancelled["dialogs"], json!([{"type": "confirm", "message": "Delete?", "accepted": false}]));
+    let click = |browser: &mut Browser, text: &str| browser.call("click", json!({"text": text}))["title"].take();
+    browser.call("dialog", json!({"text": "Ada"}));
+    assert_eq!([click(&mut browser, "Ask"), click(&mut browser, "Ask")], ["Ada", "null"]);
+    browser.call("dialog", json!({"always": true}));
+    assert_eq!([click(&mut browser, "Delete"), click(&mut browser, "Delete")], ["true", "true"]);
+    assert_eq!(browser.show("<title>next</title>")["dialogs"][0]["type"], "beforeunload");
+}
+
+#[test]
+fn tools_work_in_nested_frames_of_other_sites() {
+    let Some(mut browser) = Browser::start() else { return };
+    let done = browser.site.add_slow("<p>done</p>");
+    let inner = browser.site.add(&format!("<p>form</p><input><button onclick=\"alert(document.querySelector('input').value)\">Show</button> <a href={done}>Next</a>"));
+    let foreign = browser.site.add_foreign(&format!(
+        "<div style=height:500px></div><iframe name=inner src={inner}></iframe><script>own = 7</script>"
+    ));
+    browser.show(&format!(
+        "<iframe sandbox srcdoc='<input type=checkbox>'></iframe><div style=height:2000px></div>
+        <iframe id=pay src={foreign} style='border: 9px solid; padding: 30px; width: 400px; height: 300px'></iframe>"
+    ));
+    let listed = browser.call("frames", json!({}));
+    let frames: Vec<&Value> =
+        listed["frames"].as_array().expect("it is a list").iter().map(|one| &one["frame"]).collect();
+    assert_eq!(
+        frames,
+        ["iframe, frame >> nth=0", r#"iframe[id="pay"]"#, r#"iframe[id="pay"] >>> iframe[name="inner"]"#]
+    );
+    browser.call("check", json!({"frame": frames[0], "role": "checkbox"}));
+    assert_eq!(browser.call("evaluate", json!({"frame": "#pay", "script": "own"}))["value"], 7);
+    browser.call("type", json!({"frame": frames[2], "css": "input", "value": "4242"}));
+    assert_eq!(browser.call("click", json!({"frame": frames[2], "text": "Show"}))["dialogs"][0]["message"], "4242");
+    browser.call("click", json!({"frame": frames[2], "text": "Next"}));
+    assert_eq!(browser.call("read", json!({"frame": frames[2], "css": "p"}))["value"], "done");
+    browser.fails("read", json!({"frame": "div"}), "validation 400", "`div` is not a frame");
+}
+
+#[test]
+fn popups_are_tabs_that_return_to_their_opener() {
+    let Some(mut browser) = Browser::start() else { return };
+    let popup = browser.site.add_slow(
+        "<title>popup</title><button onclick=\"opener.document.title = 'signed'; window.close()\">Done</button>",
+    );
+    browser
+        .show(&format!("<title>main</title><button onclick=\"window.open('{popup}', '', 'width=300')\">Sign</button>"));
+    assert_eq!(browser.call("click", json!({"text": "Sign"}))["title"], "main");
+    assert_eq!(browser.call("switchTab", json!({}))["title"], "popup");
+    browser.call("click", json!({"text": "Done"}));
+    browser.call("wait", json!({"text": "Sign"}));
+    let second = browser.site.add("<title>second</title>");
+    browser.call("open", json!({"url": second, "newTab": true}));
+    let tabs = browser.call("tabs", json!({}))["tabs"].take();
+    assert_eq!((&tabs[1]["url"], &tabs[1]["current"], &tabs[2]), (&json!(second), &json!(true), &Value::Null));
+    assert_eq!(browser.call("switchTab", json!({"title": "sig*d"}))["title"], "signed");
+    browser.fails("switchTab", json!({"index": 2, "timeoutSeconds": 0}), "runtime 404", "among the 2 open");
+    assert_eq!(browser.call("closeTab", json!({}))["title"], "second");
+    assert_eq!(browser.call("closeTab", json!({}))["url"], "about:blank");
+    let foreign = browser.site.add_foreign("<h1>foreign</h1>");
+    browser.show(&format!("<a href={foreign} target=_blank>Link</a>"));
+    browser.call("click", json!({"text": "Link"}));
+    browser.call("switchTab", json!({"url": foreign}));
+    assert_eq!(browser.text("h1"), "foreign");
+}
+
+#[test]
+fn screenshots_have_the_size_of_their_subject() {
+    let Some(mut browser) = Browser::start() else { return };
+    browser
+        .call("open", json!({"viewport": {"width": 640, "height": 480}, "userAgent": "robot 1", "language": "de-DE"}));
+    browser
+        .show("<body style=margin:0><div style=height:1000px></div><p style='margin: 0; width: 50px; height: 20px'>");
+    assert_eq!(browser.evaluate("[navigator.userAgent, navigator.language]"), json!(["robot 1", "de-DE"]));
+    for (arguments, size) in
+        [(json!({}), [640, 480]), (json!({"fullPage": true}), [640, 1020]), (json!({"css": "p"}), [50, 20])]
+    {
+        let (name, image) = browser.outcome("screenshot", arguments).files.remove(0);
+        let number = |at: usize| u32::from_be_bytes(image[at..at + 4].try_into().expect("it has four bytes"));
+        assert_eq!((name.as_str(), [number(16), number(20)]), ("screenshot.png", size));
+    }
+    let files = browser.outcome("screenshot", json!({"path": "shots/a.jpg"})).files;
+    assert_eq!(
+        files,
+        [("a.jpg".to_owned(), std::fs::read(browser.folder.path().join("shots/a.jpg")).expect("it exists"))]
+    );
+    assert!(files[0].1.starts_with(b"\xFF\xD8"));
+}

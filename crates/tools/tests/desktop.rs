@@ -1,0 +1,79 @@
+//! The server `desktop` and a visible browser, on a virtual display.
+
+use std::io::{BufRead, BufReader};
+use std::os::unix::fs::symlink;
+use std::process::{Child, Command, Stdio};
+
+use serde_json::json;
+
+use crate::browser::program_in;
+use crate::client::{Client, eventually, installed, program};
+
+/// An X server. Dropping it ends the server and the programs that hold its clipboard.
+struct Display(Child, String);
+
+impl Display {
+    fn start() -> Option<Self> {
+        let mut command = Command::new(installed("Xvfb")?);
+        command.args(["-displayfd", "1", "-nolisten", "tcp", "-noreset"]).stdout(Stdio::piped()).stderr(Stdio::null());
+        let mut process = command.spawn().expect("it starts");
+        let mut number = String::new();
+        BufReader::new(process.stdout.take().expect("it is piped")).read_line(&mut number).expect("it is ready");
+        Some(Self(process, format!(":{}", number.trim())))
+    }
+
+    fn client(&self, server: &str, command: &mut Command) -> Client {
+        Client::start_with(server, command.env("DISPLAY", &self.1).env_remove("WAYLAND_DISPLAY"))
+    }
+}
+
+impl Drop for Display {
+    fn drop(&mut self) {
+        // Unlike a kill, this lets the server remove its socket.
+        Command::new("sh").args(["-c", &format!("kill {}", self.0.id())]).status().expect("it runs");
+        self.0.wait().expect("it is our child");
+    }
+}
+
+#[test]
+fn clipboard_keeps_any_text_for_other_programs() {
+    let Some(display) = installed("xclip").and_then(|_| Display::start()) else { return };
+    let [mut writer, mut reader] = [(); 2].map(|()| display.client("desktop", &mut program()));
+    assert_eq!(reader.call("readClipboard", json!({}))["text"], "");
+    for text in ["-o Zoë 😀 $(id) '\"\r\nline\n".to_owned(), "x".repeat(500_000), String::new()] {
+        writer.call("writeClipboard", json!({"text": text}));
+        eventually(|| match reader.call("readClipboard", json!({}))["text"].take() {
+            read if read == text => Ok(()),
+            read => Err(read.to_string()),
+        });
+    }
+    writer.fails("writeClipboard", json!({"text": "x".repeat(1_000_001)}), "validation 400", "exceeds 1000000 bytes");
+}
+
+#[test]
+fn notification_passes_its_text_as_plain_arguments() {
+    let folder = tempfile::tempdir().expect("it is created");
+    let mut command = program_in(folder.path());
+    let mut client = Client::start_with(
+        "desktop",
+        command.env("PATH", folder.path()).env("DISPLAY", "none").env_remove("WAYLAND_DISPLAY"),
+    );
+    let arguments = json!({"title": "--help", "message": r"<b> & $(id) C:\new"});
+    client.fails("notify", arguments.clone(), "runtime 500", "install libnotify");
+    let recorder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/desktop/record.sh");
+    symlink(recorder, folder.path().join("notify-send")).expect("it is created");
+    client.call("notify", arguments);
+    let recorded = std::fs::read_to_string(folder.path().join("arguments")).expect("it exists");
+    assert_eq!(recorded, "--app-name=Fleet\n--\n--help\n&lt;b&gt; &amp; $(id) C:\\\\new\n");
+}
+
+#[test]
+fn visible_browser_takes_input() {
+    let Some(display) = installed("chromium").and_then(|_| Display::start()) else { return };
+    let folder = tempfile::tempdir().expect("it is created");
+    let mut browser = display.client("browser", &mut program_in(folder.path()));
+    let url = "data:text/html,<button onclick='document.title = navigator.userAgent'>Go</button>";
+    browser.call("open", json!({"url": url, "headless": false}));
+    let agent = browser.call("click", json!({"text": "Go"}))["title"].to_string();
+    assert!(agent.contains("Chrome") && !agent.contains("Headless"), "{agent}");
+}
