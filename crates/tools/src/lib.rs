@@ -6,8 +6,14 @@
 mod browser;
 mod cli;
 mod desktop;
+mod email;
+mod endpoint;
 mod http;
+mod isolate;
+mod pdf;
 mod platform;
+mod sheet;
+mod sql;
 
 use fleet_toolkit::Server;
 
@@ -42,10 +48,14 @@ const SERVERS: &[Offer] = &[
         start: desktop::server,
         obstacle: platform::desktop::obstacle,
     },
+    Offer { name: "email", summary: "Email over SMTP and IMAP", start: email::server, obstacle: || None },
     Offer {
         name: "files",
         summary: "Files, folders, archives and CSV",
         start: fleet_toolkit::files::server,
         obstacle: || None,
     },
+    Offer { name: "pdf", summary: "Text and pages of PDF files", start: pdf::server, obstacle: || None },
+    Offer { name: "sheet", summary: "Excel and OpenDocument spreadsheets", start: sheet::server, obstacle: || None },
+    Offer { name: "sql", summary: "SQLite, PostgreSQL and MySQL", start: sql::server, obstacle: || None },
 ];

@@ -1,0 +1,127 @@
+//! Converts between the values of cells and JSON. Dates and times are ISO 8601 text in JSON.
+
+use calamine::{Data, ExcelDateTime};
+use jiff::SignedDuration;
+use jiff::civil::{DateTime, Time, date};
+use serde_json::{Value, json};
+
+/// Spreadsheet programs keep 15 digits of a number.
+const INTEGER_MAX: u64 = 999_999_999_999_999;
+const TEXT_CHARACTERS_MAX: usize = 32_767;
+const DAY_SECONDS: f64 = 86_400.0;
+
+/// What a workflow writes to a cell.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Content {
+    Blank,
+    Bool(bool),
+    Number(f64),
+    Text(String),
+    Date(DateTime),
+    /// Without the first `=`.
+    Formula(String),
+}
+
+impl Content {
+    pub(super) fn new(value: Value) -> Result<Self, String> {
+        let tagged = |tag| value.as_object().filter(|members| members.len() == 1)?.get(tag)?.as_str();
+        if let Some(formula) = tagged("formula") {
+            return match formula.trim().trim_start_matches('=') {
+                "" => Err("the formula is empty".to_owned()),
+                formula => checked(formula.to_owned()).map(Self::Formula),
+            };
+        }
+        if let Some(text) = tagged("date") {
+            return parse_date(text).map(Self::Date).ok_or(format!("`{text}` is not a date such as 2025-03-31"));
+        }
+        match value {
+            Value::Null => Ok(Self::Blank),
+            Value::Bool(flag) => Ok(Self::Bool(flag)),
+            Value::Number(number) => Ok(match number.as_f64() {
+                Some(float) if number.is_f64() || float.abs() <= INTEGER_MAX as f64 => Self::Number(float),
+                _ => Self::Text(number.to_string()),
+            }),
+            Value::String(text) => checked(text).map(Self::Text),
+            other => checked(other.to_string()).map(Self::Text),
+        }
+    }
+}
+
+/// Reads `2025-03-31` or `2025-03-31T08:00:00`. Cells have no time zone, so an offset is ignored.
+pub(super) fn parse_date(text: &str) -> Option<DateTime> {
+    // Earlier days differ between programs, because Excel takes 1900 for a leap year.
+    let is_usable = |time: &DateTime| text.get(4..5) == Some("-") && time.date() >= date(1900, 3, 1);
+    text.trim_end_matches('Z').parse().ok().filter(is_usable)
+}
+
+/// The number that a cell holds for `time`.
+pub(super) fn serial(time: DateTime, is_1904: bool) -> f64 {
+    let epoch = if is_1904 { date(1904, 1, 1) } else { date(1899, 12, 30) };
+    time.duration_since(epoch.to_datetime(Time::midnight())).as_secs_f64() / DAY_SECONDS
+}
+
+/// Whether a number format such as `dd.mm.yyyy` shows a date.
+pub(super) fn is_date_format(code: &str) -> bool {
+    let mut outside_literals = code.split(['"', '[', ']']).step_by(2);
+    outside_literals.any(|part| ["yy", "dd", "mmm", "d-m", "m/d"].iter().any(|mark| part.to_lowercase().contains(mark)))
+}
+
+/// In a file, `_x0041_` stands for `A`. So text of this form needs an escaped underscore.
+pub(super) fn escaped(text: &str) -> String {
+    let is_escape = |rest: &[u8]| {
+        rest.starts_with(b"_x") && rest.get(6) == Some(&b'_') && rest[2..6].iter().all(u8::is_ascii_hexdigit)
+    };
+    let part = |(at, one): (usize, char)| {
+        if is_escape(&text.as_bytes()[at..]) { "_x005F_" } else { &text[at..at + one.len_utf8()] }
+    };
+    text.char_indices().map(part).collect()
+}
+
+pub(super) fn to_json(data: Data) -> Value {
+    match data {
+        Data::Empty => Value::Null,
+        Data::Bool(flag) => flag.into(),
+        Data::Int(number) => number.into(),
+        Data::Float(number) if number.fract() == 0.0 && number.abs() <= INTEGER_MAX as f64 => (number as i64).into(),
+        Data::Float(number) => json!(number),
+        Data::String(text) => text.into(),
+        Data::Error(error) => error.to_string().into(),
+        Data::DateTime(time) => serial_text(&time).into(),
+        Data::DateTimeIso(text) => text.trim_end_matches("T00:00:00").into(),
+        Data::DurationIso(text) => text.parse().map_or(text, |span: SignedDuration| clock(span.as_secs_f64())).into(),
+    }
+}
+
+fn serial_text(time: &ExcelDateTime) -> String {
+    if time.is_duration() || time.as_f64() < 1.0 {
+        return clock(time.as_f64() * DAY_SECONDS);
+    }
+    let (year, month, day, hour, minute, second, milli) = time.to_ymd_hms_milli();
+    let Ok(day) = jiff::civil::Date::new(year as i16, month as i8, day as i8) else { return time.as_f64().to_string() };
+    // LibreOffice saves 15 digits, so 08:00:00 may arrive as 07:59:59.999.
+    let seconds = i64::from(hour) * 3600 + i64::from(minute) * 60 + i64::from(second) + i64::from(milli >= 500);
+    let time = day.to_datetime(Time::midnight()).saturating_add(SignedDuration::from_secs(seconds));
+    time.to_string().trim_end_matches("T00:00:00").to_owned()
+}
+
+/// A time of day or a duration, such as `36:30:00`.
+fn clock(seconds: f64) -> String {
+    let (sign, seconds) = (if seconds < 0.0 { "-" } else { "" }, seconds.abs().round() as u64);
+    format!("{sign}{:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
+}
+
+/// Spreadsheet programs reject a whole file for one such cell.
+fn checked(text: String) -> Result<String, String> {
+    if text.encode_utf16().count() > TEXT_CHARACTERS_MAX {
+        return Err(format!("the text has more than {TEXT_CHARACTERS_MAX} characters"));
+    }
+    match text
+        .chars()
+        .find(|one| matches!(one, '\0'..='\x08' | '\x0b' | '\x0c' | '\x0e'..='\x1f' | '\u{fffe}' | '\u{ffff}'))
+    {
+        Some(control) => {
+            Err(format!("the text contains the control character U+{:04X}; remove it", u32::from(control)))
+        }
+        None => Ok(text),
+    }
+}

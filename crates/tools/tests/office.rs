@@ -1,0 +1,30 @@
+//! Tests of the servers `sheet`, `pdf`, `email` and `sql` with LibreOffice and real mail and database servers.
+
+mod daemon;
+mod email;
+mod libreoffice;
+mod pdf;
+mod sheet;
+mod sql;
+
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::client::{Client, program};
+
+/// Starts a server whose relative paths are in `folder`.
+fn client(server: &str, folder: &Path) -> Client {
+    Client::start_with(server, program().current_dir(folder))
+}
+
+/// The members of two objects.
+fn with(base: &Value, more: Value) -> Value {
+    let members = [base, &more].into_iter().flat_map(|object| object.as_object().expect("an object").clone());
+    Value::Object(members.collect())
+}
+
+/// The member `key` of each item.
+fn each(items: &Value, key: &str) -> Value {
+    items.as_array().expect("a list").iter().map(|item| item[key].clone()).collect()
+}

@@ -1,0 +1,183 @@
+//! The server `email`, with aiosmtpd and Dovecot.
+
+use std::fs;
+use std::net::TcpListener;
+use std::path::Path;
+
+use mail_parser::{MessageParser, MimeHeaders};
+use serde_json::{Value, json};
+
+use super::daemon::{Daemon, find, free_port};
+use super::{client, each, with};
+use crate::client::Client;
+
+const INVALID: &str = "validation 400";
+const DENIED: &str = "authorization 403";
+
+const DOVECOT: &str = "
+base_dir = ~/run
+state_dir = ~/state
+log_path = ~/log
+protocols = imap
+listen = 127.0.0.1
+default_internal_user = USER
+default_internal_group = GROUP
+default_login_user = USER
+first_valid_uid = 1
+auth_failure_delay = 0
+ssl_cert = <~/cert.pem
+ssl_key = <~/key.pem
+mail_location = maildir:~/mail
+passdb {\n driver = static\n args = password=sesame\n}
+userdb {\n driver = static\n args = uid=USER gid=GROUP home=~\n}
+service anvil {\n chroot =\n}
+service imap-login {\n chroot =\n inet_listener imap {\n port = PLAIN\n}\n inet_listener imaps {\n port = WRAPPED\n}\n}
+";
+
+const MESSAGES: [&[u8]; 3] = [
+    b"From: =?iso-8859-1?q?J=FCrgen?= <j@example.com>\nTo: a@example.com\nSubject: =?iso-8859-1?q?Gr=FC=DFe?=\n\
+      Date: Mon, 31 Mar 2025 08:00:00 +0200\nContent-Type: text/plain; charset=windows-1252\n\n5 \x80\n",
+    b"From: shop@example.com\nSubject: Invoice \"17\"\nMIME-Version: 1.0\nContent-Type: multipart/mixed; boundary=b\n\n\
+      --b\nContent-Type: text/html\n\n<p>Please <b>pay</b></p>\n\
+      --b\nContent-Type: application/pdf\nContent-Disposition: attachment; filename=\"../../a.pdf\"\n\none\n\
+      --b\nContent-Type: application/pdf\nContent-Disposition: attachment; filename=a.pdf\n\ntwo\n--b--\n",
+    b"\nno headers\n",
+];
+
+#[test]
+fn messages_reach_a_real_smtp_server() {
+    let Some(python) = find("python3") else { return };
+    let mut daemon = Daemon::new();
+    if !daemon.command(&python, "-c __import__('aiosmtpd')").output().expect("it starts").status.success() {
+        return eprintln!("skipped: `aiosmtpd` is not installed");
+    }
+    daemon.write("server.py", include_str!("smtp_server.py"));
+    let [plain, starttls, wrapped] = [(); 3].map(|()| free_port());
+    daemon.start(daemon.command(&python, &format!("server.py {plain} {starttls} {wrapped}")), "KILL", plain, "ready");
+    let mut email = client("email", daemon.path());
+    let base = json!({"server": format!("smtp://127.0.0.1:{plain}"), "user": "robot@example.com", "password": "sesame",
+        "to": "a@example.com", "subject": "Report"});
+    check_content(&mut email, &base, daemon.path());
+
+    fs::remove_file(daemon.path().join("logins")).expect("there were logins");
+    // The same server, by an address that the tool does not take for loopback.
+    email.fails("send", with(&base, json!({"server": format!("smtp://127.1:{plain}")})), DENIED, "`tls: false`");
+    for server in [format!("smtp://127.0.0.1:{starttls}"), format!("smtps://127.0.0.1:{wrapped}")] {
+        email.fails("send", with(&base, json!({"server": server, "tls": true})), DENIED, "`caFile`");
+        email.call("send", with(&base, json!({"server": server, "caFile": "ca.pem"})));
+    }
+    assert_eq!(fs::read_to_string(daemon.path().join("logins")).expect("logins"), "tls\ntls\n");
+    email.call("send", with(&base, json!({"server": format!("smtp://127.1:{plain}"), "tls": false})));
+
+    email.fails("send", with(&base, json!({"password": "other"})), DENIED, "535");
+    email.fails("send", with(&base, json!({"cc": "unknown@example.com"})), INVALID, "no such user");
+    email.fails("send", with(&base, json!({"to": []})), INVALID, "no recipient");
+    for argument in ["subject", "to", "from", "inReplyTo"] {
+        email.fails(
+            "send",
+            with(&base, json!({argument: "a@example.com\r\nBcc: b@example.com"})),
+            INVALID,
+            "line break",
+        );
+    }
+    assert!(daemon.path().join("sent-6.eml").exists() && !daemon.path().join("sent-7.eml").exists());
+}
+
+fn check_content(email: &mut Client, base: &Value, folder: &Path) {
+    fs::write(folder.join("größe.csv"), "a\nb\n").expect("it is written");
+    let more = json!({"to": "Lovelace, Ada <a@example.com>; b@example.com", "bcc": ["hidden@example.com"],
+        "subject": "Grüße", "text": "5 €\n.\nend", "html": "<p>5 €</p>", "attachments": "größe.csv"});
+    let ids = ["task 1", "task 1", "task 2"].map(|key| {
+        let call =
+            json!({"name": "send", "arguments": with(base, more.clone()), "_meta": {"fleet/idempotencyKey": key}});
+        let result = email.request("tools/call", call);
+        result["structuredContent"]["messageId"].as_str().unwrap_or_else(|| panic!("{result}")).to_owned()
+    });
+    assert!(ids[0] == ids[1] && ids[1] != ids[2], "{ids:?}");
+    let raw = fs::read_to_string(folder.join("sent-1.eml")).expect("a message");
+    assert!(raw.starts_with("X-Envelope: a@example.com b@example.com hidden@example.com\r\n"), "{raw}");
+    assert_eq!(raw.matches("hidden").count(), 1, "{raw}");
+    let message = MessageParser::default().parse(&raw).expect("a message");
+    assert_eq!([message.message_id(), message.subject()], [Some(ids[0].as_str()), Some("Grüße")]);
+    assert_eq!(message.to().and_then(|to| to.first()?.name()), Some("Lovelace, Ada"));
+    assert_eq!(message.body_text(0).as_deref(), Some("5 €\r\n.\r\nend"));
+    let attachment = message.attachment(0).expect("an attachment");
+    assert_eq!((attachment.attachment_name(), attachment.contents()), (Some("größe.csv"), &b"a\nb\n"[..]));
+}
+
+#[test]
+fn messages_are_read_and_sorted_in_dovecot() {
+    let Some(dovecot) = find("dovecot") else { return };
+    let (mut daemon, plain, wrapped) = (Daemon::new(), free_port(), free_port());
+    let id = |option| daemon.run(Path::new("id"), option);
+    let settings = DOVECOT.replace("USER", &id("-un")).replace("GROUP", &id("-gn"));
+    daemon
+        .write("dovecot.conf", &settings.replace("PLAIN", &plain.to_string()).replace("WRAPPED", &wrapped.to_string()));
+    daemon.run(Path::new("mkdir"), "-p mail/new mail/cur mail/tmp");
+    for (number, message) in (1..).zip(MESSAGES) {
+        let name = format!("mail/new/{number}.test");
+        daemon.write(&name, "");
+        fs::write(daemon.path().join(name), message).expect("it is written");
+    }
+    daemon.start(daemon.command(&dovecot, "-F -c ~/dovecot.conf"), "TERM", plain, "starting up");
+    let mut email = client("email", daemon.path());
+    let base = json!({"server": format!("imap://127.0.0.1:{plain}"), "user": "robot", "password": "sesame"});
+    check_decoding(&mut email, &base, daemon.path());
+    check_sorting(&mut email, &base);
+    for server in [format!("imap://127.0.0.1:{plain}"), format!("imaps://127.0.0.1:{wrapped}")] {
+        email.fails("read", with(&base, json!({"server": server, "tls": true})), DENIED, "`caFile`");
+        email.call("read", with(&base, json!({"server": server, "caFile": "ca.pem"})));
+    }
+    email.fails("read", with(&base, json!({"folder": "Missing"})), "runtime 404", "Missing");
+    email.fails("read", with(&base, json!({"password": "other"})), DENIED, "`password`");
+}
+
+fn check_decoding(email: &mut Client, base: &Value, folder: &Path) {
+    let read = email.call("read", with(base, json!({"oldestFirst": true, "saveTo": "saved", "html": true})));
+    let [first, second] = [&read["messages"][0], &read["messages"][1]];
+    let fields = ["from", "fromName", "subject", "date", "text"].map(|key| &first[key]);
+    assert_eq!(json!(fields), json!(["j@example.com", "Jürgen", "Grüße", "2025-03-31T08:00:00+02:00", "5 €"]));
+    assert_eq!(json!([second["text"], second["html"]]), json!(["Please pay", "<p>Please <b>pay</b></p>"]));
+    assert_eq!(each(&second["attachments"], "path"), json!(["saved/2-a.pdf", "saved/2-2-a.pdf"]));
+    assert_eq!(fs::read_to_string(folder.join("saved/2-a.pdf")).expect("it is saved"), "one");
+}
+
+fn check_sorting(email: &mut Client, base: &Value) {
+    let uids = |email: &mut Client, filter| each(&email.call("read", with(base, filter))["messages"], "uid");
+    let filters = [
+        (json!({"unread": true}), json!([3, 2, 1])),
+        (json!({"offset": 1, "limit": 1}), json!([2])),
+        (json!({"subject": "grüße", "from": "Jürgen", "since": "2020-01-01"}), json!([1])),
+        (json!({"subject": "\"17\""}), json!([2])),
+        (json!({"subject": "a\r\nA9 LOGOUT"}), json!([])),
+        (json!({"since": "2100-01-01T00:00:00Z"}), json!([])),
+    ];
+    for (filter, expected) in filters {
+        assert_eq!(uids(email, filter.clone()), expected, "{filter}");
+    }
+    assert_eq!(email.call("mark", with(base, json!({"uid": [1, 2, 9], "as": "read"})))["count"], 2);
+    email.call("mark", with(base, json!({"uid": 2, "as": "unread"})));
+    email.call("mark", with(base, json!({"uid": 3, "as": "flagged"})));
+    assert_eq!(uids(email, json!({"unread": true, "flagged": false})), json!([2]));
+    for count in [1, 0] {
+        assert_eq!(email.call("move", with(base, json!({"uid": 1, "to": "Geprüft & gut"})))["count"], count);
+        assert_eq!(email.call("delete", with(base, json!({"uid": 3})))["count"], count);
+    }
+    assert_eq!([uids(email, json!({})), uids(email, json!({"folder": "Geprüft & gut"}))], [json!([2]), json!([1])]);
+}
+
+#[test]
+fn silent_servers_time_out() {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = listener.local_addr().expect("an address");
+    let base = json!({"user": "a@example.com", "password": "sesame", "timeoutSeconds": 0.1});
+    let calls = [
+        ("email", "send", json!({"server": format!("smtp://{address}"), "to": "a@example.com"})),
+        ("email", "read", json!({"server": format!("imap://{address}")})),
+        ("sql", "begin", json!({"url": format!("postgres://{address}/a")})),
+        ("sql", "begin", json!({"url": format!("mysql://{address}/a")})),
+    ];
+    for (server, tool, arguments) in calls {
+        Client::start(server).fails(tool, with(&base, arguments), "timeout 408", "timed out after 0.1 s");
+    }
+}

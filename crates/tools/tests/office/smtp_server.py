@@ -1,0 +1,44 @@
+"""An aiosmtpd server on three ports: plain, STARTTLS and TLS. It saves messages as sent-N.eml and logins in `logins`."""
+
+import asyncio
+import itertools
+import ssl
+import sys
+
+from aiosmtpd.smtp import SMTP, AuthResult
+
+numbers = itertools.count(1)
+
+
+class Handler:
+    async def handle_RCPT(self, server, session, envelope, address, options):
+        if address.startswith("unknown@"):
+            return "550 no such user"
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
+
+    async def handle_DATA(self, server, session, envelope):
+        with open(f"sent-{next(numbers)}.eml", "wb") as file:
+            file.write(f"X-Envelope: {' '.join(envelope.rcpt_tos)}\r\n".encode() + envelope.content)
+        return "250 OK"
+
+
+def authenticate(server, session, envelope, mechanism, login):
+    with open("logins", "a") as file:
+        print("tls" if server.transport.get_extra_info("ssl_object") else "plain", file=file)
+    return AuthResult(success=login.password == b"sesame", handled=False)
+
+
+async def main():
+    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    tls.load_cert_chain("cert.pem", "key.pem")
+    for port, starttls, wrapper in zip(sys.argv[1:], [None, tls, None], [None, None, tls]):
+        def session(starttls=starttls):
+            return SMTP(Handler(), hostname="test", tls_context=starttls, authenticator=authenticate, auth_require_tls=False)
+
+        await asyncio.get_running_loop().create_server(session, "127.0.0.1", int(port), ssl=wrapper)
+    print("ready", flush=True)
+    await asyncio.Event().wait()
+
+
+asyncio.run(main())
