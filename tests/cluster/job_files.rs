@@ -30,9 +30,9 @@ fn workflow(tasks: &[Value], fleet: &Value) -> Vec<u8> {
     workflow.to_string().into_bytes()
 }
 
-/// Writes a file that is larger than a message, and whose parts all differ.
-fn large_file(cluster: &Cluster) -> (Value, Vec<u8>) {
-    let (path, content) = (cluster.root().join("large.bin"), (0..1_100_000_u32).flat_map(u32::to_le_bytes).collect());
+/// Writes a file of `bytes` whose parts all differ. Returns the task that stores it, and its content.
+fn large_file(cluster: &Cluster, bytes: u32) -> (Value, Vec<u8>) {
+    let (path, content) = (cluster.root().join("large.bin"), (0..bytes / 4).flat_map(u32::to_le_bytes).collect());
     fs::write(&path, &content).expect("the directory is writable");
     (keep_path(&path), content)
 }
@@ -54,35 +54,36 @@ fn saved(folder: &Path, name: &str) -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_are_listed_and_downloaded_at_another_site() {
     let cluster = two_sites("files-sites").await;
-    let (client, operator) = (cluster.client_of(&[0]), Operator::at(cluster.nodes[0].endpoint()));
-    let ((large, content), page) = (large_file(&cluster), "<script>alert(1)</script>");
+    let (client, operator) = (cluster.client_of(&[1]), Operator::at(cluster.nodes[0].endpoint()));
+    let ((large, content), page) = (large_file(&cluster, 1_100_000), "<script>alert(1)</script>");
     let tasks = [keep("a.txt", "one"), keep("a.txt", "two"), keep(".ü.html", page), keep("empty", ""), large];
-    let job = submit_to(&client, workflow(&tasks, &json!({})), "plant", &[]).await;
+    let job = submit(&client, workflow(&tasks, &json!({}))).await;
+    let there = Operator::at(cluster.nodes[1].endpoint());
     until_state(&client, &job, "completed").await;
-    assert_eq!(listed(&operator, &job, "size").await, json!([3, 3, page.len(), 0, content.len()]));
+    assert_eq!(listed(&there, &job, "size").await, json!([3, 3, page.len(), 0, content.len()]));
     let table = operator.must(&["job", "files", &job, "--site", "plant"]).await;
     assert!(
-        ["large.bin", "4.2 MiB", "available", "/do/4/step4", "node-2"].iter().all(|cell| table.contains(cell)),
+        ["large.bin", "1.0 MiB", "available", "/do/4/step4", "node-2"].iter().all(|cell| table.contains(cell)),
         "{table}"
     );
 
     let folder = cluster.root().join("downloads");
-    let all = download(&operator, &job, &["--all"], &folder).await;
+    let all = download(&operator, &job, &["--all", "--site", "plant"], &folder).await;
     assert_eq!((all.code, all.stdout.lines().count()), (Some(0), 5), "{all:?}");
     for (name, expected) in [("a.txt", "one"), ("a-2.txt", "two"), ("ü.html", page), ("empty", "")] {
         assert_eq!(saved(&folder, name), expected.as_bytes());
     }
     assert!(saved(&folder, "large.bin") == content);
-    let ids = listed(&operator, &job, "id").await;
-    let again = download(&operator, &job, &["--download", &text(&ids[1])], &folder).await;
+    let ids = listed(&there, &job, "id").await;
+    let again = download(&there, &job, &["--download", &text(&ids[1])], &folder).await;
     assert!(again.code != Some(0) && again.stderr.contains("a.txt: it exists"), "{again:?}");
     assert_eq!(saved(&folder, "a.txt"), b"one");
-    assert!(download(&operator, &job, &["--download", "b.txt"], &folder).await.stderr.contains("has no file `b.txt`"));
+    assert!(download(&there, &job, &["--download", "b.txt"], &folder).await.stderr.contains("has no file `b.txt`"));
 
     let port = cluster.nodes[0].http_port;
     until_api(port).await;
     let get = async |id: &Value| {
-        let request = local_request("GET", &format!("/api/v1/jobs/{job}/files/{}", text(id)), &[], "");
+        let request = local_request("GET", &format!("/api/v1/jobs/{job}/files/{}?site=plant", text(id)), &[], "");
         tcp(port, &request).await.expect("the node responds")
     };
     assert!(get(&ids[4]).await.ends_with(&content));
@@ -148,7 +149,8 @@ async fn only_replicated_files_survive_their_robot() {
         let job = submit_to(&client, workflow, "default", &["robot"]).await;
         (until_state(&client, &job, state).await, job)
     };
-    let ((large, content), second) = (large_file(&cluster), cluster.root().join("second.bin"));
+    // It is larger than a message.
+    let ((large, content), second) = (large_file(&cluster, 4_400_000), cluster.root().join("second.bin"));
     fs::write(&second, vec![7; 1_000_000]).expect("the directory is writable");
     let (failed, refused) = run(&[large.clone(), keep_path(&second)], true, "failed").await;
     let error = String::from_utf8_lossy(&failed.error).into_owned();
