@@ -17,6 +17,8 @@ use crate::harness::tool::{Operator, send, text, until_api};
 
 /// Operations without an end.
 const STREAMS: [&str; 2] = ["watch", "job_watch"];
+/// The operation that returns bytes. Assistants have no tool for it.
+const DOWNLOAD: &str = "job_file_download";
 
 const SCOPES: [&[&str]; 4] = [&[], &["--namespaces", "shop"], &["--queues", "orders"], &["--sites", "default"]];
 
@@ -101,7 +103,7 @@ async fn every_role_may_do_what_the_table_of_methods_says() {
         let tools = tools["result"]["tools"].as_array().unwrap_or_else(|| panic!("{name}: {tools}"));
         let mut found: Vec<String> = tools.iter().map(|tool| text(&tool["name"])).collect();
         let readable = operations.iter().filter(|one| one.rules.access == Access::Read && allows(one.rules));
-        let mut expected: Vec<String> = readable.map(|one| one.id.clone()).collect();
+        let mut expected: Vec<String> = readable.map(|one| one.id.clone()).filter(|id| id != DOWNLOAD).collect();
         found.sort();
         expected.sort();
         assert_eq!(found, expected, "{name}");

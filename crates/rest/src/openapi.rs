@@ -1,5 +1,6 @@
 //! The OpenAPI document of all operations.
 
+use fleet_api::methods::Method;
 use fleet_api::roles::Role;
 use fleet_http::PROBLEM_JSON;
 use schemars::generate::SchemaSettings;
@@ -112,13 +113,11 @@ fn described(operation: &Operation, output: &Value) -> Value {
             "name": name, "in": at, "required": is_required, "description": description, "schema": schema,
         }));
     }
-    let rules = operation.method.rules();
-    let roles: Vec<&str> = Role::ALL.into_iter().filter(|role| role.allows(rules)).map(Role::as_str).collect();
     let command = operation.command().map(|command| format!("Same as `{command}`. ")).unwrap_or_default();
     let mut described = json!({
         "operationId": operation.id(),
         "summary": operation.summary,
-        "description": format!("{command}Action: `{}`. Roles: {}.", rules.action, roles.join(", ")),
+        "description": format!("{command}{}", access(operation.method)),
         "parameters": outside,
         "responses": responses("application/json", output),
     });
@@ -128,6 +127,13 @@ fn described(operation: &Operation, output: &Value) -> Value {
             json!({ "required": !required.is_empty(), "content": { "application/json": { "schema": schema } } });
     }
     described
+}
+
+/// Who may call `method`.
+fn access(method: Method) -> String {
+    let rules = method.rules();
+    let roles: Vec<&str> = Role::ALL.into_iter().filter(|role| role.allows(rules)).map(Role::as_str).collect();
+    format!("Action: `{}`. Roles: {}.", rules.action, roles.join(", "))
 }
 
 fn responses(media_type: &str, schema: &Value) -> Value {
@@ -149,6 +155,7 @@ fn file_content() -> Value {
     json!({
         "operationId": "job_file_download",
         "summary": "Download a file of a job",
+        "description": access(Method::FleetGetJobFile),
         "parameters": [
             { "name": "job", "in": "path", "required": true, "schema": text },
             { "name": "file", "in": "path", "required": true, "schema": text },

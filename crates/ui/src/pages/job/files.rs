@@ -48,7 +48,7 @@ pub(super) fn files(shown: &Shown<'_>, listed: &Result<Value, Error>) -> Markup 
 
 /// The screenshot from the last run of `task`, if that run failed.
 pub(super) fn of_failure(shown: &Shown<'_>, task: &Value) -> Markup {
-    let last = shown.history.runs_of(task.text("task")).filter(|run| !run.span.is_wait).last();
+    let last = shown.history.runs_of(task.text("task")).rfind(|run| !run.span.is_wait);
     let prefix = last.map(|run| format!("{}.", run.record.number("position")));
     let is_of_run = |file: &&Value| prefix.as_ref().is_some_and(|prefix| file.text("id").starts_with(prefix));
     let image = shown.files.iter().filter(is_of_run).find(|file| file.flag("taskFailed") && has_preview(file));
