@@ -1,15 +1,71 @@
 //! Converts CasareRPA graphs.
+//!
+//! `read` builds the graph, `pairs` finds the nodes that belong together, and `plan` converts each node on its own.
+//! `wiring` and `regions` turn the connections into nested blocks, `flow` writes their tasks, and `document` the rest.
+//!
+//! A job keeps its variables in `$context.vars`, and the ports that other nodes read in `$context.nodes`.
+
+mod block;
+mod control;
+mod data;
+mod document;
+mod expr;
+mod flow;
+mod functions;
+mod graph;
+mod node;
+mod nodes;
+mod pairs;
+mod plan;
+mod prelude;
+mod python;
+mod read;
+mod reference;
+mod regions;
+mod report;
+mod scope;
+mod settings;
+mod step;
+mod task;
+mod types;
+mod wiring;
 
 use fleet_workflow::Problem;
 use fleet_workflow::source::Tree;
+use serde_json::Value;
 
-use crate::{Converted, finding};
-
-/// The supported node types: for each, its name and its aliases.
-pub fn node_types() -> Vec<Vec<&'static str>> {
-    Vec::new()
-}
+use self::plan::Plan;
+use self::regions::Regions;
+use self::report::Report;
+use self::settings::Settings;
+pub use self::types::node_types;
+use crate::Converted;
 
 pub(crate) fn convert(tree: &Tree) -> Result<Converted, Vec<Problem>> {
-    Err(vec![finding::error("", tree.root.position, "this version cannot import CasareRPA graphs")])
+    let mut report = Report::default();
+    let workflow = workflow(tree, &mut report);
+    let (errors, warnings) = report.finish();
+    match workflow {
+        Some(workflow) if errors.is_empty() => Ok(Converted { workflow, warnings, format: "CasareRPA" }),
+        _ => Err(errors),
+    }
+}
+
+/// `None` after an error that prevents further checks.
+fn workflow(tree: &Tree, report: &mut Report) -> Option<Value> {
+    let settings = Settings::read(&tree.root, report);
+    let mut graph = read::graph(tree, report)?;
+    settings.connect_inputs(&mut graph);
+    let order = graph.order(0..graph.vertices.len(), report)?;
+    pairs::find(&mut graph, &order, report);
+    let plan = Plan::new(&graph, &settings, report);
+    if report.has_errors() {
+        return None;
+    }
+    let root = wiring::rewire(&mut graph, &plan, report);
+    let order = graph.order([root], report)?;
+    wiring::report_unreachable(&graph, &plan, &order, report);
+    let regions = Regions::new(&graph, &order, report)?;
+    let tasks = flow::tasks(&graph, &plan, &regions, &settings, report)?;
+    Some(document::write(&settings, &plan, tasks))
 }

@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 use super::expr::Expr;
 use super::graph::Vertex;
 use super::scope::Scope;
+use super::{python, reference, task};
 
 /// A node that is being converted.
 pub(crate) struct Node<'a> {
@@ -82,14 +83,28 @@ impl Node<'_> {
         self.given(names).map_or_else(|| default.into(), Expr::flag)
     }
 
+    /// As [`Self::given`], but in a text that is JSON, the values of references are escaped.
+    pub(crate) fn json(&self, names: &str) -> Option<Expr> {
+        let text = self.raw(names).and_then(Value::as_str).filter(|_| self.connected(names).is_none());
+        text.and_then(|text| reference::json_text(text, self.scope)).or_else(|| self.given(names))
+    }
+
+    /// A parameter as a condition. Text in the configuration is an expression as in Python.
+    pub(crate) fn condition(&self, names: &str) -> Result<Expr, String> {
+        match (self.connected(names), self.raw(names)) {
+            (None, Some(Value::String(text))) if !text.trim().is_empty() => python::condition(text, self.scope),
+            _ => Ok(self.required(names)?.flag()),
+        }
+    }
+
     /// A parameter as an array, empty by default.
     pub(crate) fn list(&self, names: &str) -> Expr {
-        self.given(names).map_or_else(|| json!([]).into(), Expr::list)
+        self.json(names).map_or_else(|| json!([]).into(), Expr::list)
     }
 
     /// A parameter as an object, empty by default.
     pub(crate) fn dict(&self, names: &str) -> Expr {
-        self.given(names).map_or_else(|| json!({}).into(), Expr::dict)
+        self.json(names).map_or_else(|| json!({}).into(), Expr::dict)
     }
 
     /// A parameter that selects the behavior, in lower case. It must be a constant.
@@ -119,6 +134,25 @@ impl Node<'_> {
     /// The value of a variable or of a path in it; `null` if it is not set.
     pub(crate) fn variable(&self, name: &str) -> Expr {
         self.scope.variable(name)
+    }
+
+    /// The `timeout` of the node's task: from a parameter in seconds, else from the file's settings, else the default.
+    pub(crate) fn timeout(&self, names: &str, default_seconds: f64) -> Value {
+        let own = self.given(names).map(Expr::number).filter(|seconds| *seconds != 0.into());
+        let seconds = own.unwrap_or_else(|| self.scope.settings.timeout_seconds.unwrap_or(default_seconds).into());
+        json!({"after": task::duration(&seconds)})
+    }
+
+    /// The node's own number of retries, if it has any, and the seconds between them.
+    pub(super) fn retries(&self) -> Result<(Option<u64>, f64), String> {
+        let count = self.amount("retry_count", 0.0)? as u64;
+        let delay_seconds = self.amount("retry_delay", self.amount("retry_interval", 1000.0)? / 1000.0)?;
+        Ok(((count > 0).then_some(count), delay_seconds))
+    }
+
+    /// A text for the log or for an error, without the values of sensitive variables.
+    pub(crate) fn masked(&self, text: Expr) -> Expr {
+        self.scope.mask().filter(|_| text.constant().is_none()).map_or(text.clone(), |mask| text.pipe(mask))
     }
 
     /// Reports a difference from the original that does not prevent the conversion.

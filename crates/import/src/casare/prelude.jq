@@ -12,3 +12,42 @@ def as_list: if . == null or . == "" then [] else . as $value | (if type == "str
 def as_dict: if . == null or . == "" then {} else . as $value | (if type == "string" then try fromjson catch null end)
   | if type != "object" then error("\($value | tojson | .[:80]) is not a dictionary") end end;
 def or_else(other): if . == null then other end;
+
+# Operators and functions of expressions. Text is compared with a number as a number, because CSV files have only text.
+
+def like($other): if type == "string" and ($other | type) == "number" then . as $text | try as_number catch $text end;
+def is_equal($a; $b): ($a | like($b)) == ($b | like($a));
+def ordering($a; $b): [($a | like($b)), ($b | like($a))]
+  | if (.[0] | type) != (.[1] | type) then error("cannot compare \($a | type) with \($b | type)")
+    elif .[0] < .[1] then -1 elif .[0] > .[1] then 1 else 0 end;
+def is_in($item; $all): $all | if type == "string" then contains($item | as_text)
+  elif type == "object" then has($item | as_text) else any(.[]?; is_equal(.; $item)) end;
+def plus($a; $b): ($a | like($b)) + ($b | like($a));
+def as_divisor: as_number | if . == 0 then error("division by zero") end;
+def round_to($digits): pow(10; $digits) as $scale | . * $scale | rint / $scale;
+def type_name: if type == "number" then (if . == floor then "int" else "float" end)
+  else {"null": "NoneType", boolean: "bool", string: "str", array: "list", object: "dict"}[type] end;
+def to_upper: gsub("ß"; "SS") | ascii_upcase | gsub("(?<c>[à-öø-þα-ρσ-ωа-я])"; [.c | explode[0] - 32] | implode);
+def to_lower: ascii_downcase | gsub("(?<c>[À-ÖØ-ÞΑ-ΩА-Я])"; [.c | explode[0] + 32] | implode);
+def iso_seconds: . as $text | as_text | sub(" "; "T") | .[:19] | . + "0000-01-01T00:00:00"[length:] + "Z"
+  | try fromdate catch error("\($text | tojson) is not a date");
+def add_days($days): (if length > 10 then "%Y-%m-%dT%H:%M:%S" else "%Y-%m-%d" end) as $format
+  | iso_seconds + $days * 86400 | strftime($format);
+def parse_date($format): if $format == null then iso_seconds
+  else . + " 00" * (if $format | test("%[HIT]") then 0 else 1 end)
+  | strptime($format + if $format | test("%[HIT]") then "" else " %H" end) | mktime end;
+
+# Control flow and errors.
+
+def loop_entries: if type == "object" then to_entries
+  else (if type == "string" then . as $text | try as_list catch ($text | split("")) elif type == "array" then .
+    else [values] end) | map({value: .}) end;
+def error_message: .detail // .title // "";
+def error_type: (.type | split("/")[-1]) as $kind
+  | if $kind == "runtime" and (.title // "" | test("^\\S+$")) then .title
+    elif $kind == "timeout" then "TimeoutError" elif $kind == "authorization" then "PermissionError"
+    elif .status == 404 then "FileNotFoundError" elif $kind == "communication" then "ConnectionError"
+    elif .detail // "" | contains("by zero") then "ZeroDivisionError"
+    elif $kind == "expression" or $kind == "validation" then "ValueError" else "RuntimeError" end;
+def hide($values): reduce ($values | .. | scalars | as_text | select(. != "") | ., (tojson | .[1:-1])) as $value
+  (.; split($value) | join("***"));

@@ -42,6 +42,16 @@ impl Step {
         Self { task: Some(task), ..Self::default() }
     }
 
+    /// Replaces the output of the task by the object of ports that a jq program makes of it.
+    pub(crate) fn output(self, program: impl Into<String>) -> Self {
+        Self { object: Some(program.into()), ..self }
+    }
+
+    /// Adds ports, each with a jq program.
+    pub(crate) fn ports(self, ports: &[(&str, &str)]) -> Self {
+        ports.iter().fold(self, |step, (name, program)| step.port(name, Expr::jq(program)))
+    }
+
     /// Adds a port.
     pub(crate) fn port(mut self, name: &str, value: Expr) -> Self {
         self.ports.push((name.to_owned(), value));
@@ -58,5 +68,13 @@ impl Step {
     pub(crate) fn store(mut self, variable: Option<String>, port: &'static str) -> Self {
         self.variables.extend(variable.map(|name| (name, port)));
         self
+    }
+
+    /// Whether a port can exist. The ports in `object` are not known before the job runs.
+    pub(super) fn may_have(&self, port: &str) -> bool {
+        self.object.is_some()
+            || ["success", "error", "page"].contains(&port)
+            || self.ports.iter().any(|(name, _)| name == port)
+            || self.aliases.iter().any(|(alias, _)| *alias == port)
     }
 }

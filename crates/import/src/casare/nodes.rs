@@ -1,0 +1,25 @@
+//! Nodes that set variables or have effects.
+
+mod basic;
+mod browser;
+mod command;
+mod files;
+mod http;
+mod script;
+mod subflow;
+mod tool;
+mod trigger;
+
+use super::step::NodeType;
+
+/// The tables of this module's node types.
+pub(super) const TABLES: &[&[NodeType]] = &[
+    basic::TYPES,
+    browser::TYPES,
+    command::TYPES,
+    files::TYPES,
+    http::TYPES,
+    script::TYPES,
+    subflow::TYPES,
+    trigger::TYPES,
+];

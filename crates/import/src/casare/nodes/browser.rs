@@ -1,0 +1,181 @@
+//! Nodes for web pages and the desktop's clipboard: calls of the tool servers `browser` and `desktop`.
+//!
+//! A job has one browser, and the nodes act on its current tab. So the ports `browser` and `page` are ignored.
+
+use serde_json::Value;
+
+use super::tool::{Tool, positive};
+use crate::casare::expr::Expr;
+use crate::casare::node::Node;
+use crate::casare::step::{NodeType, Outcome, Step};
+
+pub(super) const TYPES: &[NodeType] = &[
+    ("LaunchBrowserNode BrowserLaunchNode", launch),
+    ("CloseBrowserNode BrowserCloseNode", |node| Ok(Step::task(Tool::new(node, "browser.close").task()))),
+    ("GoToURLNode BrowserNavigateNode NavigateNode", |node| open(node, Some(node.required("url")?), false)),
+    ("NewTabNode", |node| open(node, node.given("url"), true)),
+    ("GoBackNode", |node| Ok(finish(page(node, "browser.back"), &[]))),
+    ("GoForwardNode", |node| Ok(finish(page(node, "browser.forward"), &[]))),
+    ("RefreshPageNode", |node| Ok(finish(page(node, "browser.reload"), &[]))),
+    ("ClickElementNode", click),
+    ("TypeTextNode", type_text),
+    ("SelectDropdownNode", select),
+    ("PressKeyNode", press),
+    ("ExtractTextNode BrowserGetTextNode", extract_text),
+    ("GetAttributeNode", attribute),
+    ("GetAllImagesNode", images),
+    ("ScreenshotNode BrowserScreenshotNode", screenshot),
+    ("TableScraperNode", table),
+    ("WaitForElementNode", wait_for_element),
+    ("WaitForNavigationNode", |node| Ok(finish(ready(node, page(node, "browser.wait"))?, &[]))),
+    ("DownloadFileNode", download),
+    ("BrowserEvaluateNode BrowserRunScriptNode", evaluate),
+    ("ClipboardCopyNode", |node| Ok(Tool::new(node, "desktop.writeClipboard").need("text", "text")?.step(&[]))),
+    ("ClipboardClearNode", |node| Ok(Tool::new(node, "desktop.writeClipboard").set("text", "").step(&[]))),
+    ("ClipboardPasteNode", |node| Ok(Tool::new(node, "desktop.readClipboard").step(&[("text", ".text")]))),
+    ("SystemNotificationNode", notify),
+];
+
+/// A call with the node's time limit, which is in milliseconds. The tool enforces it, so that it can take a screenshot.
+fn page<'a>(node: &'a Node<'a>, tool: &'static str) -> Tool<'a> {
+    let own = positive(node, "timeout").map(|limit| match limit.constant().and_then(Value::as_f64) {
+        Some(milliseconds) => (milliseconds / 1000.0).into(),
+        None => limit.pipe("(. // 30000) / 1000"),
+    });
+    Tool::new(node, tool).maybe("timeoutSeconds", own.or(node.scope.settings.timeout_seconds.map(Expr::from)))
+}
+
+fn element<'a>(node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, String> {
+    page(node, tool).need("selector", "selector")
+}
+
+fn finish(tool: Tool<'_>, ports: &[(&str, &str)]) -> Step {
+    Step::task(tool.task()).ports(ports)
+}
+
+fn ready<'a>(node: &Node<'_>, tool: Tool<'a>) -> Result<Tool<'a>, String> {
+    Ok(match node.choice("wait_until", "load")?.as_str() {
+        "load" => tool,
+        "commit" => tool.set("waitUntil", "commit"),
+        "domcontentloaded" => tool.set("waitUntil", "domContentLoaded"),
+        "networkidle" => tool.set("waitUntil", "networkIdle"),
+        other => {
+            return Err(format!("`wait_until` must be load, domcontentloaded, networkidle or commit, not `{other}`"));
+        }
+    })
+}
+
+/// As in CasareRPA, an address without a scheme uses HTTPS.
+fn address(url: Expr) -> Expr {
+    match url.constant().and_then(Value::as_str) {
+        Some(text) if text.contains("://") || text.starts_with("about:") || text.starts_with("data:") => url,
+        Some(text) => format!("https://{text}").into(),
+        None => url.text().pipe(r#"if test("://|^about:|^data:") then . else "https://" + . end"#),
+    }
+}
+
+fn launch(node: &Node<'_>) -> Outcome {
+    if node.choice("browser_type", "chromium")? != "chromium" || node.choice("profile_mode", "none")? != "none" {
+        node.warn("the browser is Chromium with a new profile");
+    }
+    if !node.is_set("headless", true).unwrap_or(true) {
+        node.warn("`headless: false` needs a robot with a display");
+    }
+    let tool = page(node, "browser.open").maybe("url", node.given("url").map(address));
+    let size = format!(
+        "{{width: {}, height: {}}}",
+        node.integer("viewport_width", 1280),
+        node.integer("viewport_height", 720)
+    );
+    let tool = tool.maybe("viewport", node.given("viewport_width viewport_height").map(|_| Expr::Term(size)));
+    let tool = tool.pass("headless", "headless", Expr::flag).pass("userAgent", "user_agent", Expr::text);
+    let tool = tool.pass("language", "locale", Expr::text).pass("proxy", "proxy_server", Expr::text);
+    let tool = tool.pass("ignoreCertificateErrors", "ignore_https_errors", Expr::flag).set("allowErrorStatus", true);
+    Ok(finish(tool, &[("browser", "null")]))
+}
+
+fn open(node: &Node<'_>, url: Option<Expr>, is_new_tab: bool) -> Outcome {
+    let tool =
+        page(node, "browser.open").maybe("url", url.map(address)).maybe("newTab", is_new_tab.then(|| true.into()));
+    Ok(finish(ready(node, tool.set("allowErrorStatus", true))?, &[("url", ".url"), ("title", ".title")]))
+}
+
+fn click(node: &Node<'_>) -> Outcome {
+    let tool = element(node, "browser.click")?.pass("button", "button", Expr::text);
+    Ok(finish(tool.pass("count", "click_count", Expr::integer), &[]))
+}
+
+fn type_text(node: &Node<'_>) -> Outcome {
+    let key = match (node.is_set("press_enter_after", false)?, node.is_set("press_tab_after", false)?) {
+        (true, _) => Some("Enter".into()),
+        (_, is_tab) => is_tab.then(|| "Tab".into()),
+    };
+    let tool = element(node, "browser.type")?.set("value", node.text("text value", "")).maybe("press", key);
+    Ok(finish(tool.pass("clear", "clear_first", Expr::flag).pass("keyByKey", "press_sequentially", Expr::flag), &[]))
+}
+
+fn select(node: &Node<'_>) -> Outcome {
+    let (tool, value) = (element(node, "browser.select")?, node.required("value")?);
+    let is_position = node.choice("select_by", "value")? == "index";
+    Ok(finish(if is_position { tool.set("position", value.integer()) } else { tool.set("value", value.text()) }, &[]))
+}
+
+fn press(node: &Node<'_>) -> Outcome {
+    Ok(finish(
+        page(node, "browser.press").pass("selector", "selector", Expr::text).set("key", node.text("key", "Enter")),
+        &[],
+    ))
+}
+
+fn extract_text(node: &Node<'_>) -> Outcome {
+    let step = finish(element(node, "browser.read")?, &[("text", ".value")]);
+    Ok(step.alias("value", "text").store(node.name("variable_name"), "text"))
+}
+
+fn attribute(node: &Node<'_>) -> Outcome {
+    let tool = element(node, "browser.read")?.need("attribute", "attribute attribute_name")?;
+    Ok(finish(tool, &[("value", ".value")]).store(node.name("variable_name"), "value"))
+}
+
+fn images(node: &Node<'_>) -> Outcome {
+    let tool =
+        page(node, "browser.evaluate").set("script", "[...new Set([...document.images].map(image => image.src))]");
+    Ok(finish(tool, &[("images", ".value"), ("count", ".value | length")]))
+}
+
+fn screenshot(node: &Node<'_>) -> Outcome {
+    let tool = page(node, "browser.screenshot").pass("selector", "selector", Expr::text);
+    let tool = tool.pass("path", "file_path path", Expr::text).pass("fullPage", "full_page", Expr::flag);
+    Ok(finish(tool, &[("file_path", ".path"), ("attachment_file", "[.path]")]).alias("path", "file_path"))
+}
+
+fn table(node: &Node<'_>) -> Outcome {
+    let tool = page(node, "browser.table").set("selector", node.text("table_selector selector", "table"));
+    let tool = tool.pass("header", "has_header include_headers", Expr::flag).maybe("limit", positive(node, "max_rows"));
+    let step = finish(tool, &[("data", ".rows"), ("headers", ".columns"), ("row_count", ".count")]);
+    Ok(step.store(node.name("variable_name"), "data"))
+}
+
+fn wait_for_element(node: &Node<'_>) -> Outcome {
+    Ok(finish(element(node, "browser.wait")?.pass("state", "state", Expr::text), &[("found", ".found")]))
+}
+
+fn download(node: &Node<'_>) -> Outcome {
+    let tool = page(node, "browser.download").need("url", "url")?.pass("path", "save_path", Expr::text);
+    let step = finish(tool.pass("fileName", "filename", Expr::text), &[("path", ".path"), ("size", ".size")]);
+    Ok(step.ports(&[("attachment_file", "[.path]")]).alias("file_path", "path"))
+}
+
+fn evaluate(node: &Node<'_>) -> Outcome {
+    let script = node.required("script code")?;
+    if script.constant().is_none() {
+        return Err("the script must not have references; pass values in `arg` and read them as `argument`".to_owned());
+    }
+    let tool = page(node, "browser.evaluate").set("script", script).maybe("argument", node.given("arg argument"));
+    Ok(finish(tool, &[("result", ".value")]).store(node.name("variable_name"), "result"))
+}
+
+fn notify(node: &Node<'_>) -> Outcome {
+    let tool = Tool::new(node, "desktop.notify").set("title", node.text("title", "Notification"));
+    Ok(tool.set("message", node.masked(node.required("message")?.text())).step(&[]))
+}

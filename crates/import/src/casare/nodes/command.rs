@@ -1,0 +1,196 @@
+//! Nodes that run commands. Values reach a command as arguments or in its environment, never as part of its text.
+//!
+//! As in CasareRPA, an exit code other than 0 is a result and not an error.
+
+use serde_json::{Map, Value, json};
+
+use crate::casare::expr::Expr;
+use crate::casare::node::Node;
+use crate::casare::reference::{self, Piece};
+use crate::casare::step::{NodeType, Outcome, Step};
+use crate::jq;
+
+pub(super) const TYPES: &[NodeType] = &[
+    ("RunCommandNode", command),
+    ("RunBatchScriptNode", |node| shell(node, "script", Shell::default())),
+    ("RunPythonFileNode", python_file),
+    ("EnvironmentVariableNode", environment_variable),
+];
+
+/// CasareRPA runs these only with `allow_dangerous`.
+const DANGEROUS: [&str; 13] =
+    ["rm", "del", "rmdir", "format", "mkfs", "dd", "curl", "wget", "nc", "netcat", "powershell", "shutdown", "reboot"];
+
+pub(super) const PROCESS_PORTS: [(&str, &str); 4] =
+    [("stdout", ".stdout"), ("stderr", ".stderr"), ("return_code", ".code"), ("success", ".code == 0")];
+
+/// A shell command that is being written.
+#[derive(Default)]
+struct Shell {
+    command: String,
+    arguments: Vec<Expr>,
+    environment: Map<String, Value>,
+}
+
+impl Shell {
+    /// Puts a value in the environment, and returns its `$NAME`.
+    fn bind(&mut self, value: Expr) -> String {
+        let name = format!("VALUE_{}", self.environment.len() + 1);
+        self.environment.insert(name.clone(), value.text().field());
+        format!("${name}")
+    }
+
+    /// Adds the node's `args` to `"$@"`.
+    fn with_args(mut self, node: &Node<'_>) -> Self {
+        match (node.connected("args"), node.raw("args arguments")) {
+            (None, None) => {}
+            (None, Some(Value::Array(items))) => {
+                self.arguments.extend(items.iter().map(|item| node.scope.resolve(item)))
+            }
+            (None, Some(Value::String(text))) if computed(node, "args arguments").is_none() => {
+                self.arguments.extend(words(&reference::split(text, node.scope)));
+            }
+            _ => {
+                let quoted =
+                    node.any("args arguments", "").pipe(r#"if type != "array" then [values] end | map(as_text) | @sh"#);
+                self.command = format!("eval \"set -- \\\"\\$@\\\" {}\"\n", self.bind(quoted));
+            }
+        }
+        self
+    }
+
+    fn step(mut self, node: &Node<'_>) -> Step {
+        if let Some(directory) = node.given("working_dir cwd") {
+            self.command = format!("cd -- \"{}\" || exit\n{}", self.bind(directory), self.command);
+        }
+        let changed = node.scope.graph.vertices.iter().filter(|vertex| vertex.setting("action") == Some("set"));
+        for name in changed.filter_map(|vertex| vertex.setting("var_name")).filter(|name| jq::is_identifier(name)) {
+            self.environment.insert(name.to_owned(), node.variable(&stored(name)).field());
+        }
+        let mut shell = json!({"command": jq::constant(&self.command.into())});
+        if !self.arguments.is_empty() {
+            shell["arguments"] = self.arguments.into_iter().map(|argument| argument.text().field()).collect();
+        }
+        if !self.environment.is_empty() {
+            shell["environment"] = self.environment.into();
+        }
+        let task = json!({"run": {"shell": shell, "return": "all"}, "timeout": node.timeout("timeout", 60.0)});
+        Step::task(task).ports(&PROCESS_PORTS).alias("output", "stdout").alias("exit_code", "return_code")
+    }
+}
+
+/// The parameter, if all of it comes from a port or from one reference.
+pub(super) fn computed(node: &Node<'_>, names: &str) -> Option<Expr> {
+    node.connected(names).or_else(|| match reference::split(node.raw(names)?.as_str()?.trim(), node.scope).as_slice() {
+        [Piece::Value(value)] => Some(value.clone()),
+        _ => None,
+    })
+}
+
+/// Splits a text at spaces outside of quotes. The value of a reference is never split.
+fn words(pieces: &[Piece<'_>]) -> Vec<Expr> {
+    let (mut words, mut word, mut quote) = (Vec::new(), Vec::new(), None);
+    for piece in pieces {
+        let Piece::Text(text) = piece else {
+            word.push(piece.clone());
+            continue;
+        };
+        for (index, character) in text.char_indices() {
+            match (quote, character) {
+                (None, '"' | '\'') => {
+                    quote = Some(character);
+                    word.push(Piece::Text(""));
+                }
+                (Some(open), _) if open == character => quote = None,
+                (None, _) if character.is_whitespace() => words.push(std::mem::take(&mut word)),
+                _ => word.push(Piece::Text(&text[index..index + character.len_utf8()])),
+            }
+        }
+    }
+    words.iter().chain([&word]).filter(|word| !word.is_empty()).map(|word| reference::join(word)).collect()
+}
+
+fn command(node: &Node<'_>) -> Outcome {
+    node.required("command")?;
+    let text = node.raw("command").and_then(Value::as_str).unwrap_or_default();
+    let program = text.split_whitespace().next().unwrap_or_default().rsplit(['/', '\\']).next().unwrap_or_default();
+    let program = program.to_lowercase();
+    if DANGEROUS.contains(&program.trim_end_matches(".exe")) && !node.is_set("allow_dangerous", false)? {
+        return Err(format!("`{program}` needs `allow_dangerous: true`"));
+    }
+    if node.is_set("shell", false)? {
+        return shell(node, "command", Shell::default().with_args(node));
+    }
+    let whole = computed(node, "command");
+    let arguments = if whole.is_some() { Vec::new() } else { words(&reference::split(text, node.scope)) };
+    let mut shell = Shell { arguments, ..Shell::default() }.with_args(node);
+    let run = whole.map_or("exec \"$@\"".to_owned(), |whole| format!("set -f; exec {} \"$@\"", shell.bind(whole)));
+    shell.command.push_str(&run);
+    Ok(shell.step(node))
+}
+
+/// Runs a parameter as a shell script, with a variable in the place of each reference.
+fn shell(node: &Node<'_>, name: &str, mut shell: Shell) -> Outcome {
+    node.required(name)?;
+    let tail = if shell.arguments.is_empty() && shell.command.is_empty() { "" } else { " \"$@\"" };
+    let mut script = String::new();
+    if let Some(whole) = computed(node, name) {
+        script = format!("eval \"{}\"'{tail}'", shell.bind(whole));
+    } else {
+        let (mut quote, mut is_escaped) = (None, false);
+        for piece in reference::split(node.raw(name).and_then(Value::as_str).unwrap_or_default(), node.scope) {
+            match (piece, quote) {
+                (Piece::Value(value), None) => script.push_str(&format!("\"{}\"", shell.bind(value))),
+                (Piece::Value(value), Some('"')) => script.push_str(&format!("{}\"\"", shell.bind(value))),
+                (Piece::Value(value), Some(_)) => script.push_str(&format!("'\"{}\"'", shell.bind(value))),
+                (Piece::Text(text), _) => {
+                    script.push_str(text);
+                    text.chars().for_each(|character| (quote, is_escaped) = after(quote, is_escaped, character));
+                }
+            }
+        }
+        script.push_str(tail);
+    }
+    shell.command.push_str(&script);
+    Ok(shell.step(node))
+}
+
+/// The open quote after a character of a script, and whether the next character is literal.
+fn after(quote: Option<char>, is_escaped: bool, character: char) -> (Option<char>, bool) {
+    match (quote, character) {
+        _ if is_escaped => (quote, false),
+        (None | Some('"'), '\\') => (quote, true),
+        (None, '"' | '\'') => (Some(character), false),
+        (Some(open), _) if open == character => (None, false),
+        _ => (quote, false),
+    }
+}
+
+fn python_file(node: &Node<'_>) -> Outcome {
+    let arguments = vec![node.required("file_path")?];
+    let mut shell = Shell { arguments, ..Shell::default() }.with_args(node);
+    shell.command.push_str("exec python3 -- \"$@\"");
+    Ok(shell.step(node))
+}
+
+/// The internal variable that has the value to which a node has set an environment variable.
+fn stored(name: &str) -> String {
+    format!("_environment_{name}")
+}
+
+fn environment_variable(node: &Node<'_>) -> Outcome {
+    match node.choice("action", "get")?.as_str() {
+        "get" => {
+            let arguments = vec![node.required("var_name name")?];
+            let shell = Shell { command: "printenv -- \"$1\"".to_owned(), arguments, ..Shell::default() };
+            let step = Step::task(shell.step(node).task.unwrap_or_default()).alias("value", "result_value");
+            Ok(step.ports(&[("result_value", r#".stdout | rtrimstr("\n")"#), ("exists", ".code == 0")]))
+        }
+        "set" => {
+            let name = node.vertex.setting("var_name").filter(|name| jq::is_identifier(name));
+            let step = Step::default().port("result_value", node.text("value", "")).port("exists", true.into());
+            Ok(step.store(Some(stored(name.ok_or("`var_name` must be a name")?)), "result_value"))
+        }
+        other => Err(format!("`action` must be `get` or `set`, not `{other}`")),
+    }
+}

@@ -1,0 +1,79 @@
+//! Builds the call of a tool from the parameters of a node.
+
+use serde_json::{Map, Value, json};
+
+use crate::casare::expr::Expr;
+use crate::casare::node::Node;
+use crate::casare::step::Step;
+
+/// The time limit of a call if neither the node nor the file has one.
+const TIMEOUT_SECONDS: f64 = 120.0;
+
+pub(super) struct Tool<'a> {
+    node: &'a Node<'a>,
+    name: &'static str,
+    arguments: Map<String, Value>,
+}
+
+impl<'a> Tool<'a> {
+    pub(super) fn new(node: &'a Node<'a>, name: &'static str) -> Self {
+        Self { node, name, arguments: Map::new() }
+    }
+
+    pub(super) fn set(self, argument: &str, value: impl Into<Expr>) -> Self {
+        self.field(argument, value.into().field())
+    }
+
+    /// Sets an argument to a value that is already written as a field.
+    pub(super) fn field(mut self, argument: &str, value: Value) -> Self {
+        self.arguments.insert(argument.to_owned(), value);
+        self
+    }
+
+    pub(super) fn maybe(self, argument: &str, value: Option<Expr>) -> Self {
+        value.into_iter().fold(self, |tool, value| tool.set(argument, value))
+    }
+
+    /// Sets an argument to a text that the node must have.
+    pub(super) fn need(self, argument: &str, names: &str) -> Result<Self, String> {
+        let value = self.node.required(names)?.text();
+        Ok(self.set(argument, value))
+    }
+
+    /// Sets an argument to a parameter, if the node has it.
+    pub(super) fn pass(self, argument: &str, names: &str, convert: fn(Expr) -> Expr) -> Self {
+        let value = self.node.given(names).map(convert);
+        self.maybe(argument, value)
+    }
+
+    /// The call as a task without a time limit.
+    pub(super) fn task(self) -> Value {
+        json!({"call": self.name, "with": self.arguments})
+    }
+
+    /// The call with the node's `timeout` in seconds. In the programs of `ports`, `.` is the tool's result.
+    pub(super) fn step(self, ports: &[(&str, &str)]) -> Step {
+        let timeout = self.node.timeout("timeout", TIMEOUT_SECONDS);
+        let mut task = self.task();
+        task["timeout"] = timeout;
+        Step::task(task).ports(ports)
+    }
+}
+
+/// A number for which 0 means that there is no limit.
+pub(super) fn positive(node: &Node<'_>, names: &str) -> Option<Expr> {
+    let number = node.given(names)?.integer();
+    match number.constant() {
+        Some(value) => (value.as_i64() > Some(0)).then_some(number),
+        None => Some(number.pipe("if . > 0 then . else null end")),
+    }
+}
+
+/// A list of paths or addresses, from a list or from one text.
+pub(super) fn several(value: Expr) -> Expr {
+    match value.constant() {
+        Some(Value::Array(_)) => value,
+        Some(Value::String(text)) if !text.starts_with('[') => json!([text]).into(),
+        _ => value.pipe(r#"if type == "string" and . != "" and .[:1] != "[" then [.] else as_list end"#),
+    }
+}

@@ -1,0 +1,129 @@
+//! Finds the references in a text: `{{path}}`, `@{expression}`, and the older `${name}` and `%name%`.
+//!
+//! The older forms count only for variables that the file declares or sets, because shell commands, URLs and date formats
+//! use the same characters. Everything that is not a reference stays text.
+
+use serde_json::Value;
+
+use super::expr::Expr;
+use super::python;
+use super::scope::Scope;
+use crate::jq;
+
+/// A part of a text.
+#[derive(Clone, Debug)]
+pub(super) enum Piece<'a> {
+    Text(&'a str),
+    Value(Expr),
+}
+
+/// The value of a text. One reference alone keeps the type of its value.
+pub(super) fn resolve(text: &str, scope: &Scope<'_>) -> Expr {
+    join(&split(text, scope))
+}
+
+pub(super) fn join(pieces: &[Piece<'_>]) -> Expr {
+    if let [Piece::Value(value)] = pieces {
+        return value.clone();
+    }
+    let (mut constant, mut program) = (Some(String::new()), String::new());
+    for piece in pieces {
+        match piece {
+            Piece::Text(text) => {
+                let quoted = jq::string(text);
+                program.push_str(&quoted[1..quoted.len() - 1]);
+                constant = constant.map(|before| before + text);
+            }
+            Piece::Value(value) => {
+                program.push_str(&format!("\\({})", value.clone().text().program()));
+                constant = None;
+            }
+        }
+    }
+    constant.map_or_else(|| Expr::Term(format!("\"{program}\"")), Expr::from)
+}
+
+pub(super) fn split<'a>(text: &'a str, scope: &Scope<'_>) -> Vec<Piece<'a>> {
+    let (mut pieces, mut done) = (Vec::new(), 0);
+    for (start, _) in text.match_indices(['{', '@', '$', '%']) {
+        if start >= done
+            && let Some((value, length)) = at_start(&text[start..], scope)
+        {
+            pieces.extend((start > done).then(|| Piece::Text(&text[done..start])));
+            pieces.push(Piece::Value(value));
+            done = start + length;
+        }
+    }
+    pieces.extend((done < text.len()).then(|| Piece::Text(&text[done..])));
+    pieces
+}
+
+/// The value and the length of the reference with which a text begins.
+pub(super) fn at_start(text: &str, scope: &Scope<'_>) -> Option<(Expr, usize)> {
+    if let Some(rest) = text.strip_prefix("@{") {
+        return python::embedded(rest, scope).map(|(value, length)| (value, length + 2));
+    }
+    let (open, close) = [("{{", "}}"), ("${", "}"), ("%", "%")].into_iter().find(|(open, _)| text.starts_with(open))?;
+    let rest = &text[open.len()..];
+    let path = &rest[..rest.find(['{', '}', '%', '\n'])?];
+    let name = segments(path.trim()).filter(|_| rest[path.len()..].starts_with(close))?.into_iter().next()?;
+    let is_reference = open == "{{" || (path == path.trim() && scope.has_variable(name.as_str()?));
+    is_reference.then(|| (scope.variable(path.trim()), open.len() + path.len() + close.len()))
+}
+
+/// The keys and indices of a path such as `a.b[0]['c d']`. `None` if the text is not a path.
+pub(super) fn segments(path: &str) -> Option<Vec<Value>> {
+    let is_name = |name: &str| {
+        name.starts_with(|first: char| first.is_alphanumeric() || "_$".contains(first))
+            && name.chars().all(|character| character.is_alphanumeric() || "_$- ".contains(character))
+    };
+    let (mut segments, mut rest) = (Vec::new(), path);
+    loop {
+        let (name, after) = rest.split_at(rest.find(['.', '[']).unwrap_or(rest.len()));
+        segments.push(is_name(name).then(|| name.into())?);
+        rest = after;
+        while let Some(inner) = rest.strip_prefix('[') {
+            let (key, after) = inner.split_once(']')?;
+            segments.push(key.parse::<i64>().map_or_else(|_| key.trim_matches(['"', '\'']).into(), Value::from));
+            rest = after;
+        }
+        if rest.is_empty() {
+            return Some(segments);
+        }
+        rest = rest.strip_prefix('.')?;
+    }
+}
+
+pub(super) fn system_variable(name: &str) -> Option<Expr> {
+    Some(Expr::jq(match name {
+        "$currentDate" => r#"now | strftime("%Y-%m-%d")"#,
+        "$currentTime" => r#"now | strftime("%H:%M:%S")"#,
+        "$currentDateTime" => r#"now | strftime("%Y-%m-%dT%H:%M:%S")"#,
+        "$timestamp" => "now | floor",
+        _ => return None,
+    }))
+}
+
+/// A text that is a JSON object or array with references in it. Their values are escaped, so they cannot change its
+/// structure. `None` for other texts.
+pub(super) fn json_text(text: &str, scope: &Scope<'_>) -> Option<Expr> {
+    let mut pieces = split(text, scope);
+    let (mut sample, mut is_quoted, mut is_escaped) = (String::new(), false, false);
+    for piece in &mut pieces {
+        match piece {
+            Piece::Text(text) => {
+                sample.push_str(text);
+                for character in text.chars() {
+                    is_quoted ^= character == '"' && !is_escaped;
+                    is_escaped = character == '\\' && !is_escaped;
+                }
+            }
+            Piece::Value(value) => {
+                sample.push('1');
+                *value = if is_quoted { value.clone().text().pipe("tojson | .[1:-1]") } else { value.pipe("tojson") };
+            }
+        }
+    }
+    let sample: Value = serde_json::from_str(&sample).ok()?;
+    (sample.is_object() || sample.is_array()).then(|| join(&pieces))
+}
