@@ -12,3 +12,4 @@ mod conformance;
 mod operator;
 mod random_bytes;
 mod releases;
+mod robots;

@@ -1,0 +1,39 @@
+//! Jobs that use tool servers, and imported files, on real nodes with real browsers.
+
+mod examples;
+mod imports;
+mod servers;
+mod sessions;
+mod site;
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use crate::harness::node::binary;
+
+/// A workflow with these settings in `metadata.fleet`.
+fn workflow(settings: &Value, tasks: &Value) -> Vec<u8> {
+    let document = json!({"dsl": "1.0.3", "namespace": "test", "name": "robot", "version": "1.0.0", "metadata": {"fleet": settings}});
+    json!({"document": document, "do": tasks}).to_string().into_bytes()
+}
+
+/// Whether `fleet-tools` is built and has `server` on this machine.
+fn has_server(server: &str) -> bool {
+    let program = binary("fleetd").with_file_name("fleet-tools");
+    let Ok(output) = std::process::Command::new(program).args(["list", "-o", "json"]).output() else {
+        println!("skipped: `fleet-tools` is not built; run `cargo build`");
+        return false;
+    };
+    let listed: Value = serde_json::from_slice(&output.stdout).expect("the list is JSON");
+    let servers = listed["servers"].as_array().expect("it has servers");
+    let found = servers.iter().find(|found| found["name"] == server).expect("the server exists");
+    if found["available"] != true {
+        println!("skipped: {}", found["reason"]);
+    }
+    found["available"] == true
+}
+
+fn path_text(path: &Path) -> String {
+    path.display().to_string()
+}

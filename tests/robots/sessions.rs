@@ -1,0 +1,109 @@
+//! Browser sessions on robots: they end with their job, and a job survives the death of its robot.
+
+use std::collections::BTreeSet;
+
+use serde_json::json;
+
+use super::site::Site;
+use super::{has_server, workflow};
+use crate::harness::cluster::Cluster;
+use crate::harness::jobs::{JOB_BOUND, output_of, submit, until_assigned, until_state};
+use crate::harness::tool::{Operator, text};
+use crate::harness::wait;
+
+/// The contacts in the spreadsheet of the example.
+pub(super) const CONTACTS: [&str; 3] = [
+    "Ada Example ada@example.com Ireland",
+    "Jürgen Muster juergen@example.com Germany",
+    "Lin O'Test lin@example.com Japan",
+];
+
+/// The process id and parent of every process that has not exited.
+fn processes() -> Vec<(u32, u32)> {
+    let read = |entry: std::fs::DirEntry| {
+        let status = std::fs::read_to_string(entry.path().join("stat")).ok()?;
+        let mut fields = status.rsplit_once(')')?.1.split_whitespace();
+        let (state, parent) = (fields.next()?, fields.next()?.parse().ok()?);
+        (state != "Z").then_some((entry.file_name().to_str()?.parse().ok()?, parent))
+    };
+    std::fs::read_dir("/proc").expect("Linux lists processes").flatten().filter_map(read).collect()
+}
+
+fn descendants(root: u32) -> BTreeSet<u32> {
+    let (all, mut found) = (processes(), vec![root]);
+    let mut next = 0;
+    while let Some(&parent) = found.get(next) {
+        found.extend(all.iter().filter(|(_, own)| *own == parent).map(|(process, _)| *process));
+        next += 1;
+    }
+    found.into_iter().skip(1).collect()
+}
+
+/// The processes of the robot's effects, which include a browser.
+fn browser_of(cluster: &Cluster, robot: usize) -> BTreeSet<u32> {
+    let found = descendants(cluster.nodes[robot].pid());
+    let is_renderer = |process: &u32| {
+        let line = std::fs::read(format!("/proc/{process}/cmdline")).unwrap_or_default();
+        String::from_utf8_lossy(&line).contains("--type=renderer")
+    };
+    assert!(found.iter().any(is_renderer), "no browser among {found:?}");
+    found
+}
+
+async fn until_gone(gone: &BTreeSet<u32>) {
+    wait::until("the browser's processes to exit", JOB_BOUND, || async {
+        let left: Vec<_> = processes().into_iter().filter(|(process, _)| gone.contains(process)).collect();
+        if left.is_empty() { Ok(()) } else { Err(format!("{left:?} are left")) }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn killed_robot_leaves_no_browser_and_job_completes() {
+    if !has_server("browser") {
+        return;
+    }
+    // The third visit loads the form for the second row.
+    let (site, mut cluster) = (Site::start(Some(3)).await, Cluster::start("robot-kill", 3, 2).await);
+    let input = json!({"url": site.url, "sheet": "docs/examples/robots/contacts.xlsx"}).to_string();
+    let submit = ["submit", "docs/examples/robots/fill-form.yaml", "--input", &input];
+    let job = text(&Operator::at(cluster.nodes[0].endpoint()).json(&submit).await["jobId"]);
+    site.until_hanging().await;
+    let robot = cluster.index_of(&until_assigned(&cluster.client(), &job).await);
+    let browser = browser_of(&cluster, robot);
+    cluster.nodes[robot].kill();
+    until_gone(&browser).await;
+    assert_eq!(output_of(&cluster.client(), &job).await, json!({"entered": 3}));
+    assert_eq!(site.saved(), CONTACTS, "each row once");
+    for node in cluster.up() {
+        until_gone(&descendants(cluster.nodes[node].pid())).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn session_lasts_through_a_wait_and_ends_with_its_job() {
+    if !has_server("browser") {
+        return;
+    }
+    let (site, cluster) = (Site::start(None).await, Cluster::start("robot-wait", 1, 2).await);
+    let tasks = json!([
+        {"open": {"call": "browser.open", "with": {"url": site.url}}},
+        {"name": {"call": "browser.type", "with": {"label": "Name", "value": "Ada"}}},
+        {"ask": {"call": "approval", "with": {"title": "Go on?"}}},
+        {"read": {"call": "browser.read", "with": {"label": "Name", "property": "value"}}},
+        {"note": {"call": "log", "with": {"message": "the field has ${ .value }"}}},
+        {"miss": {"call": "browser.click", "with": {"text": "No such button", "timeoutSeconds": 1}}},
+    ]);
+    let (client, operator) = (cluster.client(), Operator::at(cluster.nodes[0].endpoint()));
+    let job = submit(&client, workflow(&json!({}), &tasks)).await;
+    let approval = super::examples::until_approval(&operator).await;
+    let browser = browser_of(&cluster, 0);
+    operator.must(&["approval", "grant", &approval]).await;
+    until_state(&client, &job, "failed").await;
+    until_gone(&browser).await;
+    assert!(operator.must(&["job", "logs", &job]).await.contains("the field has Ada"));
+    let error = &operator.json(&["job", "get", &job]).await["error"];
+    assert!(error["instance"] == "/do/5/miss" && text(&error["detail"]).contains("No such button"), "{error}");
+    let files = operator.must(&["job", "files", &job]).await;
+    assert!(files.contains(".png") && files.contains(".txt"), "{files}");
+}
