@@ -120,7 +120,7 @@ fn help_lists_every_command() {
         ("site", "list get remove recover"),
         ("event", "publish list subscribe unsubscribe subscriptions"),
         ("outbox", "list abandon"),
-        ("workflow", "deploy list get delete export import"),
+        ("workflow", "deploy list get delete convert export import"),
         ("token", "create list revoke"),
     ] {
         let text = stdout(&fleetctl(&[noun, "--help"]));

@@ -75,6 +75,7 @@ fn run_node(settings: Settings, join: JoinWords) -> Result<ExitCode, Error> {
         if settings.stop_on_stdin_close {
             daemon::watch_stdin(sender);
         }
+        let settings = daemon::with_tools(settings).await;
         daemon::keep(settings, beginning, peers.handle().clone(), metrics, stop).await
     });
     // Dropping a runtime would wait for unfinished name lookups.

@@ -34,6 +34,7 @@ mod signals;
 mod silence;
 mod standing;
 mod strangers;
+mod tools;
 mod topics;
 #[cfg(test)]
 mod trust_tests;
@@ -43,6 +44,7 @@ mod welcome;
 pub use enroll::{Beginning, Token};
 pub use keep::keep;
 pub use signals::{watch_signals, watch_stdin};
+pub use tools::with_tools;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -168,6 +168,7 @@ fn read_robot(mut robot: Section<'_>, config: &mut FileConfig) {
             container: allow.boolean("container").unwrap_or(default.container),
             secrets: allow.strings("secrets"),
             tools: allow.strings_of("tools", &[STANDARD_SERVERS.as_slice(), &["*"]].concat()),
+            ..default
         });
         allow.finish();
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::{Error, ErrorKind, SiteName, limits};
-use fleet_effects::{Proxy, SPEAKS_KAFKA, TlsFiles};
+use fleet_effects::{InstalledTools, Proxy, SPEAKS_KAFKA, TlsFiles};
 use fleet_node::placement::HOST_CAPABILITY;
 use fleet_runtime::job_files::FileLimits;
 use fleet_services::ProviderSettings;
@@ -87,6 +87,8 @@ pub struct RobotAllow {
     pub secrets: Vec<String>,
     /// Standard tool servers by name, or `*`.
     pub tools: Vec<String>,
+    /// The tool servers that this machine has. Empty until the node has looked for them.
+    pub servers: InstalledTools,
 }
 
 impl Default for RobotAllow {
@@ -98,6 +100,7 @@ impl Default for RobotAllow {
             container: false,
             secrets: Vec::new(),
             tools: Vec::new(),
+            servers: InstalledTools::default(),
         }
     }
 }
@@ -112,6 +115,7 @@ impl RobotAllow {
             container: true,
             secrets: vec!["*".to_owned()],
             tools: vec!["*".to_owned()],
+            servers: InstalledTools::default(),
         }
     }
 
@@ -140,9 +144,9 @@ impl RobotAllow {
         self.secrets.iter().map(|name| format!("{SECRET_WORD}{name}")).collect()
     }
 
-    /// The capabilities, secrets and host patterns that placement and other sites see, sorted.
+    /// The capabilities, secrets, host patterns and tool servers that placement and other sites see, sorted.
     pub fn words(&self) -> Vec<String> {
-        let mut words = [self.capabilities(), self.secret_words(), self.host_words()].concat();
+        let mut words = [self.capabilities(), self.secret_words(), self.host_words(), self.servers.words()].concat();
         words.sort();
         words.dedup();
         words

@@ -9,12 +9,10 @@ use axum::middleware::{self, Next};
 use axum::response::Response;
 use fleet_api::tls::CertificateCell;
 use fleet_api::{PeerDialer, Revocations};
-use fleet_core::limits::{JOB_LOGS_BYTES_MAX, TAGS_MAX};
+use fleet_core::limits::JOB_LOGS_BYTES_MAX;
 use fleet_core::timing::Timing;
 use fleet_core::{Digest, Error, ErrorKind};
-use fleet_effects::{
-    BaseEnvironment, Effects, InstalledTools, JsonClient, Options, Proxies, SecretFiles, SecretVariables,
-};
+use fleet_effects::{BaseEnvironment, Effects, JsonClient, Options, Proxies, SecretFiles, SecretVariables};
 use fleet_gateway::keeper::TrustKeeper;
 use fleet_gateway::{LinkPort, NetworkPort, Peers, Site, StoreMemory, read_failed, revoked};
 use fleet_http::ServerFiles;
@@ -319,8 +317,6 @@ pub(super) struct OpenedEffects {
     pub(super) port: EffectsPort,
     /// Whether all guards of the previous boot have certainly ended.
     guards_gone: bool,
-    /// `tool:NAME` for each tool server.
-    tools: Vec<String>,
 }
 
 pub(super) async fn open_effects(
@@ -335,7 +331,6 @@ pub(super) async fn open_effects(
     let gone = fleet_effects::guard::wait_until_gone(&guard_dir, Timing::LAN.robot_lease).await;
     let logs = JobLogs::open(directory.path(), JOB_LOGS_BYTES_MAX)
         .map_err(|source| Error::new(ErrorKind::Internal, "open the job logs").with_source(source))?;
-    let tools = installed_tools(settings).await;
     let effects = Effects::new(Options {
         http_timeout: HTTP_TIMEOUT,
         allowed: settings.allow.capabilities().into_iter().chain(settings.allow.secret_words()).collect(),
@@ -354,32 +349,14 @@ pub(super) async fn open_effects(
         guard_dir: Some(guard_dir),
         detached_max: DETACHED_MAX,
         output: Some(Arc::new(logs.clone())),
-        tools: tools.clone(),
+        tools: settings.allow.servers.clone(),
     })
     .map_err(|source| Error::new(ErrorKind::Internal, "prepare to run effects").with_source(source))?;
     if gone.is_ok() {
         effects.remove_left().await;
     }
     let keeper = FileKeeper::new(open_files(settings, directory)?, Arc::new(VoterReplicas(site.clone())));
-    Ok(OpenedEffects {
-        port: EffectsPort::new(effects, logs, keeper, workflows),
-        guards_gone: gone.is_ok(),
-        tools: tools.words(),
-    })
-}
-
-/// The allowed tool servers that work on this machine.
-async fn installed_tools(settings: &Settings) -> InstalledTools {
-    let variables: Vec<_> = std::env::vars_os().collect();
-    let mut tools = InstalledTools::detect(&settings.allow.tools, &environment(), variables).await;
-    for (name, program, arguments) in &settings.tools {
-        tools.add(name, program.clone(), arguments.clone());
-    }
-    // With `*`, the operator expects only those that the machine has.
-    for (server, reason) in tools.missing().iter().filter(|(server, _)| settings.allow.tools.contains(server)) {
-        tracing::warn!(server, reason, "an allowed tool server is not available");
-    }
-    tools
+    Ok(OpenedEffects { port: EffectsPort::new(effects, logs, keeper, workflows), guards_gone: gone.is_ok() })
 }
 
 fn open_files(settings: &Settings, directory: &DataDir) -> Result<JobFiles, Error> {
@@ -438,8 +415,8 @@ pub(super) async fn start_node(
         robot: RobotReport {
             node_name: identity.name.clone(),
             slots: settings.slots,
-            tags: robot_tags(settings, &effects.tools),
-            capabilities: robot_capabilities(settings, &effects.tools),
+            tags: sorted(&settings.tags),
+            capabilities: robot_capabilities(settings),
             is_draining: false,
         },
         guards_gone: effects.guards_gone,
@@ -468,14 +445,9 @@ pub(super) async fn start_node(
         .map_err(|source| Error::new(source.kind(), "start the node's actors").with_source(source))
 }
 
-/// The tags in the settings, and as many detected ones as the limit allows.
-fn robot_tags(settings: &Settings, tools: &[String]) -> Vec<String> {
-    sorted(&settings.tags.iter().chain(tools).take(TAGS_MAX).cloned().collect::<Vec<_>>())
-}
-
-/// The capabilities for placement: allowed actions, tool servers and supported interpreter versions.
-fn robot_capabilities(settings: &Settings, tools: &[String]) -> Vec<String> {
-    let mut words = [settings.allow.words(), tools.to_vec()].concat();
+/// The capabilities for placement: allowed actions and supported interpreter versions.
+fn robot_capabilities(settings: &Settings) -> Vec<String> {
+    let mut words = settings.allow.words();
     words.extend((1..=INTERPRETER_VERSION).map(|version| format!("{INTERPRETER_CAPABILITY}{version}")));
     sorted(&words)
 }
@@ -493,7 +465,7 @@ fn sorted(words: &[String]) -> Vec<String> {
 }
 
 /// The environment of child processes, taken from this process.
-fn environment() -> BaseEnvironment {
+pub(super) fn environment() -> BaseEnvironment {
     let defaults = BaseEnvironment::default();
     let read = |name: &str, default: String| std::env::var(name).unwrap_or(default);
     BaseEnvironment {
