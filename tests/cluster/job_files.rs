@@ -54,10 +54,10 @@ fn saved(folder: &Path, name: &str) -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_are_listed_and_downloaded_at_another_site() {
     let cluster = two_sites("files-sites").await;
-    let (client, operator) = (cluster.client_of(&[1]), Operator::at(cluster.nodes[0].endpoint()));
+    let (client, operator) = (cluster.client_of(&[0]), Operator::at(cluster.nodes[0].endpoint()));
     let ((large, content), page) = (large_file(&cluster, 1_100_000), "<script>alert(1)</script>");
     let tasks = [keep("a.txt", "one"), keep("a.txt", "two"), keep(".ü.html", page), keep("empty", ""), large];
-    let job = submit(&client, workflow(&tasks, &json!({}))).await;
+    let job = submit(&client, workflow(&tasks, &json!({"site": "plant"}))).await;
     let there = Operator::at(cluster.nodes[1].endpoint());
     until_state(&client, &job, "completed").await;
     assert_eq!(listed(&there, &job, "size").await, json!([3, 3, page.len(), 0, content.len()]));

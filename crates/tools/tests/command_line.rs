@@ -27,6 +27,13 @@ fn list_gives_the_reason_for_an_unavailable_server() {
 }
 
 #[test]
+fn designer_has_the_current_schemas() {
+    let stored: Value = serde_json::from_str(include_str!("../../editor/src/tools.json")).expect("it is JSON");
+    let is_current = stored == json_of(&["describe", "-o", "json"]);
+    assert!(is_current, "run `fleet-tools describe -o json > crates/editor/src/tools.json`");
+}
+
+#[test]
 fn every_tool_has_a_closed_schema_with_help() {
     for (server, tools) in json_of(&["describe", "-o", "json"]).as_object().expect("it is an object") {
         assert_eq!(&Client::start(server).request("tools/list", json!({}))["tools"], tools);

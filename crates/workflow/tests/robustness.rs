@@ -42,6 +42,7 @@ fn documents() -> Vec<Vec<u8>> {
     for folder in ["tests/documents", "../../docs/examples"] {
         paths.extend(fs::read_dir(here.join(folder)).into_iter().flatten().flatten().map(|entry| entry.path()));
     }
+    paths.retain(|path| path.is_file());
     paths.sort();
     paths.into_iter().map(|path| fs::read(path).expect("a readable document")).collect()
 }

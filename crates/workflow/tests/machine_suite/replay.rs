@@ -273,6 +273,7 @@ fn fixtures_have_the_expected_results() {
         ("tasks for each message", Ok(serde_json::json!([0, 20]))),
         ("results of version 6", Ok(serde_json::json!("echo 0.1.0 "))),
         ("approvals", Ok(serde_json::json!({"caught": "Approval denied"}))),
+        ("tools", Ok(serde_json::json!({"tool": "repo.status", "got": {}}))),
     ];
     assert_eq!(results, expected);
 }
