@@ -103,7 +103,7 @@ impl Connection {
         (shared.awaited_id, shared.response) = (shared.last_id, None);
         drop(shared);
         let response = self.wait_shared(deadline, |shared| {
-            let is_gone = !session.is_empty() && !shared.model.has_session(&session);
+            let is_gone = !session.is_empty() && !shared.model.is_alive(&session);
             shared.response.take().or_else(|| is_gone.then(|| json!({"error": {"message": "the page has closed"}})))
         })?;
         let mut response = response.ok_or_else(|| Failure::new(FailureKind::Timeout, "the page is not responding"))?;

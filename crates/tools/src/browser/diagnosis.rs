@@ -12,7 +12,7 @@ use super::page::Page;
 use super::{screenshot, tabs, url};
 
 /// The limit of one step, in addition to the grace period of commands.
-const STEP_LIMIT: Duration = Duration::from_secs(3);
+const STEP_LIMIT: Duration = Duration::from_secs(2);
 const FILE_CHARACTERS_MAX: usize = 200_000;
 const MESSAGE_CHARACTERS_MAX: usize = 300;
 const ADDRESS_CHARACTERS_MAX: usize = 8_000;
@@ -32,7 +32,10 @@ pub(super) fn identify(page: &Page) -> (String, String) {
 
 /// Adds the state of the page to `failure`.
 pub(super) fn explain(page: &Page, mut failure: Failure) -> Failure {
-    let Ok(tab) = page.tab() else { return failure };
+    let tab = match page.tab() {
+        Ok(tab) => tab,
+        Err(lost) => return lost,
+    };
     if failure.kind == FailureKind::Timeout && !recover(page, &tab, &mut failure.message) {
         return failure;
     }

@@ -44,12 +44,19 @@ const ROLES = {
 const BUTTON_INPUT = "input:is([type=button], [type=submit], [type=reset])";
 const WITHOUT_TEXT = "head, head *, script, style, noscript, template";
 
-const normalized = (text) => (text ?? "").replace(/[\u00ad\u200b]/g, "").replace(/\s+/g, " ").trim();
+const normalized = (text) =>
+  (text ?? "")
+    .replace(/[\u00ad\u200b]/g, "")
+    .replace(/\s+/g, " ")
+    .trim();
 
 // The fields of a form hide its properties of the same name, so these functions use the prototypes.
 const is = (element, css) => Element.prototype.matches.call(element, css);
 const attribute = (element, name) => Element.prototype.getAttribute.call(element, name);
-const childrenOf = (element) => [...Reflect.get(Element.prototype, "children", element), ...(element.shadowRoot?.children ?? [])];
+const childrenOf = (element) => [
+  ...Reflect.get(Element.prototype, "children", element),
+  ...(element.shadowRoot?.children ?? []),
+];
 
 function isVisible(element) {
   const style = getComputedStyle(element);
@@ -72,8 +79,13 @@ function labelsOf(element) {
   const ids = attribute(element, "aria-labelledby")?.split(/\s+/) ?? [];
   const referenced = ids.map((id) => element.getRootNode().getElementById(id)).filter(Boolean);
   // A label may contain its field, whose options are not part of the label.
-  const without = (node) => (node === element ? "" : node.contains(element) ? [...node.childNodes].map(without).join("") : node.textContent);
-  const labels = [referenced.map(textOf).join(" "), attribute(element, "aria-label"), ...[...(element.labels ?? [])].map(without)];
+  const without = (node) =>
+    node === element ? "" : node.contains(element) ? [...node.childNodes].map(without).join("") : node.textContent;
+  const labels = [
+    referenced.map(textOf).join(" "),
+    attribute(element, "aria-label"),
+    ...[...(element.labels ?? [])].map(without),
+  ];
   return labels.filter(normalized);
 }
 
@@ -87,7 +99,8 @@ function nameOf(element) {
   return names.find(normalized) ?? "";
 }
 
-const roleOf = (element) => attribute(element, "role")?.trim().split(/\s+/)[0] || Object.keys(ROLES).find((role) => is(element, ROLES[role]));
+const roleOf = (element) =>
+  attribute(element, "role")?.trim().split(/\s+/)[0] || Object.keys(ROLES).find((role) => is(element, ROLES[role]));
 
 function fits(pattern, text, wholly) {
   if (pattern.expression) return new RegExp(...pattern.expression).test(normalized(text));
@@ -115,12 +128,16 @@ function byXpath(root, xpath) {
   const relative = root !== document && xpath.startsWith("/") ? `.${xpath}` : xpath;
   const found = document.evaluate(relative, root, null, XPathResult.ORDERED_NODE_SNAPSHOT_TYPE);
   const nodes = Array.from({ length: found.snapshotLength }, (_, position) => found.snapshotItem(position));
-  return nodes.map((node) => (node instanceof Element ? node : (node.ownerElement ?? node.parentElement))).filter(Boolean);
+  return nodes
+    .map((node) => (node instanceof Element ? node : (node.ownerElement ?? node.parentElement)))
+    .filter(Boolean);
 }
 
 function search(root, step) {
   const { css, xpath, role, label, text } = step;
-  const candidates = xpath ? byXpath(root, xpath).filter((element) => !css || is(element, css)) : byCss(root, css ?? "*");
+  const candidates = xpath
+    ? byXpath(root, xpath).filter((element) => !css || is(element, css))
+    : byCss(root, css ?? "*");
   const found = candidates.filter((element) => meets(element, step));
   if (!text || css || xpath || role || label) return found;
   // Text alone means the innermost element that has it.
@@ -130,10 +147,13 @@ function search(root, step) {
 
 function findAll({ steps, description }) {
   try {
-    return steps.reduce((roots, step) => {
-      if (step.index !== null) return [roots.at(step.index)].filter(Boolean);
-      return [...new Set(roots.flatMap((root) => search(root, step)))];
-    }, [document]);
+    return steps.reduce(
+      (roots, step) => {
+        if (step.index !== null) return [roots.at(step.index)].filter(Boolean);
+        return [...new Set(roots.flatMap((root) => search(root, step)))];
+      },
+      [document],
+    );
   } catch (error) {
     if (error.name !== "SyntaxError" && !error.message.includes("'evaluate'")) throw error;
     throw new Problem("invalid", `${description} is not a valid selector`);

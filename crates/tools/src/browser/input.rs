@@ -200,8 +200,8 @@ fn press_keys(page: &Page, place: &Place, events: Vec<Value>) -> Result<(), Fail
 
 fn dispatch(page: &Page, place: &Place, method: &'static str, event: Value) -> Result<(), Failure> {
     match page.command(&place.tab.session, method, event) {
-        // The event may close its own tab.
-        Err(Problem::Pending(_)) if page.connection.model(|model| !model.has_session(&place.tab.session)) => Ok(()),
+        // The event may close its own tab. `follow` reports a crash.
+        Err(Problem::Pending(_)) if page.connection.model(|model| !model.is_alive(&place.tab.session)) => Ok(()),
         result => Ok(result.map(drop)?),
     }
 }

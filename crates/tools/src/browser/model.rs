@@ -129,8 +129,9 @@ impl Model {
         self.target(&self.current_tab)
     }
 
-    pub(super) fn has_session(&self, session: &str) -> bool {
-        self.targets.iter().any(|target| target.session == session)
+    /// Whether the page of `session` can still respond.
+    pub(super) fn is_alive(&self, session: &str) -> bool {
+        self.targets.iter().any(|target| target.session == session && !target.has_crashed)
     }
 
     pub(super) fn set_dialog_response(&mut self, response: Dialog) {

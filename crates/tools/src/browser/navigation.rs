@@ -26,7 +26,8 @@ pub(super) fn open(page: &Page, address: Option<&str>, wants_tab: bool, options:
     let (since, action) = (now(page), format!("cannot open {}", url::without_credentials(address)));
     let response =
         page.command(&tab.session, "Page.navigate", json!({"url": address})).map_err(|problem| match problem {
-            Problem::Pending(failure) => Failure::invalid(format!("{action}: {failure}")),
+            // The password in a malformed URL cannot be found, so the message omits the URL.
+            Problem::Pending(failure) => Failure::invalid(format!("cannot open `url`: {failure}")),
             Problem::Final(failure) => Failure::new(failure.kind, format!("{action}: {failure}")),
         })?;
     let error = response["errorText"].as_str().filter(|error| !error.is_empty());

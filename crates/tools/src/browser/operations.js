@@ -4,13 +4,15 @@
 const CHARACTERS_MAX = 2 ** 20;
 /** Fields that take a value and not a sequence of keys. */
 const PICKERS = ["color", "date", "datetime-local", "month", "range", "time", "week"];
-const TEXT_FIELD = "textarea, input:not([type=checkbox], [type=radio], [type=file], [type=image], " + BUTTON_INPUT + ")";
+const TEXT_FIELD =
+  "textarea, input:not([type=checkbox], [type=radio], [type=file], [type=image], " + BUTTON_INPUT + ")";
 const CHECKABLE = "input:is([type=checkbox], [type=radio]), [aria-checked]";
 
 const problem = (kind, state) => new Problem(kind, `${globalThis.chosenAs} ${state}`);
 const isEnabled = (element) => !is(element, ":disabled") && !element.closest("[aria-disabled=true]");
 const isChecked = (element) => (is(element, "input") ? element.checked : attribute(element, "aria-checked") === "true");
-const brief = (element) => `<${element.localName}${attribute(element, "id") ? ` id="${attribute(element, "id")}"` : ""}>`;
+const brief = (element) =>
+  `<${element.localName}${attribute(element, "id") ? ` id="${attribute(element, "id")}"` : ""}>`;
 
 /** For each need: its test, and the problem of an element that fails it. */
 const NEEDS = {
@@ -49,7 +51,9 @@ function part(value, { offset, limit }) {
   if (typeof value !== "string") return value;
   const [start, length] = [offset ?? 0, Math.min(limit ?? Infinity, CHARACTERS_MAX)];
   // A character has up to two units.
-  return Array.from(value.slice(0, 2 * (start + length))).slice(start, start + length).join("");
+  return Array.from(value.slice(0, 2 * (start + length)))
+    .slice(start, start + length)
+    .join("");
 }
 
 /** The element that receives the mouse. Pages often hide a checkbox and style its label. */
@@ -73,7 +77,9 @@ function rowsOf(table) {
     columns: element.colSpan ?? 1,
     isHeader: is(element, "th, [role=columnheader]"),
   });
-  const rows = [...(table.rows ?? table.querySelectorAll("[role=row]"))].filter((row) => row.checkVisibility() && row.parentElement !== table.tFoot);
+  const rows = [...(table.rows ?? table.querySelectorAll("[role=row]"))].filter(
+    (row) => row.checkVisibility() && row.parentElement !== table.tFoot,
+  );
   return rows.map((row) => {
     const cells = [...(row.cells ?? row.querySelectorAll("[role$=cell], [role$=header]"))];
     return { isHead: row.parentElement === table.tHead, cells: cells.filter((one) => one.checkVisibility()).map(cell) };
@@ -85,7 +91,8 @@ const OPERATIONS = {
     const found = findBest(selector);
     if (!found) throw new Problem("missing", `no element matches ${selector.description}`);
     // For these needs, a label stands for its field.
-    const element = (needs.includes("control") && !is(found, "input, select, textarea") && found.closest("label")?.control) || found;
+    const element =
+      (needs.includes("control") && !is(found, "input, select, textarea") && found.closest("label")?.control) || found;
     Object.assign(globalThis, { chosen: element, chosenAs: selector.description });
     for (const [test, kind, state] of needs.map((need) => NEEDS[need]).filter(Boolean)) {
       if (!test(element)) throw problem(kind, state);
@@ -122,20 +129,30 @@ const OPERATIONS = {
     const frame = chosen();
     const [box, style] = [frame.getBoundingClientRect(), getComputedStyle(frame)];
     const scale = box.width / frame.offsetWidth || 1;
-    const [left, top] = [frame.clientLeft + parseFloat(style.paddingLeft), frame.clientTop + parseFloat(style.paddingTop)];
+    const [left, top] = [
+      frame.clientLeft + parseFloat(style.paddingLeft),
+      frame.clientTop + parseFloat(style.paddingTop),
+    ];
     return [box.left + left * scale, box.top + top * scale, scale];
   },
 
   corners() {
     chosen().scrollIntoView({ block: "nearest", inline: "nearest", behavior: "instant" });
     const { left, top, right, bottom } = chosen().getBoundingClientRect();
-    return [[left, top], [right, bottom]];
+    return [
+      [left, top],
+      [right, bottom],
+    ];
   },
 
   focus() {
-    const element = chosen();
+    let element = chosen();
+    // A part of an editor receives keys through the editor.
+    while (element.parentElement?.isContentEditable && !is(element, TEXT_FIELD)) element = element.parentElement;
     element.focus();
-    if (!element.getRootNode().activeElement?.contains(element) || (element !== document.body && document.activeElement === document.body && !element.isContentEditable)) {
+    // Otherwise, the keys would reach another field. The body stands for the page.
+    if (element === document.body && !element.isContentEditable) return document.activeElement.blur();
+    if (!is(element, ":focus-within")) {
       throw problem("waiting", "does not take the focus");
     }
   },
@@ -148,7 +165,8 @@ const OPERATIONS = {
     // The browser would drop or cut such a value silently. The messages omit the value, which may be a password.
     if (isPicker || field.type === "number") {
       const trial = Object.assign(field.cloneNode(), { value });
-      if (trial.value !== value.toLowerCase() && trial.value !== value) throw problem("invalid", `does not accept this value: its type is \`${field.type}\``);
+      if (trial.value !== value.toLowerCase() && trial.value !== value)
+        throw problem("invalid", `does not accept this value: its type is \`${field.type}\``);
     } else if (field.maxLength >= 0 && value.length + (clear ? 0 : field.value.length) > field.maxLength) {
       throw problem("invalid", `accepts at most ${field.maxLength} characters`);
     }
@@ -173,12 +191,23 @@ const OPERATIONS = {
   select({ values, position }) {
     const list = chosen();
     const options = [...list.options];
-    const byText = (value) => options.find((option) => fits({ whole: value }, option.label)) ?? options.find((option) => fits({ part: value }, option.label, true));
-    const wanted = position === null ? values.map((value) => options.find((option) => option.value === value) ?? byText(value)) : [options[position]];
+    const byText = (value) =>
+      options.find((option) => fits({ whole: value }, option.label)) ??
+      options.find((option) => fits({ part: value }, option.label, true));
+    const wanted =
+      position === null
+        ? values.map((value) => options.find((option) => option.value === value) ?? byText(value))
+        : [options[position]];
     if (wanted.length > 1 && !list.multiple) throw problem("invalid", "allows only one option");
     if (wanted.includes(undefined)) {
-      const known = options.slice(0, 20).map((option) => JSON.stringify(option.label.slice(0, 50))).join(", ");
-      throw problem("missing", `has no option ${JSON.stringify(position ?? values[wanted.indexOf(undefined)])} among ${known || "none"}`);
+      const known = options
+        .slice(0, 20)
+        .map((option) => JSON.stringify(option.label.slice(0, 50)))
+        .join(", ");
+      throw problem(
+        "missing",
+        `has no option ${JSON.stringify(position ?? values[wanted.indexOf(undefined)])} among ${known || "none"}`,
+      );
     }
     if (!wanted.every(isEnabled)) throw problem("waiting", "has the option, but it is disabled");
     for (const option of options) option.selected = wanted.includes(option);
@@ -188,7 +217,8 @@ const OPERATIONS = {
 
   /** Whether a click is necessary to reach the state. */
   differs({ checked }) {
-    if (!checked && isChecked(chosen()) && chosen().type === "radio") throw problem("invalid", "is a radio button; check another one instead");
+    if (!checked && isChecked(chosen()) && chosen().type === "radio")
+      throw problem("invalid", "is a radio button; check another one instead");
     return isChecked(chosen()) !== checked;
   },
 
@@ -205,7 +235,9 @@ const OPERATIONS = {
 
   readAll(options) {
     const [all, start] = [findAll(options.selector), options.offset ?? 0];
-    const values = all.slice(start, start + (options.limit ?? Infinity)).map((element) => part(propertyOf(element, options), {}));
+    const values = all
+      .slice(start, start + (options.limit ?? Infinity))
+      .map((element) => part(propertyOf(element, options), {}));
     return { values, count: all.length };
   },
 
@@ -220,13 +252,20 @@ const OPERATIONS = {
   /** Whether the link to the next page of a table is usable. Many sites mark it only with a class. */
   hasNext({ selector }) {
     const next = findBest(selector);
-    return Boolean(next) && isVisible(next) && isEnabled(next) && ![next, next.parentElement].some((one) => is(one, ".disabled"));
+    return (
+      Boolean(next) &&
+      isVisible(next) &&
+      isEnabled(next) &&
+      ![next, next.parentElement].some((one) => is(one, ".disabled"))
+    );
   },
 
   frames: () =>
     byCss(document, "iframe, frame").map((frame, position) => {
       const key = ["id", "name"].find((name) => attribute(frame, name));
-      const selector = key ? `${frame.localName}[${key}="${CSS.escape(attribute(frame, key))}"]` : `iframe, frame >> nth=${position}`;
+      const selector = key
+        ? `${frame.localName}[${key}="${CSS.escape(attribute(frame, key))}"]`
+        : `iframe, frame >> nth=${position}`;
       return { selector, name: frame.name, url: frame.src, visible: isVisible(frame) };
     }),
 

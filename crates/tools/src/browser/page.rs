@@ -11,7 +11,7 @@ use super::model::{Command, Model, Target, text};
 use super::selector::{Locator, Selector};
 
 /// The time after the limit in which an attempt may still end. It separates a missing element from a page that hangs.
-const GRACE: Duration = Duration::from_secs(2);
+const GRACE: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// The function that runs in pages. User text reaches it only as an argument.
