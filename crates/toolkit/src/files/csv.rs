@@ -36,7 +36,8 @@ impl Csv {
         let (whole, encoding) = text::decode(bytes, encoding)?;
         let (declared, text) = without_declaration(&whole);
         let separator = separator.or(declared).unwrap_or_else(|| detect_separator(text));
-        let rows = rows(text, separator, if declared.is_some() { 2 } else { 1 })?;
+        let mut rows = rows(text, separator, if declared.is_some() { 2 } else { 1 })?;
+        remove_padding(&mut rows);
         let has_final_break = whole.is_empty() || whole.ends_with(['\n', '\r']);
         if let [first, .., before, last] = rows.as_slice()
             && !has_final_break
@@ -81,6 +82,20 @@ fn without_declaration(text: &str) -> (Option<u8>, &str) {
             (Some(*separator), rest)
         }
         _ => (None, text),
+    }
+}
+
+/// If a space follows every separator, as in `a, "b"`, it is not a part of the values.
+fn remove_padding(rows: &mut [Row]) {
+    let is_padded = |cell: &Value| cell.as_str().is_some_and(|text| text.is_empty() || text.starts_with(' '));
+    let has_padded_start =
+        rows.first().and_then(|row| row.cells.get(1)?.as_str()).is_some_and(|text| text.starts_with(' '));
+    if has_padded_start && rows.iter().all(|row| row.cells.iter().skip(1).all(is_padded)) {
+        for cell in rows.iter_mut().flat_map(|row| row.cells.iter_mut().skip(1)) {
+            let text = cell.as_str().unwrap_or_default().trim_start();
+            let unquoted = text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+            *cell = unquoted.map_or_else(|| text.to_owned(), |inner| inner.replace("\"\"", "\"")).into();
+        }
     }
 }
 

@@ -9,7 +9,8 @@ use super::{Folder, utf16};
 #[test]
 fn all_ways_to_save_a_table_give_the_same_rows() {
     let folder = Folder::new();
-    let files: [Vec<u8>; 9] = [
+    let files: [Vec<u8>; 10] = [
+        "name; sum\nJürgen; \"1,5\"\n".into(),
         "name,sum\nJürgen,\"1,5\"\n".into(),
         "\u{feff}name;sum\r\nJürgen;1,5\r\n".into(),
         "name;sum\rJürgen;1,5".into(),

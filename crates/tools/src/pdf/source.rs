@@ -32,13 +32,17 @@ impl Source {
         if !bytes.windows(5).take(1024).any(|start| start == b"%PDF-") {
             return Err(refuse("it is not a PDF file"));
         }
-        let document = match Document::load_mem_with_options(&bytes, LoadOptions { password, ..LoadOptions::default() })
-        {
-            Ok(document) if document.is_encrypted() => return Err(denied("it is encrypted; set `password`")),
-            Err(lopdf::Error::InvalidPassword) => return Err(denied("the password is wrong")),
-            Err(error) => return Err(refuse(&format!("it is damaged or incomplete ({error})"))),
-            Ok(document) => document,
-        };
+        let damaged = |error| refuse(&format!("it is damaged or incomplete ({error})"));
+        let mut document = Document::load_mem(&bytes).map_err(damaged)?;
+        if document.is_encrypted() {
+            let password = password.ok_or_else(|| denied("it is encrypted; set `password`"))?;
+            // The library also accepts the password for permissions, but then decrypts with a wrong key.
+            if document.authenticate_user_password(&password).is_err() {
+                return Err(denied("the password is wrong; give the one that opens the file"));
+            }
+            document =
+                Document::load_mem_with_options(&bytes, LoadOptions::with_password(&password)).map_err(damaged)?;
+        }
         let pages = document.get_pages();
         // The library skips pages that it cannot parse.
         let root = document.catalog().and_then(|catalog| document.get_dict_in_dict(catalog, b"Pages"));

@@ -1,6 +1,6 @@
 //! A spreadsheet that is open for reading. Its content determines its format, because exports often have a wrong extension.
 
-use std::io::Cursor;
+use std::io::{Cursor, Read};
 
 use calamine::{Data, DataRef, Reader, SheetVisible, Sheets, Xls, XlsError, Xlsx, XlsxError};
 use fleet_toolkit::files::csv::Csv;
@@ -14,10 +14,12 @@ use super::value::to_json;
 const CSV_SHEET: &str = "Sheet1";
 /// The first bytes of an xls file, and of an encrypted xlsx file.
 const COMPOUND_FILE: &[u8] = b"\xd0\xcf\x11\xe0";
+const SETTINGS_BYTES_MAX: u64 = 16 << 20;
 const ENCRYPTED: &str = "it is encrypted; save it without a password";
 
 pub(super) enum Book<'a> {
-    Workbook(Box<Sheets<Cursor<&'a [u8]>>>),
+    /// A workbook and its file.
+    Workbook(Box<Sheets<Cursor<&'a [u8]>>>, &'a [u8]),
     Csv(Csv),
 }
 
@@ -25,7 +27,7 @@ pub(super) enum Book<'a> {
 pub(super) struct Cell {
     pub(super) position: Position,
     pub(super) value: Value,
-    /// The formula, if the file has no result for it.
+    /// The formula, if the file has no current result for it.
     pub(super) uncalculated: Option<String>,
 }
 
@@ -38,26 +40,26 @@ impl<'a> Book<'a> {
                 _ => Err("it is not an xlsx, xls or ods file; if it is text, name it .csv".to_owned()),
             };
         }
-        calamine::open_workbook_auto_from_rs(Cursor::new(bytes)).map(|book| Self::Workbook(Box::new(book))).map_err(
-            |_| {
+        calamine::open_workbook_auto_from_rs(Cursor::new(bytes))
+            .map(|book| Self::Workbook(Box::new(book), bytes))
+            .map_err(|_| {
                 let is_encrypted = matches!(Xlsx::new(Cursor::new(bytes)), Err(XlsxError::Password))
                     || matches!(Xls::new(Cursor::new(bytes)), Err(XlsError::Password))
                     || matches!(calamine::Ods::new(Cursor::new(bytes)), Err(calamine::OdsError::Password));
                 if is_encrypted { ENCRYPTED } else { "it is damaged, incomplete or not a spreadsheet" }.to_owned()
-            },
-        )
+            })
     }
 
     pub(super) fn names(&self) -> Vec<String> {
         match self {
-            Self::Workbook(book) => book.sheet_names(),
+            Self::Workbook(book, _) => book.sheet_names(),
             Self::Csv(_) => vec![CSV_SHEET.to_owned()],
         }
     }
 
     /// The position of the first sheet that a person sees.
     pub(super) fn first_visible(&self) -> usize {
-        let Self::Workbook(book) = self else { return 0 };
+        let Self::Workbook(book, _) = self else { return 0 };
         book.sheets_metadata().iter().position(|sheet| sheet.visible == SheetVisible::Visible).unwrap_or(0)
     }
 
@@ -65,8 +67,8 @@ impl<'a> Book<'a> {
     pub(super) fn cells(self, name: &str, area: &Area) -> Result<Vec<Cell>, String> {
         let mut cells = match self {
             Self::Csv(csv) => csv_cells(csv),
-            Self::Workbook(book) => match *book {
-                Sheets::Xlsx(mut book) => xlsx_cells(&mut book, name, area)?,
+            Self::Workbook(book, bytes) => match *book {
+                Sheets::Xlsx(mut book) => xlsx_cells(&mut book, name, area, has_placeholders(bytes))?,
                 mut other => {
                     let range = other.worksheet_range(name).map_err(damaged)?;
                     let (top, left) = range.start().unwrap_or_default();
@@ -93,13 +95,18 @@ fn csv_cells(csv: Csv) -> Vec<Cell> {
 }
 
 /// Reads cell by cell. A range of the library would allocate the whole rectangle up to the last cell.
-fn xlsx_cells(book: &mut Xlsx<Cursor<&[u8]>>, name: &str, area: &Area) -> Result<Vec<Cell>, String> {
+fn xlsx_cells(
+    book: &mut Xlsx<Cursor<&[u8]>>,
+    name: &str,
+    area: &Area,
+    has_placeholders: bool,
+) -> Result<Vec<Cell>, String> {
     let (mut reader, mut cells) = (book.worksheet_cells_reader(name).map_err(damaged)?, Vec::new());
     while let Some(cell) = reader.next_cell_with_formula().map_err(damaged)? {
         let position = Position { row: cell.pos.0.saturating_add(1), column: cell.pos.1.saturating_add(1) };
         let is_empty = cell.value == DataRef::Empty;
         if area.contains(position) && (!is_empty || cell.formula.is_some()) {
-            let uncalculated = cell.formula.filter(|_| is_empty);
+            let uncalculated = cell.formula.filter(|_| is_empty || has_placeholders);
             cells.push(Cell { position, value: to_json(cell.value.into()), uncalculated });
         }
         if cells.len() > CELLS_MAX {
@@ -107,6 +114,16 @@ fn xlsx_cells(book: &mut Xlsx<Cursor<&[u8]>>, name: &str, area: &Area) -> Result
         }
     }
     Ok(cells)
+}
+
+/// Whether an xlsx file asks to be calculated when it is opened. Libraries that set this save 0 as every result.
+pub(super) fn has_placeholders(bytes: &[u8]) -> bool {
+    let mut settings = String::new();
+    let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(bytes)) else { return false };
+    archive
+        .by_name("xl/workbook.xml")
+        .is_ok_and(|part| part.take(SETTINGS_BYTES_MAX).read_to_string(&mut settings).is_ok())
+        && [r#"fullCalcOnLoad="1""#, r#"fullCalcOnLoad="true""#].iter().any(|request| settings.contains(request))
 }
 
 pub(super) fn too_many_cells() -> String {

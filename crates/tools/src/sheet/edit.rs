@@ -65,8 +65,11 @@ impl<'a> Editor<'a> {
             Content::Date(time) => {
                 if !shows_date {
                     cell.style_mut().number_format_mut().set_format_code(date_format(time));
+                    // A date that does not fit shows as ###.
+                    let column = self.sheet.column_dimension_by_number_mut(position.column);
+                    column.set_width(column.width().max(date_format(time).len() as f64 + 1.0));
                 }
-                cell.set_value_number(serial(time))
+                self.sheet.cell_mut(position.pair()).set_value_number(serial(time))
             }
         };
         self.written.insert(position);

@@ -101,7 +101,8 @@ fn rows(cells: Vec<Cell>, left: u32, uncalculated: Uncalculated) -> Result<Vec<R
     let mut rows: Vec<Row> = Vec::new();
     for Cell { position, value, uncalculated: formula } in cells {
         let value = match (formula, uncalculated) {
-            (None, _) | (_, Uncalculated::Blank) => value,
+            (None, _) => value,
+            (Some(_), Uncalculated::Blank) => Value::Null,
             (Some(formula), Uncalculated::Formula) => json!({"formula": format!("={formula}")}),
             (Some(_), Uncalculated::Fail) => {
                 return Err(format!(

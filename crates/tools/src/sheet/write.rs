@@ -10,10 +10,10 @@ use fleet_toolkit::files::table::{self, Record};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
-use umya_spreadsheet::{CellFormulaValues, Workbook};
+use umya_spreadsheet::{CellFormulaValues, Column, Workbook};
 
 use super::area::Position;
-use super::book::{Book, damaged};
+use super::book::{Book, damaged, has_placeholders};
 use super::edit::{Editor, Rows, position};
 use super::stale::{Formula, stale};
 use super::{find_sheet, load};
@@ -70,7 +70,7 @@ fn change(existing: Option<&[u8]>, arguments: Write) -> Result<(Vec<u8>, Value),
     let (mut book, first_visible) =
         existing.map_or_else(|| Ok((umya_spreadsheet::new_file_empty_worksheet(), 0)), open)?;
     let index = select(&mut book, sheet.as_deref(), first_visible)?;
-    let is_1904 = book.date1904();
+    let (is_1904, widths) = (book.date1904(), columns_with_width(&book));
     let mut editor = Editor::new(book.sheet_mut(index).map_err(damaged)?, is_1904);
     if clear {
         editor.clear();
@@ -90,7 +90,8 @@ fn change(existing: Option<&[u8]>, arguments: Write) -> Result<(Vec<u8>, Value),
     }
     let range = bounds(&editor.written);
     let changed = editor.changed.iter().map(|column| (index, *column)).collect();
-    forget_stale_results(&mut book, changed);
+    forget_stale_results(&mut book, changed, existing.is_some_and(has_placeholders));
+    restore_default_widths(&mut book, &widths);
     let mut bytes = Vec::new();
     umya_spreadsheet::writer::xlsx::write_writer(&book, &mut bytes).map_err(|error| error.to_string())?;
     Ok((bytes, json!({"path": path, "sheet": names(&book).get(index), "range": range, "count": count})))
@@ -144,14 +145,32 @@ fn select(book: &mut Workbook, wanted: Option<&str>, default: usize) -> Result<u
 }
 
 /// Removes the results that may be wrong now. Spreadsheet programs calculate missing results when they open the file.
-fn forget_stale_results(book: &mut Workbook, changed: BTreeSet<(usize, u32)>) {
+fn forget_stale_results(book: &mut Workbook, changed: BTreeSet<(usize, u32)>, are_all_stale: bool) {
     let (names, mut formulas) = (names(book), Vec::new());
     for (index, sheet) in book.sheet_collection().iter().enumerate() {
         let cells = sheet.cells().into_iter().filter(|cell| cell.is_formula());
         formulas.extend(cells.map(|cell| Formula::new(index, position(cell), cell.formula(), &names)));
     }
-    for Formula { sheet, position, .. } in stale(formulas, changed) {
+    for Formula { sheet, position, .. } in if are_all_stale { formulas } else { stale(formulas, changed) } {
         book.sheet_collection_mut()[sheet].cell_mut(position.pair()).set_formula_result_blank();
+    }
+}
+
+/// The sheets and columns that have their own width.
+fn columns_with_width(book: &Workbook) -> BTreeSet<(usize, u32)> {
+    let sheets = book.sheet_collection().iter().enumerate();
+    sheets
+        .flat_map(|(index, sheet)| sheet.column_dimensions().iter().map(move |column| (index, column.col_num())))
+        .collect()
+}
+
+/// The library gives each column that it touches its own default width instead of that of the sheet.
+fn restore_default_widths(book: &mut Workbook, before: &BTreeSet<(usize, u32)>) {
+    let added = Column::default().width();
+    for (index, sheet) in book.sheet_collection_mut().iter_mut().enumerate() {
+        sheet
+            .column_dimensions_mut()
+            .retain(|column| before.contains(&(index, column.col_num())) || column.width() != added);
     }
 }
 

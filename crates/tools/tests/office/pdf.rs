@@ -12,7 +12,8 @@ use super::{client, each};
 
 const INVALID: &str = "validation 400";
 const ENCRYPTED: &str = r#"pdf:writer_pdf_Export:{"EncryptFile":{"type":"boolean","value":"true"},
-    "DocumentOpenPassword":{"type":"string","value":"sesame"}}"#;
+    "DocumentOpenPassword":{"type":"string","value":"sesame"},
+    "RestrictPermissions":{"type":"boolean","value":"true"},"PermissionPassword":{"type":"string","value":"owner"}}"#;
 
 #[test]
 fn pages_keep_their_text_through_split_and_merge() {
@@ -43,7 +44,7 @@ fn pages_keep_their_text_through_split_and_merge() {
     assert_eq!(first.objects.values().filter(is_page).count(), 1, "a link must not bring its target along");
 
     pdf.fails("text", json!({"path": "locked/a.pdf"}), "authorization 403", "set `password`");
-    pdf.fails("text", json!({"path": "locked/a.pdf", "password": "other"}), "authorization 403", "wrong");
+    pdf.fails("text", json!({"path": "locked/a.pdf", "password": "owner"}), "authorization 403", "wrong");
     pdf.fails("info", json!({"path": "a.html"}), INVALID, "not a PDF file");
     let bytes = fs::read(office.path().join("a.pdf")).expect("a file");
     fs::write(office.path().join("cut.pdf"), &bytes[..bytes.len() / 2]).expect("it is written");

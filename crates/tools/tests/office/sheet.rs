@@ -1,6 +1,7 @@
 //! The server `sheet`, with files that LibreOffice writes and reads.
 
 use std::fs;
+use std::io::{Cursor, Write};
 use std::path::Path;
 
 use serde_json::json;
@@ -161,4 +162,35 @@ fn appended_rows_extend_a_table_and_its_filter() {
     let book = umya_spreadsheet::reader::xlsx::read(&path).expect("a workbook");
     let table = &book.sheet(0).expect("a sheet").tables()[0];
     assert_eq!([table.area().1.to_string(), table.auto_filter().range().range()], ["A4", "A1:A4"]);
+}
+
+#[test]
+fn placeholder_results_of_libraries_are_not_returned() {
+    let folder = TempDir::new().expect("a folder");
+    let (mut book, mut bytes) = (umya_spreadsheet::new_file(), Vec::new());
+    book.sheet_mut(0).expect("a sheet").cell_mut("A1").set_formula("1+1").set_formula_result_number(0);
+    umya_spreadsheet::writer::xlsx::write_writer(&book, &mut bytes).expect("it is written");
+    let mut from = zip::ZipArchive::new(Cursor::new(bytes)).expect("an archive");
+    let mut to = zip::ZipWriter::new(fs::File::create(folder.path().join("a.xlsx")).expect("a file"));
+    for index in 0..from.len() {
+        let part = from.by_index(index).expect("a part");
+        to.start_file(part.name(), zip::write::SimpleFileOptions::default()).expect("a part");
+        let text = std::io::read_to_string(part).expect("XML").replace("<calcPr", r#"<calcPr fullCalcOnLoad="1""#);
+        to.write_all(text.as_bytes()).expect("it is written");
+    }
+    to.finish().expect("an archive");
+    let mut sheet = client("sheet", folder.path());
+    sheet.fails("read", json!({"path": "a.xlsx"}), INVALID, "A1 has no current result");
+    sheet.call("write", json!({"path": "a.xlsx", "cells": {"B1": 1}}));
+    sheet.fails("read", json!({"path": "a.xlsx"}), INVALID, "A1 has no current result");
+}
+
+#[test]
+fn columns_keep_the_default_width_unless_dates_need_more() {
+    let folder = TempDir::new().expect("a folder");
+    let path = folder.path().join("a.xlsx");
+    client("sheet", folder.path()).call("write", json!({"path": path, "rows": [[1, {"date": "2025-01-02"}]]}));
+    let book = umya_spreadsheet::reader::xlsx::read(&path).expect("a workbook");
+    let columns = book.sheet(0).expect("a sheet").column_dimensions();
+    assert_eq!(columns.iter().map(|column| (column.col_num(), column.width())).collect::<Vec<_>>(), [(2, 11.0)]);
 }
