@@ -2,6 +2,8 @@
 
 #[path = "suite/casare.rs"]
 mod casare;
+#[path = "suite/data.rs"]
+mod data;
 #[path = "suite/demon.rs"]
 mod demon;
 #[path = "suite/driver.rs"]

@@ -18,6 +18,7 @@ pub(super) const TYPES: &[(&str, Role, Conversion)] = &[
     ("MergeNode", Role::Plain, Pass),
     ("IfNode", Role::Branch, Control(branch)),
     ("SwitchNode", Role::Branch, Control(switch)),
+    ("ValidateNode", Role::Branch, Control(super::data::validate)),
     ("ForLoopStartNode ForLoopNode ForEachNode", Role::Loop, Control(for_loop)),
     ("ParallelForEachNode", Role::Loop, Control(parallel_loop)),
     ("WhileLoopStartNode WhileLoopNode", Role::Loop, Control(while_loop)),

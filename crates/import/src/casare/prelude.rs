@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-const FILES: [&str; 2] = [include_str!("prelude.jq"), include_str!("data.jq")];
+const FILES: [&str; 2] = [include_str!("prelude.jq"), super::data::FUNCTIONS];
 
 /// The name and the code of each function.
 static DEFINITIONS: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {

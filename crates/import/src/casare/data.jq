@@ -1,1 +1,0 @@
-# Functions of the data nodes. They may call those of `prelude.jq`.

@@ -1,0 +1,103 @@
+//! Dates and times. The current time is that of the journal, and a time without an offset counts as UTC.
+
+use jiff::Timestamp;
+use jiff::tz::TimeZoneDatabase;
+use serde_json::{Value, json};
+
+use crate::casare::expr::Expr;
+use crate::casare::node::Node;
+use crate::casare::step::{NodeType, Outcome, Step};
+
+pub(super) const TYPES: &[NodeType] = &[
+    ("GetCurrentDateTimeNode", current),
+    ("GetTimestampNode", timestamp),
+    ("FormatDateTimeNode", format),
+    ("ParseDateTimeNode", parse),
+    ("DateTimeAddNode", add),
+    ("DateTimeDiffNode", difference),
+    ("DateTimeCompareNode", compare),
+];
+
+/// Expressions cannot read time zones, so a workflow contains the offsets of its zone from 2020 to 2060.
+const ZONE_START: Timestamp = Timestamp::constant(1_577_836_800, 0);
+const ZONE_END: Timestamp = Timestamp::constant(2_871_763_200, 0);
+
+const DAY_SECONDS: u32 = 24 * 60 * 60;
+
+/// As in the original, a month has 30 days and a year 365.
+const UNITS: [(&str, u32); 7] = [
+    ("years", 365 * DAY_SECONDS),
+    ("months", 30 * DAY_SECONDS),
+    ("weeks", 7 * DAY_SECONDS),
+    ("days", DAY_SECONDS),
+    ("hours", 60 * 60),
+    ("minutes", 60),
+    ("seconds", 1),
+];
+
+/// Pairs of a time in seconds and the zone's offset from then on.
+fn offsets(name: &str) -> Result<Value, String> {
+    let unknown = |_| format!("`{name}` is not a time zone; write it like Europe/Berlin");
+    let zone = TimeZoneDatabase::bundled().get(name).map_err(unknown)?;
+    let changes = zone.following(ZONE_START).take_while(|change| change.timestamp() < ZONE_END);
+    let changes = changes.map(|change| json!([change.timestamp().as_second(), change.offset().seconds()]));
+    Ok(std::iter::once(json!([0, zone.to_offset(ZONE_START).seconds()])).chain(changes).collect())
+}
+
+fn current(node: &Node<'_>) -> Outcome {
+    let zone = match node.choice("timezone", "local")?.as_str() {
+        "local" => String::new(),
+        name => format!(" | time_in_zone({})", offsets(name)?),
+    };
+    let text =
+        node.given("format").map_or_else(|| "iso_text".to_owned(), |format| format!("time_text({})", format.text()));
+    let step = Step::object(format!("now | time_of_seconds{zone} | time_ports + {{datetime: {text}}}"));
+    Ok(step.alias("result", "datetime").alias("formatted", "datetime"))
+}
+
+fn timestamp(node: &Node<'_>) -> Outcome {
+    let program = if node.is_set("milliseconds", false)? { "now * 1000 | round" } else { "now" };
+    Ok(Step::value("timestamp", program))
+}
+
+/// A parameter as a time, in the format of another parameter if there is one.
+fn read(node: &Node<'_>, names: &str, format: &str) -> Result<Expr, String> {
+    let value = node.required(names)?;
+    Ok(match node.given(format) {
+        Some(format) => value.pipe(format!("time_in_format({})", format.text())),
+        None => value.pipe("as_time"),
+    })
+}
+
+fn format(node: &Node<'_>) -> Outcome {
+    let format = node.given("format output_format").map_or_else(|| "%Y-%m-%d %H:%M:%S".into(), Expr::text);
+    Ok(Step::value("result", format!("{} | time_text({format})", read(node, "datetime date", "input_format")?)))
+}
+
+fn parse(node: &Node<'_>) -> Outcome {
+    let time = read(node, "datetime_string datetime text", "format")?;
+    Ok(Step::object(format!("{time} | time_ports + {{iso_format: iso_text, success: true}}")))
+}
+
+fn add(node: &Node<'_>) -> Outcome {
+    let start = node.given("datetime date").map_or_else(|| "now".to_owned(), |start| format!("{start} // now"));
+    let units = UNITS.iter().filter_map(|(name, seconds)| Some(format!("{} * {seconds}", node.given(name)?.number())));
+    let seconds = units.collect::<Vec<_>>().join(", ");
+    let ports = "{result: iso_text, timestamp: time_seconds}";
+    Ok(Step::object(format!("{start} | as_time | .wall += (([0] + [{seconds}] | add) * 1000000 | round) | {ports}")))
+}
+
+fn between(node: &Node<'_>) -> Result<String, String> {
+    let (first, second) = (node.required("datetime_1 datetime1 start")?, node.required("datetime_2 datetime2 end")?);
+    Ok(format!("{first} | as_time | time_difference({second} | as_time)"))
+}
+
+fn difference(node: &Node<'_>) -> Outcome {
+    Ok(Step::object(between(node)?))
+}
+
+fn compare(node: &Node<'_>) -> Outcome {
+    let ports = "{is_before: (. > 0), is_after: (. < 0), is_equal: (. == 0),
+  comparison: (if . > 0 then -1 elif . < 0 then 1 else 0 end)}";
+    Ok(Step::object(format!("{} | .total_seconds | {ports}", between(node)?)))
+}
