@@ -8,3 +8,13 @@ mod data;
 mod demon;
 #[path = "suite/driver.rs"]
 mod driver;
+#[path = "suite/expressions.rs"]
+mod expressions;
+#[path = "suite/files.rs"]
+mod files;
+#[path = "suite/flow.rs"]
+mod flow;
+#[path = "suite/nodes.rs"]
+mod nodes;
+#[path = "suite/validation.rs"]
+mod validation;
