@@ -43,7 +43,8 @@ pub(super) fn write(settings: &Settings, plan: &Plan, mut tasks: Vec<Value>) -> 
         true => json!("${ {} }"),
         false => settings.variables.iter().map(|(name, value)| (name.clone(), jq::constant(value))).collect(),
     };
-    let export = json!({"as": "${ {vars: (. + ($input | objects // {})), nodes: {}, next: {}, results: {}} }"});
+    // `IN` also makes the workflow require interpreter version 6, whose loops and errors the tasks rely on.
+    let export = json!({"as": r#"${ {vars: (. + ($input | if type | IN("object") then . else {} end))} }"#});
     tasks.insert(0, json!({"_variables": {"set": defaults, "export": export}}));
     workflow["do"] = tasks.into();
     workflow["output"] = json!({"as": expression(&output(settings, plan))});

@@ -38,6 +38,7 @@ impl Expr {
         match &self {
             Self::Constant(Value::String(_)) => self,
             Self::Constant(Value::Number(number)) => number.to_string().into(),
+            Self::Constant(Value::Bool(is_true)) => if *is_true { "True" } else { "False" }.into(),
             Self::Term(term) if term.starts_with('"') || term.ends_with("| as_text)") => self,
             _ => self.pipe("as_text"),
         }

@@ -2,11 +2,14 @@
 //!
 //! Inside a region, a connection is a `then`. A connection that leaves its region sets a flag in `$context.next` and ends
 //! the region. A `switch` after the region's owner reads the flag, and continues at the goal or leaves the next region.
+//!
+//! If several nodes of a region can be due at once, the flags are a queue: whenever a chain ends or meets another one, a
+//! `switch` continues at the first node that is due. So every node runs once, after all of its sources.
 
 mod blocks;
 mod steps;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fleet_core::text::cut;
 use serde_json::{Value, json};
@@ -16,7 +19,7 @@ use super::control::{Action, Policy};
 use super::expr::Expr;
 use super::graph::Graph;
 use super::plan::Plan;
-use super::regions::{Goal, Kind, ROOT, Regions};
+use super::regions::{Goal, ROOT, Regions};
 use super::report::Report;
 use super::settings::Settings;
 use super::types::Role;
@@ -50,14 +53,19 @@ pub(super) fn tasks(
     Some(block.finish())
 }
 
+/// A goal, and the region that has a connection to it.
+type Leave = (Goal, usize);
+
 /// The region that is being written.
 struct Frame<'b> {
     block: &'b mut Block,
     region: usize,
     /// Where the job continues at the end of the region.
     exit: Label,
-    /// The goals outside of the region whose flags it may set.
-    leaves: Vec<Goal>,
+    /// The flags that it may set for goals outside of it.
+    leaves: Vec<Leave>,
+    /// Its nodes that may wait in its queue.
+    queued: BTreeSet<usize>,
 }
 
 struct Writer<'a> {
@@ -92,19 +100,40 @@ impl<'a> Writer<'a> {
     }
 
     /// Writes a region that continues at `exit`, and returns the goals for which it may be left.
-    fn region(&mut self, block: &mut Block, region: usize, exit: Label) -> Vec<Goal> {
-        let mut frame = Frame { block, region, exit, leaves: Vec::new() };
+    fn region(&mut self, block: &mut Block, region: usize, exit: Label) -> Vec<Leave> {
         let own = &self.regions.all[region];
+        let queue = if own.has_queue { block.label() } else { exit };
+        let mut frame = Frame { block, region, exit: queue, leaves: Vec::new(), queued: BTreeSet::new() };
         self.go(&mut frame, Some(own.head));
         for &node in &own.nodes {
             frame.block.place(Label::Node(node));
             self.node(&mut frame, node);
         }
+        if own.has_queue {
+            frame.block.place(queue);
+            self.queue(&mut frame, exit);
+        }
         frame.leaves
     }
 
+    /// Continues at the first node that is due and clears its flag, or else at `exit`.
+    fn queue(&mut self, frame: &mut Frame<'_>, exit: Label) {
+        let own = &self.regions.all[frame.region];
+        let (mut cases, mut clear) = (Vec::new(), String::new());
+        for &node in own.nodes.iter().filter(|node| frame.queued.contains(node)) {
+            let flags = self.flags(Goal { region: frame.region, node: Some(node) });
+            cases.push((format!("due_{}", cases.len() + 1), is_set(&flags), Label::Node(node)));
+            clear.push_str(&format!("{} {flags} then {flags} = null ", if clear.is_empty() { "if" } else { "elif" }));
+        }
+        if cases.is_empty() {
+            return frame.block.jump(exit);
+        }
+        cases.push(("default".to_owned(), None, exit));
+        frame.block.switch(self.name(own.owner, "_queue"), cases, json!({"export": task::export(&[clear + "end"])}));
+    }
+
     /// Writes a region, if there is one, that continues with the tasks written after it.
-    fn inline(&mut self, block: &mut Block, region: Option<usize>) -> Vec<Goal> {
+    fn inline(&mut self, block: &mut Block, region: Option<usize>) -> Vec<Leave> {
         let end = block.label();
         let leaves = region.map(|region| self.region(block, region, end)).unwrap_or_default();
         block.place(end);
@@ -123,10 +152,9 @@ impl<'a> Writer<'a> {
         let leaves = match action {
             Action::Pass | Action::Recovery(_) => Vec::new(),
             Action::End => {
-                // The other parts of a fan and the other branches of a fork still run.
+                // The other targets of a fan and the other branches of a fork still run.
                 let region = &self.regions.all[frame.region];
-                let has_siblings = region.kind != Kind::Port || self.graph.vertices[region.owner].role == Role::Fork;
-                return frame.block.jump(if has_siblings { frame.exit } else { Label::End });
+                return frame.block.jump(if region.has_siblings || region.has_queue { frame.exit } else { Label::End });
             }
             Action::Choice(cases) => return self.choice(frame, node, cases, json!({})),
             Action::Step(step) => return self.step(frame, node, step),
@@ -157,19 +185,21 @@ impl<'a> Writer<'a> {
     /// Continues at the target of a connection.
     fn go(&mut self, frame: &mut Frame<'_>, target: Option<usize>) {
         let goal = self.regions.goal(frame.region, target);
-        if goal.region == frame.region {
+        let is_direct = |node: usize| !self.regions.all[goal.region].has_queue || self.regions.source_counts[node] < 2;
+        if goal.region == frame.region && goal.node.is_none_or(is_direct) {
             return frame.block.jump(goal.node.map_or(frame.exit, Label::Node));
         }
         if let Some(target) = target.filter(|_| !self.regions.leads_to(frame.region, goal)) {
             let suffix = if self.graph.vertices[target].role.is_jump() { "" } else { "_is_next" };
-            frame.block.task(self.name(target, suffix), task::update(format!("{} = true", self.flag(goal))));
-            frame.leaves.push(goal);
+            let flag = self.flag((goal, frame.region));
+            frame.block.task(self.name(target, suffix), task::update(format!("{flag} = true")));
+            frame.note(&[(goal, frame.region)]);
         }
         frame.block.jump(frame.exit);
     }
 
-    /// The path of a goal's flag in `$context`.
-    fn flag(&self, goal: Goal) -> String {
+    /// The path in `$context` of all flags for a goal.
+    fn flags(&self, goal: Goal) -> String {
         let name = match goal.node {
             Some(node) if self.graph.vertices[node].role != Role::Fan => self.id(node).to_owned(),
             Some(node) => format!("split {node}"),
@@ -178,57 +208,53 @@ impl<'a> Writer<'a> {
         format!(".next{}", jq::member(&name))
     }
 
-    fn is_set(&self, goal: Goal) -> Option<Value> {
-        Some(prelude::expression(&format!("$context{}", self.flag(goal))).into())
-    }
-
-    /// The keys of a task that clears the flags of these goals.
-    fn clearing(&self, goals: impl Iterator<Item = Goal>) -> Value {
-        let updates: Vec<String> = goals.map(|goal| format!("{} = false", self.flag(goal))).collect();
-        if updates.is_empty() { json!({}) } else { json!({"export": task::export(&updates)}) }
+    /// Each region has its own flag, so that a loop does not end because an earlier region had the same goal.
+    fn flag(&self, (goal, from): Leave) -> String {
+        format!("{}.from_{from}", self.flags(goal))
     }
 
     /// Continues at the goal for which a region of `node` was left. Without one, the tasks written next follow.
-    fn dispatch(&mut self, frame: &mut Frame<'_>, node: usize, leaves: Vec<Goal>) {
-        let leaves = distinct(leaves);
+    fn dispatch(&mut self, frame: &mut Frame<'_>, node: usize, leaves: Vec<Leave>) {
+        let leaves: Vec<Leave> = BTreeSet::from_iter(leaves).into_iter().collect();
         if leaves.is_empty() {
             return;
         }
-        let (otherwise, region) = (frame.block.label(), frame.region);
-        let case = |(number, goal): (usize, &Goal)| {
-            let label = goal.node.filter(|_| goal.region == region).map_or(frame.exit, Label::Node);
-            (format!("left_{number}"), self.is_set(*goal), label)
-        };
-        let cases = (1..).zip(&leaves).map(case).chain([("default".to_owned(), None, otherwise)]).collect();
-        let rest = self.clearing(leaves.iter().copied().filter(|goal| goal.region == region));
+        let (otherwise, has_queue) = (frame.block.label(), self.regions.all[frame.region].has_queue);
+        let (mut cases, mut clear) = (Vec::new(), Vec::new());
+        for &(goal, from) in &leaves {
+            let ends_here = goal.region == frame.region && !(has_queue && goal.node.is_some());
+            let label = goal.node.filter(|_| ends_here).map_or(frame.exit, Label::Node);
+            cases.push((format!("left_{}", cases.len() + 1), is_set(&self.flag((goal, from))), label));
+            clear.extend(ends_here.then(|| format!("{} = null", self.flags(goal))));
+        }
+        cases.push(("default".to_owned(), None, otherwise));
+        let rest = if clear.is_empty() { json!({}) } else { json!({"export": task::export(&clear)}) };
         frame.block.switch(self.name(node, "_done"), cases, rest);
         frame.block.place(otherwise);
-        frame.leaves.extend(leaves.into_iter().filter(|goal| goal.region != region));
+        frame.note(&leaves);
     }
 
-    /// Writes the parts of a fan one after another.
+    /// Writes the targets of a fan one after another.
     fn fan(&mut self, frame: &mut Frame<'_>, node: usize) {
-        let mut leaves: Vec<Goal> = Vec::new();
-        for part in self.regions.owned(node) {
-            let (region, end) = (&self.regions.all[part], frame.block.label());
-            if region.kind == Kind::Meeting {
-                let goal = Goal { region: part, node: Some(region.head) };
-                let arrived = ("arrived".to_owned(), self.is_set(goal), Label::Node(region.head));
-                let cases = vec![arrived, ("default".to_owned(), None, end)];
-                frame.block.switch(self.name(region.head, "_if_next"), cases, self.clearing([goal].into_iter()));
-                leaves.retain(|other| *other != goal);
-            }
-            leaves.extend(self.region(frame.block, part, end));
-            frame.block.place(end);
-        }
-        self.dispatch(frame, node, leaves);
+        let leaves: Vec<Leave> =
+            self.regions.owned(node).flat_map(|part| self.inline(frame.block, Some(part))).collect();
+        frame.note(&leaves);
+        // The region ends here anyway, so only the flags for its end need a task, which clears them.
+        let end = Goal { region: frame.region, node: None };
+        self.dispatch(frame, node, leaves.into_iter().filter(|(goal, _)| *goal == end).collect());
         frame.block.jump(frame.exit);
     }
 }
 
-fn distinct(mut goals: Vec<Goal>) -> Vec<Goal> {
-    // The outermost goal wins, so `break` in one part of a fan beats the end of the iteration in another.
-    goals.sort_by_key(|goal| (goal.region, goal.node));
-    goals.dedup();
-    goals
+impl Frame<'_> {
+    /// Records that these flags may be set.
+    fn note(&mut self, leaves: &[Leave]) {
+        for leave @ (goal, _) in leaves {
+            if goal.region == self.region { self.queued.extend(goal.node) } else { self.leaves.push(*leave) }
+        }
+    }
+}
+
+fn is_set(flag: &str) -> Option<Value> {
+    Some(prelude::expression(&format!("$context{flag}")).into())
 }

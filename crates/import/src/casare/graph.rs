@@ -12,6 +12,8 @@ use super::types::{Conversion, Role};
 pub(super) struct Vertex {
     pub(super) id: String,
     pub(super) place: Place,
+    /// The first name of its type, or nothing if the node is disabled.
+    pub(super) type_name: &'static str,
     pub(super) role: Role,
     pub(super) conversion: Conversion,
     pub(super) config: Map<String, Value>,
@@ -43,7 +45,18 @@ impl Vertex {
     /// A node that does nothing.
     pub(super) fn new(id: String, place: Place, role: Role) -> Self {
         let (config, inputs, exits) = Default::default();
-        Self { id, place, role, conversion: Conversion::Pass, config, is_disabled: false, inputs, exits, opener: None }
+        Self {
+            id,
+            place,
+            type_name: "",
+            role,
+            conversion: Conversion::Pass,
+            config,
+            is_disabled: false,
+            inputs,
+            exits,
+            opener: None,
+        }
     }
 
     /// The first node that a control port leads to.

@@ -3,8 +3,11 @@
 mod basic;
 mod browser;
 mod command;
+mod database;
+mod email;
 mod files;
 mod http;
+mod office;
 mod script;
 mod subflow;
 mod tool;
@@ -17,7 +20,10 @@ pub(super) const TABLES: &[&[NodeType]] = &[
     basic::TYPES,
     browser::TYPES,
     command::TYPES,
+    database::TYPES,
+    email::TYPES,
     files::TYPES,
+    office::TYPES,
     http::TYPES,
     script::TYPES,
     subflow::TYPES,

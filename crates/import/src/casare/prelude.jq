@@ -11,7 +11,7 @@ def as_list: if . == null or . == "" then [] else . as $value | (if type == "str
   | if type != "array" then error("\($value | tojson | .[:80]) is not a list") end end;
 def as_dict: if . == null or . == "" then {} else . as $value | (if type == "string" then try fromjson catch null end)
   | if type != "object" then error("\($value | tojson | .[:80]) is not a dictionary") end end;
-def or_else(other): if . == null then other end;
+def or_else($other): if . == null then $other end;
 
 # Operators and functions of expressions. Text is compared with a number as a number, because CSV files have only text.
 

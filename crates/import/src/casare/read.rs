@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::graph::{Graph, Vertex};
 use super::report::{Place, Report};
-use super::types::{self, Conversion, Role};
+use super::types::{self, Role};
 
 const NODES_MAX: usize = 1_000;
 const ID_CHARACTERS_MAX: usize = 256;
@@ -54,9 +54,9 @@ pub(super) fn graph(tree: &Tree, report: &mut Report) -> Option<Graph> {
         configure(&mut vertex, node, report);
         match text(node, &["node_type", "type"]).map(|name| (name, types::find(name))) {
             None => report.error(&vertex.place, "MISSING_REQUIRED_FIELD", format!("node `{id}` has no `node_type`")),
-            Some((_, Some((role, _)))) if vertex.is_disabled => vertex.role = role,
-            Some((_, Some(found))) => (vertex.role, vertex.conversion) = found,
-            Some(_) if vertex.is_disabled => vertex.conversion = Conversion::Pass,
+            Some((_, Some((_, role, _)))) if vertex.is_disabled => vertex.role = role,
+            Some((_, Some(found))) => (vertex.type_name, vertex.role, vertex.conversion) = found,
+            Some(_) if vertex.is_disabled => {}
             Some((name, None)) => unsupported.entry(name).or_default().push(index),
         }
         graph.vertices.push(vertex);

@@ -26,18 +26,23 @@ pub(super) fn join(pieces: &[Piece<'_>]) -> Expr {
     if let [Piece::Value(value)] = pieces {
         return value.clone();
     }
+    concatenate(pieces.iter().map(|piece| match piece {
+        Piece::Text(text) => Expr::from(*text),
+        Piece::Value(value) => value.clone(),
+    }))
+}
+
+/// The texts of some values, one after another.
+pub(super) fn concatenate(values: impl IntoIterator<Item = Expr>) -> Expr {
     let (mut constant, mut program) = (Some(String::new()), String::new());
-    for piece in pieces {
-        match piece {
-            Piece::Text(text) => {
-                let quoted = jq::string(text);
-                program.push_str(&quoted[1..quoted.len() - 1]);
-                constant = constant.map(|before| before + text);
-            }
-            Piece::Value(value) => {
-                program.push_str(&format!("\\({})", value.clone().text().program()));
-                constant = None;
-            }
+    for value in values.into_iter().map(Expr::text) {
+        if let Expr::Constant(Value::String(text)) = &value {
+            let quoted = jq::string(text);
+            program.push_str(&quoted[1..quoted.len() - 1]);
+            constant = constant.map(|before| before + text);
+        } else {
+            program.push_str(&format!("\\({})", value.program()));
+            constant = None;
         }
     }
     constant.map_or_else(|| Expr::Term(format!("\"{program}\"")), Expr::from)

@@ -14,21 +14,12 @@ const DEPTH_MAX: usize = 120;
 /// The region of the whole workflow.
 pub(super) const ROOT: usize = 0;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
-    /// The nodes at a port of the owner.
-    Port,
-    /// All parts of a fan. It has no nodes of its own.
-    Fan,
-    /// The nodes that only one target of a fan leads to.
-    Part,
-    /// The nodes at which parts of a fan meet. They run once, after those parts, if one of them arrived.
-    Meeting,
-}
-
 #[derive(Debug)]
 pub(super) struct Region {
-    pub(super) kind: Kind,
+    /// It is one of several that all run: a target of a fan, or a branch of a fork.
+    pub(super) has_siblings: bool,
+    /// Such regions leave for its nodes, so several of those can be due at once.
+    pub(super) has_queue: bool,
     pub(super) parent: usize,
     pub(super) owner: usize,
     pub(super) port: String,
@@ -40,7 +31,7 @@ pub(super) struct Region {
 }
 
 /// Where the job continues: at a node, or at the end of a region.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Goal {
     pub(super) region: usize,
     pub(super) node: Option<usize>,
@@ -52,49 +43,57 @@ pub(super) struct Regions<'a> {
     pub(super) all: Vec<Region>,
     /// The region of each node that runs.
     of_node: Vec<Option<usize>>,
+    /// The number of connections to each node.
+    pub(super) source_counts: Vec<usize>,
     /// The nodes that run, each after its sources.
     pub(super) order: &'a [usize],
 }
 
 impl<'a> Regions<'a> {
     pub(super) fn new(graph: &'a Graph, order: &'a [usize], report: &mut Report) -> Option<Self> {
-        let mut regions = Self { graph, all: Vec::new(), of_node: vec![None; graph.vertices.len()], order };
+        let count = graph.vertices.len();
+        let mut regions =
+            Self { graph, all: Vec::new(), of_node: vec![None; count], source_counts: vec![0; count], order };
         let first = *order.first()?;
-        regions.add(Kind::Port, ROOT, first, "", first);
+        regions.add(ROOT, first, "", first);
         for &index in order.iter().filter(|index| !graph.vertices[**index].role.is_jump()) {
-            let vertex = &graph.vertices[index];
-            let mut region = regions.of_node[index].unwrap_or(ROOT);
-            if regions.all[region].kind == Kind::Fan {
-                region = regions.add(Kind::Meeting, region, regions.all[region].owner, "", index);
-            }
+            let (vertex, region) = (&graph.vertices[index], regions.of_node[index].unwrap_or(ROOT));
             if regions.all[region].depth > DEPTH_MAX {
                 let message = format!("node `{}` is inside too many loops, blocks and splits", vertex.id);
                 report.error(&vertex.place, "LIMIT_EXCEEDED", message);
                 return None;
             }
-            regions.of_node[index] = Some(region);
             regions.all[region].nodes.push(index);
-            let fan = (vertex.role == Role::Fan).then(|| regions.add(Kind::Fan, region, index, "", index));
             let is_block = matches!(vertex.role, Role::Loop | Role::Try | Role::Retry | Role::Fork);
             for exit in &vertex.exits {
-                let inner = match fan {
-                    Some(fan) => regions.add(Kind::Part, fan, index, "", exit.target),
-                    None if is_block && exit.port != NEXT => {
-                        regions.add(Kind::Port, region, index, &exit.port, exit.target)
-                    }
-                    None => region,
-                };
-                let shared = regions.of_node[exit.target].map_or(inner, |other| regions.common(other, inner));
+                let is_inner = vertex.role == Role::Fan || (is_block && exit.port != NEXT);
+                let from = if is_inner { regions.add(region, index, &exit.port, exit.target) } else { region };
+                let shared = regions.of_node[exit.target].map_or(from, |other| regions.common(other, from));
                 regions.of_node[exit.target] = Some(shared);
+                regions.source_counts[exit.target] += 1;
             }
         }
+        (1..regions.all.len()).for_each(|region| regions.mark_queues(region));
         Some(regions)
     }
 
-    fn add(&mut self, kind: Kind, parent: usize, owner: usize, port: &str, head: usize) -> usize {
+    fn add(&mut self, parent: usize, owner: usize, port: &str, head: usize) -> usize {
         let depth = self.all.get(parent).map_or(0, |parent| parent.depth + 1);
-        self.all.push(Region { kind, parent, owner, port: port.to_owned(), head, nodes: Vec::new(), depth });
+        let has_siblings = matches!(self.graph.vertices[owner].role, Role::Fan | Role::Fork);
+        let (port, nodes) = (port.to_owned(), Vec::new());
+        self.all.push(Region { has_siblings, has_queue: false, parent, owner, port, head, nodes, depth });
         self.all.len() - 1
+    }
+
+    /// Sets `has_queue` of the regions for which the connections in `from` leave it.
+    fn mark_queues(&mut self, from: usize) {
+        let exits = self.all[from].nodes.iter().flat_map(|node| &self.graph.vertices[*node].exits);
+        let targets: Vec<usize> = exits.map(|exit| exit.target).chain([self.all[from].head]).collect();
+        for target in targets {
+            let goal = self.goal(from, Some(target));
+            let is_queued = self.around(from).any(|left| left > goal.region && self.all[left].has_siblings);
+            self.all[goal.region].has_queue |= is_queued && goal.node.is_some();
+        }
     }
 
     /// The innermost region that contains both. A parent has a lower index than its children.
@@ -113,8 +112,7 @@ impl<'a> Regions<'a> {
 
     /// The regions that a node owns, in the order in which they run.
     pub(super) fn owned(&self, owner: usize) -> impl Iterator<Item = usize> {
-        (1..self.all.len())
-            .filter(move |region| self.all[*region].owner == owner && self.all[*region].kind != Kind::Fan)
+        (1..self.all.len()).filter(move |region| self.all[*region].owner == owner)
     }
 
     pub(super) fn at_port(&self, owner: usize, port: &str) -> Option<usize> {
@@ -150,8 +148,8 @@ impl<'a> Regions<'a> {
 
     /// Where the owner of a region continues.
     fn after(&self, region: usize) -> Goal {
-        let Region { kind, parent, owner, .. } = self.all[region];
-        self.goal(parent, self.graph.vertices[owner].exit(NEXT).filter(|_| kind == Kind::Port))
+        let vertex = &self.graph.vertices[self.all[region].owner];
+        self.goal(self.all[region].parent, vertex.exit(NEXT).filter(|_| vertex.role != Role::Fan))
     }
 
     /// Whether the job arrives at `goal` anyway when the region `from` ends.

@@ -56,8 +56,10 @@ pub fn node_types() -> Vec<Vec<&'static str>> {
 }
 
 /// The type of this name. Files differ in case, in the suffix `Node`, and in the prefix `Visual` of the editor.
-pub(super) fn find(name: &str) -> Option<(Role, Conversion)> {
+pub(super) fn find(name: &str) -> Option<(&'static str, Role, Conversion)> {
     let stem = name.trim_start_matches("Visual").trim_end_matches("Node");
     let is_named = |names: &str| names.split(' ').any(|own| own.trim_end_matches("Node").eq_ignore_ascii_case(stem));
-    all().find(|(names, ..)| is_named(names)).map(|(_, role, conversion)| (role, conversion))
+    all()
+        .find(|(names, ..)| is_named(names))
+        .map(|(names, role, conversion)| (names.split(' ').next().unwrap_or(names), role, conversion))
 }

@@ -43,7 +43,7 @@ fn entries(graph: &Graph, plan: &Plan, report: &mut Report) -> Vec<usize> {
         Vertex { role: Role::Comment, exits, .. } => !has_start && !exits.is_empty(),
         Vertex { role: Role::Reroute, .. } | Vertex { opener: Some(_), .. } => false,
         // The output nodes of a subflow have no control ports.
-        vertex => !has_start || (is_last(index) && vertex.setting("port_name").is_some()),
+        vertex => !has_start || vertex.type_name == "SubflowOutputNode",
     };
     let mut entries: Vec<usize> = (0..graph.vertices.len()).filter(is_entry).collect();
     entries.sort_by_key(is_last);

@@ -8,22 +8,22 @@ use super::super::block::{Block, Label};
 use super::super::control::For;
 use super::super::expr::Expr;
 use super::super::prelude::expression;
-use super::super::regions::Goal;
 use super::super::task;
 use super::super::wiring::{BODY, CATCH, FINALLY, NEXT, SUCCESS};
-use super::{Frame, Writer, distinct};
+use super::{Frame, Leave, Writer};
 use crate::jq;
 
-/// The ports of a try or retry after an error.
-const ERROR_PORTS: &str = "$error | error_message as $message | {had_error: true, error_message: $message, \
-    last_error: $message, error_type: error_type, error_node: (.instance // \"\" | split(\"/\")[-1]), stack_trace: .instance}";
+/// The ports of a try or retry after an error. The node is the last task in the error's path that is not part of a node.
+const ERROR_PORTS: &str = r#"$error | {had_error: true, error_message: error_message, last_error: error_message,
+  error_type: error_type, stack_trace: .instance,
+  error_node: (.instance // "" | sub("/\\w+/\\d/(fail|request|fetch|save)$"; "") | split("/")[-1])}"#;
 
 impl Writer<'_> {
     fn is_read(&self, node: usize, port: &str) -> bool {
         self.plan.nodes[node].read_ports.contains(port)
     }
 
-    pub(super) fn for_loop(&mut self, block: &mut Block, node: usize, each: &For) -> Vec<Goal> {
+    pub(super) fn for_loop(&mut self, block: &mut Block, node: usize, each: &For) -> Vec<Leave> {
         let (ports, region) = (task::ports_of(self.id(node)), self.regions.at_port(node, BODY));
         let (name, mut body) = (self.name(node, ""), Block::default());
         let has_results = each.isolation.is_some() && self.is_read(node, "results");
@@ -44,7 +44,7 @@ impl Writer<'_> {
         };
         let mut task = json!({"for": {"each": "item", "in": expression(&each.items.program()), "at": "index"}});
         if !leaves.is_empty() {
-            let flags: Vec<String> = distinct(leaves.clone()).iter().map(|goal| self.flag(*goal)).collect();
+            let flags = Vec::from_iter(leaves.iter().map(|leave| self.flag(*leave)).collect::<BTreeSet<_>>());
             task["while"] = expression(&format!("$context | {} | not", flags.join(" or "))).into();
         }
         task["do"] = body.finish().into();
@@ -75,7 +75,7 @@ impl Writer<'_> {
     }
 
     /// Writes the body with its handler, then the nodes for success, then those that always run.
-    pub(super) fn attempt(&mut self, block: &mut Block, node: usize, catch: &Value) -> Vec<Goal> {
+    pub(super) fn attempt(&mut self, block: &mut Block, node: usize, catch: &Value) -> Vec<Leave> {
         let ports = task::ports_of(self.id(node));
         let [success, finally] = [SUCCESS, FINALLY].map(|port| self.regions.at_port(node, port));
         if success.or(finally).is_some() || !self.plan.nodes[node].read_ports.is_empty() {
@@ -107,7 +107,7 @@ impl Writer<'_> {
     }
 
     /// The task with the body and the handler of a try or retry.
-    fn protected(&mut self, node: usize, mut catch: Value) -> (Value, Vec<Goal>) {
+    fn protected(&mut self, node: usize, mut catch: Value) -> (Value, Vec<Leave>) {
         let (ports, mut body) = (task::ports_of(self.id(node)), Block::default());
         if self.is_read(node, "attempt") {
             body.task(self.name(node, "_attempt"), task::update(format!("{ports}.attempt += 1")));
@@ -124,7 +124,7 @@ impl Writer<'_> {
         (if catches { json!({"try": body.finish(), "catch": catch}) } else { json!({"do": body.finish()}) }, leaves)
     }
 
-    pub(super) fn fork(&mut self, block: &mut Block, node: usize, fails_fast: bool) -> Vec<Goal> {
+    pub(super) fn fork(&mut self, block: &mut Block, node: usize, fails_fast: bool) -> Vec<Leave> {
         let (name, mut branches, mut results, mut leaves) = (self.name(node, ""), Vec::new(), Vec::new(), Vec::new());
         for (index, region) in self.regions.owned(node).enumerate() {
             let port = self.regions.all[region].port.as_str();
@@ -146,7 +146,7 @@ impl Writer<'_> {
         region: Option<usize>,
         fails_fast: bool,
         timeout: Option<&Value>,
-    ) -> (Value, Vec<Goal>) {
+    ) -> (Value, Vec<Leave>) {
         let mut block = Block::default();
         let leaves = self.inline(&mut block, region);
         let nodes = region.into_iter().flat_map(|region| self.regions.inside(region));

@@ -88,7 +88,7 @@ pub(super) fn computed(node: &Node<'_>, names: &str) -> Option<Expr> {
 }
 
 /// Splits a text at spaces outside of quotes. The value of a reference is never split.
-fn words(pieces: &[Piece<'_>]) -> Vec<Expr> {
+pub(super) fn words(pieces: &[Piece<'_>]) -> Vec<Expr> {
     let (mut words, mut word, mut quote) = (Vec::new(), Vec::new(), None);
     for piece in pieces {
         let Piece::Text(text) = piece else {

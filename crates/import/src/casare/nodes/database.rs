@@ -1,0 +1,198 @@
+//! Nodes for databases: calls of the tool server `sql`.
+//!
+//! Every call has the address and the account of the node's `DatabaseConnectNode`. A reference in a statement becomes a
+//! parameter, so its value is never part of the SQL.
+
+use serde_json::{Value, json};
+
+use super::command::computed;
+use super::tool::{Tool, opener};
+use crate::casare::expr::Expr;
+use crate::casare::functions;
+use crate::casare::node::Node;
+use crate::casare::reference::{self, Piece};
+use crate::casare::step::{NodeType, Outcome, Step};
+
+pub(super) const TYPES: &[NodeType] = &[
+    ("DatabaseConnectNode", connect),
+    ("CloseDatabaseNode", |node| end(node, "sql.rollback")),
+    ("ExecuteQueryNode", query),
+    ("ExecuteNonQueryNode", execute),
+    ("ExecuteBatchNode", batch),
+    ("BeginTransactionNode", |node| Ok(Database::of(node)?.call(node, "sql.begin").step(&[CONNECTION]))),
+    ("CommitTransactionNode", |node| end(node, "sql.commit")),
+    ("RollbackTransactionNode", |node| end(node, "sql.rollback")),
+    ("TableExistsNode", |node| columns(node, &[("exists", ".count > 0")])),
+    ("GetTableColumnsNode", |node| columns(node, &[("columns", ".rows"), ("column_names", "[.rows[].name]")])),
+    ("DatabaseSuperNode", by_action),
+];
+
+/// The port only shows which database a node uses.
+const CONNECTION: (&str, &str) = ("connection", "null");
+
+struct Database<'a> {
+    /// The node with the account.
+    account: Node<'a>,
+    scheme: &'static str,
+    url: Expr,
+}
+
+impl<'a> Database<'a> {
+    fn of(node: &Node<'a>) -> Result<Self, String> {
+        let vertices = &node.scope.graph.vertices;
+        let has_own = node.raw("database connection_string").is_some_and(|value| value != "");
+        let connect = opener(node, "connection", "DatabaseConnectNode").map(|index| &vertices[index]);
+        let first = || {
+            vertices.iter().find(|vertex| vertex.setting("database").or(vertex.setting("connection_string")).is_some())
+        };
+        let vertex = if has_own { Some(node.vertex) } else { connect.or_else(first) };
+        let account = Node { vertex: vertex.ok_or("the file has no DatabaseConnectNode")?, scope: node.scope };
+        let written = account.name("connection_string").and_then(|url| Some(url.split_once("://")?.0.to_owned()));
+        let (scheme, port) = match written.map_or_else(|| account.choice("db_type", "sqlite"), Ok)?.as_str() {
+            "sqlite" => ("sqlite", 0),
+            "postgresql" | "postgres" => ("postgres", 5432),
+            "mysql" | "mariadb" => ("mysql", 3306),
+            other => return Err(format!("`db_type` must be sqlite, postgresql or mysql, not `{other}`")),
+        };
+        let url = match account.given("connection_string") {
+            Some(url) => url.text(),
+            None if scheme == "sqlite" => {
+                reference::concatenate(["sqlite:".into(), account.text("database", ":memory:")])
+            }
+            None => {
+                let (host, port) = (account.text("host", "localhost"), account.integer("port", port));
+                let name = account.required("database")?;
+                reference::concatenate([format!("{scheme}://").into(), host, ":".into(), port, "/".into(), name])
+            }
+        };
+        Ok(Self { account, scheme, url })
+    }
+
+    fn call(&self, node: &'a Node<'a>, tool: &'static str) -> Tool<'a> {
+        let tool = Tool::new(node, tool).set("url", self.url.clone());
+        if self.scheme == "sqlite" {
+            tool
+        } else {
+            tool.login(&self.account).maybe("tls", self.account.given("ssl").map(Expr::flag))
+        }
+    }
+
+    fn placeholder(&self, number: usize) -> String {
+        if self.scheme == "postgres" { format!("${number}") } else { "?".to_owned() }
+    }
+
+    /// The statement with a placeholder for each reference, or for the whole string literal around it, and their values.
+    fn bind(&self, pieces: &[Piece<'_>]) -> Result<(String, Vec<Expr>), String> {
+        // The statement split at its quotes: every second part is inside a literal.
+        let mut parts: Vec<Vec<Expr>> = vec![Vec::new()];
+        for piece in pieces {
+            let values: Vec<Expr> = match piece {
+                Piece::Value(value) => vec![value.clone()],
+                Piece::Text(text) => text.split('\'').map(Expr::from).collect(),
+            };
+            let mut values = values.into_iter();
+            parts.last_mut().into_iter().for_each(|last| last.extend(values.next()));
+            parts.extend(values.map(|value| vec![value]));
+        }
+        if parts.len().is_multiple_of(2) {
+            return Err("a quote in the statement is not closed".to_owned());
+        }
+        let (mut sql, mut bound) = (String::new(), Vec::new());
+        for (index, part) in parts.into_iter().enumerate() {
+            let (quote, values) = if index % 2 == 1 { ("'", vec![reference::concatenate(part)]) } else { ("", part) };
+            for value in values {
+                if let Expr::Constant(Value::String(text)) = &value {
+                    sql.push_str(&format!("{quote}{text}{quote}"));
+                } else {
+                    bound.push(value);
+                    sql.push_str(&self.placeholder(bound.len()));
+                }
+            }
+        }
+        Ok((sql, bound))
+    }
+
+    fn statement(&self, node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, String> {
+        let (query, parameters) = (node.required("query sql")?.text(), node.list("parameters"));
+        if query.constant().is_some() || computed(node, "query sql").is_some() {
+            return Ok(self.call(node, tool).set("sql", query).set("parameters", parameters));
+        }
+        if parameters != json!([]).into() {
+            return Err("a statement with `parameters` must not have references; add them to `parameters`".to_owned());
+        }
+        let text = node.raw("query sql").and_then(Value::as_str).unwrap_or_default();
+        let (sql, values) = self.bind(&reference::split(text, node.scope))?;
+        Ok(self.call(node, tool).set("sql", sql).set("parameters", functions::list(&values)))
+    }
+}
+
+/// Checks that a server accepts the account. A file of SQLite may not exist yet.
+fn connect(node: &Node<'_>) -> Outcome {
+    let database = Database::of(node)?;
+    match database.scheme {
+        "sqlite" => Ok(Step::default().ports(&[CONNECTION])),
+        _ => Ok(database.call(node, "sql.query").set("sql", "SELECT 1").step(&[CONNECTION])),
+    }
+}
+
+fn end(node: &Node<'_>, tool: &'static str) -> Outcome {
+    Ok(Tool::new(node, tool).set("url", Database::of(node)?.url).step(&[CONNECTION]))
+}
+
+fn query(node: &Node<'_>) -> Outcome {
+    let ports = [("results", ".rows"), ("row_count", ".count"), ("columns", ".columns"), CONNECTION];
+    Ok(Database::of(node)?.statement(node, "sql.query")?.step(&ports).alias("rows", "results"))
+}
+
+fn execute(node: &Node<'_>) -> Outcome {
+    let ports = [("rows_affected", ".affected"), ("last_insert_id", ".lastInsertId"), CONNECTION];
+    Ok(Database::of(node)?.statement(node, "sql.execute")?.step(&ports))
+}
+
+fn batch(node: &Node<'_>) -> Outcome {
+    let statements = node.list("statements");
+    if statements.constant().is_none() && computed(node, "statements").is_none() {
+        return Err("`statements` must not have references; use an ExecuteNonQueryNode for each".to_owned());
+    }
+    if !node.is_set("stop_on_error", true)? {
+        node.warn("the first statement that fails ends the batch");
+    }
+    let mut call = Database::of(node)?.call(node, "sql.execute").set("sql", Expr::jq("$statement")).task();
+    call["output"] = json!({"as": "${ $input + [{rows_affected: .affected}] }"});
+    let each = json!({"each": "statement", "in": Expr::jq(statements).field()});
+    let task = json!({"input": {"from": "${ [] }"}, "for": each, "do": [{"request": call}]});
+    Ok(Step::task(task).ports(&[
+        ("results", "."),
+        ("total_rows_affected", "map(.rows_affected) | add // 0"),
+        CONNECTION,
+    ]))
+}
+
+fn columns(node: &Node<'_>, ports: &[(&str, &str)]) -> Outcome {
+    let database = Database::of(node)?;
+    let standard = |schema: &str| {
+        format!(
+            "SELECT column_name AS name, data_type AS type FROM information_schema.columns \
+             WHERE table_name = {} AND table_schema = {schema} ORDER BY ordinal_position",
+            database.placeholder(1)
+        )
+    };
+    let sql = match database.scheme {
+        "sqlite" => "SELECT name, type FROM pragma_table_info(?)".to_owned(),
+        "postgres" => standard("current_schema()"),
+        _ => standard("database()"),
+    };
+    let table = functions::list(&[node.required("table_name")?.text()]);
+    Ok(database.call(node, "sql.query").set("sql", sql).set("parameters", table).step(ports))
+}
+
+fn by_action(node: &Node<'_>) -> Outcome {
+    match node.choice("action", "")?.replace([' ', '-', '_'], "").as_str() {
+        "connect" => connect(node),
+        "query" | "executequery" => query(node),
+        "execute" | "nonquery" | "executenonquery" => execute(node),
+        "batch" | "executebatch" => batch(node),
+        "close" | "disconnect" => end(node, "sql.rollback"),
+        other => Err(format!("the action `{other}` is not supported")),
+    }
+}
