@@ -18,3 +18,7 @@ mod flow;
 mod nodes;
 #[path = "suite/validation.rs"]
 mod validation;
+#[path = "suite/examples.rs"]
+mod examples;
+#[path = "suite/tools.rs"]
+mod tools;

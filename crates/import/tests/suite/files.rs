@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::casare::check;
 
 /// Cases in their order, with `~` for a folder. Each must give the same result when it runs twice.
-pub(crate) fn cases() -> Value {
+fn cases() -> Value {
     json!([
         ["CreateDirectoryNode", {"directory_path": "~/in/sub"}, {"dir_path": "~/in/sub", "success": true}],
         ["CreateDirectoryNode", {}, "`directory_path` is missing"],

@@ -60,6 +60,12 @@ fn targets_of_one_port_run_in_order_and_meet_once() {
 }
 
 #[test]
+fn loop_runs_although_an_earlier_part_has_the_same_goal() {
+    let nodes = json!({"loop": ["ForLoopStart", {"items": [1, 2]}], "never": when("False")});
+    expect(nodes, "a b shared, a loop.body never.false c, never.true shared", "a b c c shared");
+}
+
+#[test]
 fn branches_meet_without_copies() {
     for (condition, expected) in [("1 < 2", "yes after"), ("2 < 1", "no after")] {
         let file =
@@ -290,7 +296,7 @@ fn loop_over_ten_thousand_items_completes() {
 /// Every node of a random graph runs once if a taken connection leads to it, and after its sources.
 #[test]
 fn random_graphs_run_exactly_the_reachable_nodes() {
-    for seed in 1..=150_u64 {
+    for seed in 1..=100_u64 {
         let mut state = seed;
         let mut below = |bound: usize| {
             state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);

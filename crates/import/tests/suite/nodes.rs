@@ -10,7 +10,7 @@ use crate::driver::{self, Run};
 /// Text that runs a command or ends a string if it is spliced into code.
 const TRICKY: &str = "a  b'\"; echo $(echo no) * \\";
 
-pub(crate) fn basic_cases() -> Value {
+fn basic_cases() -> Value {
     json!([
         ["SetVariableNode", {"variable_name": "x", "default_value": "7", "variable_type": "Int32"}, {"value": 7}],
         ["SetVariableNode", {"variable_name": "x", "value": "off", "variable_type": "Boolean"}, {"value": false}],
@@ -59,7 +59,7 @@ pub(crate) fn basic_cases() -> Value {
     ])
 }
 
-pub(crate) fn python_cases() -> Value {
+fn python_cases() -> Value {
     json!([
         ["RunPythonScriptNode", {"script": "print('é')\nresult = [n * 2]", "variables": {"n": 2}}, {"result": [4], "output": "é\n"}],
         ["RunPythonScriptNode", {"code": "raise KeyError"}, {"success": false, "error": "KeyError"}],
@@ -74,7 +74,7 @@ pub(crate) fn python_cases() -> Value {
     ])
 }
 
-pub(crate) fn javascript_cases() -> Value {
+fn javascript_cases() -> Value {
     json!([
         ["RunJavaScriptNode", {"code": "console.log(`${[1].length}`)"}, {"stdout": "1\n"}],
         ["RunJavaScriptNode", {"code": "f({{x}})"}, "must not have references"],
@@ -229,7 +229,7 @@ fn subflow_file_runs_as_the_child_of_its_caller() {
 }
 
 /// A type, the `data` of its event, a port with its value, and a part of the command in its warning.
-pub(crate) fn trigger_cases() -> Value {
+fn trigger_cases() -> Value {
     json!([
         ["WebhookTriggerNode", {"body": {"a": 1}}, "payload", {"a": 1}, "trigger create NAME --webhook"],
         ["FileWatchTriggerNode", {"path": "/in/a.csv"}, "directory", "/in", "--files 'DIRECTORY' --pattern '*'"],
