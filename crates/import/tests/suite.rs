@@ -8,6 +8,8 @@ mod data;
 mod demon;
 #[path = "suite/driver.rs"]
 mod driver;
+#[path = "suite/examples.rs"]
+mod examples;
 #[path = "suite/expressions.rs"]
 mod expressions;
 #[path = "suite/files.rs"]
@@ -16,9 +18,7 @@ mod files;
 mod flow;
 #[path = "suite/nodes.rs"]
 mod nodes;
-#[path = "suite/validation.rs"]
-mod validation;
-#[path = "suite/examples.rs"]
-mod examples;
 #[path = "suite/tools.rs"]
 mod tools;
+#[path = "suite/validation.rs"]
+mod validation;

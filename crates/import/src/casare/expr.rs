@@ -71,6 +71,11 @@ impl Expr {
             Self::Constant(Value::String(text)) => {
                 (!["", "false", "no", "off", "0", "none"].contains(&text.trim().to_lowercase().as_str())).into()
             }
+            Self::Term(term)
+                if [" < 0)", " <= 0)", " > 0)", " >= 0)", " | not)"].iter().any(|end| term.ends_with(end)) =>
+            {
+                self
+            }
             _ => self.pipe("as_flag"),
         }
     }

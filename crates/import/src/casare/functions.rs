@@ -8,8 +8,8 @@ use super::expr::Expr;
 /// argument, `#*` the array of all, and `#2?` is `null` if there is no second argument.
 const FUNCTIONS: &[(&str, usize, &str)] = &[
     ("concat", 0, r#"#* | map(as_text) | join("")"#),
-    ("upper", 1, "#1 | as_text | to_upper"),
-    ("lower", 1, "#1 | as_text | to_lower"),
+    ("upper", 1, "#1 | as_text | upper_text"),
+    ("lower", 1, "#1 | as_text | lower_text"),
     ("trim strip", 1, "#1 | as_text | trim"),
     ("split", 1, r#"#1 | as_text | split(#2? // ",")"#),
     ("join", 1, r#"#1 | as_list | map(as_text) | join(#2? // ",")"#),

@@ -27,8 +27,6 @@ def as_divisor: as_number | if . == 0 then error("division by zero") end;
 def round_to($digits): pow(10; $digits) as $scale | . * $scale | rint / $scale;
 def type_name: if type == "number" then (if . == floor then "int" else "float" end)
   else {"null": "NoneType", boolean: "bool", string: "str", array: "list", object: "dict"}[type] end;
-def to_upper: gsub("ß"; "SS") | ascii_upcase | gsub("(?<c>[à-öø-þα-ρσ-ωа-я])"; [.c | explode[0] - 32] | implode);
-def to_lower: ascii_downcase | gsub("(?<c>[À-ÖØ-ÞΑ-ΩА-Я])"; [.c | explode[0] + 32] | implode);
 def iso_seconds: . as $text | as_text | sub(" "; "T") | .[:19] | . + "0000-01-01T00:00:00"[length:] + "Z"
   | try fromdate catch error("\($text | tojson) is not a date");
 def add_days($days): (if length > 10 then "%Y-%m-%dT%H:%M:%S" else "%Y-%m-%d" end) as $format
@@ -37,7 +35,7 @@ def parse_date($format): if $format == null then iso_seconds
   else . + " 00" * (if $format | test("%[HIT]") then 0 else 1 end)
   | strptime($format + if $format | test("%[HIT]") then "" else " %H" end) | mktime end;
 
-# Control flow and errors.
+# Loops, errors and commands.
 
 def loop_entries: if type == "object" then to_entries
   else (if type == "string" then . as $text | try as_list catch ($text | split("")) elif type == "array" then .
@@ -51,3 +49,4 @@ def error_type: (.type | split("/")[-1]) as $kind
     elif $kind == "expression" or $kind == "validation" then "ValueError" else "RuntimeError" end;
 def hide($values): reduce ($values | .. | scalars | as_text | select(. != "") | ., (tojson | .[1:-1])) as $value
   (.; split($value) | join("***"));
+def command_words: [scan("(?:\"[^\"]*\"|'[^']*'|\\S)+") | gsub("\"(?<a>[^\"]*)\"|'(?<b>[^']*)'"; .a // .b // "")];

@@ -11,6 +11,9 @@ use super::{functions, reference};
 /// Maximum nesting of an expression. It bounds the recursion.
 const DEPTH_MAX: usize = 40;
 
+/// Maximum length of a translation. A chain of comparisons repeats its operands, so nesting doubles the length.
+const TERM_BYTES_MAX: usize = 16 * 1024;
+
 type Parsed = Result<Expr, String>;
 
 /// The value of an expression.
@@ -84,7 +87,10 @@ impl<'a> Parser<'a> {
         self.depth += 1;
         let value = parse(self);
         self.depth -= 1;
-        value
+        match value? {
+            Expr::Term(term) if term.len() > TERM_BYTES_MAX => Err("it is too long".to_owned()),
+            value => Ok(value),
+        }
     }
 
     fn expression(&mut self) -> Parsed {

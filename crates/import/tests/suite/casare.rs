@@ -65,7 +65,10 @@ pub(crate) fn check(cases: &Value) {
             let mut changed = referring.clone();
             changed[name] = json!(format!("{{{{in_{name}}}}}"));
             let is_plain = !["{{", "@{"].iter().any(|mark| value.to_string().contains(mark)) && *value != "";
-            if is_plain && name != "variable_name" && fleet_import::parse(single(node_type, &changed, &[]).as_bytes()).is_ok() {
+            if is_plain
+                && !["variable_name", "port_name"].contains(&name.as_str())
+                && fleet_import::parse(single(node_type, &changed, &[]).as_bytes()).is_ok()
+            {
                 (referring, input[format!("in_{name}")]) = (changed, value.clone());
             }
         }

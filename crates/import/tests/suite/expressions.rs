@@ -111,6 +111,7 @@ fn wrong_expressions_are_refused_with_the_reason() {
         ("upper()".to_owned(), "`upper` does not take 0 arguments"),
         ("(".repeat(9_000), "more than 40 levels"),
         ("-".repeat(9_000), "more than 40 levels"),
+        (format!("{}1{}", "(0 < ".repeat(35), " < 2)".repeat(35)), "it is too long"),
     ] {
         let message = driver::refusal(&file("If", "expression", &json!(condition))).remove(0);
         assert!(message.starts_with("INVALID_CONFIG: node `node`") && message.contains(reason), "{message}");

@@ -77,7 +77,8 @@ fn tool_nodes_have_inputs_outputs_and_errors() {
     for line in CASES.trim().lines() {
         let line = line.replacen('@', r#""imap_server": "mail.example""#, 1);
         let line = line.replace('@', r#""server": "imaps://mail.example:993""#);
-        let [node_type, config, tool, arguments, result, ports]: [Value; 6] = serde_json::from_str(&line).expect("a case");
+        let [node_type, config, tool, arguments, result, ports]: [Value; 6] =
+            serde_json::from_str(&line).expect("a case");
         let names: Vec<&str> = ports.as_object().expect("ports").keys().map(String::as_str).collect();
         let file = single(node_type.as_str().expect("a type"), &config, &names);
         let (run, calls) = serve(&file, &Outcome::Ok(result));
@@ -111,7 +112,8 @@ fn statements_use_their_connection_and_its_secret() {
         "main": ["DatabaseConnect", {"db_type": "postgresql", "host": "db.example", "database": "d", "credential_name": "Main DB"}],
         "other": ["DatabaseConnect", {"database": "a"}], "begin": ["BeginTransaction"], "query": ["ExecuteQuery", {"query": "Q"}],
     });
-    let file = graph(nodes, "main other begin query, main.connection>begin.connection, begin.connection>query.connection");
+    let file =
+        graph(nodes, "main other begin query, main.connection>begin.connection, begin.connection>query.connection");
     let (run, calls) = serve(&file.to_string(), &Outcome::Ok(json!({})));
     assert!(run.result.is_ok() && run.effects.iter().all(|effect| matches!(effect, Effect::Secret(_))), "{run:?}");
     assert_eq!(calls[2][1]["url"], "postgres://db.example:5432/d");

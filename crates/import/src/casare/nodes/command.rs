@@ -124,7 +124,10 @@ fn command(node: &Node<'_>) -> Outcome {
     let whole = computed(node, "command");
     let arguments = if whole.is_some() { Vec::new() } else { words(&reference::split(text, node.scope)) };
     let mut shell = Shell { arguments, ..Shell::default() }.with_args(node);
-    let run = whole.map_or("exec \"$@\"".to_owned(), |whole| format!("set -f; exec {} \"$@\"", shell.bind(whole)));
+    let run = match whole {
+        None => r#"exec "$@""#.to_owned(),
+        Some(whole) => format!(r#"eval "exec {} \"\$@\"""#, shell.bind(whole.text().pipe("command_words | @sh"))),
+    };
     shell.command.push_str(&run);
     Ok(shell.step(node))
 }

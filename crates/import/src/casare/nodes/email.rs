@@ -93,7 +93,7 @@ fn read(node: &Node<'_>) -> Outcome {
 fn filter(node: &Node<'_>) -> Outcome {
     let has = |member: &str| {
         format!(
-            "(.{member} | as_text | to_lower | contains({} | to_lower))",
+            "(.{member} | as_text | lower_text | contains({} | lower_text))",
             node.text(&format!("{member}_contains"), "")
         )
     };
