@@ -19,7 +19,7 @@ type Parsed = Result<Expr, String>;
 /// The value of an expression.
 pub(super) fn value(text: &str, scope: &Scope<'_>) -> Parsed {
     let mut parser = Parser { rest: text, scope, depth: 0 };
-    let parsed = parser.expression().and_then(|value| parser.expect_end().map(|()| value));
+    let parsed = parser.expression().and_then(|value| parser.require_end().map(|()| value));
     parsed.map_err(|reason| format!("cannot read the expression `{}`: {reason}", fleet_core::text::cut(text, 200)))
 }
 
@@ -32,7 +32,7 @@ pub(super) fn condition(text: &str, scope: &Scope<'_>) -> Parsed {
 /// table of PowerShell, so only a wrong call is an error.
 pub(super) fn embedded(text: &str, scope: &Scope<'_>) -> Option<(Expr, usize)> {
     let mut parser = Parser { rest: text, scope, depth: 0 };
-    match parser.expression().and_then(|value| parser.expect("}").map(|()| value)) {
+    match parser.expression().and_then(|value| parser.require("}").map(|()| value)) {
         Ok(value) => return Some((value, text.len() - parser.rest.len())),
         Err(reason) if text.trim_start().trim_start_matches(is_word).starts_with('(') => {
             scope.refuse(format!("cannot read `@{{{}`: {reason}", fleet_core::text::cut(text, 200)));
@@ -72,11 +72,11 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn expect(&mut self, token: &str) -> Result<(), String> {
+    fn require(&mut self, token: &str) -> Result<(), String> {
         if self.take(token) { Ok(()) } else { Err(self.unexpected(&format!("`{token}`"))) }
     }
 
-    fn expect_end(&self) -> Result<(), String> {
+    fn require_end(&self) -> Result<(), String> {
         if self.rest.trim().is_empty() { Ok(()) } else { Err(self.unexpected("an operator")) }
     }
 
@@ -99,7 +99,7 @@ impl<'a> Parser<'a> {
             return Ok(value);
         }
         let condition = self.disjunction()?;
-        self.expect("else")?;
+        self.require("else")?;
         functions::call("if", &[condition, value, self.nested(Self::expression)?])
     }
 
@@ -154,7 +154,7 @@ impl<'a> Parser<'a> {
                     true => functions::call("slice", &[value, start, self.bound()?])?,
                     false => value.pipe(format!(".[{start}]")),
                 };
-                self.expect("]")?;
+                self.require("]")?;
             } else if self.take(".") {
                 let name = self.word();
                 value = match self.take("(") {
@@ -176,7 +176,7 @@ impl<'a> Parser<'a> {
         while !self.take(close) {
             items.push(self.expression()?);
             if !self.take(",") {
-                self.expect(close)?;
+                self.require(close)?;
                 break;
             }
         }
@@ -194,7 +194,7 @@ impl<'a> Parser<'a> {
         self.rest = self.rest.trim_start();
         if self.take("@{") {
             let value = self.expression()?;
-            return self.expect("}").map(|()| value);
+            return self.require("}").map(|()| value);
         }
         if let Some((value, length)) = reference::at_start(self.rest, self.scope) {
             self.rest = &self.rest[length..];
