@@ -49,7 +49,7 @@ const CASES: &str = r##"
 ["DeleteEmailNode", {@, "email_uid": 4}, "email.move", {@, "uid": 4, "to": "Trash"}, {}, {}]
 ["EmailSuperNode", {@, "action": "Delete Email", "email_uid": 4, "permanent": true}, "email.delete", {@, "uid": 4}, {}, {}]
 ["DatabaseConnectNode", {"db_type": "mysql", "host": "db.example", "database": "d", "username": "u"}, "sql.query", {"url": "mysql://db.example:3306/d", "user": "u", "sql": "SELECT 1"}, {}, {}]
-["ExecuteQueryNode", {"database": "a", "query": "SELECT 'it''s' WHERE a = {{n}} OR b LIKE '%{{x}}'"}, "sql.query", {"url": "sqlite:a", "sql": "SELECT 'it''s' WHERE a = ? OR b LIKE ?", "parameters": [1, "%a'b"]}, {"rows": [], "count": 0}, {"results": [], "row_count": 0}]
+["ExecuteQueryNode", {"database": "a", "query": "SELECT 'it''s' WHERE a = {{n}} OR b LIKE '%{{x}}''s' OR c = ''"}, "sql.query", {"url": "sqlite:a", "sql": "SELECT 'it''s' WHERE a = ? OR b LIKE ? OR c = ''", "parameters": [1, "%a'b's"]}, {"rows": [], "count": 0}, {"results": [], "row_count": 0}]
 ["ExecuteNonQueryNode", {"database": "a", "query": "DELETE ?", "parameters": ["{{n}}"]}, "sql.execute", {"url": "sqlite:a", "sql": "DELETE ?", "parameters": [1]}, {"affected": 2}, {"rows_affected": 2}]
 ["ExecuteBatchNode", {"database": "a", "statements": ["A", "B"]}, "sql.execute", {"url": "sqlite:a", "sql": "B"}, {"affected": 2}, {"total_rows_affected": 4}]
 ["BeginTransactionNode", {"database": "a"}, "sql.begin", {"url": "sqlite:a"}, {}, {}]

@@ -90,9 +90,17 @@ impl<'a> Database<'a> {
                 Piece::Value(value) => vec![value.clone()],
                 Piece::Text(text) => text.split('\'').map(Expr::from).collect(),
             };
-            let mut values = values.into_iter();
-            parts.last_mut().into_iter().for_each(|last| last.extend(values.next()));
-            parts.extend(values.map(|value| vec![value]));
+            for (index, value) in values.into_iter().enumerate() {
+                // Two quotes in a literal are one quote of its text.
+                let is_doubled = parts.len() % 2 == 1 && parts.len() > 1 && parts.last() == Some(&vec!["".into()]);
+                if index > 0 && is_doubled {
+                    parts.pop();
+                    append(&mut parts, "'".into());
+                } else if index > 0 {
+                    parts.push(Vec::new());
+                }
+                append(&mut parts, value);
+            }
         }
         if parts.len().is_multiple_of(2) {
             return Err("a quote in the statement is not closed".to_owned());
@@ -102,7 +110,7 @@ impl<'a> Database<'a> {
             let (quote, values) = if index % 2 == 1 { ("'", vec![reference::concatenate(part)]) } else { ("", part) };
             for value in values {
                 if let Expr::Constant(Value::String(text)) = &value {
-                    sql.push_str(&format!("{quote}{text}{quote}"));
+                    sql.push_str(&format!("{quote}{}{quote}", text.replace('\'', "''")));
                 } else {
                     bound.push(value);
                     sql.push_str(&self.placeholder(bound.len()));
@@ -123,6 +131,12 @@ impl<'a> Database<'a> {
         let text = node.raw("query sql").and_then(Value::as_str).unwrap_or_default();
         let (sql, values) = self.bind(&reference::split(text, node.scope))?;
         Ok(self.call(node, tool).set("sql", sql).set("parameters", functions::list(&values)))
+    }
+}
+
+fn append(parts: &mut [Vec<Expr>], value: Expr) {
+    if let Some(last) = parts.last_mut() {
+        last.push(value);
     }
 }
 
