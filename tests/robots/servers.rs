@@ -1,5 +1,6 @@
 //! Placement by tool servers, a server of another maker, and a server on another machine.
 
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use serde_json::json;
@@ -53,8 +54,23 @@ async fn server_from_npm_keeps_its_state_for_the_job() {
     }
 }
 
+const KEY: &str = "0123456789abcdef0123456789abcdef";
+
 /// `fleet-tools http`, which ends when it is dropped.
 struct Remote(Child);
+
+impl Remote {
+    async fn start(address: &str, folder: &Path) -> Self {
+        let mut command = Command::new(binary("fleet-tools"));
+        command.args(["http", "--listen", address]).env("FLEET_TOOLS_KEY", KEY).stderr(Stdio::null());
+        let remote = Self(command.current_dir(folder).spawn().expect("it starts"));
+        wait::until("the port", JOB_BOUND, || async {
+            std::net::TcpStream::connect(address).map_err(|why| why.to_string())
+        })
+        .await;
+        remote
+    }
+}
 
 impl Drop for Remote {
     fn drop(&mut self) {
@@ -65,18 +81,11 @@ impl Drop for Remote {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn remote_server_needs_its_key_and_keeps_the_session() {
-    const KEY: &str = "0123456789abcdef0123456789abcdef";
     if !has_server("sql") {
         return;
     }
     let (cluster, address) = (Cluster::new("robot-remote", 1), format!("127.0.0.1:{}", free_port()));
-    let mut command = Command::new(binary("fleet-tools"));
-    command.args(["http", "--listen", &address]).env("FLEET_TOOLS_KEY", KEY).stderr(Stdio::null());
-    let _remote = Remote(command.current_dir(cluster.root()).spawn().expect("it starts"));
-    wait::until("the port", JOB_BOUND, || async {
-        std::net::TcpStream::connect(&address).map_err(|why| why.to_string())
-    })
-    .await;
+    let mut remote = Some(Remote::start(&address, cluster.root()).await);
     let http = |server| json!({"http": {"endpoint": format!("http://{address}/{server}"), "headers": {"Authorization": "Bearer ${ $workflow.input.key }"}}});
     let sql =
         |tool: &str, sql: &str| json!({"call": format!("sql.{tool}"), "with": {"url": "sqlite:remote.db", "sql": sql}});
@@ -91,12 +100,31 @@ async fn remote_server_needs_its_key_and_keeps_the_session() {
     ]);
     let file = workflow(&json!({"tools": {"sql": http("sql"), "files": http("files")}}), &tasks);
     let (operator, saved) = (Operator::at(String::new()), path_text(&cluster.root().join("saved")));
-    let run = async |key: &str| {
+    let run = async |key: &str, file: &[u8]| {
         let input = json!({"key": key}).to_string();
-        operator.run_with(&["run", "-", "--input", &input, "--files", &saved], &file).await
+        operator.run_with(&["run", "-", "--input", &input, "--files", &saved], file).await
     };
-    let refused = run("wrong").await;
+    let refused = run("wrong", &file).await;
     assert!(refused.code == Some(1) && refused.stderr.contains("401"), "{refused:?}");
-    assert_eq!(run(KEY).await.json(0)["rows"], json!([{"n": 7}]));
+    assert_eq!(run(KEY, &file).await.json(0)["rows"], json!([{"n": 7}]));
     assert!(std::fs::read(cluster.root().join("saved/large.bin")).expect("it is saved") == large);
+
+    // Each job waits until the server has been restarted.
+    let gate = path_text(&cluster.root().join("gate"));
+    let pause =
+        json!({"shell": {"command": r#"touch "$1"; while [ -e "$1" ]; do sleep 0.05; done"#, "arguments": [gate]}});
+    let begin = json!({"call": "sql.begin", "with": {"url": "sqlite:remote.db"}});
+    for (first, is_lost) in [(sql("query", "select 1"), false), (begin, true)] {
+        let tasks = json!([{"first": first}, {"pause": {"run": pause}}, {"second": sql("query", "select 2")}]);
+        let file = workflow(&json!({"tools": {"sql": http("sql")}}), &tasks);
+        let restart = async {
+            wait::until("the pause", JOB_BOUND, || async { std::fs::metadata(&gate).map_err(|why| why.to_string()) })
+                .await;
+            drop(remote.take());
+            remote = Some(Remote::start(&address, cluster.root()).await);
+            std::fs::remove_file(&gate).expect("it exists");
+        };
+        let (ended, ()) = tokio::join!(run(KEY, &file), restart);
+        assert_eq!((ended.code != Some(0), ended.stderr.contains("did not run")), (is_lost, is_lost), "{ended:?}");
+    }
 }

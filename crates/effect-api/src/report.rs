@@ -1,6 +1,6 @@
 //! The report of a run of an effect.
 
-use fleet_workflow::machine::event::{JobFile, Outcome};
+use fleet_workflow::machine::event::{JobFile, Outcome, ToolSession};
 
 /// How one run of an effect ended.
 #[derive(Clone, Debug, PartialEq)]
@@ -15,8 +15,8 @@ pub struct EffectReport {
     pub stdout: Vec<u8>,
     /// Standard error up to the limit of a process.
     pub stderr: Vec<u8>,
-    /// The session of a tool server, if it holds state after this call.
-    pub session: Option<String>,
+    /// The session of a tool server after this call, if the server has responded.
+    pub session: Option<ToolSession>,
     /// The files that the effect produced, each with its content.
     pub files: Vec<(JobFile, Vec<u8>)>,
 }

@@ -136,9 +136,11 @@ impl Effects {
         let messages = Messages::new(http.clone(), &tls);
         let processes = Processes::new(&options, http.clone());
         let tools = Tools::new(&options, http.clone());
+        let servers = options.tools.words();
         let Options { allowed, http_timeout, secrets, nearby_files, .. } = options;
         let secrets = Secrets::new(secrets, &allowed);
-        let resources = Resources { http: http.clone(), allowed: allowed.clone(), nearby_files };
+        let resources =
+            Resources { http: http.clone(), allowed: allowed.iter().cloned().chain(servers).collect(), nearby_files };
         let inner = Inner { http, grpc, messages, resources, processes, tools, secrets, allowed, http_timeout };
         Ok(Self { inner: Arc::new(inner) })
     }

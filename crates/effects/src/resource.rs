@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use fleet_core::limits::RESOURCE_BYTES_MAX;
+use fleet_workflow::dsl::tools::TOOL_WORD;
 use fleet_workflow::machine::effect::{Effect, ResourceRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use tokio::task::JoinError;
@@ -67,7 +68,8 @@ impl Resources {
 /// Rejects a function before its first task if it needs capabilities that effects may not use here. The error names all
 /// of them.
 fn check_needs(needs: &[String], uri: &str, allowed: &BTreeSet<String>) -> Result<(), ErrorObject> {
-    let missing = |word: &&String| Effect::CAPABILITIES.contains(&word.as_str()) && !allowed.contains(*word);
+    let is_checked = |word: &str| Effect::CAPABILITIES.contains(&word) || word.starts_with(TOOL_WORD);
+    let missing = |word: &&String| is_checked(word) && !allowed.contains(*word);
     let missing: Vec<&str> = needs.iter().filter(missing).map(String::as_str).collect();
     if missing.is_empty() {
         return Ok(());
@@ -101,6 +103,7 @@ mod tests {
 
     #[tokio::test]
     async fn function_that_needs_more_than_allowed_is_rejected() {
+        assert!(check_needs(&["tool:pdf".to_owned()], "f", &["tool:files".to_owned()].into()).is_err());
         let function =
             "do: [{a: {run: {shell: {command: ls}}}}, {b: {call: http, with: {method: get, endpoint: 'http://h'}}}]";
         let Outcome::Err(error) = read(function, &["script:python"]).await else { panic!("it cannot run") };

@@ -20,6 +20,9 @@ pub use index::FileLimits;
 use index::{Index, Stored};
 pub use keeper::{FileKeeper, Replicas};
 
+/// Held while a whole file is read.
+static VERIFYING: Mutex<()> = Mutex::new(());
+
 /// The directory of all files, in the data directory.
 const DIRECTORY: &str = "files";
 
@@ -111,10 +114,13 @@ impl JobFiles {
     /// `Internal` if the disk fails.
     pub fn read(&self, jobs: &[JobId], digest: Digest, offset: u64, now: Timestamp) -> Result<Option<Vec<u8>>, Error> {
         let Some((job, stored)) = self.index().find(jobs, digest, now) else { return Ok(None) };
+        // A verification has the whole file in memory.
+        let _only_one = (offset == 0).then(|| VERIFYING.lock().unwrap_or_else(PoisonError::into_inner));
         let length = if offset == 0 { stored.size } else { JOB_FILE_PART_BYTES_MAX as u64 };
         match disk::read(&self.path(job, digest, stored), offset.min(stored.size), length) {
             Ok(mut content) if offset > 0 || Digest::of(&content) == digest => {
                 content.truncate(JOB_FILE_PART_BYTES_MAX);
+                content.shrink_to_fit();
                 Ok(Some(content))
             }
             Err(source) if source.kind() != io::ErrorKind::NotFound => {

@@ -30,6 +30,8 @@ pub(super) struct Connector {
 pub(super) enum Failure {
     /// The server or its session has ended, for this reason.
     Gone(String),
+    /// The remote server no longer has the session, so the call did not run.
+    Unknown,
     /// The server was stopped with the lease.
     LeaseEnded,
     /// Any other error.
@@ -146,7 +148,7 @@ impl Connection {
             }
             Channel::Remote(remote) => match remote.send(key, message, is_sessionless, mask).await {
                 Ok(Some(response)) => Ok(response),
-                Ok(None) => Err(Failure::Gone("the remote server no longer has the session".to_owned())),
+                Ok(None) => Err(Failure::Unknown),
                 Err(error) => Err(Failure::Error(error)),
             },
         }

@@ -4,15 +4,19 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_PAD_INDIFFERENT;
 use fleet_core::Digest;
+use fleet_core::limits::JOB_FILE_BYTES_MAX;
 use fleet_core::text::cut;
 use fleet_effect_api::EffectReport;
 use fleet_toolkit::protocol::{ERROR, FILE_URI, HAS_STATE};
 use fleet_workflow::machine::effect::tool::ToolRequest;
-use fleet_workflow::machine::event::{ErrorObject, JobFile, Outcome};
+use fleet_workflow::machine::event::{ErrorObject, JobFile, Outcome, ToolSession};
 use serde_json::{Value, json};
 
 use crate::secrets::Mask;
 use crate::{mcp, rpc};
+
+// The toolkit has its own constant, because it uses no other crate of this project.
+const _: () = assert!(fleet_toolkit::FILE_BYTES_MAX == JOB_FILE_BYTES_MAX);
 
 /// Most files in one result.
 const FILES_MAX: usize = 64;
@@ -31,9 +35,11 @@ const ERRORS: [(&str, &str); 6] = [
 ];
 
 /// The report of `request`, to which the server of `session` sent `response`. `mask` removes secrets from text files.
-pub(super) fn report(request: &ToolRequest, session: &str, response: &Value, mask: &Mask) -> EffectReport {
+pub(super) fn report(request: &ToolRequest, session: &str, mut response: Value, mask: &Mask) -> EffectReport {
     let name = format!("{}.{}", request.server, request.tool);
-    let (outcome, files, has_state) = match rpc::result(response) {
+    // Without a copy, because files make it large.
+    let result = response.get_mut("result").map(Value::take);
+    let (outcome, files, has_state) = match rpc::result(&response).map(|_| result.unwrap_or_default()) {
         Ok(mut result) => {
             let has_state = result["_meta"][HAS_STATE] != false;
             match take_files(request, &mut result, mask) {
@@ -44,15 +50,16 @@ pub(super) fn report(request: &ToolRequest, session: &str, response: &Value, mas
         Err(why) => (Outcome::Err(mcp::failed(&name, &why)), Vec::new(), request.session.is_some()),
     };
     let is_lost = matches!(&outcome, Outcome::Err(error) if error.is_lost());
-    let session = (has_state && !request.is_stateless && !is_lost).then(|| session.to_owned());
+    let is_open = has_state && !request.is_stateless && !is_lost;
+    let session = Some(if is_open { ToolSession::Open(session.to_owned()) } else { ToolSession::Stateless });
     EffectReport { session, files, ..EffectReport::of(outcome) }
 }
 
-fn outcome(name: &str, result: Value) -> Outcome {
+fn outcome(name: &str, mut result: Value) -> Outcome {
     if result["resultType"] == "input_required" {
         return Outcome::Err(mcp::failed(name, "the server requires input, which workflows cannot provide"));
     }
-    let content = result["content"].as_array().cloned().unwrap_or_default();
+    let content = result.get_mut("content").and_then(Value::as_array_mut).map(std::mem::take).unwrap_or_default();
     let text = content.iter().filter_map(|item| item["text"].as_str()).collect::<Vec<_>>().join("\n");
     if result["isError"] == true {
         let error = &result["_meta"][ERROR];
@@ -61,15 +68,15 @@ fn outcome(name: &str, result: Value) -> Outcome {
         let status = error["status"].as_u64().and_then(|status| u16::try_from(status).ok()).unwrap_or(500);
         return Outcome::Err(ErrorObject::standard(kind, status, title, format!("{name}: {text}")));
     }
-    match result.get("structuredContent") {
-        Some(value) if !value.is_null() => Outcome::Ok(value.clone()),
+    match result.get_mut("structuredContent") {
+        Some(value) if !value.is_null() => Outcome::Ok(value.take()),
         _ => Outcome::Ok(json!({"text": text, "content": content})),
     }
 }
 
 /// Replaces images, sounds and binary resources in `result` with their descriptions, and returns them as files.
 fn take_files(request: &ToolRequest, result: &mut Value, mask: &Mask) -> Result<Vec<(JobFile, Vec<u8>)>, String> {
-    let mut files = Vec::new();
+    let (mut files, mut total) = (Vec::new(), 0);
     for item in result.get_mut("content").and_then(Value::as_array_mut).into_iter().flatten() {
         let (part, data) = match item["type"].as_str() {
             Some("image" | "audio") => (&*item, "data"),
@@ -82,6 +89,10 @@ fn take_files(request: &ToolRequest, result: &mut Value, mask: &Mask) -> Result<
         }
         let mut bytes =
             STANDARD_PAD_INDIFFERENT.decode(data).map_err(|error| format!("a file is not Base64: {error}"))?;
+        total += bytes.len();
+        if total > JOB_FILE_BYTES_MAX {
+            return Err(format!("the files of the result have more than {JOB_FILE_BYTES_MAX} bytes"));
+        }
         let media_type = part["mimeType"].as_str().filter(|text| is_media_type(text)).unwrap_or(BINARY).to_owned();
         // Other formats would be damaged.
         if media_type.starts_with("text/") || media_type == "application/json" {
@@ -141,7 +152,7 @@ mod tests {
             is_stateless: false,
             files: FileRules { is_replicated: true, keep_ms: None },
         };
-        report(&request, "s", &json!({"id": 1, "result": result}), &Mask::of([json!("hunter2")].iter()))
+        report(&request, "s", json!({"id": 1, "result": result}), &Mask::of([json!("hunter2")].iter()))
     }
 
     #[test]
@@ -150,7 +161,10 @@ mod tests {
         let report = reported(json!({"content": [{"type": "text", "text": "done"}, image]}));
         let described = json!({"type": "file", "name": "shot.png", "mimeType": "image/png", "size": 3});
         let output = json!({"text": "done", "content": [{"type": "text", "text": "done"}, described]});
-        assert_eq!((report.outcome, report.session.as_deref()), (Ok(Outcome::Ok(output)), Some("s")));
+        assert_eq!(
+            (report.outcome, report.session),
+            (Ok(Outcome::Ok(output)), Some(ToolSession::Open("s".to_owned())))
+        );
         let [(file, bytes)] = report.files.as_slice() else { panic!("{:?}", report.files) };
         assert_eq!((bytes.as_slice(), &file.sha256[..8], file.replicated), (b"abc".as_slice(), "ba7816bf", true));
     }
@@ -163,7 +177,7 @@ mod tests {
         let meta = json!({ERROR: {"type": "timeout", "status": 408}, HAS_STATE: false});
         let report = reported(json!({"isError": true, "content": content, "_meta": meta}));
         let error = ErrorObject::standard("timeout", 408, "timed out", "web.shot: no button");
-        assert_eq!((report.outcome, report.session), (Ok(Outcome::Err(error)), None));
+        assert_eq!((report.outcome, report.session), (Ok(Outcome::Err(error)), Some(ToolSession::Stateless)));
         let (file, bytes) = &report.files[0];
         assert_eq!((file.name.as_str(), bytes.as_slice()), (".._päge_.txt", b"password: ***".as_slice()));
     }

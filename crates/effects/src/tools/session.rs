@@ -100,7 +100,9 @@ impl Task {
                 Ok(order) => order,
                 Err(why) => break why,
             };
-            let (mut report, end) = self.call(&call).await;
+            let Some((mut report, end)) = self.call(&call).await else {
+                break "the remote server no longer has the session".to_owned();
+            };
             if end.is_some()
                 && let Some(connection) = &mut self.connection
             {
@@ -138,8 +140,8 @@ impl Task {
         }
     }
 
-    /// The report of `call`, and why the session must end with it.
-    async fn call(&mut self, call: &Call) -> (EffectReport, Option<String>) {
+    /// The report of `call`, and why the session must end with it. `None` if a remote server does not know the session.
+    async fn call(&mut self, call: &Call) -> Option<(EffectReport, Option<String>)> {
         self.mask.extend(&call.mask);
         let (context, request) = (&call.context, &call.request);
         let name = format!("{}.{}", request.server, request.tool);
@@ -154,7 +156,10 @@ impl Task {
         let broken = |error: ErrorObject| EffectReport::of(Outcome::Err(error));
         let (mut report, end) = match while_allowed(context.clone(), context.deadline, exchange).await {
             Ok(Ok(Ok(response))) => {
-                let report = result::report(request, &self.id, &response, &self.mask);
+                // Decoding and hashing large files would block this runtime.
+                let (request, id, mask) = (request.clone(), self.id.clone(), self.mask.clone());
+                let report = tokio::task::spawn_blocking(move || result::report(&request, &id, response, &mask)).await;
+                let report = report.unwrap_or_else(|error| broken(mcp::failed(&name, &error.to_string())));
                 let is_lost = matches!(&report.outcome, Ok(Outcome::Err(error)) if error.is_lost());
                 (report, is_lost.then(|| format!("`{name}` has reported the loss of its state")))
             }
@@ -170,6 +175,7 @@ impl Task {
                 };
                 (broken(error), Some(why))
             }
+            Ok(Ok(Err(Failure::Unknown))) => return None,
             Ok(Ok(Err(Failure::LeaseEnded))) => {
                 (EffectReport::interrupted(Interruption::LeaseEnded), Some(NO_LEASE.to_owned()))
             }
@@ -181,7 +187,10 @@ impl Task {
         };
         if let Ok(outcome) = &mut report.outcome {
             self.mask.outcome(outcome);
+            if let Outcome::Err(error) = outcome {
+                *error = std::mem::take(error).bounded();
+            }
         }
-        (report, end)
+        Some((report, end))
     }
 }

@@ -8,6 +8,7 @@ use fleet_effects::{EffectContext, EffectReport, Interruption, Lease};
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::effect::call::McpTransport;
 use fleet_workflow::machine::effect::tool::{FileRules, ToolRequest};
+use fleet_workflow::machine::event::{ERROR_TEXT_BYTES_MAX, ToolSession};
 use fleet_workflow::machine::secret::{SecretEffect, SecretPlace};
 use serde_json::{Value, json};
 
@@ -42,6 +43,8 @@ for line in sys.stdin:
             sys.exit("no more tools")
         seen.append(given["arguments"].get("n"))
         result = {"structuredContent": {"seen": seen, "folder": os.environ["TMPDIR"]}, "content": []}
+        if given["name"] == "moan":
+            result = {"isError": True, "content": [{"type": "text", "text": "x" * (5 << 20)}]}
         if given["name"] == "large":
             result["content"] = [{"type": "image", "mimeType": "image/png", "data": base64.b64encode(bytes(3 << 20)).decode()}]
     if "id" in message:
@@ -74,9 +77,16 @@ async fn call(fixture: &Fixture, request: ToolRequest) -> EffectReport {
     run_in(fixture, fixture.context.clone(), Effect::Tool(Box::new(request))).await
 }
 
+fn id(report: &EffectReport) -> Option<String> {
+    match &report.session {
+        Some(ToolSession::Open(id)) => Some(id.clone()),
+        _ => None,
+    }
+}
+
 /// Starts a session and returns its id.
 async fn open(fixture: &Fixture) -> String {
-    call(fixture, request("note", json!(1), None)).await.session.expect("the server holds state")
+    id(&call(fixture, request("note", json!(1), None)).await).expect("the server holds state")
 }
 
 /// The detail of the `lost` error of a call in `session`.
@@ -92,10 +102,12 @@ async fn calls_of_a_job_share_one_process() {
     let fixture = Fixture::new();
     let session = open(&fixture).await;
     let second = call(&fixture, request("large", json!(2), Some(&session))).await;
-    assert_eq!((second.session.as_ref(), second.files[0].1.len()), (Some(&session), 3 << 20));
+    assert_eq!((id(&second).as_ref(), second.files[0].1.len()), (Some(&session), 3 << 20));
     assert!(second.stderr_tail.ends_with("serving large\n"), "{}", second.stderr_tail);
     let second = ok(second);
     assert_eq!(second["seen"], json!([1, 2]));
+    let long = error(call(&fixture, request("moan", json!(3), Some(&session))).await);
+    assert_eq!(long.detail.unwrap().len(), ERROR_TEXT_BYTES_MAX, "a journal record has a limit");
     let other = EffectContext { job: JobId::generate(), ..fixture.context.clone() };
     let others = run_in(&fixture, other.clone(), Effect::Tool(Box::new(request("note", json!(3), None)))).await;
     assert_eq!(ok(others)["seen"], json!([3]), "another job has its own process");
@@ -120,13 +132,13 @@ async fn call_to_a_lost_session_does_not_run() {
     assert_ne!(next, session);
     lost(&fixture, &session).await;
     let stateless = call(&fixture, ToolRequest { is_stateless: true, ..request("note", json!(2), None) }).await;
-    assert_eq!((stateless.session.clone(), &ok(stateless)["seen"]), (None, &json!([1, 2])));
+    assert_eq!((id(&stateless), &ok(stateless)["seen"]), (None, &json!([1, 2])));
     fixture.effects.end_all().await;
 }
 
 async fn session_ends_at_its_limits() {
     let fixture = Fixture::new();
-    let session = call(&fixture, ToolRequest { idle_ms: 50, ..request("note", json!(1), None) }).await.session.unwrap();
+    let session = id(&call(&fixture, ToolRequest { idle_ms: 50, ..request("note", json!(1), None) }).await).unwrap();
     eventually(|| fixture.alive().is_empty(), "the idle server ends").await;
     assert!(lost(&fixture, &session).await.contains("`idle`"));
     let stopped = error(call(&fixture, ToolRequest { total_ms: 300, ..request("hang", json!(1), None) }).await);
@@ -165,7 +177,7 @@ async fn session_hides_secrets_of_earlier_calls() {
     let place = SecretPlace { pointer: "/Tool/arguments/n".to_owned(), at: 0, keys: vec!["key".to_owned()] };
     let effect = Effect::Tool(Box::new(request("note", json!(""), None)));
     let sealed = Effect::Secret(Box::new(SecretEffect { effect, secrets: vec![place] }));
-    let session = run_in(&fixture, fixture.context.clone(), sealed).await.session;
+    let session = id(&run_in(&fixture, fixture.context.clone(), sealed).await);
     assert_eq!(ok(call(&fixture, request("note", json!(2), session.as_ref())).await)["seen"], json!(["***", 2]));
     fixture.effects.end_all().await;
 }

@@ -2,7 +2,7 @@
 
 mod details;
 mod export;
-mod files;
+pub(crate) mod files;
 mod listing;
 
 use clap::{Args, Subcommand};

@@ -42,9 +42,9 @@ pub enum Event {
         /// Last bytes of its standard error, empty if it has none.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         stderr_tail: String,
-        /// The session of a tool server, if it holds state after this call.
+        /// The session of a tool server after this call, if the server has responded.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        session: Option<String>,
+        session: Option<ToolSession>,
         /// The files that it produced.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         files: Vec<JobFile>,
@@ -151,6 +151,16 @@ impl Event {
         let (stdout_tail, stderr_tail, session, files) = Default::default();
         Self::EffectEnded { path, started_ms: at_ms, at_ms, outcome, stdout_tail, stderr_tail, session, files }
     }
+}
+
+/// What a tool server holds after a call.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum ToolSession {
+    /// The session with this id has state that later calls depend on.
+    Open(String),
+    /// No later call depends on it.
+    Stateless,
 }
 
 /// A file that a task produced. Nodes store its content outside of the journal.

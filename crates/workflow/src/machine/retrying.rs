@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Machine;
 use super::command::{Command, EffectPath};
-use super::event::{ErrorObject, Event, Outcome};
+use super::event::{ErrorObject, Event, Outcome, ToolSession};
 use super::tasks::Kind;
 use super::tasks::r#try::canonical_type;
 
@@ -185,6 +185,12 @@ fn is_failure(event: &Event, error: &ErrorObject) -> bool {
     }
 }
 
+/// Whether the task that raised `error` is in the task list of a `try`.
+fn is_in_try(error: &ErrorObject) -> bool {
+    let segments: Vec<&str> = error.instance.as_deref().unwrap_or_default().split('/').collect();
+    segments.windows(2).any(|pair| pair[0] == "try" && pair[1].parse::<usize>().is_ok())
+}
+
 impl Machine {
     /// Where another attempt can avoid the error with which `last` has just ended the workflow. `None` if the error is
     /// final: the author raised it, every attempt would repeat it, or an approver denied the step. An effect that was
@@ -203,6 +209,10 @@ impl Machine {
             Event::Started { .. } | Event::EffectLost { .. } | Event::Overrun { .. } => None,
             // The call would name the same session again, and no `try` has started a new one.
             Event::EffectEnded { .. } if error.is_lost() => Some(RetryFrom::Beginning),
+            // The session ends with this attempt, and no `try` could start a new one.
+            Event::EffectEnded { session: Some(ToolSession::Open(_)), .. } if !is_in_try(error) => {
+                Some(RetryFrom::Beginning)
+            }
             _ if is_failure(last, error) => Some(RetryFrom::Failure),
             _ => Some(RetryFrom::Beginning),
         }

@@ -3,7 +3,7 @@
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::effect::tool::ToolRequest;
-use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
+use fleet_workflow::machine::event::{ErrorObject, Event, Outcome, ToolSession};
 use fleet_workflow::machine::retrying::RetryFrom;
 use fleet_workflow::machine::{CompiledWorkflow, Machine};
 use serde_json::{Value, json};
@@ -39,7 +39,7 @@ impl Job {
         Machine::replay(self.compiled.clone(), context(), &json!({}), &self.journal).0
     }
 
-    /// Ends the first outstanding call, and returns its tool and session.
+    /// Ends the first outstanding call, and returns its tool and session. An empty `session` has no state.
     fn respond(&mut self, outcome: Outcome, session: Option<&str>) -> (String, Option<String>) {
         let outstanding = self.machine().outstanding();
         let Some(Command::Start { path, effect: Effect::Tool(request), .. }) = outstanding.first() else {
@@ -47,7 +47,8 @@ impl Job {
         };
         let mut event = Event::effect_ended(path.clone(), START_MS, outcome);
         if let Event::EffectEnded { session: own, .. } = &mut event {
-            *own = session.map(str::to_owned);
+            *own =
+                session.map(|id| if id.is_empty() { ToolSession::Stateless } else { ToolSession::Open(id.to_owned()) });
         }
         self.journal.push(event);
         let ToolRequest { tool, session, .. } = ToolRequest::clone(request);
@@ -95,14 +96,25 @@ fn other_errors_keep_the_session() {
     job.respond(failed("timeout"), None);
     assert_eq!(job.respond(done(), None), called("query", None), "each server has its own session");
     assert_eq!(job.respond(done(), None), called("read", Some("first")));
+    let mut job = Job::start(&workflow(tasks));
+    job.respond(done(), Some("first"));
+    job.respond(failed("runtime"), Some(""));
+    assert_eq!(job.machine().sessions_until_ms(), None, "unless the server reports that its state is gone");
 }
 
 #[test]
 fn attempt_after_a_lost_session_starts_at_the_beginning() {
-    for (kind, expected) in [("lost", RetryFrom::Beginning), ("timeout", RetryFrom::Failure)] {
-        let mut job = Job::start(&workflow("- a: {call: browser.open}\n- b: {call: browser.click}"));
+    let plain = "- a: {call: browser.open}\n- b: {call: browser.click}";
+    let guarded = "- t: {try: [{a: {call: browser.open}}, {b: {call: browser.click}}], catch: {when: 'false'}}";
+    for (tasks, kind, session, expected) in [
+        (plain, "lost", None, RetryFrom::Beginning),
+        (plain, "timeout", Some("first"), RetryFrom::Beginning),
+        (plain, "timeout", Some(""), RetryFrom::Failure),
+        (guarded, "timeout", Some("first"), RetryFrom::Failure),
+    ] {
+        let mut job = Job::start(&workflow(tasks));
         job.respond(done(), Some("first"));
-        job.respond(failed(kind), None);
+        job.respond(failed(kind), session);
         assert_eq!(job.machine().retry_from(job.journal.last().unwrap()), Some(expected));
     }
 }

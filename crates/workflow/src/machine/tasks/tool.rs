@@ -8,7 +8,7 @@ use super::super::Machine;
 use super::super::command::Command;
 use super::super::effect::Effect;
 use super::super::effect::tool::ToolRequest;
-use super::super::event::{ErrorObject, Outcome};
+use super::super::event::{ErrorObject, Outcome, ToolSession};
 use super::super::plan::{Builder, optional};
 use super::super::state::{ActivationId, Session};
 use super::mcp::{Transport, compile_transport};
@@ -57,19 +57,24 @@ impl Machine {
     }
 
     /// Records the `session` that holds state after the effect of `command`, if that is the call of a tool.
-    pub(in super::super) fn note_session(&mut self, command: &Command, outcome: &Outcome, session: Option<&String>) {
+    pub(in super::super) fn note_session(
+        &mut self,
+        command: &Command,
+        outcome: &Outcome,
+        session: Option<&ToolSession>,
+    ) {
         let Command::Start { effect, .. } = command else { return };
         let Effect::Tool(request) = effect.without_secrets() else { return };
         let sessions = &mut self.state.sessions;
-        if let Some(id) = session {
+        if let Some(ToolSession::Open(id)) = session {
             let idle_until_ms = self.state.now_ms.saturating_add(request.idle_ms);
             sessions.insert(request.server.clone(), Session { id: id.clone(), idle_until_ms });
             return;
         }
-        // Other errors, such as a timeout, say nothing about the session.
+        // Other errors without a response, such as a timeout, say nothing about the session.
         let is_over = match outcome {
             Outcome::Ok(_) => true,
-            Outcome::Err(error) => error.is_lost(),
+            Outcome::Err(error) => error.is_lost() || session.is_some(),
         };
         // A parallel branch may have started a new session.
         if is_over && sessions.get(&request.server).map(|session| &session.id) == request.session.as_ref() {
