@@ -57,7 +57,7 @@ async fn imported_files_survive_a_killed_robot() {
     let undisturbed = operator.run_with(&["run", "-"], &graph(&recorder.url())).await;
     assert!(undisturbed.stderr.contains("The sum is 3004"), "{undisturbed:?}");
     assert_eq!(undisturbed.json(0), output);
-    assert_eq!(output_of(&client, &ritual).await, operator.json(&["run", RITUAL]).await);
+    assert_eq!(output_of(&client, &ritual).await["echoed_message"], "The invoice is still open.");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -8,8 +8,10 @@ use super::site::Site;
 use super::{has_server, workflow};
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, output_of, submit, until_assigned, until_state};
+use crate::harness::node::Machine;
 use crate::harness::tool::{Operator, text};
 use crate::harness::wait;
+use crate::operator::needs::is_installed;
 
 /// The contacts in the spreadsheet of the example.
 pub(super) const CONTACTS: [&str; 3] = [
@@ -17,6 +19,18 @@ pub(super) const CONTACTS: [&str; 3] = [
     "Jürgen Muster juergen@example.com Germany",
     "Lin O'Test lin@example.com Japan",
 ];
+
+/// A fleet whose browsers reach only this machine.
+async fn robots(name: &str, count: usize) -> Cluster {
+    let browser = concat!("FLEET_BROWSER=", env!("CARGO_MANIFEST_DIR"), "/crates/tools/tests/browser/chromium.sh");
+    let machine = Machine { launcher: vec!["env".to_owned(), browser.to_owned()], ..Machine::LOOPBACK };
+    let mut cluster = Cluster::new(name, 2);
+    for _ in 0..count {
+        cluster.add_node_at(machine.clone(), None, &[]).await;
+    }
+    cluster.wait_for_voters(count).await;
+    cluster
+}
 
 /// The process id and parent of every process that has not exited.
 fn processes() -> Vec<(u32, u32)> {
@@ -60,11 +74,11 @@ async fn until_gone(gone: &BTreeSet<u32>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn killed_robot_leaves_no_browser_and_job_completes() {
-    if !has_server("browser") {
+    if !is_installed("chromium") || !has_server("browser") {
         return;
     }
     // The third visit loads the form for the second row.
-    let (site, mut cluster) = (Site::start(Some(3)).await, Cluster::start("robot-kill", 3, 2).await);
+    let (site, mut cluster) = (Site::start(Some(3)).await, robots("robot-kill", 3).await);
     let input = json!({"url": site.url, "sheet": "docs/examples/robots/contacts.xlsx"}).to_string();
     let submit = ["submit", "docs/examples/robots/fill-form.yaml", "--input", &input];
     let job = text(&Operator::at(cluster.nodes[0].endpoint()).json(&submit).await["jobId"]);
@@ -82,10 +96,10 @@ async fn killed_robot_leaves_no_browser_and_job_completes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn session_lasts_through_a_wait_and_ends_with_its_job() {
-    if !has_server("browser") {
+    if !is_installed("chromium") || !has_server("browser") {
         return;
     }
-    let (site, cluster) = (Site::start(None).await, Cluster::start("robot-wait", 1, 2).await);
+    let (site, cluster) = (Site::start(None).await, robots("robot-wait", 1).await);
     let tasks = json!([
         {"open": {"call": "browser.open", "with": {"url": site.url}}},
         {"name": {"call": "browser.type", "with": {"label": "Name", "value": "Ada"}}},
