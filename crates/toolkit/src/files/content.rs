@@ -127,7 +127,8 @@ pub(super) fn read(ReadFile { path, format, encoding }: ReadFile) -> Result<Valu
 }
 
 pub(super) fn write(WriteFile { path, content, format, encoding }: WriteFile) -> Result<Value, Failure> {
-    let encode = |text: &str| text::encode(text, encoding.as_deref().map_or(Ok(UTF_8), text::named)?, true);
+    let label = encoding.as_deref();
+    let encode = |text: &str| text::encode(text, label.map_or(Ok(UTF_8), text::named)?, label, true);
     let bytes = match format.unwrap_or(if content.is_string() { Format::Text } else { Format::Json }) {
         Format::Text => encode(&cell_text(&content)),
         Format::Json => encode(&format!("{content:#}\n")),
@@ -150,8 +151,9 @@ pub(super) fn append(Append { path, content, encoding }: Append) -> Result<Value
         // The sample may end within a character.
         sample.truncate(sample.iter().rposition(u8::is_ascii).map_or(SAMPLE_BYTES, |last| last + 1));
     }
-    let encoding = encoding.as_deref().map_or_else(|| Ok(text::detect(&sample)), text::named);
-    let bytes = encoding.and_then(|encoding| text::encode(&cell_text(&content), encoding, sample.is_empty()));
+    let label = encoding.as_deref();
+    let encoding = label.map_or_else(|| text::detect(&sample), text::named);
+    let bytes = encoding.and_then(|encoding| text::encode(&cell_text(&content), encoding, label, sample.is_empty()));
     let bytes = bytes.map_err(|reason| refuse("write", &path, reason))?;
     disk::make_parent(&path)?;
     let mut file = OpenOptions::new().create(true).append(true).open(&path).map_err(failed)?;

@@ -55,14 +55,22 @@ impl Csv {
 /// Formats rows. Unless `formulas` are wanted, an apostrophe precedes text that a spreadsheet program would run.
 pub(super) fn format(rows: &[Vec<Value>], separator: u8, line_break: &str, formulas: bool) -> String {
     let separator = char::from(separator).to_string();
-    let field = |value: &Value| {
+    let field = |value: &Value, is_alone: bool| {
         let text = cell_text(value);
         let text = if !formulas && value.is_string() && is_formula(&text) { format!("'{text}") } else { text };
         // Quotes around all usual separators keep the detection of readers right.
         let needs_quotes = text.contains(&separator) || text.contains(['"', '\n', '\r', ';', '\t', '|']);
-        if needs_quotes { format!("\"{}\"", text.replace('"', "\"\"")) } else { text }
+        // Without a separator in the row, readers assume a comma.
+        if needs_quotes || is_alone && text.contains(',') { format!("\"{}\"", text.replace('"', "\"\"")) } else { text }
     };
-    rows.iter().map(|row| row.iter().map(field).collect::<Vec<_>>().join(&separator) + line_break).collect()
+    let line =
+        |row: &Vec<Value>| row.iter().map(|value| field(value, row.len() == 1)).collect::<Vec<_>>().join(&separator);
+    rows.iter().map(|row| line(row) + line_break).collect()
+}
+
+/// The text that [`format()`] has received, if it has added an apostrophe.
+pub(super) fn without_apostrophe(text: String) -> String {
+    text.strip_prefix('\'').filter(|rest| is_formula(rest)).map(str::to_owned).unwrap_or(text)
 }
 
 /// Signed numbers and telephone numbers are harmless, because they cannot name a function or cell.

@@ -2,6 +2,7 @@
 
 use std::fs::{self, Metadata};
 use std::io::{self, BufRead, BufReader, ErrorKind};
+use std::iter::once;
 use std::path::{Path, PathBuf};
 
 use globset::{GlobBuilder, GlobMatcher};
@@ -127,11 +128,9 @@ pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
     let (from, to) = (transfer.from.as_path(), transfer.target());
     let failed = cannot("move", from);
     let metadata = match fs::symlink_metadata(from) {
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            return transfer
-                .earlier_target()
-                .map(|to| json!({"path": to, "moved": false}))
-                .ok_or_else(|| failed(error));
+        // An existing folder is no sign of an earlier run, so `target` has put the source's name into it.
+        Err(error) if error.kind() == ErrorKind::NotFound && to.exists() => {
+            return Ok(json!({"path": to, "moved": false}));
         }
         other => other.map_err(failed)?,
     };
@@ -154,11 +153,9 @@ pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
 }
 
 pub(super) fn delete(Delete { path, recursive }: Delete) -> Result<Value, Failure> {
-    // Without a final slash, which would make the system follow a link.
-    let path: PathBuf = path.components().collect();
-    // An empty variable in "${folder}/" gives such a path.
-    if path.file_name().is_none() {
-        return Err(refuse("delete", &path, "the path must end with the name of a file or folder"));
+    // An empty variable in "${folder}/${name}" gives such a path. `Path` would ignore its end.
+    if matches!(path.to_string_lossy().rsplit(std::path::is_separator).next(), Some("" | "." | "..")) {
+        return Err(refuse("delete", &path, "the path must end with the name of a file or folder, without a slash"));
     }
     let deleted = fs::symlink_metadata(&path).and_then(|metadata| match (metadata.is_dir(), recursive) {
         (true, true) => fs::remove_dir_all(&path),
@@ -183,19 +180,9 @@ pub(super) fn make(OnePath { path }: OnePath) -> Result<Value, Failure> {
 
 impl Transfer {
     fn target(&self) -> PathBuf {
-        let is_into = self.names_folder() || self.to.is_dir() && !self.from.is_dir();
+        let names_folder = self.to.to_string_lossy().ends_with(std::path::is_separator);
+        let is_into = names_folder || self.to.is_dir() && !self.from.is_dir();
         if is_into { self.to.join(disk::name(&self.from)) } else { self.to.clone() }
-    }
-
-    fn names_folder(&self) -> bool {
-        self.to.to_string_lossy().ends_with(std::path::is_separator)
-    }
-
-    /// Where an earlier run has put the missing source. A name with an extension is not taken for a renamed folder.
-    fn earlier_target(&self) -> Option<PathBuf> {
-        let may_be_renamed_folder = !self.names_folder() && self.from.extension().is_none();
-        let candidates = [Some(self.target()), may_be_renamed_folder.then(|| self.to.clone())];
-        candidates.into_iter().flatten().find(|path| path.exists())
     }
 }
 
@@ -215,15 +202,16 @@ fn copy_all(from: &Path, to: &Path, overwrite: bool) -> Result<u64, Failure> {
     if !from.is_dir() {
         return copy_file(from, to, overwrite);
     }
-    let existing = to.ancestors().find_map(|folder| fs::canonicalize(Path::new(".").join(folder)).ok());
     let source = fs::canonicalize(from).map_err(cannot("copy", from))?;
-    if existing.is_some_and(|existing| existing.starts_with(source)) {
-        return Err(refuse("copy", from, "the target is inside this folder"));
-    }
     let (entries, mut size) = (disk::walk(from, true)?, 0);
+    let target = |entry: &Entry| to.join(entry.path.strip_prefix(from).unwrap_or(Path::new(&entry.relative)));
+    // A move would delete such a target together with the source.
+    if let Some(inner) = once(to.to_owned()).chain(entries.iter().map(target)).find(|path| is_inside(path, &source)) {
+        return Err(refuse("copy", from, format!("the target `{}` is inside this folder", inner.display())));
+    }
     fs::create_dir_all(to).map_err(cannot("create the folder", to))?;
     for entry in entries {
-        let target = to.join(entry.path.strip_prefix(from).unwrap_or(Path::new(&entry.relative)));
+        let target = target(&entry);
         if entry.metadata.is_dir() {
             fs::create_dir_all(&target).map_err(cannot("create the folder", &target))?;
         } else {
@@ -231,6 +219,12 @@ fn copy_all(from: &Path, to: &Path, overwrite: bool) -> Result<u64, Failure> {
         }
     }
     Ok(size)
+}
+
+/// Whether `path`, which may not exist yet, leads into the canonical `folder`.
+fn is_inside(path: &Path, folder: &Path) -> bool {
+    let existing = path.ancestors().find_map(|ancestor| fs::canonicalize(Path::new(".").join(ancestor)).ok());
+    existing.is_some_and(|existing| existing.starts_with(folder))
 }
 
 fn copy_file(from: &Path, to: &Path, overwrite: bool) -> Result<u64, Failure> {

@@ -86,24 +86,39 @@ fn continuation(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String>
     let mut csv = Csv::parse(existing, encoding.as_deref(), separator.as_deref().map(parse_separator).transpose()?)?;
     let mut columns = columns.unwrap_or_else(|| table::keys(&rows));
     let mut lines = Vec::new();
-    if header.unwrap_or(true) && !columns.is_empty() {
-        match csv.rows.iter().find(|row| row.filled() > 0) {
-            Some(head) => {
-                let names = table::unique_names(&head.cells);
-                table::require_columns(&names, &columns)?;
-                columns = names;
-            }
-            None => lines.push(columns.iter().map(|name| json!(name)).collect()),
+    let mut width = None;
+    match csv.rows.iter().find(|row| row.filled() > 0) {
+        _ if header == Some(false) => {}
+        Some(head) => {
+            let names = table::unique_names(&head.cells).into_iter();
+            let names: Vec<_> =
+                names.map(|name| if columns.contains(&name) { name } else { csv::without_apostrophe(name) }).collect();
+            table::require_columns(&names, &columns)?;
+            (width, columns) = (Some(names.len()), names);
+        }
+        None if columns.is_empty() => {}
+        None => {
+            width = Some(columns.len());
+            lines.push(columns.iter().map(|name| json!(name)).collect());
         }
     }
-    lines.extend(table::arrange(rows, &columns)?);
+    let rows = table::arrange(rows, &columns)?;
+    if let Some(width) = width
+        && let Some((number, row)) = (1..).zip(&rows).find(|(_, row)| row.len() > width)
+    {
+        let count = row.len();
+        return Err(format!(
+            "item {number} of `rows` has {count} values, but the header has {width}; shorten it, or set `header: false`"
+        ));
+    }
+    lines.extend(rows);
     let mut start = if csv.has_final_break { "" } else { csv.line_break };
     if excel && existing.is_empty() {
         csv.line_break = "\r\n";
         start = if csv.encoding == UTF_8 { "\u{feff}" } else { "" };
     }
     let added = csv::format(&lines, csv.separator, csv.line_break, formulas);
-    text::encode(&format!("{start}{added}"), csv.encoding, existing.is_empty())
+    text::encode(&format!("{start}{added}"), csv.encoding, encoding.as_deref(), existing.is_empty())
 }
 
 fn parse_separator(text: &str) -> Result<u8, String> {

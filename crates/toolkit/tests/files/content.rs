@@ -89,3 +89,26 @@ fn keep_returns_a_file_with_its_media_type() {
     folder.fails("keep", json!({"content": "a"}), "`name`");
     folder.fails("keep", json!({"content": "a", "name": "../a"}), "not a file name");
 }
+
+#[test]
+fn damaged_utf8_is_not_taken_for_windows_1252() {
+    let folder = Folder::new();
+    folder.put("a", b"caf\xc3\xa9 \xff");
+    folder.fails("read", json!({"path": "~/a"}), "set `encoding`");
+    folder.fails("append", json!({"path": "~/a", "content": "a"}), "set `encoding`");
+    assert_eq!(folder.call("read", json!({"path": "~/a", "encoding": "cp1252"}))["content"], "cafÃ© ÿ");
+}
+
+#[test]
+fn utf8_sig_has_a_mark_and_ascii_has_seven_bits() {
+    let folder = Folder::new();
+    for tool in ["write", "append"] {
+        folder.call(tool, json!({"path": "~/a", "content": "é", "encoding": "utf-8-sig"}));
+        folder.fails(tool, json!({"path": "~/b", "content": "é", "encoding": "ascii"}), "no character `é`");
+    }
+    assert_eq!(folder.text("a"), "\u{feff}éé");
+    folder.call("writeCsv", json!({"path": "~/a", "rows": [[1]], "encoding": "utf_8_sig", "excel": true}));
+    assert_eq!(folder.text("a"), "\u{feff}1\r\n");
+    folder.put("b", "é");
+    folder.fails("read", json!({"path": "~/b", "encoding": "US-ASCII"}), "not valid ASCII");
+}

@@ -75,3 +75,15 @@ fn appended_rows_follow_the_existing_file() {
     folder.fails("writeCsv", json!({"path": "~/a.csv", "append": true, "rows": [{"total": 2}]}), "no column `total`");
     assert_eq!(fs::read(folder.path("a.csv")).expect("bytes"), b"name;sum\r\nJ\xfcrgen;1\r\nZo\xeb;2\r\n");
 }
+
+#[test]
+fn written_tables_can_be_continued_and_read() {
+    let folder = Folder::new();
+    let append = |rows| json!({"path": "~/a.csv", "append": true, "separator": ";", "rows": rows});
+    for sum in ["1,5", "2,5"] {
+        folder.call("writeCsv", append(json!([{"+/- EUR": sum}])));
+    }
+    folder.fails("writeCsv", append(json!([[1], [2, 3]])), "item 2 of `rows` has 2 values");
+    let read = folder.call("readCsv", json!({"path": "~/a.csv", "header": false}));
+    assert_eq!(read["rows"], json!([["'+/- EUR"], ["1,5"], ["2,5"]]));
+}

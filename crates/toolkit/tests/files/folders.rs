@@ -40,17 +40,19 @@ fn repeated_tasks_succeed() {
         assert_eq!(folder.call("copy", json!({"from": "~/in", "to": "~/copy"})), json!({"path": "~/copy", "size": 1}));
     }
     for (from, to, path) in
-        [("~/in/a.txt", "~/x", "~/x/a.txt"), ("~/x/a.txt", "~/z/", "~/z/a.txt"), ("~/z", "~/w", "~/w")]
+        [("~/in/a.txt", "~/x", "~/x/a.txt"), ("~/x/a.txt", "~/z/", "~/z/a.txt"), ("~/z", "~/w/", "~/w/z")]
     {
         for is_first in [true, false] {
             assert_eq!(folder.call("move", json!({"from": from, "to": to})), json!({"path": path, "moved": is_first}));
         }
     }
-    assert_eq!(folder.text("w/a.txt"), "a");
+    assert_eq!(folder.text("w/z/a.txt"), "a");
     for is_first in [true, false] {
         assert_eq!(folder.call("delete", json!({"path": "~/w", "recursive": true}))["deleted"], is_first);
     }
-    assert_eq!(folder.fails("move", json!({"from": "~/none.txt", "to": "~/x"}), "none.txt"), FailureKind::NotFound);
+    for from in ["~/none.txt", "~/none"] {
+        assert_eq!(folder.fails("move", json!({"from": from, "to": "~/x"}), "none"), FailureKind::NotFound);
+    }
 }
 
 #[test]
@@ -64,10 +66,23 @@ fn nothing_is_destroyed_without_an_option() {
     }
     folder.fails("copy", json!({"from": "~/in", "to": "~/in/deeper/copy"}), "inside this folder");
     folder.fails("delete", json!({"path": "~/in"}), "`recursive: true`");
-    folder.fails("delete", json!({"path": "~/in/..", "recursive": true}), "must end with the name");
+    for path in ["~/in/..", "~/in/.", "~/in/"] {
+        folder.fails("delete", json!({"path": path, "recursive": true}), "must end with the name");
+    }
     symlink("in", folder.path("link")).expect("a link");
-    folder.call("delete", json!({"path": "~/link/", "recursive": true}));
+    folder.call("delete", json!({"path": "~/link", "recursive": true}));
     assert_eq!([folder.text("in/a"), folder.text("in/b")], ["one", "one more"]);
     folder.call("move", json!({"from": "~/in/a", "to": "~/in/b", "overwrite": true}));
     assert_eq!(folder.text("in/b"), "one");
+}
+
+#[test]
+fn folder_is_not_merged_into_itself() {
+    let folder = Folder::new();
+    folder.put("p/x/a", "a");
+    folder.put("p/x/x/f", "f");
+    folder.fails("move", json!({"from": "~/p/x", "to": "~/p"}), "inside this folder");
+    assert_eq!((folder.text("p/x/x/f").as_str(), folder.path("p/a").exists()), ("f", false));
+    folder.call("move", json!({"from": "~/p/x/x", "to": "~/p/x"}));
+    assert_eq!(folder.text("p/x/f"), "f");
 }
