@@ -5,6 +5,7 @@
 
 mod browser;
 mod cli;
+mod deadline;
 mod desktop;
 mod email;
 mod endpoint;

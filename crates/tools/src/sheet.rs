@@ -3,6 +3,7 @@
 mod area;
 mod book;
 mod edit;
+mod preserve;
 mod read;
 mod stale;
 mod value;

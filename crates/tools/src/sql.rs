@@ -7,6 +7,7 @@ mod postgres_value;
 mod rows;
 mod session;
 mod sqlite;
+mod target;
 mod value;
 
 use std::path::PathBuf;
@@ -16,8 +17,9 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::deadline::Deadline;
 use crate::endpoint::Login;
-use driver::{Deadline, Statement};
+use driver::Statement;
 use rows::Rows;
 use session::Session;
 

@@ -14,7 +14,8 @@ use super::value::to_json;
 const CSV_SHEET: &str = "Sheet1";
 /// The first bytes of an xls file, and of an encrypted xlsx file.
 const COMPOUND_FILE: &[u8] = b"\xd0\xcf\x11\xe0";
-const SETTINGS_BYTES_MAX: u64 = 16 << 20;
+pub(super) const SETTINGS_PART: &str = "xl/workbook.xml";
+const SETTINGS_BYTES_MAX: u64 = 64 << 20;
 const ENCRYPTED: &str = "it is encrypted; save it without a password";
 
 pub(super) enum Book<'a> {
@@ -118,12 +119,15 @@ fn xlsx_cells(
 
 /// Whether an xlsx file asks to be calculated when it is opened. Libraries that set this save 0 as every result.
 pub(super) fn has_placeholders(bytes: &[u8]) -> bool {
-    let mut settings = String::new();
-    let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(bytes)) else { return false };
-    archive
-        .by_name("xl/workbook.xml")
-        .is_ok_and(|part| part.take(SETTINGS_BYTES_MAX).read_to_string(&mut settings).is_ok())
-        && [r#"fullCalcOnLoad="1""#, r#"fullCalcOnLoad="true""#].iter().any(|request| settings.contains(request))
+    let settings = settings(bytes);
+    [r#"fullCalcOnLoad="1""#, r#"fullCalcOnLoad="true""#].iter().any(|request| settings.contains(request))
+}
+
+/// The XML with the settings of an xlsx file. It is empty if it cannot be read.
+pub(super) fn settings(bytes: &[u8]) -> String {
+    let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(bytes)) else { return String::new() };
+    let Ok(part) = archive.by_name(SETTINGS_PART) else { return String::new() };
+    std::io::read_to_string(part.take(SETTINGS_BYTES_MAX)).unwrap_or_default()
 }
 
 pub(super) fn too_many_cells() -> String {

@@ -15,6 +15,7 @@ use umya_spreadsheet::{CellFormulaValues, Column, Workbook};
 use super::area::Position;
 use super::book::{Book, damaged, has_placeholders};
 use super::edit::{Editor, Rows, position};
+use super::preserve::{require_same_cells, with_calculation};
 use super::stale::{Formula, stale};
 use super::{find_sheet, load};
 use crate::isolate::{DOCUMENT_TIME_MAX, isolate};
@@ -88,13 +89,19 @@ fn change(existing: Option<&[u8]>, arguments: Write) -> Result<(Vec<u8>, Value),
     for (address, value) in cells {
         editor.set(Position::parse(&address)?, value)?;
     }
-    let range = bounds(&editor.written);
-    let changed = editor.changed.iter().map(|column| (index, *column)).collect();
+    let Editor { written, changed, .. } = editor;
+    let changed = changed.iter().map(|column| (index, *column)).collect();
     forget_stale_results(&mut book, changed, existing.is_some_and(has_placeholders));
     restore_default_widths(&mut book, &widths);
     let mut bytes = Vec::new();
     umya_spreadsheet::writer::xlsx::write_writer(&book, &mut bytes).map_err(|error| error.to_string())?;
-    Ok((bytes, json!({"path": path, "sheet": names(&book).get(index), "range": range, "count": count})))
+    let name = names(&book).swap_remove(index);
+    drop(book);
+    if let Some(old) = existing {
+        bytes = with_calculation(old, bytes)?;
+        require_same_cells(old, &bytes, |sheet, cell| sheet == name && (clear || written.contains(&cell)))?;
+    }
+    Ok((bytes, json!({"path": path, "sheet": name, "range": bounds(&written), "count": count})))
 }
 
 /// A workbook, and the position of its first visible sheet.

@@ -1,13 +1,12 @@
 //! What a session needs from a database.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use fleet_toolkit::Failure;
 use serde_json::Value;
 
 use super::rows::Rows;
-use crate::endpoint::time_limit;
-use crate::isolate::timed_out;
+use crate::deadline::Deadline;
 
 /// The time for cancelling a statement or undoing its changes.
 pub(super) const CLEANUP_TIME: Duration = Duration::from_secs(5);
@@ -44,13 +43,6 @@ pub(super) struct Changes {
     pub(super) last_insert_id: Option<i64>,
 }
 
-/// The end of a call's time limit.
-#[derive(Clone, Copy)]
-pub(super) struct Deadline {
-    start: Instant,
-    limit: Duration,
-}
-
 impl<'a> Statement<'a> {
     /// Rejects statements that begin or end a transaction, which the session would not know about.
     pub(super) fn new(sql: &'a str, sets: &'a [Vec<Value>]) -> Result<Self, Failure> {
@@ -69,6 +61,11 @@ impl<'a> Statement<'a> {
         Ok(Self { sql, sets, verb })
     }
 
+    /// Whether it may change data and also return rows, as with `RETURNING`.
+    pub(super) fn may_change_rows(&self) -> bool {
+        ["INSERT", "UPDATE", "DELETE", "REPLACE", "MERGE", "WITH"].contains(&self.verb.as_str())
+    }
+
     /// Fails unless every set has `count` values.
     pub(super) fn require_parameters(&self, count: usize) -> Result<(), Failure> {
         match self.sets.iter().map(Vec::len).find(|given| *given != count) {
@@ -78,23 +75,5 @@ impl<'a> Statement<'a> {
             ))),
             None => Ok(()),
         }
-    }
-}
-
-impl Deadline {
-    pub(super) fn new(seconds: Option<f64>) -> Result<Self, Failure> {
-        time_limit(seconds).map(Self::after)
-    }
-
-    pub(super) fn after(limit: Duration) -> Self {
-        Self { start: Instant::now(), limit }
-    }
-
-    pub(super) fn remaining(self) -> Duration {
-        self.limit.saturating_sub(self.start.elapsed())
-    }
-
-    pub(super) fn passed(self, action: &str) -> Failure {
-        timed_out(action, self.limit)
     }
 }

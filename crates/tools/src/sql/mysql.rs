@@ -6,9 +6,10 @@ use mysql_async::prelude::Queryable;
 use mysql_async::{Column, Conn, DriverError, Error, Opts, OptsBuilder, Params, SslOpts, Value as Stored};
 use serde_json::Value;
 
-use super::driver::{CLEANUP_TIME, Changes, Deadline, Driver, Statement};
+use super::driver::{CLEANUP_TIME, Changes, Driver, Statement};
 use super::rows::Rows;
 use super::value;
+use crate::deadline::Deadline;
 use crate::endpoint::{Endpoint, Executor, NO_TLS};
 
 /// The character set of columns that hold bytes.

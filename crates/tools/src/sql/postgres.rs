@@ -8,9 +8,10 @@ use tokio_postgres::config::SslMode;
 use tokio_postgres::{Client, Config, Error};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
-use super::driver::{CLEANUP_TIME, Changes, Deadline, Driver, Statement};
+use super::driver::{CLEANUP_TIME, Changes, Driver, Statement};
 use super::postgres_value::{Cell, Parameter, is_supported};
 use super::rows::Rows;
+use crate::deadline::Deadline;
 use crate::endpoint::{Endpoint, Executor, NO_TLS};
 
 struct Postgres {

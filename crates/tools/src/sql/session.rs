@@ -3,14 +3,14 @@
 //! Two rules hold for all databases. A failed call changes nothing in a transaction, which stays open. When a transaction
 //! is lost, all calls for its database fail until the workflow ends it or begins another: none commits on its own.
 
-use std::path::PathBuf;
-
 use fleet_toolkit::{Failure, FailureKind, State};
 use tempfile::TempDir;
 
-use super::driver::{CLEANUP_TIME, Changes, Deadline, Driver, Statement};
+use super::driver::{CLEANUP_TIME, Changes, Driver, Statement};
 use super::rows::Rows;
+use super::target::{Database, Target};
 use super::{mysql, postgres, sqlite};
+use crate::deadline::Deadline;
 use crate::endpoint::{Endpoint, Login};
 
 /// Most open transactions, and most connections without one.
@@ -27,19 +27,14 @@ pub(super) struct Session {
     scratch: Option<TempDir>,
 }
 
-#[derive(PartialEq, Eq)]
-enum Target {
-    File(PathBuf),
-    Server(Endpoint),
-}
-
 struct Connection {
     target: Target,
     driver: Box<dyn Driver>,
 }
 
 struct Transaction {
-    url: String,
+    database: Database,
+    user: Option<String>,
     /// `None` if the transaction is lost.
     connection: Option<Connection>,
 }
@@ -59,14 +54,26 @@ impl Session {
         rows: Option<&mut Rows>,
         deadline: Deadline,
     ) -> Result<Changes, Failure> {
-        if let Some(transaction) = self.transactions.iter_mut().find(|transaction| transaction.url == login.url) {
+        let target = self.target(login)?;
+        let database = target.database();
+        if let Some(transaction) = self.transactions.iter_mut().find(|transaction| transaction.database == database) {
+            if target.user().is_some_and(|user| Some(user) != transaction.user.as_deref()) {
+                return Err(Failure::invalid(
+                    "this database has a transaction of another `user`; call `commit` or `rollback` first",
+                ));
+            }
             return transaction.run(statement, rows, deadline);
         }
-        let mut connection = self.connect(login, rows.is_none(), deadline)?;
+        let mut connection = self.connect(target, rows.is_none() || login.url.ends_with(":memory:"), deadline)?;
         let driver = &mut connection.driver;
-        if statement.sets.len() > 1 {
+        let begin = match statement.sets.len() {
+            2.. => Some(driver.begin()),
+            // The rows may be rejected after the change. The statement may also only read, so it takes its own locks.
+            _ => (rows.is_some() && statement.may_change_rows()).then_some("BEGIN"),
+        };
+        if let Some(begin) = begin {
             // A failure drops the connection, which rolls back.
-            driver.control(driver.begin(), deadline)?;
+            driver.control(begin, deadline)?;
             let changes = driver.run(statement, rows, deadline)?;
             driver.control("COMMIT", deadline)?;
             self.keep(connection);
@@ -80,17 +87,19 @@ impl Session {
     }
 
     pub(super) fn begin(&mut self, login: Login<'_>, deadline: Deadline) -> Result<(), Failure> {
-        let same = |transaction: &Transaction| transaction.url == login.url;
+        let target = self.target(login)?;
+        let (database, user) = (target.database(), target.user().map(str::to_owned));
+        let same = |transaction: &Transaction| transaction.database == database;
         if self.transactions.iter().any(|transaction| same(transaction) && transaction.connection.is_some()) {
             return Err(Failure::invalid("this database already has a transaction; call `commit` or `rollback` first"));
         }
         if self.transactions.iter().filter(|transaction| !same(transaction)).count() >= CONNECTIONS_MAX {
             return Err(Failure::invalid(format!("a job can have at most {CONNECTIONS_MAX} open transactions")));
         }
-        let mut connection = self.connect(login, true, deadline)?;
+        let mut connection = self.connect(target, true, deadline)?;
         connection.driver.control(connection.driver.begin(), deadline)?;
         self.transactions.retain(|transaction| !same(transaction));
-        self.transactions.push(Transaction { url: login.url.to_owned(), connection: Some(connection) });
+        self.transactions.push(Transaction { database, user, connection: Some(connection) });
         Ok(())
     }
 
@@ -121,13 +130,15 @@ impl Session {
         if url.is_none() && self.transactions.len() > 1 {
             return Err(Failure::invalid("several databases have a transaction; set `url`"));
         }
-        let index = self.transactions.iter().position(|transaction| url.is_none_or(|url| transaction.url == url));
+        let login = url.map(|url| Login { url, user: None, password: None, tls: None, ca_file: None });
+        let wanted = login.map(|login| self.target(login)).transpose()?.map(|target| target.database());
+        let index =
+            self.transactions.iter().position(|open| wanted.as_ref().is_none_or(|wanted| open.database == *wanted));
         Ok(index.map(|index| self.transactions.remove(index)))
     }
 
     /// An idle connection that still works, or a new one. An SQLite file is created only if the caller `may_create` it.
-    fn connect(&mut self, login: Login<'_>, may_create: bool, deadline: Deadline) -> Result<Connection, Failure> {
-        let target = self.target(login)?;
+    fn connect(&mut self, target: Target, may_create: bool, deadline: Deadline) -> Result<Connection, Failure> {
         if let Some(index) = self.idle.iter().position(|connection| connection.target == target) {
             let mut connection = self.idle.remove(index);
             let is_gone = matches!(&target, Target::File(path) if !path.exists());
@@ -137,7 +148,7 @@ impl Session {
             }
         }
         let driver = match &target {
-            Target::File(path) => sqlite::open(path, may_create || login.url.ends_with(":memory:"))?,
+            Target::File(path) => sqlite::open(path, may_create)?,
             Target::Server(endpoint) if endpoint.scheme.starts_with("postgres") => {
                 postgres::connect(endpoint, deadline)?
             }
@@ -180,12 +191,16 @@ impl Transaction {
         let lost = |cause: &str| Failure::new(FailureKind::Lost, format!("{cause}; {LOST}"));
         let mut connection = self.connection.take().ok_or_else(|| Failure::new(FailureKind::Lost, LOST))?;
         let driver = &mut connection.driver;
-        driver.control("SAVEPOINT fleet_call", deadline).map_err(|failure| lost(&failure.message))?;
+        let timed_out = |failure: &Failure| Failure::new(FailureKind::Timeout, format!("{failure}; {LOST}"));
+        driver.control("SAVEPOINT fleet_call", deadline).map_err(|failure| match failure.kind {
+            FailureKind::Timeout => timed_out(&failure),
+            _ => lost(&failure.message),
+        })?;
         let result = driver.run(statement, rows, deadline);
         let cleanup = Deadline::after(CLEANUP_TIME);
         if let Err(failure) = &result {
             if failure.kind == FailureKind::Timeout {
-                return Err(Failure::new(FailureKind::Timeout, format!("{failure}; {LOST}")));
+                return Err(timed_out(failure));
             }
             if breaks_connection(failure) || driver.control("ROLLBACK TO SAVEPOINT fleet_call", cleanup).is_err() {
                 return Err(lost(&failure.message));

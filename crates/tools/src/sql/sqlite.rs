@@ -1,16 +1,19 @@
 //! The driver for SQLite. The declared type of a column tells booleans, times and JSON from numbers and text.
 
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use fleet_toolkit::files::disk;
 use fleet_toolkit::{Failure, FailureKind};
+use rusqlite::hooks::Action;
 use rusqlite::types::{Value as Parameter, ValueRef};
 use rusqlite::{Connection, ErrorCode, OpenFlags, params_from_iter};
 use serde_json::Value;
 
-use super::driver::{Changes, Deadline, Driver, Statement};
+use super::driver::{Changes, Driver, Statement};
 use super::rows::Rows;
 use super::value;
+use crate::deadline::Deadline;
 
 /// How many instructions SQLite runs between two checks of the time limit.
 const CHECK_INSTRUCTIONS: i32 = 1000;
@@ -18,6 +21,8 @@ const CHECK_INSTRUCTIONS: i32 = 1000;
 struct Sqlite {
     connection: Connection,
     path: PathBuf,
+    /// The kind of the first change to a row, and the id of that row.
+    first_change: Arc<Mutex<Option<(Action, i64)>>>,
 }
 
 pub(super) fn open(path: &Path, may_create: bool) -> Result<Box<dyn Driver>, Failure> {
@@ -25,14 +30,25 @@ pub(super) fn open(path: &Path, may_create: bool) -> Result<Box<dyn Driver>, Fai
         disk::open(path)?;
     }
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-    let connection = Connection::open_with_flags(path, flags).map_err(|error| disk::refuse("open", path, error))?;
-    Ok(Box::new(Sqlite { connection, path: path.to_owned() }))
+    let failed = |error| disk::refuse("open", path, error);
+    let mut connection = Connection::open_with_flags(path, flags).map_err(failed)?;
+    let first_change = Arc::new(Mutex::new(None));
+    let shared = Arc::clone(&first_change);
+    let record = move |action: Action, _: &str, _: &str, id: i64| {
+        shared.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert((action, id));
+    };
+    connection.update_hook(Some(record)).map_err(failed)?;
+    Ok(Box::new(Sqlite { connection, path: path.to_owned(), first_change }))
 }
 
 impl Sqlite {
     fn limit(&mut self, deadline: Deadline) -> rusqlite::Result<()> {
         self.connection.busy_timeout(deadline.remaining())?;
         self.connection.progress_handler(CHECK_INSTRUCTIONS, Some(move || deadline.remaining().is_zero()))
+    }
+
+    fn take_first_change(&self) -> Option<(Action, i64)> {
+        self.first_change.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
     fn failure(&self, error: &rusqlite::Error, deadline: Deadline) -> Failure {
@@ -65,7 +81,8 @@ impl Driver for Sqlite {
         }
         let mut changes = Changes::default();
         for set in statement.sets {
-            let before = self.connection.total_changes();
+            let (before, previous_id) = (self.connection.total_changes(), self.connection.last_insert_rowid());
+            self.take_first_change();
             let parameters = set.iter().map(parameter).collect::<Result<Vec<_>, _>>()?;
             let mut found = prepared.query(params_from_iter(parameters)).map_err(failed)?;
             while let Some(row) = found.next().map_err(failed)? {
@@ -78,8 +95,11 @@ impl Driver for Sqlite {
             // `changes` keeps its value through statements that change no rows.
             if self.connection.total_changes() != before {
                 changes.affected += self.connection.changes();
-                let inserts = matches!(statement.verb.as_str(), "INSERT" | "REPLACE");
-                changes.last_insert_id = inserts.then(|| self.connection.last_insert_rowid());
+                // The id stays if an upsert only updates, but also if a new row has the same id as the previous one.
+                let id = self.connection.last_insert_rowid();
+                if id != previous_id || self.take_first_change() == Some((Action::SQLITE_INSERT, id)) {
+                    changes.last_insert_id = Some(id);
+                }
             }
         }
         Ok(changes)

@@ -1,6 +1,7 @@
 //! The server `email`, with aiosmtpd and Dovecot.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::path::Path;
 
@@ -9,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::daemon::{Daemon, find, free_port};
 use super::{client, each, with};
-use crate::client::Client;
+use crate::client::{Client, eventually};
 
 const INVALID: &str = "validation 400";
 const DENIED: &str = "authorization 403";
@@ -179,5 +180,30 @@ fn silent_servers_time_out() {
     ];
     for (server, tool, arguments) in calls {
         Client::start(server).fails(tool, with(&base, arguments), "timeout 408", "timed out after 0.1 s");
+    }
+}
+
+#[test]
+fn nothing_is_sent_after_a_timeout() {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let server = format!("smtp://{}", listener.local_addr().expect("an address"));
+    let call = std::thread::spawn(move || {
+        let mut email = Client::start("email");
+        let arguments =
+            json!({"server": server, "from": "a@example.com", "to": "b@example.com", "timeoutSeconds": 0.5});
+        email.fails("send", arguments, "timeout 408", "timed out");
+        email
+    });
+    let (mut stream, _) = listener.accept().expect("a connection");
+    // The greeting outlasts the call, but no single read does. Writes fail once the tool has closed the connection.
+    eventually(|| {
+        drop(stream.write_all(b"220-wait\r\n"));
+        if call.is_finished() { Ok(()) } else { Err("the call is running".to_owned()) }
+    });
+    let _running = call.join().expect("it times out");
+    drop(stream.write_all(b"220 ready\r\n"));
+    for line in BufReader::new(&stream).lines().map_while(Result::ok) {
+        assert!(line.starts_with("EHLO"), "{line}");
+        drop((&stream).write_all(b"250 test\r\n"));
     }
 }

@@ -167,18 +167,7 @@ fn appended_rows_extend_a_table_and_its_filter() {
 #[test]
 fn placeholder_results_of_libraries_are_not_returned() {
     let folder = TempDir::new().expect("a folder");
-    let (mut book, mut bytes) = (umya_spreadsheet::new_file(), Vec::new());
-    book.sheet_mut(0).expect("a sheet").cell_mut("A1").set_formula("1+1").set_formula_result_number(0);
-    umya_spreadsheet::writer::xlsx::write_writer(&book, &mut bytes).expect("it is written");
-    let mut from = zip::ZipArchive::new(Cursor::new(bytes)).expect("an archive");
-    let mut to = zip::ZipWriter::new(fs::File::create(folder.path().join("a.xlsx")).expect("a file"));
-    for index in 0..from.len() {
-        let part = from.by_index(index).expect("a part");
-        to.start_file(part.name(), zip::write::SimpleFileOptions::default()).expect("a part");
-        let text = std::io::read_to_string(part).expect("XML").replace("<calcPr", r#"<calcPr fullCalcOnLoad="1""#);
-        to.write_all(text.as_bytes()).expect("it is written");
-    }
-    to.finish().expect("an archive");
+    write_xml(&folder.path().join("a.xlsx"), r#"fullCalcOnLoad="1""#, r#"<c r="A1"><f>1+1</f><v>0</v></c>"#);
     let mut sheet = client("sheet", folder.path());
     sheet.fails("read", json!({"path": "a.xlsx"}), INVALID, "A1 has no current result");
     sheet.call("write", json!({"path": "a.xlsx", "cells": {"B1": 1}}));
@@ -193,4 +182,48 @@ fn columns_keep_the_default_width_unless_dates_need_more() {
     let book = umya_spreadsheet::reader::xlsx::read(&path).expect("a workbook");
     let columns = book.sheet(0).expect("a sheet").column_dimensions();
     assert_eq!(columns.iter().map(|column| (column.col_num(), column.width())).collect::<Vec<_>>(), [(2, 11.0)]);
+}
+
+#[test]
+fn write_refuses_to_damage_other_cells() {
+    let folder = TempDir::new().expect("a folder");
+    let (path, mut sheet) = (folder.path().join("a.xlsx"), client("sheet", folder.path()));
+    let rows = [
+        "<c><v>1</v></c><c><v>2</v></c>",
+        r#"<c r="A1" t="d"><v>2025-03-31T00:00:00</v></c>"#,
+        r#"<c r="A1" t="inlineStr"><is><r><t>one</t></r><r><t>two</t></r></is></c>"#,
+    ];
+    for cells in rows {
+        write_xml(&path, "", cells);
+        let before = fs::read(&path).expect("a file");
+        sheet.fails("write", json!({"path": path, "cells": {"C3": 1}}), INVALID, "cannot keep Sheet1!A1");
+        assert_eq!(fs::read(&path).expect("a file"), before);
+    }
+}
+
+#[test]
+fn write_keeps_the_settings_of_calculation() {
+    let folder = TempDir::new().expect("a folder");
+    let (path, settings) = (folder.path().join("a.xlsx"), r#"iterate="1" iterateDelta="1E-4" fullPrecision="0""#);
+    write_xml(&path, settings, "");
+    client("sheet", folder.path()).call("write", json!({"path": path, "cells": {"C3": 1}}));
+    let mut archive = zip::ZipArchive::new(fs::File::open(path).expect("a file")).expect("an archive");
+    let xml = std::io::read_to_string(archive.by_name("xl/workbook.xml").expect("a part")).expect("XML");
+    assert!(xml.contains(&format!("<calcPr {settings} ")), "{xml}");
+}
+
+/// Writes a workbook as other libraries do, with these attributes of `calcPr` and these cells in its first row.
+fn write_xml(path: &Path, calculation: &str, cells: &str) {
+    let mut bytes = Vec::new();
+    umya_spreadsheet::writer::xlsx::write_writer(&umya_spreadsheet::new_file(), &mut bytes).expect("it is written");
+    let mut from = zip::ZipArchive::new(Cursor::new(bytes)).expect("an archive");
+    let mut to = zip::ZipWriter::new(fs::File::create(path).expect("a file"));
+    for index in 0..from.len() {
+        let part = from.by_index(index).expect("a part");
+        to.start_file(part.name(), zip::write::SimpleFileOptions::default()).expect("a part");
+        let text = std::io::read_to_string(part).expect("XML").replace("<calcPr", &format!("<calcPr {calculation}"));
+        let text = text.replace("<sheetData/>", &format!(r#"<sheetData><row r="1">{cells}</row></sheetData>"#));
+        to.write_all(text.as_bytes()).expect("it is written");
+    }
+    to.finish().expect("an archive");
 }

@@ -92,12 +92,29 @@ impl Database {
         assert_eq!(self.client.call("rollback", json!({}))["rolledBack"], true);
         self.begin();
         self.insert(6);
-        self.fails(endless, json!({"timeoutSeconds": 0.5}), "timeout 408", "timed out");
+        self.fails(endless, json!({"timeoutSeconds": 2}), "timeout 408", "timed out");
         self.fails("DELETE FROM t", json!({}), LOST, "transaction is lost");
         self.client.fails("commit", json!({}), LOST, "transaction is lost");
         // This waits for the lock on the row unless the server has stopped the endless statement.
         other.insert(6);
         assert_eq!(self.ids(), json!([1, 2, 3, 6]));
+    }
+
+    /// `alias` is another spelling of the URL.
+    fn check_alias(&mut self, alias: &str) {
+        self.begin();
+        self.call("execute", "DELETE FROM t", json!({"url": alias}));
+        assert_eq!(self.ids(), json!([]));
+        assert_eq!(self.client.call("rollback", json!({"url": alias}))["rolledBack"], true);
+        assert_eq!(self.ids(), json!([1, 2, 3, 6]));
+    }
+
+    fn check_rejected_result(&mut self) {
+        let update = |text: String| json!({"parameters": [text]});
+        let sql = "UPDATE t SET s = ? WHERE id = 2 RETURNING s";
+        self.call("query", sql, update("short".to_owned()));
+        self.client.fails("query", self.arguments(sql, update("x".repeat(1_000_000))), INVALID, "exceeds");
+        assert_eq!(self.value("SELECT length(s) FROM t WHERE id = 2"), 5);
     }
 
     /// `kill` ends the connection whose number `id` selects. `count` counts such connections.
@@ -121,6 +138,9 @@ impl Database {
     }
 
     fn check_login(&mut self) {
+        self.begin();
+        self.fails("SELECT 1", json!({"user": "other"}), INVALID, "another `user`");
+        self.client.call("rollback", json!({}));
         self.fails("SELECT 1", json!({"password": "not sesame"}), DENIED, "robot");
         self.fails("SELECT 1", json!({"caFile": null, "tls": true}), DENIED, "`caFile`");
         self.fails("SELECT 1", json!({"url": "mysql://robot:sesame@127.0.0.1:port/a"}), INVALID, "the URL");
@@ -136,7 +156,17 @@ fn sqlite_keeps_values_and_transactions() {
     let endless = "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) SELECT n FROM r";
     database.check_transactions(&mut other, endless);
     database.client.fails("query", database.arguments(endless, json!({})), INVALID, "`limit`");
-    assert_eq!(database.call("execute", "INSERT INTO t (s) VALUES ('a')", json!({}))["lastInsertId"], 7);
+    database.check_alias("sqlite://./a.db");
+    database.check_rejected_result();
+    database.call("execute", "CREATE TABLE u (id INTEGER PRIMARY KEY)", json!({}));
+    let inserts = [
+        ("INSERT INTO t (s) VALUES ('a')", json!(7)),
+        ("INSERT INTO t (id) VALUES (1) ON CONFLICT DO UPDATE SET s = 'b'", Value::Null),
+        ("INSERT INTO u VALUES (7)", json!(7)),
+    ];
+    for (sql, id) in inserts {
+        assert_eq!(database.call("execute", sql, json!({})), json!({"affected": 1, "lastInsertId": id}), "{sql}");
+    }
     let in_memory = database.arguments("CREATE TABLE t (a)", json!({"url": "sqlite::memory:"}));
     assert!(database.client.outcome("execute", in_memory).has_state);
 }
@@ -156,6 +186,8 @@ fn postgresql_keeps_values_and_transactions() {
     let mut other = Database::new(daemon.path(), json!({"url": url.replace("//", "//robot:s%65same@")}));
     database.check_values("TIMESTAMP", "BYTEA");
     database.check_transactions(&mut other, "SELECT pg_sleep(1000)");
+    database.check_alias(&format!("postgresql://robot@localhost:{port}/postgres?sslmode=require"));
+    database.check_rejected_result();
     let count = "SELECT count(*) FROM pg_stat_activity WHERE pid = NUMBER";
     database
         .check_broken_connections(&mut other, ["SELECT pg_backend_pid()", "SELECT pg_terminate_backend(ID)", count]);
