@@ -158,7 +158,7 @@ pub(super) struct Hover {
 #[derive(Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "`value` must be a text, a number or a boolean")]
 pub(super) enum Text {
-    Text(String),
+    String(String),
     Number(serde_json::Number),
     Boolean(bool),
 }
@@ -166,7 +166,7 @@ pub(super) enum Text {
 impl Text {
     pub(super) fn into_string(self) -> String {
         match self {
-            Self::Text(text) => text,
+            Self::String(text) => text,
             Self::Number(number) => number.to_string(),
             Self::Boolean(boolean) => boolean.to_string(),
         }

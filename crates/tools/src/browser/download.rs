@@ -29,8 +29,8 @@ pub(super) fn download(
         (Some(_), Some(_)) => return Err(Failure::invalid("give an element or `url`, not both")),
         (Some(_), None) => click_on(page, &locator).and_then(|_| receive(page, since))?,
         (None, Some(address)) => from_address(page, &url::checked(&address)?, since)?,
-        // An earlier call has started it.
-        (None, None) => receive(page, 0)?,
+        // The last action has started it. Older downloads belong to other actions.
+        (None, None) => receive(page, page.connection.model(|model| model.acted_at))?,
     };
     let source = page.downloads.join(id);
     let content = std::fs::File::open(&source).map_err(|error| Failure::io("read the download", &error))?;

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::arguments::{Button, Check, Click, Hover, Press, Readiness, Select, Text, Type, Upload};
 use super::connection::Problem;
 use super::keys;
-use super::navigation::{follow, now};
+use super::navigation::follow;
 use super::page::{Page, Place};
 use super::selector::Locator;
 
@@ -19,7 +19,7 @@ pub(super) type Point = [f64; 2];
 pub(super) fn click(page: &Page, Click { target, button, count, wait_until }: Click) -> Result<Value, Failure> {
     let count @ 1..=3 = count.unwrap_or(1) else { return Err(Failure::invalid("`count` must be 1, 2 or 3")) };
     let (place, point) = reach(page, &Locator::required(&target)?, &["enabled"])?;
-    let since = now(page);
+    let since = begin_action(page);
     press_button(page, &place, point, button.unwrap_or_default(), count)?;
     follow(page, &place, since, wait_until.unwrap_or_default())?;
     Ok(json!({}))
@@ -28,7 +28,7 @@ pub(super) fn click(page: &Page, Click { target, button, count, wait_until }: Cl
 /// A plain click. Returns whether it has opened a new document.
 pub(super) fn click_on(page: &Page, locator: &Locator) -> Result<bool, Failure> {
     let (place, point) = reach(page, locator, &["enabled"])?;
-    let since = now(page);
+    let since = begin_action(page);
     press_button(page, &place, point, Button::Left, 1)?;
     follow(page, &place, since, Readiness::Load)
 }
@@ -46,7 +46,7 @@ pub(super) fn check(page: &Page, Check { target, checked }: Check) -> Result<Val
         return Ok(wanted);
     }
     let (place, point) = reach(page, &locator, &["control", "enabled"])?;
-    let since = now(page);
+    let since = begin_action(page);
     press_button(page, &place, point, Button::Left, 1)?;
     if !follow(page, &place, since, Readiness::Load)? {
         page.poll(|| match differs() {
@@ -66,7 +66,8 @@ pub(super) fn type_text(page: &Page, Type { target, value, clear, key_by_key, pr
         return Err(Failure::invalid(format!("with `keyByKey`, `value` must have at most {KEYS_MAX} characters")));
     }
     let (place, since, state) = page.poll(|| {
-        let (place, since) = (page.find(&locator, &["control", "field", "visible", "enabled", "writable"])?, now(page));
+        let (place, since) =
+            (page.find(&locator, &["control", "field", "visible", "enabled", "writable"])?, begin_action(page));
         let state = page.run(&place.scope, "prepare", json!({"value": value, "clear": clear}))?;
         Ok((place, since, state))
     })?;
@@ -98,7 +99,7 @@ pub(super) fn press(page: &Page, Press { target, key }: Press) -> Result<Value, 
         page.run(&place.scope, "focus", Value::Null)?;
         Ok(place)
     })?;
-    let since = now(page);
+    let since = begin_action(page);
     press_keys(page, &place, events)?;
     follow(page, &place, since, Readiness::Load)?;
     Ok(json!({}))
@@ -111,7 +112,7 @@ pub(super) fn select(page: &Page, Select { target, value, values, position }: Se
     let values: Vec<_> = value.into_iter().chain(values.into_iter().flatten()).map(Text::into_string).collect();
     let locator = Locator::required(&target)?;
     let (place, since, chosen) = page.poll(|| {
-        let (place, since) = (page.find(&locator, &["control", "select", "visible", "enabled"])?, now(page));
+        let (place, since) = (page.find(&locator, &["control", "select", "visible", "enabled"])?, begin_action(page));
         let chosen = page.run(&place.scope, "select", json!({"values": values, "position": position}))?;
         Ok((place, since, chosen))
     })?;
@@ -146,10 +147,18 @@ pub(super) fn upload(page: &Page, Upload { target, path, paths }: Upload) -> Res
     if files.len() > 1 && !allows_several {
         return Err(Failure::invalid("the field allows only one file"));
     }
-    let since = now(page);
+    let since = begin_action(page);
     page.command(&session, "DOM.setFileInputFiles", json!({"backendNodeId": node, "files": files}))?;
     follow(page, &place, since, Readiness::Load)?;
     Ok(json!({"count": files.len()}))
+}
+
+/// Records that an action begins now, and returns the model's clock.
+fn begin_action(page: &Page) -> u64 {
+    page.connection.model(|model| {
+        model.acted_at = model.clock;
+        model.clock
+    })
 }
 
 /// The absolute path of a file. The browser would accept a missing one and send it as empty.

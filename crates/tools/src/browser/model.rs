@@ -96,6 +96,8 @@ pub(super) struct Model {
     pub(super) frames: BTreeMap<String, Frame>,
     /// Downloads that no call has taken.
     pub(super) downloads: VecDeque<Download>,
+    /// When the last input action began.
+    pub(super) acted_at: u64,
     /// Dialogs that no result has reported.
     pub(super) dialogs: Vec<Value>,
     /// The session and node of the field that last asked for files, and whether it allows several.

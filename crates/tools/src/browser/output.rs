@@ -3,36 +3,12 @@
 use std::io::{self, Read, Seek};
 use std::path::{Path, PathBuf};
 
+use fleet_toolkit::files::{RESULT_BYTES_MAX, disk, media_type, too_large};
 use fleet_toolkit::{FILE_BYTES_MAX, Failure, File, Reply};
 use serde_json::json;
 
-const RESULT_BYTES_MAX: usize = 1_000_000;
-
-const MEDIA_TYPES: [(&str, &str); 10] = [
-    ("csv", "text/csv"),
-    ("jpeg", "image/jpeg"),
-    ("jpg", "image/jpeg"),
-    ("json", "application/json"),
-    ("pdf", "application/pdf"),
-    ("png", "image/png"),
-    ("txt", "text/plain"),
-    ("xlsx", "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"),
-    ("xml", "application/xml"),
-    ("zip", "application/zip"),
-];
-
 pub(super) fn check_size(bytes: usize) -> Result<(), Failure> {
-    if bytes > RESULT_BYTES_MAX {
-        let advice = "read less, for example with `offset` and `limit`";
-        return Err(Failure::invalid(format!("the result exceeds {RESULT_BYTES_MAX} bytes; {advice}")));
-    }
-    Ok(())
-}
-
-pub(super) fn media_type(name: &str) -> &'static str {
-    let ending = Path::new(name).extension().unwrap_or_default();
-    let known = MEDIA_TYPES.iter().find(|(own, _)| ending.eq_ignore_ascii_case(own));
-    known.map_or("application/octet-stream", |(_, media_type)| media_type)
+    if bytes > RESULT_BYTES_MAX { Err(too_large("read less, for example with `offset` and `limit`")) } else { Ok(()) }
 }
 
 /// Where a file goes.
@@ -69,29 +45,20 @@ impl Destination {
                 "`{name}` has {size} bytes, and a job's file at most {FILE_BYTES_MAX}; {advice}"
             )));
         }
-        let written = path.map(|path| {
-            write(&path, &mut content).map_err(|error| Failure::io(format!("write `{}`", path.display()), &error))
-        });
-        let mut reply = Reply::from(json!({"name": name, "size": size, "path": written.transpose()?}));
+        let written = path.map(|path| write(&path, &mut content)).transpose()?;
+        let mut reply = Reply::from(json!({"name": name, "size": size, "path": written}));
         if keep {
             let mut bytes = Vec::new();
             content.rewind().and_then(|()| content.read_to_end(&mut bytes)).map_err(unreadable)?;
-            reply.files.push(File { media_type: media_type(&name).to_owned(), name, bytes });
+            reply.files.push(File { media_type: media_type(Path::new(&name)).to_owned(), name, bytes });
         }
         Ok(reply)
     }
 }
 
-/// Replaces the file in one step, so that a watcher of the folder never sees a part. Returns its absolute path.
-fn write(path: &Path, content: &mut (impl Read + Seek)) -> io::Result<String> {
-    let path = std::path::absolute(path)?;
-    let folder = path.parent().unwrap_or(&path);
-    std::fs::create_dir_all(folder)?;
-    // Unlike a default temporary file, this one has the usual permissions.
-    let mut file = tempfile::Builder::new().make_in(folder, |path| std::fs::File::create_new(path))?;
-    content.rewind()?;
-    io::copy(content, &mut file)?;
-    file.as_file().sync_all()?;
-    file.persist(&path)?;
-    Ok(path.display().to_string())
+/// Replaces the file, and returns its absolute path.
+fn write(path: &Path, content: &mut (impl Read + Seek)) -> Result<String, Failure> {
+    let failed = disk::cannot("write", path);
+    disk::replace(path, |file| content.rewind().and_then(|()| io::copy(content, file)).map_err(failed))?;
+    Ok(std::path::absolute(path).map_err(failed)?.display().to_string())
 }

@@ -4,6 +4,7 @@ use std::io::Cursor;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use fleet_toolkit::files::media_type;
 use fleet_toolkit::{Failure, FailureKind, Reply};
 use serde_json::{Value, json};
 
@@ -11,7 +12,7 @@ use super::arguments::Screenshot;
 use super::connection::Problem;
 use super::input::in_tab;
 use super::model::Target;
-use super::output::{Destination, media_type};
+use super::output::Destination;
 use super::page::Page;
 use super::selector::Locator;
 
@@ -23,7 +24,7 @@ pub(super) fn take(
     Screenshot { target, full_page, file_name, path }: Screenshot,
 ) -> Result<Reply, Failure> {
     let (locator, mut destination) = (Locator::new(&target)?, Destination::new(path, file_name, "screenshot.png"));
-    let format = match media_type(&destination.name) {
+    let format = match media_type(destination.name.as_ref()) {
         "image/jpeg" => "jpeg",
         "image/png" => "png",
         _ => {

@@ -33,7 +33,9 @@ fn failure_has_the_picture_and_text_of_the_page() {
 fn unresponsive_page_times_out_and_the_session_continues() {
     let Some(mut browser) = Browser::start() else { return };
     browser.show("<title>busy</title><button onclick='for (;;);'>Hang</button>");
-    let failure = browser.fails("click", json!({"text": "Hang", "timeoutSeconds": 1}), TIMEOUT, "was stopped");
+    // The page is then drawn and at rest, so the click needs only its first attempt.
+    browser.call("hover", json!({"text": "Hang"}));
+    let failure = browser.fails("click", json!({"text": "Hang", "timeoutSeconds": 3}), TIMEOUT, "was stopped");
     assert_eq!((failure.files.len(), browser.text("button")), (2, json!("Hang")));
     let never = browser.site.url("/never");
     browser.fails("open", json!({"url": never, "timeoutSeconds": 0}), TIMEOUT, r#"title: "busy""#);
@@ -44,7 +46,7 @@ fn unresponsive_page_times_out_and_the_session_continues() {
 fn page_that_hangs_again_is_replaced() {
     let Some(mut browser) = Browser::start() else { return };
     browser.show("<script>document.cookie = 'user=ada; path=/'</script>");
-    let script = json!({"script": "setInterval(() => { for (;;); }); for (;;);", "timeoutSeconds": 1});
+    let script = json!({"script": "setInterval(() => { for (;;); }); for (;;);", "timeoutSeconds": 3});
     browser.fails("evaluate", script, TIMEOUT, "its tab was replaced");
     let account = browser.site.url("/account");
     assert_eq!(browser.call("open", json!({"url": account}))["title"], "Account");

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::Browser;
+use crate::client::eventually;
 
 const LOGIN: &str = "<title>Sign in</title><form method=post action=/login><label>User <input name=user></label>
     <label>Password <input name=password type=password></label><button>Sign in</button></form>";
@@ -56,7 +57,7 @@ fn actions_wait_for_slow_pages_and_only_for_them() {
 fn downloads_reach_the_job_or_a_path() {
     let Some(mut browser) = Browser::start() else { return };
     let page = browser
-        .show("<a href=/report>Report</a> <a href=/report target=_blank>Popup</a> <a href=/broken.zip>Broken</a>");
+        .show("<a href=/report>Report</a> <a href=/report target=_blank>Popup</a> <a href=/broken.zip>Broken</a> <a href=/notes.txt download>Notes</a>");
     let [moved, report] = ["/moved", "/report"].map(|path| browser.site.url(path));
     browser.fails("download", json!({"url": moved}), "authorization 403", "status 403");
     browser.evaluate("document.cookie = 'user=ada; path=/'");
@@ -74,8 +75,16 @@ fn downloads_reach_the_job_or_a_path() {
         assert_eq!((&written.value["url"], written.files.len()), (&page["url"], 0));
         assert_eq!(std::fs::read_to_string(folder.join(path)).expect("it exists"), content);
     }
+    browser.call("click", json!({"text": "Notes"}));
+    // No call takes this download. It must exist before the next click.
+    eventually(|| {
+        let profiles = std::fs::read_dir(&folder).expect("it exists").flatten();
+        let downloads = profiles.flat_map(|profile| std::fs::read_dir(profile.path().join("downloads")));
+        let mut contents = downloads.flatten().flatten().flat_map(|file| std::fs::read(file.path()));
+        contents.find(|content| content == b"plain notes").ok_or("there is no download".to_owned())
+    });
     browser.call("click", json!({"text": "Report"}));
-    assert_eq!(browser.call("download", json!({}))["size"], 8);
+    assert_eq!(browser.call("download", json!({}))["name"], "März.csv");
     browser.fails("download", json!({"text": "Broken", "path": "broken.zip"}), "communication 503", "interrupted");
     assert!(!folder.join("broken.zip").exists());
 }

@@ -40,7 +40,8 @@ fn close_and_end_of_input_leave_no_process_or_file() {
 fn killed_server_leaves_no_process() {
     let Some(mut browser) = Browser::start() else { return };
     browser.show("<p>");
-    browser.evaluate("setTimeout(() => { for (;;); }, 100)");
+    // On a slow machine, the page hangs before the call returns, and the call fails.
+    browser.outcome("evaluate", json!({"script": "setTimeout(() => { for (;;); }, 100)", "timeoutSeconds": 1}));
     assert!(!processes_in(browser.folder.path()).is_empty());
     browser.process.kill().expect("it is ours");
     wait_for_exit(browser.folder.path());

@@ -61,5 +61,7 @@ fn pagination_reads_every_row_once() {
         assert_eq!((numbers(&table).as_str(), &table["more"]), (expected, &json!(more)), "{table}");
     }
     browser.show(&page("<tr><td>1", "<button>Next</button>"));
-    browser.fails("table", json!({"next": "button", "timeoutSeconds": 1}), "timeout 408", "no new rows");
+    // The page is then drawn and at rest, so the click needs only its first attempt.
+    browser.call("hover", json!({"css": "button"}));
+    browser.fails("table", json!({"next": "button", "timeoutSeconds": 3}), "timeout 408", "no new rows");
 }
