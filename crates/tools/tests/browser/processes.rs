@@ -14,12 +14,13 @@ fn wait_for_exit(folder: &Path) {
     });
 }
 
-/// Kills those processes of this test's browser whose arguments contain `part`.
-fn kill(folder: &Path, part: &str) {
+/// Kills those processes of this test's browser whose arguments contain `part`, and returns their ids.
+fn kill(folder: &Path, part: &str) -> Vec<String> {
     let arguments = |id: &String| std::fs::read_to_string(format!("/proc/{id}/cmdline")).unwrap_or_default();
     let ids: Vec<_> = processes_in(folder).into_iter().filter(|id| arguments(id).contains(part)).collect();
     assert!(!ids.is_empty());
-    Command::new("sh").args(["-c", r#"kill -KILL "$@" 2>/dev/null"#, "sh"]).args(ids).status().expect("it runs");
+    Command::new("sh").args(["-c", r#"kill -KILL "$@" 2>/dev/null"#, "sh"]).args(&ids).status().expect("it runs");
+    ids
 }
 
 #[test]
@@ -51,8 +52,13 @@ fn killed_server_leaves_no_process() {
 fn dead_page_or_browser_is_lost_and_can_restart() {
     let Some(mut browser) = Browser::start() else { return };
     browser.show("<p>first");
-    kill(browser.folder.path(), "--type=renderer");
+    let renderers = kill(browser.folder.path(), "--type=renderer");
     assert!(browser.fails("wait", json!({"text": "second"}), "lost 500", "the page has crashed").has_state);
+    // Until the browser has collected its killed spare process, it may give it to the next tab.
+    eventually(|| match renderers.iter().find(|id| Path::new("/proc").join(id).exists()) {
+        Some(id) => Err(format!("process {id} exists")),
+        None => Ok(()),
+    });
     browser.show("<p>second");
     kill(browser.folder.path(), "--remote-debugging-pipe");
     assert!(!browser.fails("wait", json!({"text": "third"}), "lost 500", "the browser has exited").has_state);
