@@ -6,6 +6,7 @@
 mod action;
 mod event;
 mod flow;
+mod limits;
 mod place;
 mod ritual;
 mod state;
@@ -43,6 +44,7 @@ const NAME_BYTES_MAX: usize = 63;
 /// Converts a ritual, or returns all its problems.
 pub(crate) fn convert(root: &Node) -> Result<Converted, Vec<Problem>> {
     let root = Place::root(root);
+    limits::check(&root).map_err(|problem| vec![problem])?;
     let mut ritual = Ritual::read(&root);
     ritual.only(&root, &KEYS);
     let mut workflow = json!({ "document": document(&root, &mut ritual) });

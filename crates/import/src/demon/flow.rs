@@ -36,12 +36,14 @@ impl Flow {
     pub(super) fn compensation(ritual: &mut Ritual<'_>) -> Value {
         let mut flow = Self::of_states(true, ritual);
         let names = ritual.states.iter().filter(|state| state.compensates).map(|state| &state.task);
-        let case =
-            |name: &String| json!({ name: { "when": format!("${{ $state == {} }}", jq::string(name)), "then": name } });
+        let case = |name: &String| json!({ name: { "when": format!("${{ $pending.value == {} }}", jq::string(name)), "then": name } });
         let choose = Task::new(json!({ "switch": names.map(case).collect::<Value>() }));
         flow.tasks.insert(0, (ritual.task_name("choose"), choose, None));
-        let each = json!({ "each": "state", "in": "${ $context.pendingCompensations // [] | reverse }" });
-        Task::new(json!({ "for": each, "do": flow.into_list() })).export("del(.pendingCompensations)").into_value()
+        let each =
+            json!({ "each": "pending", "in": "${ $context.pendingCompensations // [] | to_entries | reverse }" });
+        // Each one is removed when it completes, because a later one may fail and the ritual may compensate again.
+        let run = Task::new(json!({ "do": flow.into_list() })).export(".pendingCompensations |= .[:$pending.key]");
+        json!({ "for": each, "do": task::list(vec![("run".to_owned(), run)]) })
     }
 
     fn of_states(compensates: bool, ritual: &mut Ritual<'_>) -> Self {

@@ -1,6 +1,6 @@
 //! The facts about a whole ritual that its states need, and the problems found so far.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use fleet_workflow::Problem;
 use fleet_workflow::dsl::duration::Length;
@@ -36,14 +36,15 @@ pub(super) struct Ritual<'a> {
     pub(super) awaits_timers: bool,
     pub(super) problems: Vec<Problem>,
     indexes: BTreeMap<&'a str, usize>,
-    task_names: BTreeSet<String>,
+    /// The names of tasks, each with the last number that was added to it.
+    task_names: BTreeMap<String, usize>,
     event_types: BTreeMap<&'a str, &'a str>,
     error_codes: BTreeMap<&'a str, Value>,
 }
 
 impl<'a> Ritual<'a> {
     pub(super) fn read(root: &Place<'a>) -> Self {
-        let mut ritual = Self { task_names: DIRECTIVES.map(str::to_owned).into(), ..Self::default() };
+        let mut ritual = Self { task_names: DIRECTIVES.map(|name| (name.to_owned(), 1)).into(), ..Self::default() };
         let event_type = |event: &Place<'a>| event.text_of("name").zip(event.text_of("type"));
         ritual.event_types = root.all(&["events"]).iter().filter_map(event_type).collect();
         let error_code = |error: &Place<'a>| Some((error.text_of("name")?, error.get("code")?.node.to_value()));
@@ -78,11 +79,12 @@ impl<'a> Ritual<'a> {
     /// Reserves a name for a task. A name that is taken gets a number.
     pub(super) fn task_name(&mut self, wanted: &str) -> String {
         let mut name = wanted.to_owned();
-        let mut number = 1;
-        while !self.task_names.insert(name.clone()) {
-            number += 1;
+        while self.task_names.contains_key(&name) {
+            let number = self.task_names.entry(wanted.to_owned()).or_default();
+            *number += 1;
             name = format!("{wanted} {number}");
         }
+        self.task_names.insert(name.clone(), 1);
         name
     }
 

@@ -21,9 +21,10 @@ impl Task {
         Self::new(json!({ "set": "${ . }" }))
     }
 
-    /// Runs the tasks in order. A single task needs no `do` around it.
+    /// Runs the tasks in order. A single task needs no `do` around it, unless it has a condition: a skipped task
+    /// ignores the `then` and the filters that are added later.
     pub(super) fn sequence(mut tasks: Vec<(String, Self)>) -> Self {
-        if tasks.len() > 1 {
+        if tasks.len() > 1 || tasks.iter().any(|(_, task)| task.body.get("if").is_some()) {
             return Self::new(json!({ "do": list(tasks) }));
         }
         tasks.pop().map_or_else(Self::pass, |(_, task)| task)

@@ -163,6 +163,71 @@ fn only_completed_states_are_compensated_once() {
 }
 
 #[test]
+fn failed_compensation_resumes_without_repeating_others() {
+    let undo = json!({"usedForCompensation": true});
+    let fragile = action("echo", json!({"message": "${ if .error then \"Undo B\" else error end }"}));
+    let on_errors = json!({"onErrors": [{"errorRef": "*", "transition": "Again"}], "end": true});
+    let file = ritual(json!([
+        say("A", json!({"compensatedBy": "Undo A"})),
+        say("B", json!({"compensatedBy": "Undo B"})),
+        say("C", json!({"compensatedBy": "Undo C"})),
+        task("Cancel", action("compensate", json!({})), on_errors),
+        say("Again", json!({"end": {"compensate": true}})),
+        say("Undo A", undo.clone()),
+        task("Undo B", fragile, undo.clone()),
+        say("Undo C", undo),
+    ]));
+    assert_eq!(driver::run(&file, &json!({})).log(), ["A", "B", "C", "Undo C", "Again", "Undo B", "Undo A"]);
+}
+
+#[test]
+fn state_with_a_skipped_action_still_takes_its_way() {
+    let mut never = action("echo", json!({"message": "never"}));
+    never["condition"] = json!("${ false }");
+    let handlers = json!([{"eventRef": "go", "actions": [never], "transition": "C"}, {"eventRef": "other"}]);
+    for (state, expected) in [
+        (task("A", never.clone(), json!({"end": true})), vec![]),
+        (task("A", never.clone(), json!({"transition": "C"})), vec!["C"]),
+        (task("A", never, json!({"compensatedBy": "Undo", "end": {"compensate": true}})), vec!["Undo"]),
+        (json!({"name": "A", "type": "event", "on": handlers}), vec!["C"]),
+    ] {
+        let undo = say("Undo", json!({"usedForCompensation": true}));
+        let file = ritual(json!([state, say("B", json!({})), say("C", json!({})), undo]));
+        assert_eq!(run_with_events(&file, &[("go", json!({}))]).log(), expected, "{state}");
+    }
+}
+
+/// A switch whose cases each need a task that is named after the state.
+fn wide_switch(name: &str, count: usize) -> Value {
+    let cases = vec![json!({"condition": ".a", "end": {"compensate": true}}); count];
+    json!({"name": name, "type": "switch", "dataConditions": cases})
+}
+
+#[test]
+fn numbered_tasks_avoid_the_names_of_states() {
+    let workflow = converted(&ritual(json!([wide_switch("A", 3), say("leave A 2", json!({}))])));
+    let tasks = workflow["do"].as_array().expect("tasks").iter();
+    let names: Vec<&String> = tasks.flat_map(|task| task.as_object().expect("a task").keys()).collect();
+    assert_eq!(names, ["A", "leave A", "leave A 3", "leave A 4", "leave A 2"]);
+}
+
+#[test]
+fn oversized_rituals_are_refused_with_the_limit() {
+    let (longest, long) = ("a".repeat(240), "a".repeat(241));
+    converted(&ritual(json!([wide_switch(&longest, 1_000)])));
+    let with = |key: &str, item: Value| json!({"id": "test", "states": [say("A", json!({}))], key: [item]}).to_string();
+    for (file, expected) in [
+        (ritual(json!([wide_switch(&longest, 5_000)])), "more than 5000 states"),
+        (ritual(json!([wide_switch(&long, 1)])), "`name` has more than 240 bytes"),
+        (with("events", json!({"name": "E", "type": long})), "`type` has more than 240 bytes"),
+        (with("errors", json!({"name": "E", "code": [long]})), "`code` has more than 240 bytes"),
+    ] {
+        let messages = driver::refusal(&file);
+        assert!(messages.len() == 1 && messages[0].contains(expected), "{expected}: {messages:?}");
+    }
+}
+
+#[test]
 fn approval_gates_continue_or_take_the_error_way() {
     let gate = action("approval", json!({"gateId": "release", "approvers": ["ops"], "ttlSeconds": 60}));
     let on_errors = json!({"onErrors": [{"errorRef": "Approval denied", "end": true}]});
