@@ -179,6 +179,24 @@ fn catch_filters_errors_and_finally_always_runs() {
 }
 
 #[test]
+fn stack_trace_of_a_catch_is_the_path_of_the_failed_task() {
+    let nodes = json!({"try": ["Try"], "throw": ["ThrowError"], "catch": ["Catch"], "keep": set("path", "{{catch.stack_trace}}")});
+    let file = graph(nodes, "try.try_body throw, catch.catch_body keep");
+    let path = run(&file).output()["path"].as_str().expect("a text").to_owned();
+    let converted = fleet_import::convert(file.to_string().as_bytes()).expect("a graph").expect("a valid one");
+    assert!(path.ends_with("/throw") && converted.workflow.pointer(&path).is_some(), "{path}");
+}
+
+#[test]
+fn while_loop_fails_with_its_condition() {
+    let trace = trace(&logging(
+        json!({"loop": ["WhileLoopStart", {"condition": "1 < 'a'"}]}),
+        "a loop.body b, loop.completed c",
+    ));
+    assert!(trace.starts_with("a [") && trace.contains("cannot compare number with string"), "{trace}");
+}
+
+#[test]
 fn try_and_on_error_have_ports_for_both_outcomes() {
     for (condition, expected) in [("True", "good after"), ("False", "AssertionError@check after")] {
         let nodes = |kind: &str| json!({"t": [kind], "check": ["Assert", {"condition": condition}], "bad": log("{{t.error_type}}@{{t.error_node}}")});

@@ -33,6 +33,7 @@ fn basic_cases() -> Value {
         ["SetHttpHeadersNode", {"headers_json": "A: 1"}, "is not a dictionary"],
         ["HttpAuthNode", {"auth_type": "Basic", "username": "a", "password": "b"}, {"headers": {"Authorization": "Basic YTpi"}}],
         ["HttpAuthNode", {"auth_type": "ApiKey", "token": "t"}, {"headers": {"X-API-Key": "t"}}],
+        ["HttpAuthNode", {"auth_type": "Bearer", "token": "t", "base_headers": {"A": "1"}}, {"headers": {"A": "1", "Authorization": "Bearer t"}}],
         ["HttpAuthNode", {}, "`token` is missing"],
         ["BuildUrlNode", {"base_url": "https://a.example/", "path": "/b", "params": {"q": "x&y"}}, {"url": "https://a.example/b?q=x%26y"}],
         ["BuildUrlNode", {}, "`base_url` is missing"],
@@ -50,6 +51,8 @@ fn basic_cases() -> Value {
             {"stdout": "/\n", "stderr": "x\n", "return_code": 3, "success": false}],
         ["RunCommandNode", {"command": "/bin/rm"}, "`rm` needs `allow_dangerous: true`"],
         ["RunBatchScriptNode", {"script": "x=1\necho $x"}, {"stdout": "1\n"}],
+        ["RunBatchScriptNode", {"script": "echo no >&2\nexit 4"}, {"stderr": "no\n", "return_code": 4, "success": false}],
+        ["RunBatchScriptNode", {"script": "if then"}, {"stdout": "", "success": false}],
         ["RunBatchScriptNode", {}, "`script` is missing"],
         ["EnvironmentVariableNode", {"var_name": "FLEET_NOT_SET"}, {"result_value": "", "exists": false, "success": true}],
         ["EnvironmentVariableNode", {"action": "drop"}, "`action` must be"],
@@ -97,6 +100,99 @@ fn script_nodes_have_inputs_outputs_and_errors() {
 
 fn port(node_type: &str, config: Value, port: &str, input: &Value) -> Value {
     driver::run(&single(node_type, &config, &[port]), input).output()[port].clone()
+}
+
+#[test]
+fn variable_nodes_return_the_value_of_their_name() {
+    let input = json!({"x": [1], "which": "x"});
+    assert_eq!(port("GetVariableNode", json!({"variable_name": "x", "default_value": 3}), "value", &input), json!([1]));
+    assert_eq!(port("SubflowInputNode", json!({"port_name": "x"}), "value", &input), json!([1]));
+    let nodes = json!({
+        "name": ["GetVariable", {"variable_name": "which"}], "get": ["GetVariable", {"variable_name": "which"}],
+        "keep": ["SetVariable", {"variable_name": "found", "value": "{{get.value}}"}],
+    });
+    let file = graph(nodes, "name get keep, name.value>get.variable_name").to_string();
+    assert_eq!(driver::run(&file, &input).output()["found"], json!([1]));
+}
+
+#[test]
+fn wait_takes_milliseconds_before_seconds() {
+    for duration_ms in [json!(250), json!("250"), json!("{{x}}")] {
+        let file = single("WaitNode", &json!({"duration_ms": duration_ms, "duration": 9}), &[]);
+        assert_eq!(driver::run(&file, &json!({"x": 250})).elapsed_ms, 250, "{duration_ms}");
+    }
+}
+
+#[test]
+fn javascript_reads_variables_and_reports_an_exception() {
+    if !driver::has("node") {
+        return;
+    }
+    let code = "console.log(JSON.parse(require('fs').readFileSync(0, 'utf8')).x)";
+    assert_eq!(
+        port("RunJavaScriptNode", json!({"code": code}), "stdout", &json!({"x": TRICKY})),
+        format!("{TRICKY}\n")
+    );
+    let config = json!({"code": "throw new RangeError('too' + ' far')"});
+    let output =
+        driver::run(&single("RunJavaScriptNode", &config, &["success", "return_code", "stderr"]), &json!({})).output();
+    assert_eq!((&output["success"], &output["return_code"]), (&json!(false), &json!(1)));
+    assert!(output["stderr"].as_str().expect("a text").contains("RangeError: too far"), "{output}");
+}
+
+#[test]
+fn python_file_receives_arguments_and_returns_its_output() {
+    if !driver::has("python3") {
+        return;
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("my script.py");
+    std::fs::write(&path, "import sys\nprint('|'.join(sys.argv[1:]))\nprint('note', file=sys.stderr)").expect("a file");
+    let expected = json!({"stdout": "a|b c\n", "stderr": "note\n", "return_code": 0, "success": true});
+    check(&json!([["RunPythonFileNode", {"file_path": path, "args": ["a", "b c"]}, expected]]));
+}
+
+#[test]
+fn system_info_describes_the_machine_or_fails() {
+    let texts = ["hostname", "os_name", "os_version", "architecture", "python_version", "username"];
+    let file = single("SystemInfoNode", &json!({}), &[texts.as_slice(), &["cpu_count"]].concat());
+    let error = ErrorObject::standard("runtime", 500, "Process failed", "no Python");
+    let failed = driver::run_with(&file, &json!({}), &[], |_| Some(Outcome::Err(error.clone())));
+    assert_eq!(failed.error(), "Process failed: no Python");
+    if driver::has("python3") {
+        let output = driver::run(&file, &json!({})).output();
+        assert!(texts.iter().all(|port| output[port].as_str().is_some_and(|text| !text.is_empty())), "{output}");
+        assert!(output["python_version"].as_str().expect("a text").starts_with("3."), "{output}");
+        assert!(output["cpu_count"].as_u64() >= Some(1), "{output}");
+    }
+}
+
+#[test]
+fn recovery_overrides_the_error_settings_of_the_file() {
+    let error = Outcome::Err(ErrorObject::standard("communication", 500, "failed", "no route"));
+    for (config, count) in [
+        (json!({"strategy": "retry", "max_retries": 2}), 3),
+        (json!({"strategy": "retry"}), 4),
+        (json!({"strategy": "stop"}), 1),
+    ] {
+        let download = json!(["HttpDownloadFile", {"url": "https://shop.example/a", "save_path": "a"}]);
+        let mut file = graph(json!({"policy": ["ErrorRecovery", config], "get": download}), "policy get");
+        file["settings"] = json!({"stop_on_error": false, "retry_count": 1});
+        let (run, requests) = serve(&file.to_string(), &error);
+        assert_eq!((run.error().as_str(), requests.len()), ("failed: no route", count), "{config}");
+    }
+}
+
+#[test]
+fn recovery_decides_how_often_a_request_is_sent() {
+    let error = Outcome::Err(ErrorObject::standard("communication", 500, "failed", "no route"));
+    for (strategy, count) in [("retry", 3), ("stop", 1)] {
+        let policy = json!(["ErrorRecovery", {"strategy": strategy, "max_retries": 2}]);
+        let mut file =
+            graph(json!({"policy": policy, "get": ["HttpRequest", {"url": "https://shop.example"}]}), "policy get");
+        file["settings"] = json!({"retry_count": 1});
+        assert_eq!(serve(&file.to_string(), &error).1.len(), count, "{strategy}");
+    }
 }
 
 #[test]

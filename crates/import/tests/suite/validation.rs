@@ -60,6 +60,37 @@ fn every_error_begins_with_its_code() {
     assert!(driver::refusal(twice)[0].starts_with("DUPLICATE_NODE_ID"), "{:?}", driver::refusal(twice));
 }
 
+/// The nodes and edges of a graph, and a part of the message with which it is refused.
+fn control_cases() -> Value {
+    let catch = json!(["Catch", {"paired_try_id": "x"}]);
+    json!([
+        [{"x": ["Switch", {"cases": ["a"]}]}, "", "`value` is missing"],
+        [{"x": ["Switch", {"value": 1, "cases": ["a"]}], "a": ["Log"]}, "x.case_b a", "begins at `case_b`"],
+        [{"x": ["ForLoopStart", {"mode": "range", "step": 0}]}, "", "`step` must not be 0"],
+        [{"x": ["ForLoopStart", {"mode": "forever"}]}, "", "`mode` must be `items` or `range`"],
+        [{"x": ["WhileLoopStart"]}, "", "`expression` is missing"],
+        [{"x": ["ErrorRecovery", {"strategy": "restart"}]}, "", "`restart` is not supported"],
+        [{"a": ["Fork"], "x": ["Join", {"merge_strategy": "best"}]}, "a.branch_1 x", "`merge_strategy` must be"],
+        [{"x": ["Try"], "a": catch, "b": catch}, "", "more than one CatchNode"],
+        [{"a": ["Log"], "x": ["Continue"]}, "a x", "belongs to no loop"],
+        [{"a": ["Log"], "x": ["ForLoopEnd"]}, "a x", "belongs to no loop"],
+        [{"a": ["Log"], "x": ["WhileLoopEnd"]}, "a x", "belongs to no loop"],
+        [{"a": ["Log"], "x": ["Catch"]}, "a x", "belongs to no TryNode"],
+        [{"a": ["Log"], "x": ["Finally"]}, "a x", "belongs to no TryNode"],
+        [{"a": ["Log"], "x": ["RetrySuccess"]}, "a x", "belongs to no RetryNode"],
+    ])
+}
+
+#[test]
+fn invalid_control_nodes_are_refused_with_the_cause() {
+    for case in control_cases().as_array().expect("cases") {
+        let [edges, cause] = [1, 2].map(|index| case[index].as_str().expect("a text"));
+        let messages = driver::refusal(&graph(case[0].clone(), edges).to_string());
+        let has_all = ["INVALID_CONFIG: ", "`x`", cause].iter().all(|part| messages[0].contains(part));
+        assert!(messages.len() == 1 && has_all, "{case}: {messages:?}");
+    }
+}
+
 #[test]
 fn every_warning_begins_with_its_code() {
     assert_eq!(driver::warnings(&valid().to_string()), Vec::<String>::new());
