@@ -77,8 +77,8 @@ impl Writer<'_> {
         let (name, task) = (self.name(node, ""), task::write(step, self.id(node), &read));
         let mut catch = json!({});
         let retry_count = planned.retries.0.unwrap_or(policy.retry_count);
-        let has_effect =
-            task.get("run").or(task.get("try")).is_some() || task.get("call").is_some_and(|call| call != "log");
+        let has_effect = task.get("run").or(task.get("try")).or(task.pointer("/do/0/fetch")).is_some()
+            || task.get("call").is_some_and(|call| call != "log");
         if retry_count > 0 && has_effect {
             catch["retry"] = task::retry(retry_count, planned.retries.1);
         }
