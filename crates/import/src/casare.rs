@@ -6,6 +6,7 @@
 //! A job keeps its variables in `$context.vars`, and the ports that other nodes read in `$context.nodes`.
 
 mod block;
+mod budget;
 mod control;
 mod data;
 mod document;
@@ -34,6 +35,7 @@ use fleet_workflow::Problem;
 use fleet_workflow::source::Tree;
 use serde_json::Value;
 
+use self::budget::Budget;
 use self::plan::Plan;
 use self::regions::Regions;
 use self::report::Report;
@@ -58,7 +60,8 @@ fn workflow(tree: &Tree, report: &mut Report) -> Option<Value> {
     settings.connect_inputs(&mut graph);
     let order = graph.order(0..graph.vertices.len(), report)?;
     pairs::find(&mut graph, &order, report);
-    let plan = Plan::new(&graph, &settings, report);
+    let budget = Budget::default();
+    let plan = Plan::new(&graph, &settings, &budget, report)?;
     if report.has_errors() {
         return None;
     }
@@ -66,6 +69,6 @@ fn workflow(tree: &Tree, report: &mut Report) -> Option<Value> {
     let order = graph.order([root], report)?;
     wiring::report_unreachable(&graph, &plan, &order, report);
     let regions = Regions::new(&graph, &order, report)?;
-    let tasks = flow::tasks(&graph, &plan, &regions, &settings, report)?;
+    let tasks = flow::tasks(&graph, &plan, &regions, &settings, &budget, report)?;
     Some(document::write(&settings, &plan, tasks))
 }

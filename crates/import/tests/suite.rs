@@ -18,6 +18,8 @@ mod files;
 mod flow;
 #[path = "suite/nodes.rs"]
 mod nodes;
+#[path = "suite/safety.rs"]
+mod safety;
 #[path = "suite/tools.rs"]
 mod tools;
 #[path = "suite/validation.rs"]

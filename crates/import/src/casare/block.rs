@@ -107,7 +107,7 @@ impl Block {
 
     fn cases(&self, cases: &[Case]) -> Vec<Value> {
         let case = |(name, when, label): &Case| {
-            let then = self.destination(self.index(*label));
+            let then = if *label == Label::End { "end" } else { self.destination(self.index(*label)) };
             when.as_ref()
                 .map_or_else(|| json!({name: {"then": then}}), |when| json!({name: {"when": when, "then": then}}))
         };

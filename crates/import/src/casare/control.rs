@@ -1,5 +1,7 @@
 //! Converts the configuration of the nodes that direct the control flow.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use super::expr::Expr;
@@ -36,6 +38,9 @@ pub(super) const TYPES: &[(&str, Role, Conversion)] = &[
     ("ForkNode", Role::Fork, Control(|node| Ok(Action::Fork { fails_fast: node.is_set("fail_fast", false)? }))),
     ("JoinNode", Role::Join, Conversion::Step(join)),
 ];
+
+/// Maximum number of cases of a switch.
+const CASES_MAX: usize = 1_000;
 
 /// What a node does.
 #[derive(Debug)]
@@ -97,14 +102,18 @@ fn switch(node: &Node<'_>) -> Converted {
         Some(_) => return Err("`cases` must be a list".to_owned()),
         None => ports().filter_map(|port| port.strip_prefix("case_")).map(Expr::from).collect(),
     };
+    if listed.len() > CASES_MAX {
+        return Err(format!("it has {} cases; the maximum is {CASES_MAX}", listed.len()));
+    }
     let named = |case: &Expr| format!("case_{}", case.constant().and_then(Value::as_str).unwrap_or_default());
+    let names: BTreeSet<String> = listed.iter().map(named).collect();
     // Some files number the ports instead.
-    let is_numbered = ports().any(|port| port.starts_with("case_") && listed.iter().all(|case| named(case) != port));
-    let mut cases: Vec<(String, Option<Expr>)> = Vec::new();
-    for (index, case) in listed.iter().enumerate() {
+    let is_numbered = ports().any(|port| port.starts_with("case_") && !names.contains(port));
+    let (value, mut seen, mut cases) = (value.text(), BTreeSet::new(), Vec::new());
+    for (index, case) in listed.iter().enumerate().take_while(|_| node.scope.budget.charge(value.bytes())) {
         let port = if is_numbered { format!("case_{index}") } else { named(case) };
-        if cases.iter().all(|(other, _)| *other != port) {
-            cases.push((port, Some(Expr::jq(format!("{} == {case}", value.clone().text())))));
+        if seen.insert(port.clone()) {
+            cases.push((port, Some(Expr::jq(format!("{value} == {case}")))));
         }
     }
     cases.push(("default".to_owned(), None));

@@ -28,6 +28,14 @@ impl Expr {
         }
     }
 
+    /// The length of the term.
+    pub(super) fn bytes(&self) -> usize {
+        match self {
+            Self::Constant(value) => jq::literal(value).len(),
+            Self::Term(term) => term.len(),
+        }
+    }
+
     /// The result of a jq filter for this value.
     pub(crate) fn pipe(&self, filter: impl fmt::Display) -> Self {
         Self::jq(format!("{} | {filter}", self.program()))

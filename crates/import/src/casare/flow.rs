@@ -15,6 +15,7 @@ use fleet_core::text::cut;
 use serde_json::{Value, json};
 
 use super::block::{Block, Label};
+use super::budget::Budget;
 use super::control::{Action, Policy};
 use super::expr::Expr;
 use super::graph::Graph;
@@ -39,13 +40,15 @@ pub(super) fn tasks(
     plan: &Plan,
     regions: &Regions<'_>,
     settings: &Settings,
+    budget: &Budget,
     report: &mut Report,
 ) -> Option<Vec<Value>> {
     let policies = steps::policies(graph, plan, regions, settings);
     let names = RESERVED.map(|name| (name.to_owned(), 1)).into();
-    let mut writer = Writer { graph, plan, regions, policies, names };
+    let mut writer = Writer { graph, plan, regions, budget, policies, names };
     let mut block = Block::default();
     writer.region(&mut block, ROOT, Label::Exit);
+    budget.check(&graph.place, report)?;
     if writer.is_full() {
         report.error(&graph.place, "LIMIT_EXCEEDED", format!("the workflow needs more than {TASKS_MAX} tasks"));
         return None;
@@ -66,12 +69,15 @@ struct Frame<'b> {
     leaves: Vec<Leave>,
     /// Its nodes that may wait in its queue.
     queued: BTreeSet<usize>,
+    /// Where its end nodes continue, if it has both those and a queue.
+    ending: Option<Label>,
 }
 
 struct Writer<'a> {
     graph: &'a Graph,
     plan: &'a Plan,
     regions: &'a Regions<'a>,
+    budget: &'a Budget,
     policies: Vec<Policy>,
     /// The names of tasks, each with the number of times that it was requested.
     names: BTreeMap<String, usize>,
@@ -79,7 +85,7 @@ struct Writer<'a> {
 
 impl<'a> Writer<'a> {
     fn is_full(&self) -> bool {
-        self.names.len() > TASKS_MAX
+        self.names.len() > TASKS_MAX || self.budget.is_spent()
     }
 
     fn id(&self, node: usize) -> &'a str {
@@ -103,7 +109,7 @@ impl<'a> Writer<'a> {
     fn region(&mut self, block: &mut Block, region: usize, exit: Label) -> Vec<Leave> {
         let own = &self.regions.all[region];
         let queue = if own.has_queue { block.label() } else { exit };
-        let mut frame = Frame { block, region, exit: queue, leaves: Vec::new(), queued: BTreeSet::new() };
+        let mut frame = Frame { block, region, exit: queue, leaves: Vec::new(), queued: BTreeSet::new(), ending: None };
         self.go(&mut frame, Some(own.head));
         for &node in &own.nodes {
             frame.block.place(Label::Node(node));
@@ -112,6 +118,7 @@ impl<'a> Writer<'a> {
         if own.has_queue {
             frame.block.place(queue);
             self.queue(&mut frame, exit);
+            self.ending(&mut frame);
         }
         frame.leaves
     }
@@ -130,6 +137,20 @@ impl<'a> Writer<'a> {
         }
         cases.push(("default".to_owned(), None, exit));
         frame.block.switch(self.name(own.owner, "_queue"), cases, json!({"export": task::export(&[clear + "end"])}));
+    }
+
+    /// After an end node: continues at the queue if a node is due, or else ends the job.
+    fn ending(&mut self, frame: &mut Frame<'_>) {
+        let Some(ending) = frame.ending else { return };
+        frame.block.place(ending);
+        let flags = frame.queued.iter().map(|node| self.flags(Goal { region: frame.region, node: Some(*node) }));
+        let flags: Vec<String> = flags.collect();
+        if flags.is_empty() {
+            return frame.block.jump(Label::End);
+        }
+        let is_due = prelude::expression(&format!("$context | {} or false", flags.join(" or ")));
+        let cases = vec![("due".to_owned(), Some(is_due.into()), frame.exit), ("default".to_owned(), None, Label::End)];
+        frame.block.switch(self.name(self.regions.all[frame.region].owner, "_end"), cases, json!({}));
     }
 
     /// Writes a region, if there is one, that continues with the tasks written after it.
@@ -154,7 +175,13 @@ impl<'a> Writer<'a> {
             Action::End => {
                 // The other targets of a fan and the other branches of a fork still run.
                 let region = &self.regions.all[frame.region];
-                return frame.block.jump(if region.has_siblings || region.has_queue { frame.exit } else { Label::End });
+                let label = match region.has_queue {
+                    _ if region.has_siblings => frame.exit,
+                    true if frame.region == ROOT => frame.exit,
+                    true => *frame.ending.get_or_insert_with(|| frame.block.label()),
+                    false => Label::End,
+                };
+                return frame.block.jump(label);
             }
             Action::Choice(cases) => return self.choice(frame, node, cases, json!({})),
             Action::Step(step) => return self.step(frame, node, step),

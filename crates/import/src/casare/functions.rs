@@ -18,14 +18,14 @@ const FUNCTIONS: &[(&str, usize, &str)] = &[
     ("startswith", 2, "#1 | as_text | startswith(#2 | as_text)"),
     ("endswith", 2, "#1 | as_text | endswith(#2 | as_text)"),
     ("isdigit", 1, r#"#1 | as_text | test("^[0-9]+$")"#),
-    ("if", 2, "if #1 | is_true then #2 else #3? end"),
+    ("if", 2, "if #1 | as_flag then #2 else #3? end"),
     ("coalesce", 0, "#* | map(values) | .[0]"),
     ("equals", 2, "is_equal(#1; #2)"),
-    ("not", 1, "#1 | is_true | not"),
-    ("and", 0, "#* | all(is_true)"),
-    ("or", 0, "#* | any(is_true)"),
-    ("all", 1, "#1 | all(is_true)"),
-    ("any", 1, "#1 | any(is_true)"),
+    ("not", 1, "#1 | as_flag | not"),
+    ("and", 0, "#* | all(as_flag)"),
+    ("or", 0, "#* | any(as_flag)"),
+    ("all", 1, "#1 | all(as_flag)"),
+    ("any", 1, "#1 | any(as_flag)"),
     ("gt", 2, "ordering(#1; #2) > 0"),
     ("lt", 2, "ordering(#1; #2) < 0"),
     ("gte", 2, "ordering(#1; #2) >= 0"),
@@ -84,11 +84,15 @@ pub(super) fn method(name: &str, receiver: Expr, mut arguments: Vec<Expr>) -> Re
 }
 
 pub(super) fn operator(operator: &str, left: &Expr, right: &Expr) -> Result<Expr, String> {
-    // Only a comparison with a number converts text.
-    let is_exact = [left, right].iter().any(|side| side.constant().is_some_and(|value| !value.is_number()));
+    // Only a comparison of a number with text converts a side, and text without a digit is no number.
+    let is_plain = |value: &Value| match value {
+        Value::String(text) => !text.contains(|character: char| character.is_ascii_digit()),
+        _ => !value.is_number(),
+    };
+    let is_exact = [left, right].iter().any(|side| side.constant().is_some_and(is_plain));
     let program = match operator {
-        "or" | "||" => "#1 | if is_true then . else #2 end",
-        "and" | "&&" => "#1 | if is_true then #2 else . end",
+        "or" | "||" => "#1 | if as_flag then . else #2 end",
+        "and" | "&&" => "#1 | if as_flag then #2 else . end",
         "==" | "is" if is_exact => "#1 == #2",
         "!=" | "is not" if is_exact => "#1 != #2",
         "==" | "is" => "is_equal(#1; #2)",

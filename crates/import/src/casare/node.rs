@@ -41,7 +41,16 @@ impl Node<'_> {
 
     /// A parameter, if the file has it.
     pub(crate) fn get(&self, names: &str) -> Option<Expr> {
-        let configured = self.raw(names).map(|value| self.scope.resolve(value));
+        self.connected_or(names, self.configured(names))
+    }
+
+    /// A parameter as the configuration has it, with its references resolved.
+    pub(crate) fn configured(&self, names: &str) -> Option<Expr> {
+        self.raw(names).map(|value| self.scope.resolve(value))
+    }
+
+    /// The value at a connected data port, or `configured` if there is none or it is `null`.
+    fn connected_or(&self, names: &str, configured: Option<Expr>) -> Option<Expr> {
         match (self.connected(names), configured) {
             (Some(port), Some(other)) if other != "".into() => Some(port.pipe(format!("or_else({other})"))),
             (port, configured) => port.or(configured),
@@ -85,8 +94,8 @@ impl Node<'_> {
 
     /// As [`Self::given`], but in a text that is JSON, the values of references are escaped.
     pub(crate) fn json(&self, names: &str) -> Option<Expr> {
-        let text = self.raw(names).and_then(Value::as_str).filter(|_| self.connected(names).is_none());
-        text.and_then(|text| reference::json_text(text, self.scope)).or_else(|| self.given(names))
+        let escaped = self.raw(names).and_then(Value::as_str).and_then(|text| reference::json_text(text, self.scope));
+        self.connected_or(names, escaped.or_else(|| self.configured(names))).filter(|value| *value != "".into())
     }
 
     /// A parameter as a condition. Text in the configuration is an expression as in Python.
@@ -152,7 +161,8 @@ impl Node<'_> {
 
     /// A text for the log or for an error, without the values of sensitive variables.
     pub(crate) fn masked(&self, text: Expr) -> Expr {
-        self.scope.mask().filter(|_| text.constant().is_none()).map_or(text.clone(), |mask| text.pipe(mask))
+        let mask = if text.constant().is_some() { None } else { self.scope.mask() };
+        mask.map_or(text.clone(), |mask| text.pipe(mask))
     }
 
     /// Reports a difference from the original that does not prevent the conversion.

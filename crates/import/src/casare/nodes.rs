@@ -8,6 +8,7 @@ mod email;
 mod files;
 mod http;
 mod office;
+mod quoting;
 mod script;
 mod subflow;
 mod tool;

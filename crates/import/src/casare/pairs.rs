@@ -37,12 +37,12 @@ pub(super) fn find(graph: &mut Graph, order: &[usize], report: &mut Report) {
         }
         graph.vertices[index].opener = opener;
     }
-    for index in 0..graph.vertices.len() {
+    for (index, own_sources) in sources.iter().enumerate() {
         let opener = graph.vertices[index].opener.map(|opener| graph.vertices[opener].is_disabled);
         let vertex = &mut graph.vertices[index];
         let is_orphan = opener_of(vertex.role).is_some() && opener != Some(false);
         if is_orphan || (vertex.is_disabled && vertex.role != Role::Start) {
-            let is_entry = sources[index].is_empty() && opener_of(vertex.role).is_none();
+            let is_entry = own_sources.is_empty() && opener_of(vertex.role).is_none();
             vertex.role = if is_entry { Role::Plain } else { Role::Reroute };
             vertex.exits.retain(|exit| is_orphan || ["exec_out", "completed", "success"].contains(&&*exit.port));
             (vertex.conversion, vertex.opener) = (Conversion::Pass, None);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::budget::Budget;
 use super::control::Action;
 use super::expr::Expr;
 use super::graph::Graph;
@@ -37,8 +38,9 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    pub(super) fn new(graph: &Graph, settings: &Settings, report: &mut Report) -> Self {
-        let scope = Scope::new(graph, settings);
+    /// `None` if the budget does not suffice.
+    pub(super) fn new(graph: &Graph, settings: &Settings, budget: &Budget, report: &mut Report) -> Option<Self> {
+        let scope = Scope::new(graph, settings, budget);
         let (mut nodes, mut ports, mut secrets) = (Vec::new(), Vec::new(), BTreeSet::new());
         let mut unknown = Vec::new();
         for vertex in &graph.vertices {
@@ -49,6 +51,7 @@ impl Plan {
                 Conversion::Control(convert) => convert(&node),
             };
             let converted = action.and_then(|action| Ok((action, node.retries()?)));
+            budget.check(&vertex.place, report)?;
             let notes = scope.take_notes();
             for error in notes.errors.iter().chain(converted.as_ref().err()) {
                 report.error(&vertex.place, "INVALID_CONFIG", format!("node `{}`: {error}", vertex.id));
@@ -80,7 +83,7 @@ impl Plan {
             report.warn(place, "UNKNOWN_VARIABLE", message);
         }
         plan.check_ports(graph, report);
-        plan
+        Some(plan)
     }
 
     fn check_ports(&self, graph: &Graph, report: &mut Report) {

@@ -50,3 +50,5 @@ def error_type: (.type | split("/")[-1]) as $kind
 def hide($values): reduce ($values | .. | scalars | as_text | select(. != "") | ., (tojson | .[1:-1])) as $value
   (.; split($value) | join("***"));
 def command_words: [scan("(?:\"[^\"]*\"|'[^']*'|\\S)+") | gsub("\"(?<a>[^\"]*)\"|'(?<b>[^']*)'"; .a // .b // "")];
+def before_arguments: trim | if . == "" or test("[;&|<>(!\\\\]$")
+  then error("with `args`, the command must end with a program or its arguments") end;

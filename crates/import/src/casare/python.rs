@@ -14,6 +14,9 @@ const DEPTH_MAX: usize = 40;
 /// Maximum length of a translation. A chain of comparisons repeats its operands, so nesting doubles the length.
 const TERM_BYTES_MAX: usize = 16 * 1024;
 
+/// A copy that is dropped again costs only time, so it counts this many times less in the budget.
+const COPY_DISCOUNT: usize = 64;
+
 type Parsed = Result<Expr, String>;
 
 /// The value of an expression.
@@ -32,7 +35,10 @@ pub(super) fn condition(text: &str, scope: &Scope<'_>) -> Parsed {
 /// table of PowerShell, so only a wrong call is an error.
 pub(super) fn embedded(text: &str, scope: &Scope<'_>) -> Option<(Expr, usize)> {
     let mut parser = Parser { rest: text, scope, depth: 0 };
-    match parser.expression().and_then(|value| parser.require("}").map(|()| value)) {
+    let parsed = parser.expression().and_then(|value| parser.require("}").map(|()| value));
+    // After a failure, the caller reads the same text again from the next `@{`.
+    scope.budget.charge(text.len() - parser.rest.len());
+    match parsed {
         Ok(value) => return Some((value, text.len() - parser.rest.len())),
         Err(reason) if text.trim_start().trim_start_matches(is_word).starts_with('(') => {
             scope.refuse(format!("cannot read `@{{{}`: {reason}", fleet_core::text::cut(text, 200)));
@@ -87,8 +93,17 @@ impl<'a> Parser<'a> {
         self.depth += 1;
         let value = parse(self);
         self.depth -= 1;
-        match value? {
-            Expr::Term(term) if term.len() > TERM_BYTES_MAX => Err("it is too long".to_owned()),
+        self.bounded(value?)
+    }
+
+    /// Each operator copies its operands, so every step of a chain is checked.
+    fn bounded(&self, value: Expr) -> Parsed {
+        match value {
+            Expr::Term(term)
+                if term.len() > TERM_BYTES_MAX || !self.scope.budget.charge(term.len() / COPY_DISCOUNT) =>
+            {
+                Err("it is too long".to_owned())
+            }
             value => Ok(value),
         }
     }
@@ -107,7 +122,8 @@ impl<'a> Parser<'a> {
     fn chain(&mut self, operators: &[&'static str], operand: fn(&mut Self) -> Parsed) -> Parsed {
         let mut value = operand(self)?;
         while let Some(operator) = self.take_any(operators) {
-            value = functions::operator(operator, &value, &operand(self)?)?;
+            let right = operand(self)?;
+            value = self.bounded(functions::operator(operator, &value, &right)?)?;
         }
         Ok(value)
     }
@@ -126,7 +142,8 @@ impl<'a> Parser<'a> {
         while let Some(operator) = self.take_any(&["==", "!=", "<=", ">=", "<", ">", "in", "not in", "is not", "is"]) {
             let right = self.sum()?;
             let test = functions::operator(operator, &left, &right)?;
-            all = Some(all.map_or(Ok(test.clone()), |before| functions::operator("and", &before, &test))?);
+            let both = all.map_or(Ok(test.clone()), |before| functions::operator("and", &before, &test))?;
+            all = Some(self.bounded(both)?);
             left = right;
         }
         Ok(all.unwrap_or(left))
@@ -164,6 +181,7 @@ impl<'a> Parser<'a> {
             } else {
                 return Ok(value);
             }
+            value = self.bounded(value)?;
         }
     }
 
@@ -224,8 +242,7 @@ impl<'a> Parser<'a> {
         while let Some(character) = characters.next() {
             if quote.starts_with(character) {
                 self.rest = characters.as_str();
-                // Each level of quotes doubles the backslashes, so this recursion is shallow.
-                return Ok(reference::resolve(&text, self.scope).text());
+                return Ok(reference::resolve_paths(&text, self.scope).text());
             }
             match (character == '\\').then(|| characters.next()).flatten() {
                 None => text.push(character),

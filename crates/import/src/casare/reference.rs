@@ -48,13 +48,25 @@ pub(super) fn concatenate(values: impl IntoIterator<Item = Expr>) -> Expr {
     constant.map_or_else(|| Expr::Term(format!("\"{program}\"")), Expr::from)
 }
 
+/// The value of a string in an expression. A `@{` in it is text, so the parser never calls itself through a string.
+pub(super) fn resolve_paths(text: &str, scope: &Scope<'_>) -> Expr {
+    join(&split_at(text, &['{', '$', '%'], scope))
+}
+
 pub(super) fn split<'a>(text: &'a str, scope: &Scope<'_>) -> Vec<Piece<'a>> {
+    split_at(text, &['{', '@', '$', '%'], scope)
+}
+
+/// Finds the references that begin with one of the marks.
+fn split_at<'a>(text: &'a str, marks: &[char], scope: &Scope<'_>) -> Vec<Piece<'a>> {
+    scope.budget.charge(text.len());
     let (mut pieces, mut done) = (Vec::new(), 0);
-    for (start, _) in text.match_indices(['{', '@', '$', '%']) {
+    for (start, _) in text.match_indices(marks).take_while(|_| !scope.budget.is_spent()) {
         if start >= done
             && let Some((value, length)) = at_start(&text[start..], scope)
         {
             pieces.extend((start > done).then(|| Piece::Text(&text[done..start])));
+            scope.budget.charge(value.bytes());
             pieces.push(Piece::Value(value));
             done = start + length;
         }

@@ -2,14 +2,16 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 use serde_json::Value;
 
+use super::budget::Budget;
 use super::expr::Expr;
 use super::graph::Graph;
 use super::settings::{Port, Settings};
 use super::types::Role;
-use super::{reference, task};
+use super::{functions, reference, task};
 use crate::jq;
 
 /// What the conversion of one node has found.
@@ -26,13 +28,14 @@ pub(super) struct Notes {
 pub(super) struct Scope<'a> {
     pub(super) graph: &'a Graph,
     pub(super) settings: &'a Settings,
+    pub(super) budget: &'a Budget,
     /// The variables that the file declares or sets.
-    variables: BTreeSet<String>,
+    variables: Rc<BTreeSet<String>>,
     notes: RefCell<Notes>,
 }
 
 impl<'a> Scope<'a> {
-    pub(super) fn new(graph: &'a Graph, settings: &'a Settings) -> Self {
+    pub(super) fn new(graph: &'a Graph, settings: &'a Settings, budget: &'a Budget) -> Self {
         let inputs = settings.inputs.iter().map(|input| &input.name);
         let mut variables: BTreeSet<String> = settings.variables.keys().chain(inputs).cloned().collect();
         for vertex in &graph.vertices {
@@ -44,7 +47,12 @@ impl<'a> Scope<'a> {
                 variables.extend(["", "_index", "_key"].map(|suffix| format!("{item}{suffix}")));
             }
         }
-        Self { graph, settings, variables, notes: RefCell::default() }
+        Self { graph, settings, budget, variables: variables.into(), notes: RefCell::default() }
+    }
+
+    /// The same scope with notes of its own.
+    pub(super) fn separate(&self) -> Self {
+        Self { variables: Rc::clone(&self.variables), notes: RefCell::default(), ..*self }
     }
 
     pub(super) fn take_notes(&self) -> Notes {
@@ -65,21 +73,24 @@ impl<'a> Scope<'a> {
 
     /// A value of the configuration, with the references in all of its texts resolved.
     pub(super) fn resolve(&self, value: &Value) -> Expr {
-        let (parts, program): (Vec<Expr>, String) = match value {
-            Value::String(text) => return reference::resolve(text, self),
+        let constants = |parts: &[Expr]| parts.iter().map(|part| part.constant().cloned()).collect::<Option<Vec<_>>>();
+        match value {
+            Value::String(text) => reference::resolve(text, self),
             Value::Array(items) => {
+                self.budget.charge(items.len());
                 let items: Vec<Expr> = items.iter().map(|item| self.resolve(item)).collect();
-                let program = format!("[{}]", items.iter().map(Expr::to_string).collect::<Vec<_>>().join(", "));
-                (items, program)
+                constants(&items).map_or_else(|| functions::list(&items), Expr::from)
             }
             Value::Object(members) => {
+                self.budget.charge(members.keys().map(|key| key.len() + 1).sum());
                 let values: Vec<Expr> = members.values().map(|member| self.resolve(member)).collect();
-                let program = task::object(members.keys().map(String::as_str).zip(&values));
-                (values, program)
+                match constants(&values) {
+                    Some(values) => Value::Object(members.keys().cloned().zip(values).collect()).into(),
+                    None => Expr::Term(task::object(members.keys().map(String::as_str).zip(&values))),
+                }
             }
-            _ => return value.clone().into(),
-        };
-        if parts.iter().all(|part| part.constant().is_some()) { value.clone().into() } else { Expr::Term(program) }
+            _ => value.clone().into(),
+        }
     }
 
     /// The value of an output port. Reroute nodes and disabled nodes pass their inputs on.
@@ -89,6 +100,9 @@ impl<'a> Scope<'a> {
         for _ in 0..self.graph.vertices.len() {
             let vertex = &self.graph.vertices[node];
             if !vertex.is_disabled && vertex.role != Role::Reroute {
+                if !self.budget.charge(vertex.id.len() + port.len()) {
+                    break;
+                }
                 self.notes.borrow_mut().ports.push((node, port.to_owned()));
                 return Expr::Term(format!("$context{}{}", task::ports_of(&vertex.id), jq::member(port)));
             }
@@ -141,6 +155,7 @@ impl<'a> Scope<'a> {
     pub(super) fn mask(&self) -> Option<String> {
         let values = self.settings.sensitive.iter().map(|name| format!("$context.vars{}", jq::member(name)));
         let values = values.collect::<Vec<_>>().join(", ");
+        self.budget.charge(values.len());
         (!values.is_empty()).then(|| format!("hide([{values}])"))
     }
 }

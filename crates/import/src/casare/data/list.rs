@@ -4,7 +4,6 @@ use super::{Action, NUMBERED, collection, number, optional_integer, select};
 use crate::casare::expr::Expr;
 use crate::casare::node::Node;
 use crate::casare::python;
-use crate::casare::scope::Scope;
 use crate::casare::step::{NodeType, Outcome, Step};
 
 pub(super) const TYPES: &[NodeType] = &[
@@ -186,7 +185,7 @@ fn map(node: &Node<'_>) -> Outcome {
 fn expression(node: &Node<'_>, default: &str) -> Result<String, String> {
     let text = node.raw("expression").and_then(|text| text.as_str()).filter(|text| !text.trim().is_empty());
     // A scope of its own keeps the names of the item from being reported as unknown variables.
-    let scope = Scope::new(node.scope.graph, node.scope.settings);
+    let scope = node.scope.separate();
     let value = python::value(text.unwrap_or(default), &scope)?;
     let notes = scope.take_notes();
     notes.errors.into_iter().for_each(|error| node.scope.refuse(error));

@@ -75,6 +75,7 @@ impl Writer<'_> {
         // The export replaces the ports of an earlier failure.
         read.extend(has_error_port.then(|| "success".to_owned()));
         let (name, task) = (self.name(node, ""), task::write(step, self.id(node), &read));
+        self.budget.charge(task.to_string().len());
         let mut catch = json!({});
         let retry_count = planned.retries.0.unwrap_or(policy.retry_count);
         let has_effect = task.get("run").or(task.get("try")).or(task.pointer("/do/0/fetch")).is_some()
@@ -103,7 +104,8 @@ impl Writer<'_> {
     pub(super) fn log_error(&self, node: usize) -> Value {
         let message =
             Expr::jq(format!("{} + ($error | error_message)", jq::string(&format!("{} failed: ", self.id(node)))));
-        let message = self.plan.mask.as_ref().map_or(message.clone(), |mask| message.pipe(mask));
+        let mask = self.plan.mask.as_ref().filter(|mask| self.budget.charge(mask.len()));
+        let message = mask.map_or(message.clone(), |mask| message.pipe(mask));
         json!({"call": "log", "with": {"message": message.field(), "level": "warning"}})
     }
 }

@@ -4,6 +4,7 @@
 
 use serde_json::{Map, Value, json};
 
+use super::quoting::Script;
 use crate::casare::expr::Expr;
 use crate::casare::node::Node;
 use crate::casare::reference::{self, Piece};
@@ -65,7 +66,9 @@ impl Shell {
         }
         let changed = node.scope.graph.vertices.iter().filter(|vertex| vertex.setting("action") == Some("set"));
         for name in changed.filter_map(|vertex| vertex.setting("var_name")).filter(|name| jq::is_identifier(name)) {
-            self.environment.insert(name.to_owned(), node.variable(&stored(name)).field());
+            let value = node.variable(&stored(name));
+            node.scope.budget.charge(name.len() + value.bytes());
+            self.environment.insert(name.to_owned(), value.field());
         }
         let mut shell = json!({"command": jq::constant(&self.command.into())});
         if !self.arguments.is_empty() {
@@ -81,10 +84,15 @@ impl Shell {
 
 /// The parameter, if all of it comes from a port or from one reference.
 pub(super) fn computed(node: &Node<'_>, names: &str) -> Option<Expr> {
-    node.connected(names).or_else(|| match reference::split(node.raw(names)?.as_str()?.trim(), node.scope).as_slice() {
+    node.connected(names).or_else(|| only_reference(node, names))
+}
+
+/// The configured value of the parameter, if it is one reference.
+pub(super) fn only_reference(node: &Node<'_>, names: &str) -> Option<Expr> {
+    match reference::split(node.raw(names)?.as_str()?.trim(), node.scope).as_slice() {
         [Piece::Value(value)] => Some(value.clone()),
         _ => None,
-    })
+    }
 }
 
 /// Splits a text at spaces outside of quotes. The value of a reference is never split.
@@ -126,7 +134,10 @@ fn command(node: &Node<'_>) -> Outcome {
     let mut shell = Shell { arguments, ..Shell::default() }.with_args(node);
     let run = match whole {
         None => r#"exec "$@""#.to_owned(),
-        Some(whole) => format!(r#"eval "exec {} \"\$@\"""#, shell.bind(whole.text().pipe("command_words | @sh"))),
+        Some(whole) => format!(
+            r#"eval "exec {} \"\$@\"""#,
+            shell.bind(whole.text().pipe("command_words | if . == [] then error(\"the command is empty\") end | @sh"))
+        ),
     };
     shell.command.push_str(&run);
     Ok(shell.step(node))
@@ -135,38 +146,29 @@ fn command(node: &Node<'_>) -> Outcome {
 /// Runs a parameter as a shell script, with a variable in the place of each reference.
 fn shell(node: &Node<'_>, name: &str, mut shell: Shell) -> Outcome {
     node.required(name)?;
-    let tail = if shell.arguments.is_empty() && shell.command.is_empty() { "" } else { " \"$@\"" };
-    let mut script = String::new();
-    if let Some(whole) = computed(node, name) {
-        script = format!("eval \"{}\"'{tail}'", shell.bind(whole));
-    } else {
-        let (mut quote, mut is_escaped) = (None, false);
-        for piece in reference::split(node.raw(name).and_then(Value::as_str).unwrap_or_default(), node.scope) {
-            match (piece, quote) {
-                (Piece::Value(value), None) => script.push_str(&format!("\"{}\"", shell.bind(value))),
-                (Piece::Value(value), Some('"')) => script.push_str(&format!("{}\"\"", shell.bind(value))),
-                (Piece::Value(value), Some(_)) => script.push_str(&format!("'\"{}\"'", shell.bind(value))),
-                (Piece::Text(text), _) => {
-                    script.push_str(text);
-                    text.chars().for_each(|character| (quote, is_escaped) = after(quote, is_escaped, character));
+    let has_arguments = !shell.arguments.is_empty() || !shell.command.is_empty();
+    let script = match computed(node, name) {
+        Some(whole) if has_arguments => {
+            format!(r#"eval "{}"' "$@"'"#, shell.bind(whole.text().pipe("before_arguments")))
+        }
+        Some(whole) => format!(r#"eval "{}""#, shell.bind(whole)),
+        None => {
+            let text = node.raw(name).and_then(Value::as_str).unwrap_or_default();
+            let mut script = Script::default();
+            for piece in reference::split(if has_arguments { text.trim_end() } else { text }, node.scope) {
+                match piece {
+                    Piece::Value(value) => script.push_variable(&shell.bind(value))?,
+                    Piece::Text(text) => script.push_text(text),
                 }
             }
+            if has_arguments {
+                script.push_arguments()?;
+            }
+            script.text
         }
-        script.push_str(tail);
-    }
+    };
     shell.command.push_str(&script);
     Ok(shell.step(node))
-}
-
-/// The open quote after a character of a script, and whether the next character is literal.
-fn after(quote: Option<char>, is_escaped: bool, character: char) -> (Option<char>, bool) {
-    match (quote, character) {
-        _ if is_escaped => (quote, false),
-        (None | Some('"'), '\\') => (quote, true),
-        (None, '"' | '\'') => (Some(character), false),
-        (Some(open), _) if open == character => (None, false),
-        _ => (quote, false),
-    }
 }
 
 fn python_file(node: &Node<'_>) -> Outcome {

@@ -5,7 +5,7 @@
 
 use serde_json::{Value, json};
 
-use super::command::computed;
+use super::command::only_reference;
 use super::tool::{Tool, opener};
 use crate::casare::expr::Expr;
 use crate::casare::functions;
@@ -122,7 +122,7 @@ impl<'a> Database<'a> {
 
     fn statement(&self, node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, String> {
         let (query, parameters) = (node.required("query sql")?.text(), node.list("parameters"));
-        if query.constant().is_some() || computed(node, "query sql").is_some() {
+        if !has_inner_references(node, "query sql") {
             return Ok(self.call(node, tool).set("sql", query).set("parameters", parameters));
         }
         if parameters != json!([]).into() {
@@ -130,8 +130,18 @@ impl<'a> Database<'a> {
         }
         let text = node.raw("query sql").and_then(Value::as_str).unwrap_or_default();
         let (sql, values) = self.bind(&reference::split(text, node.scope))?;
-        Ok(self.call(node, tool).set("sql", sql).set("parameters", functions::list(&values)))
+        let (mut sql, mut values) = (Expr::from(sql), functions::list(&values));
+        if let Some(port) = node.connected("query sql") {
+            sql = port.pipe(format!("or_else({sql})")).text();
+            values = port.pipe(format!("if . == null then {values} else [] end"));
+        }
+        Ok(self.call(node, tool).set("sql", sql).set("parameters", values))
     }
+}
+
+/// Whether the configuration mixes text and references. It is also the fallback of a connected port.
+fn has_inner_references(node: &Node<'_>, names: &str) -> bool {
+    node.configured(names).is_some_and(|value| value.constant().is_none()) && only_reference(node, names).is_none()
 }
 
 fn append(parts: &mut [Vec<Expr>], value: Expr) {
@@ -165,7 +175,7 @@ fn execute(node: &Node<'_>) -> Outcome {
 
 fn batch(node: &Node<'_>) -> Outcome {
     let statements = node.list("statements");
-    if statements.constant().is_none() && computed(node, "statements").is_none() {
+    if has_inner_references(node, "statements") {
         return Err("`statements` must not have references; use an ExecuteNonQueryNode for each".to_owned());
     }
     if !node.is_set("stop_on_error", true)? {
