@@ -60,7 +60,7 @@ impl Tools {
         };
         let context = EffectContext { deadline: Some(deadline), ..context };
         let call = || Call { context: context.clone(), request: request.clone(), mask: mask.clone() };
-        let mut why = "the job has moved to another robot, or has left this one in the meantime".to_owned();
+        let mut why = "the job was paused, retried or moved to another robot after the last call".to_owned();
         if let Some(open) = session.as_mut().filter(|open| request.session.as_ref().is_none_or(|id| *id == open.id)) {
             match open.call(call()).await {
                 Ok(report) => return report,

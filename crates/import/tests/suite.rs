@@ -16,6 +16,8 @@ mod expressions;
 mod files;
 #[path = "suite/flow.rs"]
 mod flow;
+#[path = "suite/habits.rs"]
+mod habits;
 #[path = "suite/nodes.rs"]
 mod nodes;
 #[path = "suite/safety.rs"]

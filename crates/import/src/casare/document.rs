@@ -15,7 +15,12 @@ pub(super) const NAMESPACE: &str = "casare";
 pub(super) fn workflow_name(text: &str) -> String {
     let words = text.split(|character: char| !character.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let name = words.collect::<Vec<_>>().join("-").to_ascii_lowercase();
-    if name.is_empty() {
+    // Without the other letters, different names would become the same.
+    if text.contains(|character: char| character.is_alphanumeric() && !character.is_ascii()) {
+        let digest = fleet_core::Digest::of(text.to_lowercase().as_bytes()).to_string();
+        let start = Some(fleet_core::text::cut(&name, 54).trim_end_matches('-')).filter(|start| !start.is_empty());
+        format!("{}-{}", start.unwrap_or("workflow"), &digest[..8])
+    } else if name.is_empty() {
         "workflow".to_owned()
     } else {
         fleet_core::text::cut(&name, 63).trim_end_matches('-').to_owned()

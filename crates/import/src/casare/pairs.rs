@@ -72,6 +72,8 @@ fn upstream(graph: &Graph, sources: &[Vec<(usize, String)>], index: usize, role:
         current = match vertex.opener {
             Some(opener) if has_ended => opener,
             Some(opener) if graph.vertices[opener].role == role => return Some(opener),
+            // A catch or finally node has no connection to its try.
+            Some(opener) if sources[*source].is_empty() => opener,
             _ => *source,
         };
     }

@@ -174,6 +174,10 @@ fn switch<'a>(state: &Place<'a>, ritual: &mut Ritual<'_>) -> Step<'a> {
     if cases.is_empty() {
         return race(state, &handlers, otherwise, ritual);
     }
+    if ["defaultCondition", "default", "transition", "end"].iter().all(|key| state.get(key).is_none()) {
+        ritual
+            .warn(state, "if no condition matches, the next state of the file runs; add `defaultCondition`".to_owned());
+    }
     if let Some(name) = state.get("compensatedBy") {
         ritual.error(&name, "a switch on data changes nothing, so it needs no compensation");
     }

@@ -314,10 +314,14 @@ fn invalid_states_are_refused_with_the_cause() {
 fn problems_have_the_positions_of_the_ritual() {
     let file = "id: a\nstates:\n  - name: A\n    type: switch\n    dataConditions:\n      - condition: ${ .a == }\n        \
         transition: B\n";
-    let problems = fleet_import::convert(file.as_bytes()).expect("a ritual").expect_err("two problems");
+    let problems = fleet_import::convert(file.as_bytes()).expect("a ritual").expect_err("a warning and two errors");
     let places: Vec<_> = problems.iter().map(|problem| (problem.line, problem.column, &*problem.pointer)).collect();
     assert_eq!(
         places,
-        [(6, 20, "/states/0/dataConditions/0/condition"), (7, 21, "/states/0/dataConditions/0/transition")]
+        [
+            (3, 5, "/states/0"),
+            (6, 20, "/states/0/dataConditions/0/condition"),
+            (7, 21, "/states/0/dataConditions/0/transition")
+        ]
     );
 }

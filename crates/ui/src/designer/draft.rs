@@ -134,7 +134,7 @@ mod tests {
     #[test]
     fn pasted_file_of_another_system_is_converted() {
         let source =
-            "id: r\nversion: 1.0.0\nstates: [{name: a, type: task, action: {functionRef: {refName: echo}}, end: true}]"
+            "id: r\nversion: 1.0.0\nstates: [{name: a, type: task, action: {functionRef: {refName: echo, arguments: {message: hi}}}, end: true}]"
                 .to_owned();
         let draft = Draft::new(Request { source, ..Request::default() });
         assert!(draft.workflow.is_some() && draft.tasks.is_some_and(|tasks| !tasks.is_empty()));

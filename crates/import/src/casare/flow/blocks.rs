@@ -115,7 +115,10 @@ impl Writer<'_> {
         let mut leaves = self.inline(&mut body, self.regions.at_port(node, BODY));
         if let Some(region) = self.regions.at_port(node, CATCH) {
             let mut handler = Block::default();
-            handler.task(self.name(node, "_error"), task::update(format!("{ports} += ({ERROR_PORTS})")));
+            // In a loop, the failed node would still have the ports of its previous run.
+            let own = jq::string(self.id(node));
+            let update = format!("{ports} += ({ERROR_PORTS}) | del(.nodes[{ports}.error_node | select(. != {own})])");
+            handler.task(self.name(node, "_error"), task::update(update));
             leaves.extend(self.region(&mut handler, region, Label::Exit));
             catch["do"] = handler.finish().into();
         }

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::tool::Tool;
 use crate::casare::expr::Expr;
 use crate::casare::node::Node;
+use crate::casare::reference::Piece;
 use crate::casare::step::{NodeType, Outcome, Step};
 use crate::casare::{reference, task};
 
@@ -31,7 +32,7 @@ const RESPONSE_PORTS: [(&str, &str); 6] = [
 
 /// The arguments of `call: http` without a body.
 fn arguments(node: &Node<'_>, method: &Expr, url: &str) -> Result<Value, String> {
-    let url = node.required(url)?.text();
+    let url = with_escaped_values(node, url, false).map_or_else(|| node.required(url), Ok)?.text();
     // Braces in a constant would be a URI template.
     let endpoint = match url.constant().and_then(Value::as_str) {
         Some(text) if !text.starts_with("http://") && !text.starts_with("https://") => {
@@ -57,6 +58,27 @@ fn arguments(node: &Node<'_>, method: &Expr, url: &str) -> Result<Value, String>
     Ok(with)
 }
 
+/// A configured URL or form in which each reference after `name=` is escaped, so that it stays one value. `None` if it has no
+/// such reference.
+fn with_escaped_values(node: &Node<'_>, names: &str, mut is_query: bool) -> Option<Expr> {
+    let text = node.raw(names)?.as_str().filter(|_| node.connected(names).is_none())?;
+    let mut pieces = reference::split(text, node.scope);
+    let (mut is_value, mut has_values) = (false, false);
+    for piece in &mut pieces {
+        match piece {
+            Piece::Text(text) => {
+                for character in text.chars() {
+                    is_value = is_query && character != '&' && (is_value || character == '=');
+                    is_query |= character == '?';
+                }
+            }
+            Piece::Value(value) if is_value => (*value, has_values) = (value.clone().text().pipe("@uri"), true),
+            Piece::Value(_) => {}
+        }
+    }
+    has_values.then(|| reference::join(&pieces))
+}
+
 /// The call inside a `try` that turns an error status into a response.
 fn send(node: &Node<'_>, with: Value) -> Outcome {
     let response = "{statusCode: $error.status, headers: $error.response.headers, \
@@ -80,7 +102,11 @@ fn request(node: &Node<'_>) -> Outcome {
         return Err(format!("`{other}` is not an HTTP method"));
     }
     let mut with = arguments(node, &method, "url")?;
-    if let Some(body) = node.json("body json data").filter(|_| !matches!(known.as_deref(), Some("get" | "head"))) {
+    let is_form = node.choice("content_type", "").is_ok_and(|kind| kind.contains("x-www-form-urlencoded"));
+    let form = is_form.then(|| with_escaped_values(node, "body json data", true)).flatten();
+    if let Some(body) =
+        form.or_else(|| node.json("body json data")).filter(|_| !matches!(known.as_deref(), Some("get" | "head")))
+    {
         with["body"] = body.field();
         let (content_type, headers) = (node.text("content_type", "application/json"), node.dict("headers"));
         let missing = format!(

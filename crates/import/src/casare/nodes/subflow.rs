@@ -14,6 +14,11 @@ pub(super) const TYPES: &[NodeType] = &[
     ("SubflowOutputNode", output),
 ];
 
+const TARGET: &str = "subflow_id subworkflow_id workflow_id workflow_name subflow_path workflow_path";
+/// The other parameters of a call. All remaining ones are inputs of the subflow.
+const OPTIONS: &str =
+    "subflow_name execution_mode wait_for_result timeout_seconds timeout retry_count retry_delay retry_interval";
+
 fn port_name(node: &Node<'_>, default: &str) -> String {
     node.name("port_name").unwrap_or_else(|| default.to_owned())
 }
@@ -23,7 +28,7 @@ fn output(node: &Node<'_>) -> Outcome {
 }
 
 fn call(node: &Node<'_>) -> Outcome {
-    let path = node.choice("subflow_id subworkflow_id workflow_id workflow_name subflow_path workflow_path", "")?;
+    let path = node.choice(TARGET, "")?;
     let file = path.rsplit(['/', '\\']).next().filter(|file| !file.is_empty()).ok_or("`subflow_id` is missing")?;
     let name = workflow_name(file.trim_end_matches(".json"));
     node.warn(format!("it runs the workflow `{NAMESPACE}/{name}`; add that file with `fleetctl workflow deploy`"));
@@ -31,7 +36,14 @@ fn call(node: &Node<'_>) -> Outcome {
     let ports = node.vertex.inputs.iter().filter(|input| !mappings.split(' ').any(|name| name == input.port));
     let ports: Vec<(&str, Expr)> =
         ports.map(|input| (input.port.as_str(), node.scope.port(input.source, &input.source_port))).collect();
-    let input = format!("{} + {}", node.dict(mappings), task::object(ports.iter().map(|(name, value)| (*name, value))));
+    let is_input = |key: &&String| {
+        let mut own = [TARGET, mappings, OPTIONS].into_iter().flat_map(|names| names.split(' '));
+        !key.starts_with('_') && !own.any(|name| name == *key) && !ports.iter().any(|(port, _)| port == key)
+    };
+    let configured: Vec<(&str, Expr)> =
+        node.config().keys().filter(is_input).filter_map(|key| Some((key.as_str(), node.get(key)?))).collect();
+    let values = task::object(configured.iter().chain(&ports).map(|(name, value)| (*name, value)));
+    let input = format!("{} + {values}", node.dict(mappings));
     let awaits = node.choice("execution_mode", "sync")? != "async" || node.is_set("wait_for_result", true)?;
     let workflow = json!({"namespace": NAMESPACE, "name": name, "version": "latest"});
     let mut task = json!({"input": {"from": Expr::jq(input).field()}, "run": {"workflow": workflow}});
