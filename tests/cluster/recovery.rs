@@ -29,7 +29,7 @@ async fn recovered_site_holds_its_jobs_until_lost_voters_return() {
     // A follower remains, so that it also has to forget the dead leader.
     let remaining = (cluster.leader(&[0, 1, 2]).await + 1) % 3;
     let lost: Vec<usize> = (0..3).filter(|index| *index != remaining).collect();
-    let last = cluster.client_of(&[remaining]);
+    let last = cluster.patient_client_of(remaining);
     let recover = |accept_loss| {
         let last = last.clone();
         let request = v1::RecoverSiteRequest { site: "default".to_owned(), accept_loss, release_hold: false };

@@ -100,7 +100,7 @@ async fn removed_node_stays_out_and_gossip_keys_change() {
     copy_directory(&old_copy, &cluster.nodes[offline].data_dir);
     cluster.start_node(offline);
     cluster.wait_until_serving(offline).await;
-    recover_from(&cluster.client_of(&[offline]), &name).await;
+    recover_from(&cluster.patient_client_of(offline), &name).await;
     let client = cluster.client_of(&[offline]);
     let lost: Vec<usize> = rest.into_iter().filter(|index| *index != offline).collect();
     for index in &lost {

@@ -275,7 +275,7 @@ async fn site_of_two_nodes_needs_its_voter_or_a_recovery() {
 
     cluster.nodes[voter].kill();
     cluster.wipe(voter);
-    let last = cluster.client_of(&[other]);
+    let last = cluster.patient_client_of(other);
     let recovered = wait::until("the recovery to be accepted", JOB_BOUND, || {
         let last = last.clone();
         let request = v1::RecoverSiteRequest { site: "plant".to_owned(), accept_loss: true, release_hold: false };

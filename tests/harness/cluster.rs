@@ -248,6 +248,11 @@ impl Cluster {
         self.client_with(indices, Duration::from_secs(20), Duration::from_secs(3))
     }
 
+    /// A client of one node for a recovery, which waits for the lost voters and then for the audit log.
+    pub(crate) fn patient_client_of(&self, index: usize) -> FleetClient {
+        self.client_with(&[index], Duration::from_secs(20), Duration::from_secs(10))
+    }
+
     /// Like [`Self::client_of`], with time limits for a whole call and for each attempt.
     pub(crate) fn client_with(&self, indices: &[usize], deadline: Duration, try_timeout: Duration) -> FleetClient {
         FleetClient::new(ClientOptions {

@@ -73,6 +73,9 @@ use standing::{HttpRoutes, Standing};
 
 /// Time limit for running calls when the node stops.
 const LISTENER_GRACE: Duration = Duration::from_secs(2);
+/// The same for a requested restart. The response to `site recover` has no leader, so it first waits two seconds for
+/// the audit log.
+const REQUESTED_RESTART_GRACE: Duration = Duration::from_secs(4);
 /// Time limit for detached processes to exit when the node stops.
 const DETACHED_GRACE: Duration = Duration::from_secs(2);
 
@@ -173,7 +176,8 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
     let end = wait_for_end(&parts, &mut stop, &mut restarts).await;
     tracing::info!(node = %parts.identity.name, ?end, "stopping");
     state.send_replace(NodeState::Stopping);
-    stop_all(&parts, &effects.port, running, &tasks, settings.grace).await;
+    let listener_grace = if *restarts.borrow() { REQUESTED_RESTART_GRACE } else { LISTENER_GRACE };
+    stop_all(&parts, &effects.port, running, &tasks, settings.grace, listener_grace).await;
     Ok(end)
 }
 
@@ -318,11 +322,12 @@ async fn stop_all(
     running: RunningListener,
     tasks: &[JoinHandle<()>],
     grace: Duration,
+    listener_grace: Duration,
 ) {
     // Without a store no running job can write its journal, so it ends with its lease.
     let grace = if parts.site.store().is_poisoned() { Duration::ZERO } else { grace };
     stop_work(parts, effects, grace).await;
-    running.shutdown(LISTENER_GRACE).await;
+    running.shutdown(listener_grace).await;
     parts.membership.leave().await;
     tasks.iter().for_each(JoinHandle::abort);
     parts.site.group().shutdown().await;
