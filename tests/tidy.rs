@@ -31,6 +31,13 @@ const EDGES: &[(&str, &[&str])] = &[
     ("gateway", &["core", "api", "store", "membership", "replication", "node", "trust"]),
     ("sites", &["core", "api", "store", "replication", "node", "trust", "gateway"]),
     ("services", SERVICES_USE),
+    ("alerts", OPERATIONS_USE),
+    ("backup", OPERATIONS_USE),
+    ("diagnostics", OPERATIONS_USE),
+    ("logs", OPERATIONS_USE),
+    ("maintenance", OPERATIONS_USE),
+    ("monitor", OPERATIONS_USE),
+    ("secrets", OPERATIONS_USE),
     ("fleetd", FLEETD_USES),
     ("fleetctl", &["core", "api", "workflow", "effects", "schedule", "rest", "graph", "import"]),
     ("sim", &["core"]),
@@ -54,6 +61,10 @@ const SERVICES_USE: &[&str] = &[
     "sites",
 ];
 
+/// The areas of operations know the site, but neither each other nor the services for jobs.
+const OPERATIONS_USE: &[&str] =
+    &["core", "api", "workflow", "schedule", "effects", "store", "replication", "node", "trust", "http", "gateway"];
+
 /// The daemon wires all others together.
 const FLEETD_USES: &[&str] = &[
     "core",
@@ -73,6 +84,33 @@ const FLEETD_USES: &[&str] = &[
     "sites",
     "services",
     "ui",
+    "alerts",
+    "backup",
+    "diagnostics",
+    "logs",
+    "maintenance",
+    "monitor",
+    "secrets",
+];
+
+const GRPC_USERS: &[&str] = &[
+    "api",
+    "effects",
+    "trust",
+    "listener",
+    "gateway",
+    "sites",
+    "rest",
+    "services",
+    "fleetd",
+    "fleetctl",
+    "alerts",
+    "backup",
+    "diagnostics",
+    "logs",
+    "maintenance",
+    "monitor",
+    "secrets",
 ];
 
 /// For each technology: the only crates that may depend on it outside of tests.
@@ -87,19 +125,19 @@ const TECHNOLOGIES: &[(&str, &[&str])] = &[
     ("foca", &["membership"]),
     ("openraft", &["replication"]),
     ("miniz_oxide", &["node"]),
-    ("flate2", &["fleetctl", "toolkit"]),
-    ("reqwest", &["effects"]),
+    ("flate2", &["fleetctl", "toolkit", "logs", "backup"]),
+    ("reqwest", &["effects", "logs", "alerts", "secrets", "backup", "fleetd"]),
     ("rumqttc", &["effects"]),
     ("tokio-tungstenite", &["effects", "rest", "tools"]),
     ("prost", &["api", "services"]),
     ("prost-reflect", &["effects"]),
-    ("tonic", &["api", "effects", "trust", "listener", "gateway", "sites", "rest", "services", "fleetd", "fleetctl"]),
+    ("tonic", GRPC_USERS),
     ("ractor", &["node"]),
     ("ractor_cluster", &["node"]),
     ("axum", &["http", "listener", "rest", "ui", "services", "fleetd", "tools"]),
     ("maud", &["ui"]),
     ("metrics-exporter-prometheus", &["http", "fleetd"]),
-    ("tracing-subscriber", &["fleetd", "fleetctl"]),
+    ("tracing-subscriber", &["logs", "fleetd", "fleetctl"]),
     ("rcgen", &["trust"]),
     ("clap", &["fleetd", "fleetctl", "tools"]),
     ("comfy-table", &["fleetd", "fleetctl"]),

@@ -11,7 +11,7 @@ const STRING: i32 = 9;
 /// `LABEL_REPEATED` of a field's descriptor.
 const REPEATED: i32 = 3;
 /// Messages with a secret. `src/pb.rs` implements their `Debug`.
-const WITH_SECRET: [&str; 6] = [
+const WITH_SECRET: &[&str] = &[
     ".fleet.v1.ProviderCode",
     ".fleet.v1.TriggerSettings",
     ".fleet.v1.CreateKeyResponse",
@@ -21,7 +21,7 @@ const WITH_SECRET: [&str; 6] = [
 ];
 /// Requests whose first text is a secret, which no log may have.
 const SECRET_FIRST: [&str; 1] = [".fleet.v1.JoinRequest"];
-const FILES: [&str; 14] = [
+const FILES: [&str; 21] = [
     "fleet/v1/fleet.proto",
     "fleet/v1/approval.proto",
     "fleet/v1/file.proto",
@@ -33,6 +33,13 @@ const FILES: [&str; 14] = [
     "fleet/v1/trigger.proto",
     "fleet/v1/catalog.proto",
     "fleet/v1/outbox.proto",
+    "fleet/v1/alerts.proto",
+    "fleet/v1/backup.proto",
+    "fleet/v1/diagnostics.proto",
+    "fleet/v1/logs.proto",
+    "fleet/v1/maintenance.proto",
+    "fleet/v1/monitor.proto",
+    "fleet/v1/secrets.proto",
     "fleet/peer/v1/peer.proto",
     "fleet/peer/v1/catalog.proto",
     "fleet/peer/v1/site.proto",
@@ -67,7 +74,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         }
     }
     fs::write(Path::new(&env::var("OUT_DIR")?).join("methods.rs"), method_enum(&methods))?;
-    tonic_prost_build::configure().skip_debug(WITH_SECRET).compile_fds(descriptors)?;
+    tonic_prost_build::configure().skip_debug(WITH_SECRET.iter().copied()).compile_fds(descriptors)?;
     Ok(())
 }
 

@@ -28,7 +28,7 @@ use tonic::transport::Channel;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::api_key::ApiKey;
-use crate::client::retry::{Failure, Next, Reach, Repeat, Retries};
+use crate::client::retry::{Failure, Next, Reach, Retries};
 use crate::connect::{Connector, Established, needs_credential};
 use crate::credential::Credential;
 use crate::pb::v1;
@@ -36,6 +36,7 @@ use crate::pb::v1::fleet_client::FleetClient as Stub;
 use crate::status::{error_of, is_from_fleet};
 use crate::tls::{ALPN_CLIENT, ClientTls, Trust};
 
+pub use retry::Repeat;
 pub use watch::JobWatch;
 
 /// Default timeout of a call, including all retries.
@@ -322,6 +323,18 @@ impl FleetClient {
             }
         }))
         .await
+    }
+
+    /// Calls `method` of any service, such as `OutboxClient::list`.
+    pub async fn ask<Client: crate::stub::Stub<Channel>, Req: Clone, Res>(
+        &self,
+        repeat: Repeat,
+        method: impl AsyncFn(&mut Client, Request<Req>) -> Result<Response<Res>, Status>,
+        request: Req,
+    ) -> Result<Res, Error> {
+        let method = &method;
+        let send = |channel, request| async move { method(&mut Client::over(channel), request).await };
+        self.call_with(repeat, request, send).await
     }
 
     async fn call<Req, Res, Send, Reply>(&self, repeat: Repeat, request: Req, send: Send) -> Result<Res, Error>

@@ -26,6 +26,7 @@ pub mod revocation;
 pub mod roles;
 pub mod scope;
 pub mod status;
+pub mod stub;
 pub mod tls;
 pub mod ui;
 pub mod validity;

@@ -156,6 +156,22 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::OutboxList, read("outbox.list").by_nodes()),
     (Method::OutboxAbandon, change("outbox.abandon").by_nodes().mutating()),
     (Method::OutboxRecall, change("outbox.recall").by_nodes().mutating()),
+
+    // Alerts
+
+    // Backup
+
+    // Diagnostics
+
+    // Logs
+
+    // Maintenance
+
+    // Monitor
+
+    // Secrets
+
+    // Between nodes
     (Method::PeerGroup, node("peer.group")),
     (Method::PeerHeartbeats, node("peer.heartbeats")),
     (Method::PeerWork, node("peer.work")),

@@ -6,7 +6,7 @@ pub const HOME: &str = "/";
 pub const SIGN_OUT: &str = "/ui/do/logout";
 
 /// The first segments of all other pages.
-pub const SECTIONS: [&str; 16] = [
+pub const SECTIONS: &[&str] = &[
     "approvals",
     "audit",
     "dead-letters",

@@ -218,6 +218,10 @@ pub const TIME_LIMITS_PER_ENTRY_MAX: usize = 1_000;
 pub const FORM_DATA_BYTES_MAX: usize = 256 * KIB;
 /// Most API keys of a site, also of its users, and of its roles.
 pub const ACCESS_ROWS_MAX: usize = 10_000;
+/// Most documents of one kind in a site, such as secrets or incidents.
+pub const DOCUMENTS_MAX: u32 = 10_000;
+/// Most bytes of a document. It must fit into one log entry.
+pub const DOCUMENT_BYTES_MAX: usize = 96 * KIB;
 /// Policies of a site.
 pub const POLICIES_MAX: usize = 256;
 /// Namespaces that one policy counts in a period. Jobs of further ones wait for the next period.

@@ -33,7 +33,7 @@ pub use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease, Lea
 pub use effects::{BaseEnvironment, Effects, Options};
 pub use error::Error;
 pub use http::certificates::{ClientFiles, TlsFiles};
-pub use http::json_client::JsonClient;
+pub use http::json_client::{JsonClient, node_client};
 pub use http::proxy::{Proxies, Proxy};
 pub use http::public_client::PublicClient;
 pub use process::{OutputReceiver, ProcessRun, engine_variables};

@@ -75,8 +75,8 @@ fn run_node(settings: Settings, join: JoinWords) -> Result<ExitCode, Error> {
         if settings.stop_on_stdin_close {
             daemon::watch_stdin(sender);
         }
-        let settings = daemon::with_tools(settings).await;
-        daemon::keep(settings, beginning, peers.handle().clone(), metrics, stop).await
+        let process = daemon::Process::new(daemon::with_tools(settings).await, metrics);
+        daemon::keep(process, beginning, peers.handle().clone(), stop).await
     });
     // Dropping a runtime would wait for unfinished name lookups.
     peers.shutdown_background();

@@ -21,9 +21,11 @@ mod links;
 #[cfg(test)]
 mod notes_tests;
 mod observer;
+mod operations;
 mod outbox_gauges;
 mod own_address;
 mod parts;
+mod process;
 mod recovery;
 mod rejoin;
 mod removed_sites;
@@ -43,6 +45,7 @@ mod welcome;
 
 pub use enroll::{Beginning, Token};
 pub use keep::keep;
+pub use process::Process;
 pub use signals::{watch_signals, watch_stdin};
 pub use tools::with_tools;
 
@@ -61,7 +64,7 @@ use fleet_store::Store;
 use fleet_trust::identity::DataDir;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, JoinSet};
 
 use crate::config::Settings;
 use enroll::Enrolled;
@@ -85,17 +88,18 @@ const DETACHED_GRACE: Duration = Duration::from_secs(2);
 /// # Errors
 /// Any failure of the start.
 async fn run(
-    settings: Settings,
+    process: Process,
     beginning: Beginning,
     peer: Handle,
     standing: Standing,
     stop: watch::Receiver<bool>,
     is_restart: bool,
 ) -> Result<End, Error> {
+    let settings = process.settings.borrow().clone();
     let directory = DataDir::open(&settings.data_dir)?;
     parts::check_start(&settings)?;
     let store = parts::open_store(&directory, settings.cache_bytes).await?;
-    let around = Around { settings, directory, peer, standing, store: store.clone(), is_restart };
+    let around = Around { settings, process, directory, peer, standing, store: store.clone(), is_restart };
     let ended = Box::pin(run_on(&around, &beginning, stop)).await;
     around.standing.down("the node stopped");
     store.close();
@@ -104,7 +108,9 @@ async fn run(
 
 /// Inputs of one run of the node.
 struct Around {
+    /// The settings at the start of the run.
     settings: Settings,
+    process: Process,
     directory: DataDir,
     peer: Handle,
     standing: Standing,
@@ -164,7 +170,7 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
         standing: standing.clone(),
         restart,
     };
-    let (running, api) = serve(settings, &parts, listener, enrolled.foundation.as_ref(), around).await?;
+    let (running, api, _operations) = serve(&parts, listener, enrolled.foundation.as_ref(), around).await?;
     let (state, states) = watch::channel(NodeState::Starting);
     let (load, loads) = watch::channel(Load::default());
     parts.standing.up(NodeFacts::new(&parts, settings.reserve_bytes, states.clone(), loads), parts.events(), api);
@@ -195,20 +201,21 @@ async fn enroll_unless_stopped(
     }
 }
 
-/// Starts to serve other nodes, and founds the site if that is this node's task. Returns the HTTP API for the plain port.
+/// Starts to serve other nodes, and founds the site if that is this node's task. Returns the HTTP API for the plain port, and
+/// the tasks of the operations.
 async fn serve(
-    settings: &Settings,
     parts: &Parts,
     listener: Listener,
     foundation: Option<&Foundation>,
     around: &Around,
-) -> Result<(RunningListener, HttpRoutes), Error> {
+) -> Result<(RunningListener, HttpRoutes, JoinSet<()>), Error> {
     let runtimes = Runtimes { client: Handle::current(), peer: around.peer.clone() };
     let serving = async {
-        let (services, api) = parts.services(settings)?;
+        let operations = operations::start(around, parts)?;
+        let (services, api) = parts.services(&around.settings, operations.services.routes())?;
         let running = listener.start(services, &runtimes)?;
         founding::found_site(parts, foundation, &around.settings).await?;
-        Ok((running, api))
+        Ok((running, api, operations.tasks))
     };
     // Actors outlive their handle.
     serving.await.inspect_err(|_: &Error| parts.node.abandon())

@@ -4,11 +4,8 @@
 use std::time::Duration;
 
 use fleet_api::methods::Method;
-use fleet_api::pb::v1::admission_client::AdmissionClient;
-use fleet_api::pb::v1::fleet_client::FleetClient;
-use fleet_api::pb::v1::outbox_client::OutboxClient;
 use fleet_api::status::status_of;
-use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
+use fleet_api::stub::Stub;
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_replication::Status;
 use fleet_trust::caller::PeerIdentity;
@@ -27,32 +24,6 @@ const FORWARD_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The header with the caller's deadline.
 pub const TIMEOUT_HEADER: &str = "grpc-timeout";
-
-/// A client of one service, on a channel to another node.
-pub trait ServiceClient {
-    /// The client that uses `channel`.
-    fn over(channel: Channel) -> Self;
-}
-
-impl ServiceClient for FleetClient<Channel> {
-    fn over(channel: Channel) -> Self {
-        Self::new(channel)
-            .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX)
-    }
-}
-
-impl ServiceClient for OutboxClient<Channel> {
-    fn over(channel: Channel) -> Self {
-        Self::new(channel)
-    }
-}
-
-impl ServiceClient for AdmissionClient<Channel> {
-    fn over(channel: Channel) -> Self {
-        Self::new(channel)
-    }
-}
 
 /// The node that answers a request.
 pub enum Place {
@@ -161,7 +132,7 @@ pub async fn answer<Req, Res, Client, Local>(
     remote: impl AsyncFnOnce(&mut Client, Request<Req>) -> Result<Response<Res>, tonic::Status>,
 ) -> Result<Response<Res>, tonic::Status>
 where
-    Client: ServiceClient,
+    Client: Stub<Channel>,
     Local: Future<Output = Result<Res, Error>>,
 {
     match place(site, &request).map_err(|error| status_of(&error))? {
@@ -225,7 +196,7 @@ fn unknown_outcome(site: &Site) -> Error {
 ///
 /// # Errors
 /// `Unavailable` if the node's address is not known.
-pub fn client_of<Client: ServiceClient>(site: &Site, node: NodeId) -> Result<Client, Error> {
+pub fn client_of<Client: Stub<Channel>>(site: &Site, node: NodeId) -> Result<Client, Error> {
     Ok(Client::over(site.peers().channel(node, Purpose::Forward)?))
 }
 

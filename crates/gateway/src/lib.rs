@@ -6,11 +6,13 @@
 mod actors;
 mod catalog;
 pub mod custody;
+pub mod documents;
 pub mod forward;
 pub mod keeper;
 mod link;
 mod memory;
 mod network;
+pub mod nodes;
 mod peers;
 pub mod revoked;
 mod site;

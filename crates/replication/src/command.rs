@@ -7,6 +7,7 @@
 mod access;
 mod action;
 mod batch;
+mod document;
 mod lease;
 mod managing;
 mod moving;
@@ -16,10 +17,12 @@ mod refusal;
 
 pub use access::AccessCommand;
 pub use action::{
-    ACCESS_VERSION, Action, BASELINE_VERSION, CONTINUE_VERSION, Next, NodeAdmission, Records, Redeeming, ReleaseCause,
-    SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, TOOLS_VERSION, TokenGrant, TrustEntry,
+    ACCESS_VERSION, Action, BASELINE_VERSION, CONTINUE_VERSION, Next, NodeAdmission, OPERATIONS_VERSION, Records,
+    Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, TOOLS_VERSION, TokenGrant,
+    TrustEntry,
 };
 pub use batch::{Batch, BatchError};
+pub use document::{DocumentChange, DocumentCommand};
 pub use lease::{LeaseChange, LeaseCommand};
 pub use managing::{ApprovalCommand, QueueCommand, ScheduleCommand, TriggerCommand};
 pub use moving::{Arriving, Moving, Report};
@@ -32,7 +35,7 @@ use fleet_store::record::CommandId;
 use serde::{Deserialize, Serialize};
 
 /// The newest version of commands that this program knows.
-pub const COMMAND_VERSION: u32 = TOOLS_VERSION;
+pub const COMMAND_VERSION: u32 = OPERATIONS_VERSION;
 
 /// The interpreter version to which a site with this gate of command versions pins jobs at their first start. All its
 /// nodes have it. Releases before version 6 derive the version from the definition, so 1 changes nothing.

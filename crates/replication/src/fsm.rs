@@ -18,6 +18,7 @@ mod children;
 mod continuation;
 mod control;
 mod definitions;
+mod documents;
 mod event;
 mod events;
 mod expulsion;
@@ -157,6 +158,7 @@ fn apply_one(scope: &mut Scope<'_, '_>, action: &Action) -> Result<Outcome, Halt
         Action::Approval(command) => approvals::apply(scope, command),
         Action::Access(command) => access::apply(scope, command),
         Action::Lease(command) => leases::apply(scope, command),
+        Action::Documents(command) => documents::apply(scope, command),
     }
 }
 

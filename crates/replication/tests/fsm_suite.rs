@@ -8,6 +8,7 @@ mod approvals_model;
 mod children;
 mod continuation;
 mod cost;
+mod documents;
 mod encoding;
 mod encoding_access;
 mod encoding_approvals;

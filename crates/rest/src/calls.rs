@@ -7,12 +7,9 @@ use std::time::Duration;
 use axum::http::{Request as HttpRequest, Response as HttpResponse};
 use fleet_api::client::SITE_HEADER;
 use fleet_api::methods::Method;
-use fleet_api::pb::v1::catalog_client::CatalogClient;
-use fleet_api::pb::v1::fleet_client::FleetClient;
-use fleet_api::pb::v1::outbox_client::OutboxClient;
 use fleet_api::scope::Scope;
 use fleet_api::status::error_of;
-use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
+use fleet_api::stub::Stub;
 use fleet_core::{Error, ErrorKind, SiteName};
 use tokio::time::Instant;
 use tonic::body::Body;
@@ -112,11 +109,11 @@ impl Calls {
         self.site.as_ref().and_then(|site| site.to_str().ok())
     }
 
-    /// Calls a method of the service for jobs, nodes and sites. Repeats the call for a few seconds while the site has no leader,
-    /// so it must be safe to repeat: messages that create something have its id.
-    pub(crate) async fn fleet<Req: Clone, Res>(
+    /// Calls a method of any service. Repeats the call for a few seconds while the site has no leader, so it must be safe to
+    /// repeat: messages that create something have its id.
+    pub(crate) async fn fleet<Client: Stub<Transport>, Req: Clone, Res>(
         &self,
-        method: impl AsyncFn(&mut FleetClient<Transport>, Request<Req>) -> Result<Response<Res>, Status>,
+        method: impl AsyncFn(&mut Client, Request<Req>) -> Result<Response<Res>, Status>,
         message: Req,
     ) -> Result<Res, Error> {
         let until = Instant::now() + PATIENCE;
@@ -133,38 +130,13 @@ impl Calls {
         }
     }
 
-    /// Calls such a method once.
-    pub(crate) async fn fleet_once<Req, Res>(
+    /// Calls a method once.
+    pub(crate) async fn fleet_once<Client: Stub<Transport>, Req, Res>(
         &self,
-        method: impl AsyncFnOnce(&mut FleetClient<Transport>, Request<Req>) -> Result<Response<Res>, Status>,
+        method: impl AsyncFnOnce(&mut Client, Request<Req>) -> Result<Response<Res>, Status>,
         message: Req,
     ) -> Result<Res, Error> {
-        let mut client = FleetClient::new(self.transport.clone())
-            .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
-        received(method(&mut client, self.request(message)).await)
-    }
-
-    /// Calls a method of the catalog. Every node responds itself.
-    pub(crate) async fn catalog<Req, Res>(
-        &self,
-        method: impl AsyncFnOnce(&mut CatalogClient<Transport>, Request<Req>) -> Result<Response<Res>, Status>,
-        message: Req,
-    ) -> Result<Res, Error> {
-        let mut client = CatalogClient::new(self.transport.clone())
-            .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
-        received(method(&mut client, self.request(message)).await)
-    }
-
-    /// Calls a method of the outbox.
-    pub(crate) async fn outbox<Req, Res>(
-        &self,
-        method: impl AsyncFnOnce(&mut OutboxClient<Transport>, Request<Req>) -> Result<Response<Res>, Status>,
-        message: Req,
-    ) -> Result<Res, Error> {
-        let mut client = OutboxClient::new(self.transport.clone()).max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX);
-        received(method(&mut client, self.request(message)).await)
+        received(method(&mut Client::over(self.transport.clone()), self.request(message)).await)
     }
 
     fn request<Req>(&self, message: Req) -> Request<Req> {

@@ -67,6 +67,8 @@ pub struct ServiceParts {
     pub request_rate: u32,
     /// Whether clients of other sites may make changes here without an API key.
     pub trusts_sites: bool,
+    /// Services of other crates. They get the same checks, and calls from other sites.
+    pub further: Routes,
     /// Creates the routes of the web UI.
     pub pages: Box<dyn FnOnce(Caller) -> axum::Router + Send>,
 }
@@ -91,8 +93,7 @@ impl ServiceParts {
     /// # Errors
     /// If the catalog's service cannot be created.
     pub fn routes(self) -> Result<ServiceRoutes, Error> {
-        let Self { fleet: parts, trust, home, catalog, gossip_keys, events, keys, request_rate, trusts_sites, pages } =
-            self;
+        let Self { fleet: parts, trust, home, catalog, gossip_keys, events, keys, further, pages, .. } = self;
         let audit: Arc<dyn AuditLog> = Arc::new(Auditor::start(parts.site.clone()));
         let (site, node, own_site) = (parts.site.clone(), parts.node.clone(), parts.identity.site.clone());
         let links = parts.other_sites.clone();
@@ -126,35 +127,31 @@ impl ServiceParts {
             .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
         let verifier = keys.clone();
         let verify = Box::new(move |key: Option<&str>| verifier.client(key));
+        let further = ToMeantSite::new(own_site.clone(), Arc::clone(&sites), further.prepare());
         let fleet = ToMeantSite::new(own_site.clone(), sites, fleet);
         let sources = Arc::new(Sources { site: own_site, service, fleet: Transport::new(fleet.clone()) });
         let (fleet, outbox) = (Scoped(Arc::clone(&sources), fleet), Scoped(Arc::clone(&sources), outbox));
-        let remote = ClientCalls::new(fleet.clone(), verify, Arc::clone(&audit)).trusting(trusts_sites);
+        let common = with_fallback(Routes::new(fleet), Scoped(Arc::clone(&sources), further));
+        let remote = ClientCalls::new(common.clone(), verify, Arc::clone(&audit)).trusting(self.trusts_sites);
         links.serve(SiteTopic::Client, Arc::new(remote));
-        let client = Routes::new(fleet.clone())
-            .add_service(outbox.clone())
-            .add_service(admission.clone())
-            .add_service(Scoped(sources, catalog))
-            .prepare();
+        let common = common.add_service(outbox).add_service(admission);
+        let client = common.clone().add_service(Scoped(sources, catalog)).prepare();
         let caller: Caller = Arc::new(calls(client.clone(), keys, Arc::clone(&audit)));
-        let api = limited(fleet_rest::routes(Arc::clone(&caller), feed, pages(caller)), request_rate);
+        let api = limited(fleet_rest::routes(Arc::clone(&caller), feed, pages(caller)), self.request_rate);
         // To add an HTTP route for operators that is no part of the API, add its router to this list.
         let events = counted(fleet_http::events::routes(events), Method::FleetPublishEvent, &audit);
         let hooks = counted(fleet_http::hooks::routes(hooks), Method::FleetFireTrigger, &audit);
         let http = fleet_http::service([api.clone(), events, hooks]);
-        Ok(ServiceRoutes {
-            client,
-            http,
-            api,
-            peer: Routes::new(peer)
-                .add_service(fleet)
-                .add_service(outbox)
-                .add_service(admission)
-                .add_service(catalog_sync)
-                .add_service(SitesService::new(links, home).server()),
-            audit,
-        })
+        let sites = SitesService::new(links, home).server();
+        let peer = common.add_service(peer).add_service(catalog_sync).add_service(sites);
+        Ok(ServiceRoutes { client, http, api, peer, audit })
     }
+}
+
+/// `routes` that pass calls of all other services to `fallback`.
+fn with_fallback(routes: Routes, fallback: Scoped<ToMeantSite<Routes>>) -> Routes {
+    let fallback = fallback.map_request(|request: axum::extract::Request| request.map(Body::new));
+    Routes::from(routes.into_axum_router().fallback_service(fallback))
 }
 
 /// `routes` whose requests are noted like calls of `method`, if they change something.

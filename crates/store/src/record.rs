@@ -9,6 +9,7 @@ pub mod catalog;
 pub mod child;
 pub mod content;
 pub mod definition;
+pub mod document;
 pub mod event;
 pub mod job;
 pub mod journal;
@@ -31,6 +32,7 @@ pub use catalog::{CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, Catalo
 pub use child::{ChildJob, Parent};
 pub use content::{BlobUse, Content, Payload};
 pub use definition::DefinitionUse;
+pub use document::{DocumentCount, DocumentKey, DocumentRow};
 pub use event::{Awaited, EventLog, EventPlace, KeptEvent, Listening, Progress, Subscription};
 pub use fleet_workflow::machine::TaskMilestone;
 pub use job::{Absence, Assignment, CommandId, Ending, Job, JobSpec, JobState, Settled, StopCause, WorkflowName};

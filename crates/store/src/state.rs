@@ -6,6 +6,7 @@
 pub mod access;
 pub mod approvals;
 pub mod children;
+pub mod documents;
 pub mod events;
 pub mod index;
 pub mod jobs;

@@ -23,7 +23,7 @@ const ATTEMPTS_MAX: usize = 64;
 
 /// Whether a call may be repeated when the result of the first attempt is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Repeat {
+pub enum Repeat {
     /// The call is idempotent.
     Safe,
     /// The call is idempotent and only the leader accepts it. Other nodes return a hint instead of forwarding the call.

@@ -20,6 +20,18 @@ const RESPONSE_BYTES_MAX: usize = 1024 * 1024;
 /// The part of a refusal that an error shows.
 const EXCERPT_BYTES_MAX: usize = 200;
 
+/// A client for requests of the node itself. It follows no redirects. Each request needs its own timeout.
+///
+/// # Errors
+/// If the certificates cannot be read.
+pub fn node_client(files: TlsFiles, proxies: Proxies) -> Result<Client, Error> {
+    let builder = Client::builder()
+        .proxy(Arc::new(proxies).for_calls())
+        .tls_backend_preconfigured(TlsClient::with_files(&[], files)?.config(&["h2", "http/1.1"]))
+        .redirect(redirect::Policy::none());
+    builder.build().map_err(Error::HttpClient)
+}
+
 /// The client. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct JsonClient(Client);
@@ -30,12 +42,7 @@ impl JsonClient {
     /// # Errors
     /// If the certificates cannot be read.
     pub fn new(files: TlsFiles, proxies: Proxies) -> Result<Self, Error> {
-        let builder = Client::builder()
-            .proxy(Arc::new(proxies).for_calls())
-            .tls_backend_preconfigured(TlsClient::with_files(&[], files)?.config(&["h2", "http/1.1"]))
-            .redirect(redirect::Policy::none())
-            .timeout(TIMEOUT);
-        builder.build().map(Self).map_err(Error::HttpClient)
+        node_client(files, proxies).map(Self)
     }
 
     /// Whether the client sends requests to `address`: it has `https`, or names this machine.
@@ -68,8 +75,12 @@ impl JsonClient {
         if let Some(authorization) = authorization {
             request = request.header(header::AUTHORIZATION, authorization);
         }
-        let mut response =
-            request.header(header::ACCEPT, "application/json").send().await.map_err(|error| chain(&error))?;
+        let mut response = request
+            .timeout(TIMEOUT)
+            .header(header::ACCEPT, "application/json")
+            .send()
+            .await
+            .map_err(|error| chain(&error))?;
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(|error| chain(&error))? {
             body.extend_from_slice(&chunk);

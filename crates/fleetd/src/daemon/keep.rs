@@ -10,7 +10,6 @@ use std::time::Duration;
 use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind};
 use fleet_http::{Bounds, EventDoor, Security, Server, ServerFiles, ServerParts, events, hooks};
-use metrics_exporter_prometheus::PrometheusHandle;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -18,7 +17,7 @@ use tokio::time::Instant;
 
 use super::expulsion::expelled;
 use super::standing::Standing;
-use super::{Beginning, End, run};
+use super::{Beginning, End, Process, run};
 use crate::config::Settings;
 use crate::platform;
 
@@ -39,12 +38,12 @@ const METRICS_UPKEEP_EVERY: Duration = Duration::from_secs(5);
 /// # Errors
 /// Any failure of the first start; later only actors that fail repeatedly.
 pub async fn keep(
-    settings: Settings,
+    process: Process,
     beginning: Beginning,
     peer: Handle,
-    metrics: PrometheusHandle,
     stop: watch::Receiver<bool>,
 ) -> Result<(), Error> {
+    let (settings, metrics) = (process.settings.borrow().clone(), process.metrics.clone());
     let standing = Standing::starting();
     let listener = bind_http(&settings).await?;
     let facts = Arc::new(standing.clone());
@@ -69,9 +68,8 @@ pub async fn keep(
     let free_bytes = || platform::free_bytes(&settings.data_dir).ok();
     let has_run = AtomicBool::new(false);
     let kept = keep_running(stop.clone(), &standing, (free_bytes, settings.reserve_bytes), || {
-        let (settings, beginning) = (settings.clone(), beginning.clone());
         let is_restart = has_run.swap(true, Ordering::Relaxed);
-        Box::pin(run(settings, beginning, peer.clone(), standing.clone(), stop.clone(), is_restart))
+        Box::pin(run(process.clone(), beginning.clone(), peer.clone(), standing.clone(), stop.clone(), is_restart))
     })
     .await;
     upkeep.abort();

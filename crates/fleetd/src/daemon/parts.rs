@@ -41,6 +41,7 @@ use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::INTERPRETER_VERSION;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
+use tonic::service::Routes;
 
 use super::enroll::Enrolled;
 use super::standing::{HttpRoutes, Standing};
@@ -100,7 +101,7 @@ pub(super) struct Tls {
 impl Parts {
     /// The services on 7000/tcp, and the routes of the HTTP port. Callers on this machine need an API key too, unless this is a
     /// development fleet.
-    pub(super) fn services(&self, settings: &Settings) -> Result<(Services, HttpRoutes), Error> {
+    pub(super) fn services(&self, settings: &Settings, further: Routes) -> Result<(Services, HttpRoutes), Error> {
         let keys = self.keys();
         let services = ServiceParts {
             fleet: FleetServiceParts {
@@ -130,6 +131,7 @@ impl Parts {
             keys: keys.clone(),
             request_rate: settings.http_rate,
             trusts_sites: settings.trusts_sites,
+            further,
             pages: super::documents::pages(settings)?,
         };
         let ServiceRoutes { client, http, api, peer, audit } = services.routes()?;
@@ -375,7 +377,7 @@ fn provider(settings: &Settings) -> Result<Option<Arc<Provider>>, Error> {
 }
 
 /// The proxies in the settings, otherwise those in the environment of this process.
-fn proxies(settings: &Settings) -> Proxies {
+pub(super) fn proxies(settings: &Settings) -> Proxies {
     let environment = Proxies::among(std::env::vars_os());
     let proxies = Proxies {
         http: settings.proxy.clone().or(environment.http),

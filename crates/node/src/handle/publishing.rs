@@ -52,6 +52,11 @@ impl Node {
         Ok(outcome == Outcome::Done)
     }
 
+    /// Prepares `event` for a command that publishes it together with another change.
+    pub async fn prepare_event(&self, event: &CloudEvent) -> Result<Publication, Error> {
+        self.publication(event, None).await
+    }
+
     async fn propose_publishing(&self, action: Action) -> Result<u64, Error> {
         match self.propose(OPERATION, action).await? {
             Outcome::Published { place } => Ok(place.0),

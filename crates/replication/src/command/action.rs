@@ -8,8 +8,8 @@ use fleet_store::record::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AccessCommand, ApprovalCommand, LeaseCommand, Moving, Publication, QueueCommand, ScheduleCommand, Taken,
-    TriggerCommand,
+    AccessCommand, ApprovalCommand, DocumentCommand, LeaseCommand, Moving, Publication, QueueCommand, ScheduleCommand,
+    Taken, TriggerCommand,
 };
 
 /// The version of all commands in the first release. Every program knows them.
@@ -22,6 +22,8 @@ pub const CONTINUE_VERSION: u32 = 14;
 pub const ACCESS_VERSION: u32 = 15;
 /// The version of nodes that have interpreter 7, with tool servers and the files of jobs.
 pub const TOOLS_VERSION: u32 = 16;
+/// The version that introduced [`Action::Documents`].
+pub const OPERATIONS_VERSION: u32 = 17;
 
 /// The change that a command requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -241,6 +243,8 @@ pub enum Action {
     Access(Box<AccessCommand>),
     /// A command of a worker outside the fleet.
     Lease(Box<LeaseCommand>),
+    /// A command about documents.
+    Documents(Box<DocumentCommand>),
 }
 
 impl Action {
@@ -252,6 +256,7 @@ impl Action {
                 CONTINUE_VERSION
             }
             Self::Access(_) | Self::Lease(_) => ACCESS_VERSION,
+            Self::Documents(_) => OPERATIONS_VERSION,
             Self::Record(records) => records.version(),
             _ => BASELINE_VERSION,
         }

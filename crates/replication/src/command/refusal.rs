@@ -319,6 +319,8 @@ pub enum ManagedObject {
     Role,
     /// A policy.
     Policy,
+    /// A document.
+    Document,
 }
 
 impl ManagedObject {
@@ -345,6 +347,7 @@ impl fmt::Display for ManagedObject {
             Self::User => "user",
             Self::Role => "role",
             Self::Policy => "policy",
+            Self::Document => "document",
         })
     }
 }

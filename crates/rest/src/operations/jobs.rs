@@ -251,9 +251,9 @@ async fn retry(calls: Calls, retry: Retry) -> Result<SubmittedJob, Error> {
 }
 
 async fn recall(calls: Calls, which: Which) -> Result<MovedJob, Error> {
-    Ok(MovedJob::from(&calls.outbox(OutboxClient::recall, v1::RecallRequest { job: which.job }).await?))
+    Ok(MovedJob::from(&calls.fleet_once(OutboxClient::recall, v1::RecallRequest { job: which.job }).await?))
 }
 
 async fn abandon(calls: Calls, which: Which) -> Result<MovedJob, Error> {
-    Ok(MovedJob::from(&calls.outbox(OutboxClient::abandon, v1::AbandonRequest { job: which.job }).await?))
+    Ok(MovedJob::from(&calls.fleet_once(OutboxClient::abandon, v1::AbandonRequest { job: which.job }).await?))
 }

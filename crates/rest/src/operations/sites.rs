@@ -87,5 +87,5 @@ async fn outbox(calls: Calls, page: Page) -> Result<Outbox, Error> {
         }
     };
     let request = v1::ListOutboxRequest { site: page.to, limit: page.limit, after };
-    Ok(Outbox::from(&calls.outbox(OutboxClient::list, request).await?))
+    Ok(Outbox::from(&calls.fleet_once(OutboxClient::list, request).await?))
 }

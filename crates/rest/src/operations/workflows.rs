@@ -43,7 +43,7 @@ impl Source {
             (Value::Null, Some(text)) => Ok(text.into_bytes()),
             (Value::String(name), None) => {
                 let request = named(&name)?;
-                Ok(calls.catalog(CatalogClient::get_workflow, request).await?.file)
+                Ok(calls.fleet_once(CatalogClient::get_workflow, request).await?.file)
             }
             (definition @ Value::Object(_), None) => Ok(definition.to_string().into_bytes()),
             (_, None) => Err(wrong("workflow: use `namespace/name`, or a definition as a JSON object")),
@@ -85,7 +85,7 @@ struct Deployment {
 
 async fn deploy(calls: Calls, deployment: Deployment) -> Result<DeployedWorkflows, Error> {
     let files = deployment.files.into_iter().map(String::into_bytes).collect();
-    let response = calls.catalog(CatalogClient::deploy, v1::DeployRequest { files }).await?;
+    let response = calls.fleet_once(CatalogClient::deploy, v1::DeployRequest { files }).await?;
     Ok(DeployedWorkflows::from(&response.workflows[..]))
 }
 
@@ -97,7 +97,7 @@ struct Files {
 
 async fn check(calls: Calls, files: Files) -> Result<Validation, Error> {
     let files = files.files.into_iter().map(String::into_bytes).collect();
-    let response = calls.catalog(CatalogClient::check_files, v1::CheckFilesRequest { files }).await?;
+    let response = calls.fleet_once(CatalogClient::check_files, v1::CheckFilesRequest { files }).await?;
     let named = response.files.iter().enumerate();
     Ok(Validation::new(named.map(|(index, file)| FileReport::of(&format!("files[{index}]"), file)).collect()))
 }
@@ -113,7 +113,7 @@ async fn list(calls: Calls, list: List) -> Result<Workflows, Error> {
     let (mut workflows, mut page) = (Vec::new(), String::new());
     loop {
         let request = v1::ListWorkflowsRequest { namespace: list.namespace.clone(), page, limit: 0, with_files: false };
-        let response = calls.catalog(CatalogClient::list_workflows, request).await?;
+        let response = calls.fleet_once(CatalogClient::list_workflows, request).await?;
         workflows.extend(response.workflows);
         page = response.next;
         if page.is_empty() {
@@ -136,7 +136,7 @@ struct Which {
 async fn get(calls: Calls, which: Which) -> Result<Workflow, Error> {
     let Which { namespace, name, version } = which;
     let request = v1::GetWorkflowRequest { namespace, name, version };
-    Ok(Workflow::with_file(&calls.catalog(CatalogClient::get_workflow, request).await?))
+    Ok(Workflow::with_file(&calls.fleet_once(CatalogClient::get_workflow, request).await?))
 }
 
 async fn delete(calls: Calls, which: Which) -> Result<DeletedWorkflow, Error> {
@@ -145,7 +145,7 @@ async fn delete(calls: Calls, which: Which) -> Result<DeletedWorkflow, Error> {
         return Err(wrong("version: it is required, because only single versions can be deleted"));
     }
     let request = v1::DeleteWorkflowRequest { namespace, name, version };
-    calls.catalog(CatalogClient::delete_workflow, request.clone()).await?;
+    calls.fleet_once(CatalogClient::delete_workflow, request.clone()).await?;
     Ok(DeletedWorkflow::from(&request))
 }
 

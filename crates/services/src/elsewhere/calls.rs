@@ -13,7 +13,6 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tonic::body::Body;
 use tonic::codegen::http::{Method, Request, Response};
-use tonic::server::NamedService;
 use tower::{Service, ServiceExt};
 
 use super::message::{Call, body, read, reply};
@@ -42,13 +41,10 @@ impl<Inner> ClientCalls<Inner> {
     }
 
     /// The request in a call of another site, with its verified client if the method needs one, and the note about a change.
-    fn request(&self, from: &SiteName, message: &Payload) -> Result<(Request<Body>, Option<audit::Call>), Error>
-    where
-        Inner: NamedService,
-    {
+    fn request(&self, from: &SiteName, message: &Payload) -> Result<(Request<Body>, Option<audit::Call>), Error> {
         let Call { method, key, message } = read(message)?;
         tracing::debug!(site = %from, method = method.name(), "call from a client of another site");
-        let mut request = call::<Inner>(method.name(), message)?;
+        let mut request = call(method.path(), message)?;
         let log = method.rules().is_mutating.then(|| Arc::clone(&self.audit));
         if log.is_some() && key.is_none() && !self.trusts_sites {
             return Err(Error::new(ErrorKind::Unauthenticated, "the other site accepts changes only with an API key")
@@ -72,7 +68,7 @@ impl<Inner> ClientCalls<Inner> {
 
 impl<Inner> SiteServer for ClientCalls<Inner>
 where
-    Inner: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + NamedService,
+    Inner: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
     Inner: Clone + Send + Sync + 'static,
     Inner::Future: Send,
 {
@@ -90,10 +86,10 @@ where
     }
 }
 
-pub(super) fn call<Inner: NamedService>(method: &str, message: &[u8]) -> Result<Request<Body>, Error> {
+pub(super) fn call(path: &str, message: &[u8]) -> Result<Request<Body>, Error> {
     Request::builder()
         .method(Method::POST)
-        .uri(format!("/{}/{method}", Inner::NAME))
+        .uri(path)
         .header("content-type", "application/grpc")
         .header("te", "trailers")
         .body(Body::new(body(message)))

@@ -1,7 +1,6 @@
 //! The calls that are forwarded to another site, and the reason why others are refused. Pure.
 
 use fleet_api::methods::{Method, Remote};
-use fleet_api::pb::v1::fleet_server;
 use fleet_core::{Error, ErrorKind};
 
 /// The method in `path`, if it may be called at another site.
@@ -10,7 +9,9 @@ use fleet_core::{Error, ErrorKind};
 /// `Unsupported` with the reason and the next step.
 pub(super) fn method_of(path: &str) -> Result<Method, Error> {
     let named = path.rsplit('/').next().unwrap_or_default();
-    let method = Method::of_path(&format!("/{}/{named}", fleet_server::SERVICE_NAME));
+    // Calls between sites have only the name, which is unique among the methods that they may use.
+    let is_meant = |method: &Method| method.name() == named && method.rules().remote != Remote::Unsupported;
+    let method = Method::of_path(path).or_else(|| Method::ALL.iter().copied().find(is_meant));
     let why = match method.map(|method| (method, method.rules().remote)) {
         Some((method, Remote::Allowed)) => return Ok(method),
         Some((_, Remote::DecidesMembership)) => {

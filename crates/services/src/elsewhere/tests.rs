@@ -103,7 +103,7 @@ async fn changes_for_clients_of_other_sites_are_noted() {
 async fn ask(site: Option<&str>, method: &str, message: &'static [u8]) -> Result<Bytes, Error> {
     let link = Arc::new(Link(calls(), Mutex::default()));
     let mut service = ToMeantSite::new("north".parse().unwrap(), link, Inner);
-    let mut request = call::<Inner>(method, message).unwrap();
+    let mut request = call(&format!("/{}/{method}", Inner::NAME), message).unwrap();
     if let Some(site) = site {
         request.headers_mut().insert(SITE_HEADER, HeaderValue::from_str(site).unwrap());
     }

@@ -5,10 +5,11 @@ use fleet_core::{Digest, GroupId, JobId, NodeId, Timestamp};
 use crate::StateTable;
 use crate::codec::Record;
 use crate::record::{
-    AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, BlobUse, Content, DefinitionUse, Ending,
-    EventLog, EventPlace, FailedAttempt, Job, JobSpec, JournalRecord, KeptEvent, Keyring, Listening, Move, NodeRecord,
-    Origin, Outgoing, Parent, Peer, Policy, PolicyKey, Queue, QueueCounters, Redemption, RemovedSite, Resolution,
-    Schedule, SeenFile, Serial, Site, SiteRecord, Subscription, Terms, TermsUse, TokenRecord, Trigger, TrustRow,
+    AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, BlobUse, Content, DefinitionUse,
+    DocumentCount, DocumentKey, DocumentRow, Ending, EventLog, EventPlace, FailedAttempt, Job, JobSpec, JournalRecord,
+    KeptEvent, Keyring, Listening, Move, NodeRecord, Origin, Outgoing, Parent, Peer, Policy, PolicyKey, Queue,
+    QueueCounters, Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial, Site, SiteRecord, Subscription,
+    Terms, TermsUse, TokenRecord, Trigger, TrustRow,
 };
 
 /// The row about the site.
@@ -142,9 +143,21 @@ pub const AUDIT_LOG: StateTable<(), AuditLog> = StateTable::new(102, "audit_log"
 pub const AUDITED: StateTable<NodeId, AuditSender> = StateTable::new(103, "audited");
 /// Policies by namespace and capability.
 pub const POLICIES: StateTable<PolicyKey, Policy> = StateTable::new(104, "policies");
+/// Documents by kind and name.
+pub const DOCUMENTS: StateTable<DocumentKey, DocumentRow> = StateTable::new(110, "documents");
+/// Number of documents by kind.
+pub const DOCUMENT_COUNTS: StateTable<String, DocumentCount> = StateTable::new(111, "document_counts");
 
 impl Record for Site {
     const NAME: &'static str = "site";
+}
+
+impl Record for DocumentRow {
+    const NAME: &'static str = "document";
+}
+
+impl Record for DocumentCount {
+    const NAME: &'static str = "count of documents";
 }
 
 impl Record for Policy {

@@ -20,7 +20,7 @@ const MAIN: [Section; 4] = [
     ("/workflows", "Workflows", "workflow list", "w"),
     ("/approvals", "Approvals", "approval list", "a"),
 ];
-const MORE: [Section; 10] = [
+const MORE: &[Section] = &[
     ("/designer", "Designer", "workflow get", "d"),
     ("/schedules", "Schedules", "schedule list", "s"),
     ("/triggers", "Triggers", "trigger list", "t"),
@@ -60,7 +60,7 @@ pub(super) async fn rail(visit: &Visit) -> Markup {
             @for section in MAIN { (link(section)) }
             button.more type="button" popovertarget="more" { "More" }
             div #more popover {
-                @for section in MORE { (link(section)) }
+                @for section in MORE { (link(*section)) }
                 div.end {
                     (sites(visit))
                     button.plain.scripted type="button" data-theme-switch { "Light or dark" }
@@ -97,7 +97,7 @@ pub(super) fn help() -> Markup {
             h2 #help-title { "Keyboard shortcuts" }
             dl.keys {
                 @for (key, label) in keys { dt { kbd { (key) } } dd { (label) } }
-                @for (_, label, _, key) in MAIN.into_iter().chain(MORE) { dt { kbd { "g" } " " kbd { (key) } } dd { (label) } }
+                @for (_, label, _, key) in MAIN.iter().chain(MORE) { dt { kbd { "g" } " " kbd { (key) } } dd { (label) } }
             }
             label.choice { input #keys-on type="checkbox" checked; " Use these shortcuts" }
             form.buttons method="dialog" { button { "Close" } }

@@ -1,0 +1,1 @@
+//! Alerts: rules, silences, notifications and incidents.

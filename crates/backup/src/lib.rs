@@ -1,0 +1,1 @@
+//! Backups: archives, their places, verification and restore.

@@ -1,0 +1,1 @@
+//! Diagnostics: the configuration of nodes, checklists and support bundles.

@@ -1,0 +1,38 @@
+//! The services and tasks that operate a node. Each area has a crate, and a module here that connects it.
+
+mod alerts;
+mod backup;
+mod diagnostics;
+mod logs;
+mod maintenance;
+mod monitor;
+mod secrets;
+
+use fleet_core::Error;
+use tokio::task::JoinSet;
+use tonic::service::RoutesBuilder;
+
+use super::Around;
+use super::parts::Parts;
+
+/// The started areas.
+#[derive(Default)]
+pub(super) struct Operations {
+    /// Their gRPC services.
+    pub(super) services: RoutesBuilder,
+    /// Their tasks. They run beside the requests of clients, and end when this value is dropped.
+    pub(super) tasks: JoinSet<()>,
+}
+
+/// Starts all areas. A new site has no leader yet.
+pub(super) fn start(around: &Around, parts: &Parts) -> Result<Operations, Error> {
+    let mut operations = Operations::default();
+    alerts::start(around, parts, &mut operations)?;
+    backup::start(around, parts, &mut operations)?;
+    diagnostics::start(around, parts, &mut operations)?;
+    logs::start(around, parts, &mut operations)?;
+    maintenance::start(around, parts, &mut operations)?;
+    monitor::start(around, parts, &mut operations)?;
+    secrets::start(around, parts, &mut operations)?;
+    Ok(operations)
+}

@@ -1,0 +1,9 @@
+//! Connects `fleet-secrets` to the node.
+
+use fleet_core::Error;
+
+use super::{Around, Operations, Parts};
+
+pub(super) fn start(_around: &Around, _parts: &Parts, _operations: &mut Operations) -> Result<(), Error> {
+    Ok(())
+}

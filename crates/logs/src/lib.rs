@@ -1,0 +1,1 @@
+//! Logs of a node: files with rotation, outputs, traces, and the search across nodes.

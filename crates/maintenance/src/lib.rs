@@ -1,0 +1,1 @@
+//! Maintenance: pauses, and the restart and isolation of nodes.

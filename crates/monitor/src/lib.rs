@@ -1,0 +1,1 @@
+//! Resources and history of a site: samples, reports and slow steps.

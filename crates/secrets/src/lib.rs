@@ -1,0 +1,1 @@
+//! Secrets of a site, and those in HashiCorp Vault.

@@ -1,0 +1,1 @@
+//! Operations with real processes: logs, alerts, secrets, backups, maintenance, upgrades and packages.
