@@ -8,3 +8,4 @@ mod jobs;
 mod making;
 mod opening;
 mod tool;
+mod upgrade;

@@ -70,6 +70,8 @@ pub(crate) struct TestNode {
     pub(crate) http_port: u16,
     /// The machine it runs on.
     pub(crate) machine: Machine,
+    /// The `fleetd` that it runs.
+    pub(crate) program: PathBuf,
     /// The join token it presents; none in a development fleet.
     pub(crate) token: Option<String>,
     /// Arguments in addition to the common ones.
@@ -88,6 +90,7 @@ impl TestNode {
             port,
             http_port,
             machine,
+            program: binary("fleetd"),
             token: None,
             extra_arguments: Vec::new(),
             child: None,
@@ -116,10 +119,10 @@ impl TestNode {
         self.starts += 1;
         let log = std::fs::File::create(self.log_file()).expect("the log can be written");
         let mut command = match self.machine.launcher.split_first() {
-            None => Command::new(binary("fleetd")),
+            None => Command::new(&self.program),
             Some((program, rest)) => {
                 let mut command = Command::new(program);
-                command.args(rest).arg(binary("fleetd"));
+                command.args(rest).arg(&self.program);
                 command
             }
         };

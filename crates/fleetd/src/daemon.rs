@@ -31,6 +31,7 @@ mod rejoin;
 mod removed_sites;
 mod renewal;
 mod rotation;
+mod schema;
 mod seeds;
 mod signals;
 mod silence;
@@ -316,6 +317,7 @@ fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: O
         tokio::spawn(fleet_services::delete_old_files(parts.site.clone(), parts.files.clone())),
         around.peer.spawn(parts.events().take_over(Arc::new(parts.sites.clone()))),
         around.peer.spawn(file_triggers::run(parts.clone(), around.settings.tags.clone())),
+        tokio::spawn(schema::follow_gate(parts.site.clone())),
         tokio::spawn(counts::run(parts.site.clone())),
     ];
     tasks.extend(topics::start(parts, &around.peer));

@@ -34,8 +34,10 @@ pub(crate) const OWN_JOURNAL: ByteTable = TableDefinition::new("own_journal");
 /// All byte tables. Opening the file creates the missing ones.
 const BYTE_TABLES: [ByteTable; 8] = [LOG, LOG_FACTS, STATE, MEMBERS, BLOBS, CATALOG, SPOOL, OWN_JOURNAL];
 
-/// The current schema version.
-pub(crate) const SCHEMA_VERSION: u32 = 1;
+/// The schema of a new file. Every release opens it.
+const SCHEMA_FIRST: u32 = 1;
+/// The newest schema that this program opens. A later schema is the version of the newest commands that the file may have.
+pub const SCHEMA_VERSION: u32 = 17;
 /// Meta row with the schema version, big-endian.
 const SCHEMA_ROW: &str = "schema_version";
 /// Meta row with the node's id.
@@ -110,7 +112,7 @@ pub(crate) fn prepare(database: &Database) -> Result<NodeId, Error> {
         match schema {
             None => {
                 let node = NodeId::generate();
-                write_meta_row(&mut meta, SCHEMA_ROW, &SCHEMA_VERSION.to_be_bytes())?;
+                write_meta_row(&mut meta, SCHEMA_ROW, &SCHEMA_FIRST.to_be_bytes())?;
                 write_meta_row(&mut meta, NODE_ROW, node.as_bytes())?;
                 node
             }
@@ -131,14 +133,22 @@ pub(crate) fn prepare(database: &Database) -> Result<NodeId, Error> {
 }
 
 /// Refuses an unknown schema. Later versions migrate here, step by step, in this transaction.
-fn check_schema(bytes: &[u8]) -> Result<(), Error> {
+fn check_schema(bytes: &[u8]) -> Result<u32, Error> {
     let found =
         bytes.try_into().map(u32::from_be_bytes).map_err(|_| Error::corrupt("schema version", "not 4 bytes"))?;
     match found {
-        SCHEMA_VERSION => Ok(()),
+        SCHEMA_FIRST..=SCHEMA_VERSION => Ok(found),
         0 => Err(Error::corrupt("schema version", "it is 0")),
         _ => Err(Error::NewerSchema { found, known: SCHEMA_VERSION }),
     }
+}
+
+/// Raises the schema to `version`, unless it is that high already.
+pub(crate) fn raise_schema(meta: &mut Table<'_, &'static str, &'static [u8]>, version: u32) -> Result<(), Error> {
+    if check_schema(&read_meta_row(meta, SCHEMA_ROW)?.unwrap_or_default())? >= version {
+        return Ok(());
+    }
+    write_meta_row(meta, SCHEMA_ROW, &version.to_be_bytes())
 }
 
 /// Reads one fact about the node from an open table.

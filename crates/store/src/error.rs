@@ -48,7 +48,7 @@ pub enum Error {
         problem: String,
     },
     /// A newer version wrote the file.
-    #[error("open the store: its schema is {found}, this version knows up to {known}")]
+    #[error("open the store: a newer release wrote it: its schema is {found}, this version knows up to {known}")]
     NewerSchema {
         /// Schema of the file.
         found: u32,

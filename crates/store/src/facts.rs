@@ -60,6 +60,13 @@ impl Store {
         })
     }
 
+    /// Raises the schema of the file to `version`. From then on, programs with a lower `SCHEMA_VERSION` refuse the file.
+    pub fn raise_schema(&self, version: u32) -> Pending<()> {
+        self.submit("raise the schema", Urgency::Synced, 0, move |tables| {
+            database::raise_schema(&mut tables.meta()?, version)
+        })
+    }
+
     /// Stores `members`, replacing earlier data, and deletes `gone`.
     pub fn update_members(&self, members: Vec<Member>, gone: Vec<NodeId>) -> Pending<()> {
         self.submit("remember members", Urgency::Synced, 0, move |tables| {

@@ -26,6 +26,7 @@ mod writer;
 
 pub use catalog::CatalogChange;
 pub use codec::Record;
+pub use database::SCHEMA_VERSION;
 pub use error::Error;
 pub use facts::Member;
 pub use key::StateKey;

@@ -216,7 +216,12 @@ pub(super) async fn open_store(directory: &DataDir, cache_bytes: u64) -> Result<
     // The file holds the journals of all jobs and the gossip keys; the store itself would create it with the umask.
     make_secret(&file).map_err(|source| failed(source.into()))?;
     let opened = tokio::task::spawn_blocking(move || Store::open_with_cache(&file, cache_bytes)).await;
-    opened.map_err(|source| failed(source.into()))?.map_err(|source| failed(source.into()))
+    opened.map_err(|source| failed(source.into()))?.map_err(|source| match source {
+        fleet_store::Error::NewerSchema { .. } => Error::new(source.kind(), format!("use {shown}"))
+            .with_next_step("Install the release that the other nodes run. The data is unchanged.")
+            .with_source(source),
+        _ => failed(source.into()),
+    })
 }
 
 /// The number of this boot of the data directory, stored durably before anything is sent.
