@@ -13,6 +13,9 @@ const ROBOT: [&str; 8] =
 /// Actions with which a caller could get all others. Only the role `admin` has them.
 const GRANTING: [&str; 5] = ["key.create", "key.rotate", "role.set", "token.create", "user.set"];
 
+/// Actions that take or return secrets or tokens. A job's journal would keep them.
+const WITH_SECRETS: [&str; 3] = ["secret.*", "trigger.set", "lease.*"];
+
 /// A role that every site has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
@@ -109,6 +112,13 @@ impl Rights {
 /// The actions in `pattern`, such as `job.submit` or `job.*`; empty if there are none.
 pub fn matching(pattern: &str) -> Vec<String> {
     actions(|rules| !matches!(rules.access, Access::Anyone | Access::Node) && covers(pattern, rules.action))
+}
+
+/// Whether a job may ever call a method with these `rules`. A job has no proof of its principal but the word of a node, so
+/// it gets no method for which that is not enough.
+pub fn is_for_jobs(rules: Rules) -> bool {
+    let has_secrets = WITH_SECRETS.iter().any(|pattern| covers(pattern, rules.action));
+    matches!(rules.access, Access::Read | Access::Change) && !rules.is_proven && !has_secrets
 }
 
 /// The first action in `pattern` that only the role `admin` can have.

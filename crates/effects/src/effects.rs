@@ -18,6 +18,7 @@ use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 
 use crate::error::Error;
+use crate::functions::Functions;
 use crate::grpc::GrpcClient;
 use crate::http::HttpClient;
 use crate::http::certificates::TlsFiles;
@@ -64,6 +65,8 @@ pub struct Options {
     pub output: Option<Arc<dyn OutputReceiver>>,
     /// The tool servers that effects may use by their name.
     pub tools: InstalledTools,
+    /// The built-in functions, if the effects run on a node.
+    pub functions: Option<Functions>,
 }
 
 /// The machine's part of the environment of every child process.
@@ -101,6 +104,7 @@ impl Default for Options {
             detached_max: 256,
             output: None,
             tools: InstalledTools::default(),
+            functions: None,
         }
     }
 }
@@ -119,6 +123,7 @@ struct Inner {
     resources: Resources,
     processes: Processes,
     tools: Tools,
+    functions: Option<Functions>,
     secrets: Secrets,
     allowed: BTreeSet<String>,
     http_timeout: Duration,
@@ -137,11 +142,12 @@ impl Effects {
         let processes = Processes::new(&options, http.clone());
         let tools = Tools::new(&options, http.clone());
         let servers = options.tools.words();
-        let Options { allowed, http_timeout, secrets, nearby_files, .. } = options;
+        let Options { allowed, http_timeout, secrets, nearby_files, functions, .. } = options;
         let secrets = Secrets::new(secrets, &allowed);
         let resources =
             Resources { http: http.clone(), allowed: allowed.iter().cloned().chain(servers).collect(), nearby_files };
-        let inner = Inner { http, grpc, messages, resources, processes, tools, secrets, allowed, http_timeout };
+        let inner =
+            Inner { http, grpc, messages, resources, processes, tools, functions, secrets, allowed, http_timeout };
         Ok(Self { inner: Arc::new(inner) })
     }
 

@@ -12,6 +12,7 @@ mod a2a;
 mod effects;
 mod error;
 mod files;
+mod functions;
 mod grpc;
 pub mod guard;
 mod http;
@@ -32,6 +33,7 @@ pub use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease, Lea
 
 pub use effects::{BaseEnvironment, Effects, Options};
 pub use error::Error;
+pub use functions::Functions;
 pub use http::certificates::{ClientFiles, TlsFiles};
 pub use http::json_client::{JsonClient, node_client};
 pub use http::proxy::{Proxies, Proxy};

@@ -163,6 +163,7 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
         interpreter,
         logs: effects.port.logs().clone(),
         files: effects.port.files().clone(),
+        functions: effects.functions.clone(),
         links,
         links_wanted: settings.actor_links,
         sites,
@@ -212,8 +213,8 @@ async fn serve(
 ) -> Result<(RunningListener, HttpRoutes, JoinSet<()>), Error> {
     let runtimes = Runtimes { client: Handle::current(), peer: around.peer.clone() };
     let serving = async {
-        let operations = operations::start(around, parts)?;
-        let (services, api) = parts.services(&around.settings, operations.services.routes())?;
+        let mut operations = operations::start(around, parts)?;
+        let (services, api) = parts.services(&around.settings, operations.services.routes(), &mut operations.tasks)?;
         let running = listener.start(services, &runtimes)?;
         founding::found_site(parts, foundation, &around.settings).await?;
         Ok((running, api, operations.tasks))

@@ -9,6 +9,7 @@ use fleet_api::stub::Stub;
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_replication::Status;
 use fleet_trust::caller::PeerIdentity;
+use fleet_trust::principal::Requester;
 use tokio::time::Instant;
 use tonic::metadata::MetadataValue;
 use tonic::transport::Channel;
@@ -88,11 +89,15 @@ fn check_method(method: Option<&Method>) -> Result<(), Error> {
 }
 
 /// The forwarded form of `request`: its message, with a deadline that is not later than the client's. If the leader must verify
-/// the caller itself, it includes the caller's API key.
+/// the caller itself, it includes the caller's API key. It names the [`Requester`] in the extensions of `request`.
 pub fn passed_on<T>(request: Request<T>) -> Request<T> {
     let caller = is_proven(&request).then(|| PeerIdentity::of_request(request.extensions()));
     let left = request.metadata().get(TIMEOUT_HEADER).and_then(|value| parse_timeout(value.to_str().ok()?));
-    let mut onward = Request::new(request.into_inner());
+    let (_, extensions, message) = request.into_parts();
+    let mut onward = Request::new(message);
+    if let Some(requester) = extensions.get::<Requester>() {
+        requester.pass_on(onward.metadata_mut());
+    }
     onward.metadata_mut().insert(FORWARDED, MetadataValue::from_static("1"));
     if let Some(PeerIdentity::Key(holder)) = caller
         && let Ok(key) = holder.key.header()

@@ -215,6 +215,7 @@ fn age_max(identity: &PeerIdentity) -> Option<Duration> {
         | PeerIdentity::OtherSite(..)
         | PeerIdentity::Admin(_)
         | PeerIdentity::Key(_)
+        | PeerIdentity::Job(_)
         | PeerIdentity::Development => None,
     }
 }

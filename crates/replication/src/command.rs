@@ -41,6 +41,7 @@ pub const COMMAND_VERSION: u32 = OPERATIONS_VERSION;
 /// nodes have it. Releases before version 6 derive the version from the definition, so 1 changes nothing.
 pub fn interpreter_of(gate: u32) -> u32 {
     match gate {
+        OPERATIONS_VERSION.. => 8,
         TOOLS_VERSION.. => 7,
         CONTINUE_VERSION.. => 6,
         _ => 1,

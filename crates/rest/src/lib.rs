@@ -8,6 +8,7 @@ mod browser;
 mod calls;
 mod feed;
 mod files;
+mod functions;
 mod input;
 mod legacy;
 mod live;

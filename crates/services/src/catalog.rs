@@ -52,6 +52,11 @@ impl CatalogService {
         Ok(Self { catalog, site, membership, intake: Intake::new(name, interpreter), reserve_bytes, fleet })
     }
 
+    /// The services for the sender of `request`.
+    fn for_sender<T>(&self, request: &mut Request<T>) -> Self {
+        Self { fleet: self.fleet.for_sender(request), ..self.clone() }
+    }
+
     async fn deploy_here(&self, request: v1::DeployRequest) -> Result<v1::DeployResponse, Error> {
         if self.site.store().is_below_reserve(self.reserve_bytes).map_err(read_failed)? {
             let message = format!("deploy: less than {} bytes are free on this node's disk", self.reserve_bytes);
@@ -68,6 +73,7 @@ impl CatalogService {
             let file = self.intake.standard(fleet_workflow::source::portable(file)).await;
             let file = file.map_err(|error| at_file(error, position, count))?;
             let name = self.intake.check(&file).await.map_err(|error| at_file(error, position, count))?;
+            self.fleet.check_playbook(&name.namespace, &file).await.map_err(|error| at_file(error, position, count))?;
             schedules.push(scheduling::read(&file).await.map_err(|error| at_file(error, position, count))?);
             files.push((name, file));
         }
@@ -135,6 +141,7 @@ impl CatalogService {
 
     async fn delete_here(&self, request: v1::DeleteWorkflowRequest) -> Result<v1::DeleteWorkflowResponse, Error> {
         let v1::DeleteWorkflowRequest { namespace, name, version } = request;
+        self.fleet.check_namespace(&namespace)?;
         self.catalog.delete(WorkflowName { namespace, name, version }).await?;
         Ok(v1::DeleteWorkflowResponse {})
     }
@@ -200,8 +207,8 @@ fn done<T>(result: Result<T, Error>) -> Result<Response<T>, Status> {
 
 #[tonic::async_trait]
 impl CatalogApi for CatalogService {
-    async fn deploy(&self, request: Request<v1::DeployRequest>) -> Result<Response<v1::DeployResponse>, Status> {
-        let response = done(self.deploy_here(request.into_inner()).await)?;
+    async fn deploy(&self, mut request: Request<v1::DeployRequest>) -> Result<Response<v1::DeployResponse>, Status> {
+        let response = done(self.for_sender(&mut request).deploy_here(request.into_inner()).await)?;
         Ok(audit::about(response, |deployed| {
             deployed.workflows.iter().map(|one| one.workflow.as_str()).collect::<Vec<_>>().join(", ")
         }))
@@ -227,9 +234,9 @@ impl CatalogApi for CatalogService {
 
     async fn delete_workflow(
         &self,
-        request: Request<v1::DeleteWorkflowRequest>,
+        mut request: Request<v1::DeleteWorkflowRequest>,
     ) -> Result<Response<v1::DeleteWorkflowResponse>, Status> {
-        done(self.delete_here(request.into_inner()).await)
+        done(self.for_sender(&mut request).delete_here(request.into_inner()).await)
     }
 }
 

@@ -4,6 +4,7 @@ mod approvals;
 pub(crate) mod bulk;
 mod jobs;
 mod leases;
+mod playbooks;
 mod queue_reasons;
 mod queues;
 mod rpc;
@@ -31,6 +32,7 @@ use fleet_store::StateReader;
 use fleet_store::record::{JobState, NodeRecord};
 use fleet_store::state::{jobs as state, sites};
 use fleet_trust::identity::Identity;
+use fleet_trust::principal::Requester;
 use tokio::sync::watch as tokio_watch;
 
 use super::access::provider::Provider;
@@ -66,6 +68,8 @@ pub(crate) struct FleetService {
     restart: tokio_watch::Sender<bool>,
     log_ins: LogIns,
     provider: Option<Arc<Provider>>,
+    /// The sender of the current request, for methods that can concern playbooks.
+    requester: Requester,
 }
 
 /// The parts of the service.
@@ -156,6 +160,7 @@ impl FleetService {
             restart,
             log_ins: LogIns::default(),
             provider,
+            requester: Requester::Unknown,
         }
     }
 
@@ -164,7 +169,8 @@ impl FleetService {
         if queues::has_terms(&request) || self.has_default_rules(&request).await? {
             return self.submit_with_terms(request).await;
         }
-        let request = self.intake.take(request).await?;
+        let mut request = self.intake.take(request).await?;
+        self.admit(&mut request).await?;
         let job = self.node.submit(request).await.map_err(|error| self.site.node_failed(error))?;
         Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec() })
     }

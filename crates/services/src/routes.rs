@@ -38,6 +38,7 @@ use crate::elsewhere::{ClientCalls, ToMeantSite};
 use crate::feed;
 use crate::files::LocalFiles;
 use crate::fleet::{FleetService, FleetServiceParts};
+use crate::functions::BuiltInFunctions;
 use crate::hooks::Hooks;
 use crate::outbox::OutboxService;
 use crate::output::ProcessOutput;
@@ -85,6 +86,8 @@ pub struct ServiceRoutes {
     pub peer: Routes,
     /// Receives notes about changes by clients.
     pub audit: Arc<dyn AuditLog>,
+    /// For the jobs on this node.
+    pub functions: BuiltInFunctions,
 }
 
 impl ServiceParts {
@@ -119,7 +122,7 @@ impl ServiceParts {
             .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
         let hooks = Arc::new(Hooks::new(site.clone(), node.clone(), reserve_bytes));
-        let peer = PeerServer::new(PeerService::new(site, node, gossip_keys, trust, output, files))
+        let peer = PeerServer::new(PeerService::new(site.clone(), node, gossip_keys, trust, output, files))
             .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
         let fleet = FleetServer::new(service.clone())
@@ -136,7 +139,8 @@ impl ServiceParts {
         links.serve(SiteTopic::Client, Arc::new(remote));
         let common = common.add_service(outbox).add_service(admission);
         let client = common.clone().add_service(Scoped(sources, catalog)).prepare();
-        let caller: Caller = Arc::new(calls(client.clone(), keys, Arc::clone(&audit)));
+        let caller: Caller = Arc::new(calls(client.clone(), keys.clone(), Arc::clone(&audit)));
+        let functions = BuiltInFunctions { site, keys, caller: Arc::clone(&caller) };
         let api = limited(fleet_rest::routes(Arc::clone(&caller), feed, pages(caller)), self.request_rate);
         // To add an HTTP route for operators that is no part of the API, add its router to this list.
         let events = counted(fleet_http::events::routes(events), Method::FleetPublishEvent, &audit);
@@ -144,7 +148,7 @@ impl ServiceParts {
         let http = fleet_http::service([api.clone(), events, hooks]);
         let sites = SitesService::new(links, home).server();
         let peer = common.add_service(peer).add_service(catalog_sync).add_service(sites);
-        Ok(ServiceRoutes { client, http, api, peer, audit })
+        Ok(ServiceRoutes { client, http, api, peer, audit, functions })
     }
 }
 

@@ -6,6 +6,7 @@ use std::task::{Context, Poll};
 
 use fleet_api::methods::{Access, Method};
 use fleet_api::pb::v1::{admission_server, catalog_server, fleet_server};
+use fleet_api::roles::{Rights, is_for_jobs};
 use fleet_api::status::status_of;
 use fleet_core::{Error, ErrorKind};
 use futures_util::FutureExt;
@@ -16,7 +17,7 @@ use tower::{Layer, Service};
 
 use crate::api_key::{KeyVerifier, key_in};
 use crate::audit::{self, AuditLog};
-use crate::caller::{KeyHolder, Origin, PeerIdentity, Remote};
+use crate::caller::{Origin, PeerIdentity, Remote};
 
 /// The protocols of the port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +58,11 @@ pub fn check(protocol: Protocol, path: &str, identity: &PeerIdentity) -> Result<
         // The calls that an API request or an assistant makes are checked again, each by its method.
         (Protocol::Http, _) if is_api(path) => Ok(()),
         (Protocol::Client, PeerIdentity::Key(holder)) => {
-            may(identity, holder, method.ok_or_else(|| denied(path, identity))?)
+            may(identity, &holder.rights, method.ok_or_else(|| denied(path, identity))?)
+        }
+        (Protocol::Client, PeerIdentity::Job(acting)) => {
+            let method = method.filter(|method| is_for_jobs(method.rules()));
+            may(identity, &acting.rights, method.ok_or_else(|| denied(path, identity))?)
         }
         (Protocol::Client, PeerIdentity::Anonymous) => Err(Error::new(
             ErrorKind::Unauthenticated,
@@ -95,7 +100,7 @@ pub fn check_http(path: &str, reads: bool, identity: &PeerIdentity) -> Result<()
                 false if reads => Method::FleetListEvents,
                 false => Method::FleetPublishEvent,
             };
-            may(identity, holder, method)
+            may(identity, &holder.rights, method)
         }
         _ => check(Protocol::Http, path, identity),
     }
@@ -106,12 +111,12 @@ fn is_api(path: &str) -> bool {
     ["/api/", "/ws/", "/mcp", "/auth/"].iter().any(|start| path.starts_with(start)) || fleet_api::ui::is_page(path)
 }
 
-/// Whether the `holder` of a key may call `method`.
-fn may(identity: &PeerIdentity, holder: &KeyHolder, method: Method) -> Result<(), Error> {
-    let (action, role) = (method.rules().action, &holder.rights.role);
-    if holder.rights.allow(method.rules()) {
-        let refusal = || holder.rights.scope.refusal(format_args!("{action} affects the whole site, so it"));
-        return if holder.rights.reach(method.rules()) { Ok(()) } else { Err(refusal()) };
+/// Whether a caller with these `rights` may call `method`.
+fn may(identity: &PeerIdentity, rights: &Rights, method: Method) -> Result<(), Error> {
+    let (action, role) = (method.rules().action, &rights.role);
+    if rights.allow(method.rules()) {
+        let refusal = || rights.scope.refusal(format_args!("{action} affects the whole site, so it"));
+        return if rights.reach(method.rules()) { Ok(()) } else { Err(refusal()) };
     }
     let message = format!("{identity} has the role {role}, which does not include {action}");
     Err(Error::new(ErrorKind::PermissionDenied, message)
@@ -253,11 +258,12 @@ where
 #[cfg(test)]
 mod tests {
     use fleet_api::api_key::{Allowed, ApiKey, Grant};
-    use fleet_api::roles::{Rights, Role};
+    use fleet_api::roles::Role;
     use fleet_core::{Digest, NodeId, SiteName, Timestamp};
     use uuid::Uuid;
 
     use super::*;
+    use crate::caller::KeyHolder;
 
     #[test]
     fn who_may_call_what() {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey};
 use fleet_api::api_key::{Allowed, ApiKey, Grant};
 use fleet_api::chain::Signer;
-use fleet_api::roles::Rights;
+use fleet_api::roles::{Rights, Role};
 use fleet_api::tls::CertificateCell;
 use fleet_core::{Digest, Error, ErrorKind, Timestamp};
 use rustls_pki_types::CertificateDer;
@@ -14,6 +14,7 @@ use tonic::codegen::http::HeaderMap;
 
 use crate::authority::Authority;
 use crate::caller::{KeyHolder, PeerIdentity, Policy};
+use crate::principal::Principal;
 use crate::verification::FleetTrust;
 
 /// Random bytes of a serial number.
@@ -39,11 +40,12 @@ pub fn issue(
 
 /// The users of the site, for their sessions.
 pub trait Users: Send + Sync + 'static {
-    /// What the user `name` may do with a session that began after this number of password changes. `None`: it has ended.
+    /// What the user `name` may do with a session that began after this number of password changes, or without a session.
+    /// `None`: the session has ended, or the user is disabled.
     ///
     /// # Errors
     /// If the users cannot be read.
-    fn rights(&self, name: &str, changes: u32) -> Result<Option<Rights>, Error>;
+    fn rights(&self, name: &str, changes: Option<u32>) -> Result<Option<Rights>, Error>;
 }
 
 /// A site where nobody signs in.
@@ -51,7 +53,7 @@ pub trait Users: Send + Sync + 'static {
 pub struct NoUsers;
 
 impl Users for NoUsers {
-    fn rights(&self, _name: &str, _changes: u32) -> Result<Option<Rights>, Error> {
+    fn rights(&self, _name: &str, _changes: Option<u32>) -> Result<Option<Rights>, Error> {
         Ok(None)
     }
 }
@@ -126,6 +128,27 @@ impl KeyVerifier {
         if is_same { Ok(()) } else { Err(refused("your role or scope has changed").with_next_step("Connect again.")) }
     }
 
+    /// What `principal` may do here and now.
+    ///
+    /// # Errors
+    /// `Unauthenticated` with the reason why it may do nothing.
+    pub fn rights_of(&self, principal: &Principal) -> Result<Rights, Error> {
+        let ended = |why: &str| refused(&format!("{principal} {why}"));
+        let of_role = |role: &str| Rights { role: role.to_owned(), ..Rights::default() };
+        let (role, serial, until) = match principal {
+            Principal::Key { role, serial, until, .. } => (role.as_str(), serial, until),
+            Principal::Certificate { serial, until, .. } => (Role::Admin.as_str(), serial, until),
+            Principal::User { name } => return self.users.rights(name, None)?.ok_or_else(|| ended("is disabled")),
+            Principal::Development if self.policy == Policy::Development => return Ok(of_role(Role::Admin.as_str())),
+            Principal::Development => return Err(ended("has no rights outside a development fleet")),
+        };
+        let signers = [Signer::Root, self.certificate.voucher(&self.trust.root)?.signer()];
+        if signers.into_iter().any(|signer| self.trust.revocations.cover_serial(signer, serial)) {
+            return Err(ended("was revoked"));
+        }
+        if self.trust.validity.now() > *until { Err(ended("has expired")) } else { Ok(of_role(role)) }
+    }
+
     fn check_time(&self, key: &ApiKey) -> Result<(), Error> {
         if self.trust.validity.now() > key.grant.not_after() {
             return Err(refused("the API key or the session has expired")
@@ -146,7 +169,7 @@ impl KeyVerifier {
                 return Err(refused("a session is valid only at the site of its user")
                     .with_next_step("Use an API key of the first site."));
             }
-            Allowed::Session(changes) => (self.users.rights(&key.grant.name, changes)?, true),
+            Allowed::Session(changes) => (self.users.rights(&key.grant.name, Some(changes))?, true),
         };
         let rights = rights.ok_or_else(|| refused("the session has ended").with_next_step("Sign in again."))?;
         if !rights.scope.has_site(self.trust.own_site.as_str()) {

@@ -12,6 +12,8 @@ use fleet_api::{ApiKey, CertificateFacts, Signer, Subject};
 use fleet_core::{Error, ErrorKind, NodeId, SiteName, Timestamp};
 use uuid::Uuid;
 
+use crate::principal::ActingJob;
+
 /// Access without a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Policy {
@@ -34,6 +36,8 @@ pub enum PeerIdentity {
     Admin(Uuid),
     /// The holder of an API key, or a user with a session. Requests have it; a connection never does.
     Key(Arc<KeyHolder>),
+    /// A job on this node that calls a built-in function. Requests have it; a connection never does.
+    Job(Arc<ActingJob>),
     /// A local client of a development fleet.
     Development,
     /// An unknown client, which may only request to join.
@@ -135,6 +139,7 @@ impl PeerIdentity {
     pub fn scope(&self) -> Option<&Scope> {
         match self {
             Self::Key(holder) if !holder.rights.scope.is_unlimited() => Some(&holder.rights.scope),
+            Self::Job(acting) if !acting.rights.scope.is_unlimited() => Some(&acting.rights.scope),
             _ => None,
         }
     }
@@ -182,6 +187,7 @@ impl std::fmt::Display for PeerIdentity {
             Self::Admin(admin) => write!(f, "admin {admin}"),
             Self::Key(holder) if holder.is_user => write!(f, "user {}", holder.key.grant.name),
             Self::Key(holder) => write!(f, "API key {}", holder.key.grant.name),
+            Self::Job(acting) => write!(f, "{} in job {}", acting.principal, acting.job),
             Self::Development => f.write_str("a developer on this machine"),
             Self::Anonymous => f.write_str("a client without a certificate"),
         }

@@ -16,6 +16,7 @@ pub mod identity;
 pub mod joining;
 pub mod node_key;
 pub mod platform;
+pub mod principal;
 pub mod renewal;
 pub mod sealing;
 pub mod site_key;

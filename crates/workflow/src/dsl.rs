@@ -236,6 +236,8 @@ pub(crate) fn read_workflow(root: &Node, reader: &mut Reader) -> Option<Workflow
     if let Some(Content::Object(functions)) = functions.map(|functions| &functions.content) {
         reader.own_functions = functions.iter().map(|function| function.key.clone()).collect();
     }
+    let namespace = root.get("document").and_then(|document| document.get("namespace")).map(|node| &node.content);
+    reader.is_playbook = matches!(namespace, Some(Content::Text(name)) if name == call::playbook::PLAYBOOKS_NAMESPACE);
     fields.optional("$schema", reader, text);
     let document = fields.required("document", reader, document::read);
     let input = fields.optional("input", reader, |place, reader| {

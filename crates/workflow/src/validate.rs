@@ -12,6 +12,7 @@ use crate::dsl::call::Call;
 use crate::dsl::call::function::{FunctionCall, Whereabouts, in_catalog, raw};
 use crate::dsl::call::grpc::{GrpcCall, GrpcService};
 use crate::dsl::call::mcp::McpTransport;
+use crate::dsl::call::playbook::FUNCTIONS_SERVER;
 use crate::dsl::data::{Export, Input, Output};
 use crate::dsl::reader::Reader;
 use crate::dsl::resource::{Endpoint, SchemaContent};
@@ -165,6 +166,7 @@ impl<'a> Needs<'a> {
             }
             TaskKind::Call(Call::Grpc(call)) => self.grpc(call),
             TaskKind::Call(Call::Mcp(call)) => self.transport(&call.transport),
+            TaskKind::Call(Call::Tool(call)) if call.server == FUNCTIONS_SERVER => {}
             TaskKind::Call(Call::Tool(call)) => self.tool_server(&call.server),
             TaskKind::Call(Call::Log(_)) => {}
             TaskKind::Call(Call::A2a(call)) => {

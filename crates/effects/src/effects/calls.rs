@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use fleet_core::{Clock, SystemClock, Timestamp};
 use fleet_effect_api::{EffectContext, EffectReport};
+use fleet_workflow::dsl::call::playbook::FUNCTIONS_SERVER;
 use fleet_workflow::machine::effect::call::{A2aRequest, GrpcRequest, McpRequest, McpTransport};
 use fleet_workflow::machine::effect::tool::ToolRequest;
 use fleet_workflow::machine::event::Outcome;
@@ -11,7 +12,7 @@ use fleet_workflow::machine::event::Outcome;
 use super::{Effects, Stop, while_allowed};
 use crate::mcp::Server;
 use crate::secrets::Mask;
-use crate::{a2a, process};
+use crate::{a2a, functions, process};
 
 impl Effects {
     pub(super) async fn call_grpc(&self, context: EffectContext, request: &GrpcRequest, mask: &Mask) -> EffectReport {
@@ -47,6 +48,10 @@ impl Effects {
 
     pub(super) async fn call_tool(&self, context: EffectContext, request: &ToolRequest, mask: &Mask) -> EffectReport {
         let deadline = self.call_deadline(&context, None);
+        if request.server == FUNCTIONS_SERVER {
+            let call = functions::call(self.inner.functions.as_ref(), context.job, request);
+            return self.run_call(context, deadline, call).await;
+        }
         self.inner.tools.call(context, deadline, request, mask).await
     }
 

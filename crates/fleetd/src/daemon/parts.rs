@@ -12,7 +12,7 @@ use fleet_api::{PeerDialer, Revocations};
 use fleet_core::limits::JOB_LOGS_BYTES_MAX;
 use fleet_core::timing::Timing;
 use fleet_core::{Digest, Error, ErrorKind};
-use fleet_effects::{BaseEnvironment, Effects, JsonClient, Options, Proxies, SecretFiles, SecretVariables};
+use fleet_effects::{BaseEnvironment, Effects, Functions, JsonClient, Options, Proxies, SecretFiles, SecretVariables};
 use fleet_gateway::keeper::TrustKeeper;
 use fleet_gateway::{LinkPort, NetworkPort, Peers, Site, StoreMemory, read_failed, revoked};
 use fleet_http::ServerFiles;
@@ -39,8 +39,10 @@ use fleet_trust::platform::{create_private_dir, make_secret};
 use fleet_trust::verification::FleetTrust;
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::INTERPRETER_VERSION;
+use futures_util::FutureExt;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
 use tonic::service::Routes;
 
 use super::enroll::Enrolled;
@@ -76,6 +78,8 @@ pub(super) struct Parts {
     pub(super) logs: JobLogs,
     /// The files of jobs on this node.
     pub(super) files: JobFiles,
+    /// Passes calls of built-in functions from the robot to the services.
+    pub(super) functions: Functions,
     pub(super) links: Option<Links>,
     /// Whether actor links are enabled.
     pub(super) links_wanted: bool,
@@ -100,8 +104,13 @@ pub(super) struct Tls {
 
 impl Parts {
     /// The services on 7000/tcp, and the routes of the HTTP port. Callers on this machine need an API key too, unless this is a
-    /// development fleet.
-    pub(super) fn services(&self, settings: &Settings, further: Routes) -> Result<(Services, HttpRoutes), Error> {
+    /// development fleet. The task that serves built-in functions is added to `tasks`.
+    pub(super) fn services(
+        &self,
+        settings: &Settings,
+        further: Routes,
+        tasks: &mut JoinSet<()>,
+    ) -> Result<(Services, HttpRoutes), Error> {
         let keys = self.keys();
         let services = ServiceParts {
             fleet: FleetServiceParts {
@@ -134,7 +143,9 @@ impl Parts {
             further,
             pages: super::documents::pages(settings)?,
         };
-        let ServiceRoutes { client, http, api, peer, audit } = services.routes()?;
+        let ServiceRoutes { client, http, api, peer, audit, functions } = services.routes()?;
+        let call = move |job, name, arguments| functions.clone().call(job, name, arguments).boxed();
+        tasks.spawn(self.functions.clone().serve(call));
         let (actors, links) = mpsc::channel(ACTOR_LINKS_WAITING_MAX);
         // The task ends with the listener.
         tokio::spawn(super::links::take_over(self.links.clone(), links));
@@ -322,6 +333,7 @@ pub(super) async fn open_group(
 #[derive(Clone)]
 pub(super) struct OpenedEffects {
     pub(super) port: EffectsPort,
+    pub(super) functions: Functions,
     /// Whether all guards of the previous boot have certainly ended.
     guards_gone: bool,
 }
@@ -338,6 +350,7 @@ pub(super) async fn open_effects(
     let gone = fleet_effects::guard::wait_until_gone(&guard_dir, Timing::LAN.robot_lease).await;
     let logs = JobLogs::open(directory.path(), JOB_LOGS_BYTES_MAX)
         .map_err(|source| Error::new(ErrorKind::Internal, "open the job logs").with_source(source))?;
+    let functions = Functions::default();
     let effects = Effects::new(Options {
         http_timeout: HTTP_TIMEOUT,
         allowed: settings.allow.capabilities().into_iter().chain(settings.allow.secret_words()).collect(),
@@ -357,13 +370,14 @@ pub(super) async fn open_effects(
         detached_max: DETACHED_MAX,
         output: Some(Arc::new(logs.clone())),
         tools: settings.allow.servers.clone(),
+        functions: Some(functions.clone()),
     })
     .map_err(|source| Error::new(ErrorKind::Internal, "prepare to run effects").with_source(source))?;
     if gone.is_ok() {
         effects.remove_left().await;
     }
     let keeper = FileKeeper::new(open_files(settings, directory)?, Arc::new(VoterReplicas(site.clone())));
-    Ok(OpenedEffects { port: EffectsPort::new(effects, logs, keeper, workflows), guards_gone: gone.is_ok() })
+    Ok(OpenedEffects { port: EffectsPort::new(effects, logs, keeper, workflows), functions, guards_gone: gone.is_ok() })
 }
 
 fn open_files(settings: &Settings, directory: &DataDir) -> Result<JobFiles, Error> {

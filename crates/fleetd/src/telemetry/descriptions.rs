@@ -24,6 +24,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ("fleet_courier_moves_under_way", "Jobs in messages to another site without a reply"),
     ("fleet_courier_sent_bytes_total", "Bytes of messages that another site acknowledged"),
     ("fleet_dropped_journals", "Refused journals that were deleted to save space"),
+    ("fleet_function_calls_total", "Calls of built-in functions by playbooks, by outcome"),
     ("fleet_group_blobs_missing", "Large inputs and results that this node still has to fetch"),
     ("fleet_group_elections_started", "Elections that this node requested"),
     ("fleet_group_entry_commands", "Commands per log entry"),

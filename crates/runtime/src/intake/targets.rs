@@ -4,6 +4,7 @@ use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_workflow::Workflow;
 use fleet_workflow::dsl::call::Call;
 use fleet_workflow::dsl::call::function::Whereabouts;
+use fleet_workflow::dsl::call::playbook::FUNCTIONS_SERVER;
 use fleet_workflow::dsl::run::{Run, RunTarget};
 use fleet_workflow::dsl::task::TaskKind;
 
@@ -16,6 +17,8 @@ pub struct Targets {
     pub children: Vec<String>,
     /// Whether it downloads functions while it runs. They could run any workflow.
     pub loads_functions: bool,
+    /// Its calls of built-in functions: the name of each, and those of its arguments.
+    pub functions: Vec<(String, Vec<String>)>,
     /// The site that it names.
     pub site: Option<String>,
     /// The queue for the jobs of its schedule, if it has a schedule or names such a queue.
@@ -24,7 +27,7 @@ pub struct Targets {
 
 impl Targets {
     pub(super) fn of(workflow: &Workflow) -> Self {
-        let (mut children, mut loads_functions) = (Vec::new(), false);
+        let (mut children, mut functions, mut loads_functions) = (Vec::new(), Vec::new(), false);
         let document = &workflow.document;
         for task in workflow.all_tasks() {
             match &task.kind {
@@ -36,6 +39,9 @@ impl Targets {
                     Whereabouts::Fleet { name, version } => children.push(named(&document.namespace, name, version)),
                     Whereabouts::File(_) | Whereabouts::Catalog { .. } => loads_functions = true,
                 },
+                TaskKind::Call(Call::Tool(call)) if call.server == FUNCTIONS_SERVER => {
+                    functions.push((call.tool.clone(), call.arguments.keys().cloned().collect()));
+                }
                 _ => {}
             }
         }
@@ -44,6 +50,7 @@ impl Targets {
             workflow: format!("{}/{}", document.namespace, document.name),
             children,
             loads_functions,
+            functions,
             site: document.fleet.site.clone(),
             schedule_queue: document.fleet.schedule.queue.clone().or(default_queue),
         }

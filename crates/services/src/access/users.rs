@@ -67,10 +67,10 @@ struct UserRow {
 pub struct SiteUsers(pub Site);
 
 impl Users for SiteUsers {
-    fn rights(&self, name: &str, changes: u32) -> Result<Option<Rights>, Error> {
+    fn rights(&self, name: &str, changes: Option<u32>) -> Result<Option<Rights>, Error> {
         let state = self.0.reader()?;
         let user = row::<UserRow>(&state, AccessKind::User, name)?.map(|(_, user)| user);
-        let user = user.filter(|user| !user.is_disabled && user.changes == changes);
+        let user = user.filter(|user| !user.is_disabled && changes.is_none_or(|changes| user.changes == changes));
         // A role with users is deleted only if both happens at the same time.
         user.map(|user| roles::rights(&state, &user.role).map(|rights| Rights { scope: user.scope, ..rights }))
             .transpose()

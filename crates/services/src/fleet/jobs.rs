@@ -105,6 +105,13 @@ impl FleetService {
             .ok_or_else(|| Error::new(ErrorKind::InvalidInput, "retry a job: the new id is not 16 bytes"))?;
         let reader = self.site.current_reader().await?;
         let id = self.jobs.id(&reader, &request.job)?;
+        let original = self.jobs.rows(&reader, id)?;
+        self.check_change(&original.spec)?;
+        let has_principal = original.spec.principal().is_some();
+        if has_principal && original.job.generation > 0 {
+            let message = "retry a job: the playbook came from another site, so its author is unknown";
+            return Err(Error::new(ErrorKind::PermissionDenied, message).with_next_step("Submit the playbook again."));
+        }
         let continued = match from {
             Some(from) => Some(self.jobs.continuation(&reader, id, new_job, from).await?),
             None => None,
@@ -113,10 +120,15 @@ impl FleetService {
         let continued = continued.filter(|(_, length)| *length > 1);
         if let Some(terms) = queues::terms(&reader, id).map_err(read_failed)? {
             self.retry_with_terms(&reader, id, new_job, terms, continued).await?;
-        } else if let Some((submission, length)) = continued {
+        } else if let Some((mut submission, length)) = continued {
+            self.take_over(&mut submission.spec)?;
             let action = Action::Continue { submission: Box::new(submission), length };
             check_gate(&reader, action.version(), "can continue ended jobs", "retry a job")?;
             self.site.propose(action).await?;
+        } else if has_principal {
+            let mut submission = self.again(&reader, id, new_job)?;
+            self.take_over(&mut submission.spec)?;
+            self.site.propose(Action::Submit(Box::new(submission))).await?;
         } else {
             self.node.retry(id, new_job).await.map_err(|error| self.site.node_failed(error))?;
         }
@@ -134,20 +146,24 @@ impl FleetService {
         terms: Terms,
         continued: Option<(Submission, u32)>,
     ) -> Result<(), Error> {
-        let (submission, kept_records) = match continued {
+        let (mut submission, kept_records) = match continued {
             Some((submission, length)) => (submission, Some(length)),
-            None => {
-                let rows = self.jobs.rows(reader, id)?;
-                if !rows.job.state.is_ended() {
-                    return Err(self.site.node_failed(fleet_node::Error::JobNotEnded(id)));
-                }
-                (rows.again(reader, new_job)?, None)
-            }
+            None => (self.again(reader, id, new_job)?, None),
         };
+        self.take_over(&mut submission.spec)?;
         let terms = terms_again(terms, SystemClock.now());
         let command = QueueCommand::Submit { submission, terms, kept_records };
         let submitted = self.node.propose("submit a job", Action::Queue(Box::new(command))).await;
         submitted.map(drop).map_err(|error| self.site.node_failed(error))
+    }
+
+    /// The submission that runs the ended job `id` again as `new_job`.
+    fn again(&self, reader: &StateReader, id: JobId, new_job: JobId) -> Result<Submission, Error> {
+        let rows = self.jobs.rows(reader, id)?;
+        if !rows.job.state.is_ended() {
+            return Err(self.site.node_failed(fleet_node::Error::JobNotEnded(id)));
+        }
+        rows.again(reader, new_job)
     }
 
     /// The records of a job's journal, from the site that has the job.

@@ -125,7 +125,10 @@ impl FleetService {
         let rules = self.rules_of(&name)?;
         let file = if workflow.is_empty() { self.workflow_of(&name, &rules).await? } else { workflow };
         let requests = items.into_iter().map(|item| submission(&name, item)).collect();
-        let taken = self.intake.take_queued(file, requests, rules, SystemClock.now()).await?;
+        let mut taken = self.intake.take_queued(file, requests, rules, SystemClock.now()).await?;
+        for (job, _) in taken.iter_mut().flatten() {
+            self.admit(job).await?;
+        }
         let (node, site) = (self.node, self.site);
         let added = futures_util::stream::iter(taken).map(move |job| add(node.clone(), site.clone(), job));
         Ok(v1::AddJobsResponse { jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await? })
@@ -146,8 +149,9 @@ impl FleetService {
         let rules = self.rules_of(&request.queue)?;
         let file = std::mem::take(&mut request.workflow);
         let taken = self.intake.take_queued(file, vec![request], rules, SystemClock.now()).await?;
-        let (job, terms) =
+        let (mut job, terms) =
             taken.into_iter().next().ok_or_else(|| Error::new(ErrorKind::Internal, "submit a job"))??;
+        self.admit(&mut job).await?;
         let (job, _) = accept(&self.node, &self.site, job, terms).await?;
         Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec() })
     }

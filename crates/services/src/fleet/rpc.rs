@@ -20,8 +20,8 @@ fn done<T>(result: Result<T, Error>) -> Result<Response<T>, Status> {
 
 #[tonic::async_trait]
 impl Fleet for FleetService {
-    async fn submit(&self, request: Request<v1::SubmitRequest>) -> Result<Response<v1::SubmitResponse>, Status> {
-        let here = self.clone();
+    async fn submit(&self, mut request: Request<v1::SubmitRequest>) -> Result<Response<v1::SubmitResponse>, Status> {
+        let here = self.for_sender(&mut request);
         answer(&self.site, request, |r| here.submit_here(r), FleetClient::submit).await
     }
 
@@ -84,8 +84,11 @@ impl Fleet for FleetService {
         answer(&self.site, request, |r| here.control_here(r), FleetClient::control_job).await
     }
 
-    async fn retry_job(&self, request: Request<v1::RetryJobRequest>) -> Result<Response<v1::SubmitResponse>, Status> {
-        let here = self.clone();
+    async fn retry_job(
+        &self,
+        mut request: Request<v1::RetryJobRequest>,
+    ) -> Result<Response<v1::SubmitResponse>, Status> {
+        let here = self.for_sender(&mut request);
         answer(&self.site, request, |r| here.retry_here(r), FleetClient::retry_job).await
     }
 
@@ -355,16 +358,19 @@ impl Fleet for FleetService {
         answer(&self.site, request, |r| here.control_queue_here(r), FleetClient::control_queue).await
     }
 
-    async fn add_jobs(&self, request: Request<v1::AddJobsRequest>) -> Result<Response<v1::AddJobsResponse>, Status> {
-        let here = self.clone();
+    async fn add_jobs(
+        &self,
+        mut request: Request<v1::AddJobsRequest>,
+    ) -> Result<Response<v1::AddJobsResponse>, Status> {
+        let here = self.for_sender(&mut request);
         answer(&self.site, request, |r| here.add_jobs_here(r), FleetClient::add_jobs).await
     }
 
     async fn change_jobs(
         &self,
-        request: Request<v1::ChangeJobsRequest>,
+        mut request: Request<v1::ChangeJobsRequest>,
     ) -> Result<Response<v1::ChangeJobsResponse>, Status> {
-        let here = self.clone();
+        let here = self.for_sender(&mut request);
         let order = bulk::described(request.get_ref());
         let response = answer(&self.site, request, |r| here.change_jobs_here(r), FleetClient::change_jobs).await?;
         Ok(audit::about(response, |result| format!("{} changed: {order}", result.changed)))
@@ -372,9 +378,9 @@ impl Fleet for FleetService {
 
     async fn put_schedule(
         &self,
-        request: Request<v1::PutScheduleRequest>,
+        mut request: Request<v1::PutScheduleRequest>,
     ) -> Result<Response<v1::PutScheduleResponse>, Status> {
-        let here = self.clone();
+        let here = self.for_sender(&mut request);
         answer(&self.site, request, |r| here.put_schedule_here(r), FleetClient::put_schedule).await
     }
 
@@ -388,9 +394,9 @@ impl Fleet for FleetService {
 
     async fn control_schedule(
         &self,
-        request: Request<v1::ControlScheduleRequest>,
+        mut request: Request<v1::ControlScheduleRequest>,
     ) -> Result<Response<v1::ControlScheduleResponse>, Status> {
-        let here = self.clone();
+        let here = self.for_sender(&mut request);
         answer(&self.site, request, |r| here.control_schedule_here(r), FleetClient::control_schedule).await
     }
 
@@ -402,9 +408,9 @@ impl Fleet for FleetService {
         answer(&self.site, request, |r| here.list_ticks_here(r), FleetClient::list_ticks).await
     }
 
-    async fn put_trigger(&self, request: Request<v1::PutTriggerRequest>) -> Result<Response<v1::Trigger>, Status> {
-        let here = self.clone();
-        answer(&self.site, request, |r| here.put_trigger_here(r), FleetClient::put_trigger).await
+    async fn put_trigger(&self, mut request: Request<v1::PutTriggerRequest>) -> Result<Response<v1::Trigger>, Status> {
+        let here = self.for_sender(&mut request);
+        answer(&self.site, request, |r| Box::pin(here.put_trigger_here(r)), FleetClient::put_trigger).await
     }
 
     async fn list_triggers(
@@ -417,9 +423,9 @@ impl Fleet for FleetService {
 
     async fn control_trigger(
         &self,
-        request: Request<v1::ControlTriggerRequest>,
+        mut request: Request<v1::ControlTriggerRequest>,
     ) -> Result<Response<v1::Trigger>, Status> {
-        let here = self.clone();
+        let here = self.for_sender(&mut request);
         answer(&self.site, request, |r| here.control_trigger_here(r), FleetClient::control_trigger).await
     }
 

@@ -126,7 +126,8 @@ impl FleetService {
             return self.others.ask(site, "PutSchedule", &request).await;
         }
         let here = self.clone();
-        let request = Request::new(request);
+        let mut request = Request::new(request);
+        request.extensions_mut().insert(self.requester.clone());
         let answered = answer(&self.site, request, |r| here.put_schedule_here(r), FleetClient::put_schedule).await;
         answered.map(Response::into_inner).map_err(|status| error_of(&status))
     }
@@ -148,6 +149,7 @@ impl FleetService {
         }
         let reader = self.site.current_reader().await?;
         let existing = schedules::schedule(&reader, &request.name).map_err(read_failed)?;
+        existing.iter().try_for_each(|existing| self.check_change(&existing.plan.spec))?;
         let is_here = other_site.is_none() && file.as_ref().is_some_and(WorkflowSchedule::has_timing);
         if request.deployed && !is_here {
             return self.remove_deployed(&reader, request.name, existing.as_ref(), &operation).await;
@@ -226,7 +228,7 @@ impl FleetService {
             let next_step = format!("Run `fleetctl queue create {queue}` first.");
             return Err(not_found("queue", queue).with_next_step(next_step));
         }
-        let (spec, definition) = match changed.filter(|_| request.workflow.is_empty()) {
+        let (mut spec, definition) = match changed.filter(|_| request.workflow.is_empty()) {
             Some(existing) => {
                 let digest = existing.plan.spec.definition;
                 let definition = jobs::definition(reader, digest).map_err(read_failed)?;
@@ -235,6 +237,7 @@ impl FleetService {
             }
             None => self.job_of(request.workflow.clone()).await?,
         };
+        self.take_over(&mut spec)?;
         let contents = Contents::new(self.site.clone());
         let input = match (&settings.input, changed) {
             (Some(input), _) => contents.store(checked_input(input)?).await?,
@@ -251,7 +254,8 @@ impl FleetService {
             workflow,
             ..v1::SubmitRequest::default()
         };
-        let job = self.intake.take(request).await?;
+        let mut job = self.intake.take(request).await?;
+        self.admit(&mut job).await?;
         Ok((job.spec, Contents::new(self.site.clone()).store(job.definition).await?))
     }
 
@@ -334,6 +338,7 @@ impl FleetService {
     ) -> Result<v1::ControlScheduleResponse, Error> {
         let reader = self.site.current_reader().await?;
         let schedule = find(&reader, &request.name)?;
+        self.check_change(&schedule.plan.spec)?;
         let action = request.action();
         let name = request.name;
         let (word, command) = match action {

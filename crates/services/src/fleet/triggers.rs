@@ -42,7 +42,7 @@ impl FleetService {
             return self.trigger_message(&reader, &name, known);
         }
         let schedule = match &known {
-            Some(known) => own_schedule(&reader, &name, known)?.map(|schedule| schedule.id),
+            Some(known) => self.changed_schedule(&reader, &name, known)?,
             None => None,
         };
         let waits = matches!(&wanted.source, TriggerSource::Webhook(webhook) if webhook.waits);
@@ -58,6 +58,12 @@ impl FleetService {
         let trigger = Trigger { schedule, ..wanted };
         self.propose_trigger(&reader, TriggerCommand::Put { name: name.clone(), trigger, is_new: create }).await?;
         self.trigger_now(&name)
+    }
+
+    /// The id of the schedule of a trigger that the requester changes. Only operators change the trigger of a playbook.
+    fn changed_schedule(&self, reader: &StateReader, name: &str, trigger: &Trigger) -> Result<Option<u128>, Error> {
+        let schedule = own_schedule(reader, name, trigger)?;
+        schedule.map(|schedule| self.check_change(&schedule.plan.spec).map(|()| schedule.id)).transpose()
     }
 
     /// Refuses to create a trigger that exists, unless the request repeats the first one.
@@ -159,6 +165,7 @@ impl FleetService {
         let action = request.action();
         let name = request.name;
         let known = triggers::trigger(&reader, &name).map_err(read_failed)?.ok_or_else(|| unknown(&name))?;
+        self.changed_schedule(&reader, &name, &known)?;
         let command = match action {
             v1::TriggerAction::Enable => TriggerCommand::Enable { name: name.clone(), is_enabled: true },
             v1::TriggerAction::Disable => TriggerCommand::Enable { name: name.clone(), is_enabled: false },

@@ -136,7 +136,7 @@ pub struct JobSpec {
     pub site: SiteName,
     /// Tags its robot must have, sorted.
     pub tags: Vec<String>,
-    /// Capabilities its robot must allow, sorted.
+    /// Capabilities its robot must allow, and the word of its principal if it has one; sorted.
     pub capabilities: Vec<String>,
     /// Number of lost robots after which it is dead-lettered.
     pub lost_max: u32,
@@ -144,6 +144,26 @@ pub struct JobSpec {
     pub finish_within_ms: Option<u64>,
     /// The job that this one retries.
     pub retry_of: Option<JobId>,
+}
+
+/// The prefix of the word that names the principal of a job. It is stored among the capabilities, so every copy of a
+/// specification has it, and other jobs keep their format and size. No workflow can need a capability with this prefix.
+const PRINCIPAL_WORD: &str = "principal:";
+
+impl JobSpec {
+    /// The principal for whom the job calls built-in functions. This crate does not interpret the text.
+    pub fn principal(&self) -> Option<&str> {
+        self.capabilities.iter().find_map(|word| word.strip_prefix(PRINCIPAL_WORD))
+    }
+
+    /// Replaces or removes the principal.
+    pub fn set_principal(&mut self, principal: Option<&str>) {
+        self.capabilities.retain(|word| !word.starts_with(PRINCIPAL_WORD));
+        if let Some(principal) = principal {
+            self.capabilities.push(format!("{PRINCIPAL_WORD}{principal}"));
+            self.capabilities.sort();
+        }
+    }
 }
 
 /// A committed assignment: the robot that holds a job.

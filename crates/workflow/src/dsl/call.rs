@@ -10,6 +10,7 @@ pub mod http;
 pub mod log;
 pub mod mcp;
 pub mod openapi;
+pub mod playbook;
 pub mod tool;
 
 use self::a2a::A2aCall;
@@ -48,7 +49,7 @@ pub enum Call {
     Approval(Box<ApprovalCall>),
     /// `call: log`.
     Log(LogCall),
-    /// `call: SERVER.TOOL`.
+    /// `call: SERVER.TOOL` or `call: fleet/NAME`.
     Tool(ToolCall),
     /// A function.
     Function(FunctionCall),
@@ -95,6 +96,9 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Call>
             fields.required("with", reader, log::read).map(Call::Log)
         }
         _ => {
+            if !is_own && let Some(call) = playbook::read(&place, &function, fields, reader) {
+                return Some(Call::Tool(call));
+            }
             if !is_own && let Some(call) = tool::read(&function, fields, reader) {
                 return Some(Call::Tool(call));
             }

@@ -192,6 +192,8 @@ pub(crate) struct Reader {
     pub(crate) own_functions: BTreeSet<String>,
     /// The names in `metadata.fleet.tools`.
     pub(crate) tool_servers: BTreeSet<String>,
+    /// Whether the workflow may call built-in functions.
+    pub(crate) is_playbook: bool,
     /// The stage at which the current part is evaluated.
     stage: Stage,
     /// Whether the current part is in `use`.
@@ -217,6 +219,7 @@ impl Reader {
             all_locals: BTreeSet::new(),
             own_functions: BTreeSet::new(),
             tool_servers: BTreeSet::new(),
+            is_playbook: false,
             stage: Stage::TaskBody,
             in_component: false,
             is_sent: false,

@@ -216,7 +216,8 @@ fn class_of(priority: u8, queue: Arc<str>, spec: JobSpec) -> ClassKey {
 }
 
 /// The requirements of a job.
-fn needs_of(spec: JobSpec) -> Needs {
+fn needs_of(mut spec: JobSpec) -> Needs {
+    spec.set_principal(None);
     let mut capabilities = spec.capabilities;
     let interpreter = format!("{INTERPRETER_CAPABILITY}{}", spec.interpreter);
     if let Err(place) = capabilities.binary_search(&interpreter) {

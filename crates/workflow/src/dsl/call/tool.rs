@@ -10,7 +10,7 @@ use crate::dsl::value::object;
 /// A call of a tool.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ToolCall {
-    /// A name in `metadata.fleet.tools`, or one of [`STANDARD_SERVERS`].
+    /// A name in `metadata.fleet.tools`, one of [`STANDARD_SERVERS`], or the server of built-in functions.
     pub server: String,
     /// The name of the tool.
     pub tool: String,

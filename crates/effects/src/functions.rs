@@ -1,0 +1,53 @@
+//! Built-in functions (`call: fleet/NAME`). The node runs them; this module only passes the calls on.
+
+use std::sync::{Arc, Weak};
+
+use fleet_core::JobId;
+use fleet_workflow::machine::effect::tool::ToolRequest;
+use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use futures_util::future::BoxFuture;
+use serde_json::Value;
+use tokio::sync::watch;
+
+/// Runs the function with this name and these arguments for a job.
+type Server = dyn Fn(JobId, String, Value) -> BoxFuture<'static, Outcome> + Send + Sync;
+
+/// The way to the node's built-in functions. The robot starts before the services that run them. A cheap handle.
+#[derive(Clone, Debug, Default)]
+pub struct Functions(watch::Sender<Option<Weak<Server>>>);
+
+impl Functions {
+    /// Runs calls with `server` until the future is dropped. The future owns the server, which refers to the robot.
+    pub async fn serve(
+        self,
+        server: impl Fn(JobId, String, Value) -> BoxFuture<'static, Outcome> + Send + Sync + 'static,
+    ) {
+        let server: Arc<Server> = Arc::new(server);
+        self.0.send_replace(Some(Arc::downgrade(&server)));
+        std::future::pending::<()>().await;
+    }
+
+    /// Waits while the node starts or stops, so that a restart is no error of the job.
+    async fn server(&self) -> Option<Arc<Server>> {
+        let mut servers = self.0.subscribe();
+        loop {
+            let server = servers.borrow_and_update().as_ref().and_then(Weak::upgrade);
+            if server.is_some() || servers.changed().await.is_err() {
+                return server;
+            }
+        }
+    }
+}
+
+/// The outcome of a call by `job`. Without `functions`, the workflow runs outside a fleet.
+pub(crate) async fn call(functions: Option<&Functions>, job: JobId, request: &ToolRequest) -> Outcome {
+    if let Some(functions) = functions
+        && let Some(server) = functions.server().await
+    {
+        return server(job, request.tool.clone(), request.arguments.public().clone()).await;
+    }
+    let name = &request.tool;
+    let detail =
+        format!("cannot call `fleet/{name}` without a fleet: submit this workflow with `fleetctl submit` instead");
+    Outcome::Err(ErrorObject::standard("configuration", 404, "no fleet here", detail))
+}
