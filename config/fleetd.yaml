@@ -56,6 +56,26 @@ oidc:
   # The first entry with a group of the person applies, such as {group: shop-team, role: developer, namespaces: [shop]}.
   roles: []
 
+# Secrets of jobs in HashiCorp Vault. The variable in parentheses applies if its key is not set.
+vault:
+  # The place in Vault for each name that workflows use: {db-password: "secret/shop/db#password"}. Without any, Vault is not used.
+  secrets: {}
+  # Address of Vault, with https (VAULT_ADDR).
+  address: null
+  # Namespace in Vault Enterprise (VAULT_NAMESPACE).
+  namespace: null
+  # Certificate of the authority of Vault's certificate (VAULT_CACERT).
+  ca-file: null
+  # A token (VAULT_TOKEN), or a file with it that is read for each request. The node does not renew it.
+  token: null
+  token-file: null
+  # Instead of a token, an AppRole (VAULT_ROLE_ID, VAULT_SECRET_ID). The node logs in again when its token has expired.
+  role-id: null
+  role-id-file: null
+  secret-id: null
+  secret-id-file: null
+  approle-mount: approle
+
 # The workflow viewer (/ui/workflow) and the form renderer (/ui/form). Everybody who may list workflows can read these sources.
 viewer:
   # Directory with workflow files, for `workflowPath`.

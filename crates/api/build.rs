@@ -18,10 +18,13 @@ const WITH_SECRET: &[&str] = &[
     ".fleet.v1.PutUserResponse",
     ".fleet.v1.LogInRequest",
     ".fleet.v1.LogInResponse",
+    ".fleet.v1.SetSecretRequest",
+    ".fleet.v1.RotateSecretRequest",
+    ".fleet.peer.v1.OpenSecretResponse",
 ];
 /// Requests whose first text is a secret, which no log may have.
 const SECRET_FIRST: [&str; 1] = [".fleet.v1.JoinRequest"];
-const FILES: [&str; 21] = [
+const FILES: [&str; 22] = [
     "fleet/v1/fleet.proto",
     "fleet/v1/approval.proto",
     "fleet/v1/file.proto",
@@ -43,6 +46,7 @@ const FILES: [&str; 21] = [
     "fleet/peer/v1/peer.proto",
     "fleet/peer/v1/catalog.proto",
     "fleet/peer/v1/site.proto",
+    "fleet/peer/v1/secrets.proto",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {

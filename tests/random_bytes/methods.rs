@@ -155,6 +155,11 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::FleetDecideApproval => {
             v1::DecideApprovalRequest { approval: job, action: 1, ..Default::default() }.encode_to_vec()
         }
+        Method::SecretsSetSecret | Method::SecretsRotateSecret | Method::SecretsDeleteSecret => {
+            v1::SetSecretRequest { name: text("noise"), value: job, namespaces: vec![site] }.encode_to_vec()
+        }
+        Method::SecretsListSecrets => Vec::new(),
+        Method::SecretValuesOpenSecret => peer::OpenSecretRequest { name: text("noise"), job: id() }.encode_to_vec(),
         Method::AdmissionJoin => join().encode_to_vec(),
         Method::OutboxList => v1::ListOutboxRequest { site, limit: 7, after: id() }.encode_to_vec(),
         Method::OutboxAbandon => v1::AbandonRequest { job }.encode_to_vec(),

@@ -170,6 +170,10 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     // Monitor
 
     // Secrets
+    (Method::SecretsSetSecret, change("secret.set").by_nodes().remote().proven().mutating()),
+    (Method::SecretsRotateSecret, change("secret.rotate").by_nodes().remote().proven().mutating()),
+    (Method::SecretsListSecrets, read("secret.list").by_nodes().remote()),
+    (Method::SecretsDeleteSecret, change("secret.delete").by_nodes().remote().proven().mutating()),
 
     // Between nodes
     (Method::PeerGroup, node("peer.group")),
@@ -189,6 +193,7 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::SitesRelay, node("link.relay")),
     (Method::SitesDeliver, node("link.deliver")),
     (Method::SitesGetKnownSites, node("link.list")),
+    (Method::SecretValuesOpenSecret, node("secret.open")),
 ];
 
 // A missing or misplaced row does not compile.

@@ -1,6 +1,8 @@
 //! Messages and services generated from `proto/`. The `.proto` files document every message and field, and the
 //! generator copies their comments.
 
+mod secrets;
+
 use std::fmt;
 
 /// The interface for operators and programs: package `fleet.v1`.

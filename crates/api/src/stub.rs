@@ -31,3 +31,4 @@ stub!(admission_client::AdmissionClient);
 stub!(catalog_client::CatalogClient);
 stub!(fleet_client::FleetClient);
 stub!(outbox_client::OutboxClient);
+stub!(secrets_client::SecretsClient);

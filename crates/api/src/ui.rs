@@ -17,6 +17,7 @@ pub const SECTIONS: &[&str] = &[
     "nodes",
     "queues",
     "schedules",
+    "secrets",
     "settings",
     "sites",
     "triggers",

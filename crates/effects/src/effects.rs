@@ -27,7 +27,7 @@ use crate::http::tls::TlsClient;
 use crate::messages::Messages;
 use crate::process::{OutputReceiver, Processes};
 use crate::resource::Resources;
-use crate::secrets::{Mask, SecretProvider, Secrets};
+use crate::secrets::{Mask, SecretProvider, SecretService, Secrets};
 use crate::tools::{InstalledTools, Tools};
 
 /// Settings of [`Effects`].
@@ -45,6 +45,8 @@ pub struct Options {
     /// Sources of secrets, in order of precedence. `allowed` contains the secrets that effects may use (`secret:NAME`,
     /// `secret:*`).
     pub secrets: Vec<Arc<dyn SecretProvider>>,
+    /// Sources on other machines, in order of precedence, for the names that `secrets` lack.
+    pub secret_services: Vec<Arc<dyn SecretService>>,
     /// Certificate authorities trusted in addition to the public ones and those of the system, PEM.
     pub extra_authorities_pem: Vec<u8>,
     /// Files with certificates for connections to servers.
@@ -94,6 +96,7 @@ impl Default for Options {
             allowed_hosts: Vec::new(),
             nearby_files: false,
             secrets: Vec::new(),
+            secret_services: Vec::new(),
             extra_authorities_pem: Vec::new(),
             tls: TlsFiles::default(),
             proxies: Proxies::default(),
@@ -142,8 +145,8 @@ impl Effects {
         let processes = Processes::new(&options, http.clone());
         let tools = Tools::new(&options, http.clone());
         let servers = options.tools.words();
-        let Options { allowed, http_timeout, secrets, nearby_files, functions, .. } = options;
-        let secrets = Secrets::new(secrets, &allowed);
+        let Options { allowed, http_timeout, secrets, secret_services, nearby_files, functions, .. } = options;
+        let secrets = Secrets::new(secrets, secret_services, &allowed);
         let resources =
             Resources { http: http.clone(), allowed: allowed.iter().cloned().chain(servers).collect(), nearby_files };
         let inner =
@@ -157,7 +160,7 @@ impl Effects {
         let Effect::Secret(sealed) = effect else {
             return Box::pin(self.run_open(context, effect, &Mask::default())).await;
         };
-        let open = self.inner.secrets.open(sealed);
+        let open = self.inner.secrets.open(context.job, sealed);
         match while_allowed(context.clone(), context.deadline, open).await {
             Ok(Ok((effect, mask))) => {
                 let mut report = Box::pin(self.run_open(context, &effect, &mask)).await;

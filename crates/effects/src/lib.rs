@@ -39,5 +39,5 @@ pub use http::json_client::{JsonClient, node_client};
 pub use http::proxy::{Proxies, Proxy};
 pub use http::public_client::PublicClient;
 pub use process::{OutputReceiver, ProcessRun, engine_variables};
-pub use secrets::{SecretFiles, SecretProvider, SecretVariables};
+pub use secrets::{SecretFiles, SecretProvider, SecretService, SecretVariables};
 pub use tools::InstalledTools;

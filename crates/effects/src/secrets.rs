@@ -1,8 +1,8 @@
-//! Reads secrets of this machine and inserts them into an effect right before it runs.
+//! Reads secrets and inserts them into an effect right before it runs.
 //!
 //! Secrets are not cached, so a changed secret applies to the next effect. [`Mask`] removes the secrets of an effect
 //! from its result: a process may print its environment, and a server may repeat a header. It finds a secret only in
-//! its original form, or as JSON.
+//! its original form, as JSON, or encoded for a URL.
 
 mod stream;
 
@@ -14,11 +14,16 @@ use std::io::{self, Read};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use fleet_core::error::chain;
+use fleet_core::{Error, JobId};
 use fleet_workflow::SECRET_WORD;
+use fleet_workflow::expr::uri;
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use fleet_workflow::machine::secret::SecretEffect;
 use fleet_workflow::text;
+use futures_util::future::BoxFuture;
+use reqwest::Url;
 use serde_json::Value;
 pub(crate) use stream::MaskedStream;
 
@@ -29,13 +34,19 @@ const MASKED_BYTES_MIN: usize = 4;
 /// Replaces a secret in a result.
 const MASKED: &str = "***";
 
-/// A source of secrets.
+/// A source of secrets on this machine.
 pub trait SecretProvider: fmt::Debug + Send + Sync {
     /// The text of a secret; `None` if this source has no secret of this name.
     ///
     /// # Errors
     /// If the secret exists but cannot be read.
     fn read(&self, name: &str) -> io::Result<Option<String>>;
+}
+
+/// A source of secrets on another machine.
+pub trait SecretService: fmt::Debug + Send + Sync {
+    /// The text of a secret for `job`; `None` if this source has no secret of this name. Jobs show the error.
+    fn read<'a>(&'a self, job: JobId, name: &'a str) -> BoxFuture<'a, Result<Option<String>, Error>>;
 }
 
 /// Secrets in a directory, each in a file with the secret's name. A byte-order mark and all line breaks at the end of the
@@ -102,19 +113,24 @@ impl SecretProvider for SecretVariables {
 #[derive(Clone, Debug)]
 pub(crate) struct Secrets {
     providers: Vec<Arc<dyn SecretProvider>>,
+    services: Vec<Arc<dyn SecretService>>,
     /// Names of allowed secrets, or `*`.
     allowed: BTreeSet<String>,
 }
 
 impl Secrets {
-    /// Reads from `providers`, in order of precedence, the secrets that `capabilities` allow.
-    pub(crate) fn new(providers: Vec<Arc<dyn SecretProvider>>, capabilities: &BTreeSet<String>) -> Self {
+    /// Reads from `providers` and then from `services`, in order of precedence, the secrets that `capabilities` allow.
+    pub(crate) fn new(
+        providers: Vec<Arc<dyn SecretProvider>>,
+        services: Vec<Arc<dyn SecretService>>,
+        capabilities: &BTreeSet<String>,
+    ) -> Self {
         let names = capabilities.iter().filter_map(|word| word.strip_prefix(SECRET_WORD));
-        Self { providers, allowed: names.map(str::to_owned).collect() }
+        Self { providers, services, allowed: names.map(str::to_owned).collect() }
     }
 
     /// The effect with its secrets, and the mask for its result.
-    pub(crate) async fn open(&self, sealed: &SecretEffect) -> Result<(Effect, Mask), ErrorObject> {
+    pub(crate) async fn open(&self, job: JobId, sealed: &SecretEffect) -> Result<(Effect, Mask), ErrorObject> {
         let mut names = sealed.names().into_iter();
         if let Some(name) = names.find(|name| !self.allowed.contains(*name) && !self.allowed.contains("*")) {
             let detail = format!(
@@ -123,34 +139,48 @@ impl Secrets {
             );
             return Err(refused("secret not allowed", detail));
         }
-        let names: Vec<String> = sealed.names().into_iter().map(str::to_owned).collect();
-        let secrets = self.clone();
-        let read = tokio::task::spawn_blocking(move || {
-            names.into_iter().map(|name| Ok((secrets.read(&name)?, name))).collect::<Result<Vec<_>, ErrorObject>>()
-        });
-        let read = read.await.map_err(|error| refused("secret not read", error.to_string()))??;
-        let values: BTreeMap<String, Value> = read.into_iter().map(|(value, name)| (name, value)).collect();
+        let mut values = BTreeMap::new();
+        for name in sealed.names() {
+            let text = self.read(job, name).await?;
+            // If the text is a JSON object, that is the secret.
+            let object = serde_json::from_str(&text).ok().filter(Value::is_object);
+            values.insert(name.to_owned(), object.unwrap_or(Value::String(text)));
+        }
         let confidential: Vec<Value> =
             values.iter().flat_map(|(name, secret)| sealed.confidential(name, secret)).collect();
         Ok((sealed.fill(|name| values.get(name))?, Mask::of(confidential.iter())))
     }
 
-    /// Reads a secret. If its text is a JSON object, that is the secret.
-    fn read(&self, name: &str) -> Result<Value, ErrorObject> {
-        for provider in &self.providers {
-            match provider.read(name) {
-                Ok(Some(text)) => {
-                    let object = serde_json::from_str(&text).ok().filter(Value::is_object);
-                    return Ok(object.unwrap_or(Value::String(text)));
-                }
-                Ok(None) => {}
-                Err(error) => {
-                    return Err(refused("secret not read", format!("cannot read the secret `{name}`: {error}")));
-                }
+    /// The text of a secret, from the first source that has it.
+    async fn read(&self, job: JobId, name: &str) -> Result<String, ErrorObject> {
+        let (providers, wanted) = (self.providers.clone(), name.to_owned());
+        let read = move || providers.iter().find_map(|provider| provider.read(&wanted).transpose()).transpose();
+        let local = tokio::task::spawn_blocking(read).await.unwrap_or_else(|error| Err(io::Error::other(error)));
+        let unreadable = |error| refused("secret not read", format!("cannot read the secret `{name}`: {error}"));
+        if let Some(text) = local.map_err(unreadable)? {
+            return Ok(text);
+        }
+        for service in &self.services {
+            if let Some(text) = service.read(job, name).await.map_err(|error| not_served(name, &error))? {
+                return Ok(text);
             }
         }
-        let detail = format!("this robot has no secret `{name}`: add a file of this name to its `robot.secrets-dir`");
+        let store =
+            if self.services.is_empty() { String::new() } else { format!("run `fleetctl secret set {name}`, or ") };
+        let detail =
+            format!("this robot has no secret `{name}`: {store}add a file of this name to its `robot.secrets-dir`");
         Err(refused("secret not known", detail))
+    }
+}
+
+/// The error of an effect for a failed service. An outage is a `communication` error, so that retry policies apply.
+fn not_served(name: &str, error: &Error) -> ErrorObject {
+    let next_step = error.next_step.as_ref().map(|step| format!(". {step}")).unwrap_or_default();
+    let detail = format!("cannot read the secret `{name}`: {}{next_step}", chain(error));
+    if error.kind.is_retryable() {
+        ErrorObject::standard("communication", 503, "secret not available", detail)
+    } else {
+        refused("secret not read", detail)
     }
 }
 
@@ -158,12 +188,29 @@ fn refused(title: &str, detail: String) -> ErrorObject {
     ErrorObject::standard("authorization", 403, title, detail)
 }
 
+/// `text` as a value of a URI template, in a query, in a form and in a path. Each encodes other characters.
+fn url_forms(text: &str) -> Vec<String> {
+    let mut forms = vec![String::new()];
+    uri::encode(text, &mut forms[0]);
+    if forms[0] != text
+        && let Ok(mut url) = Url::parse("http://host")
+    {
+        url.set_query(Some(text));
+        forms.extend(url.query().map(str::to_owned));
+        url.query_pairs_mut().clear().append_key_only(text);
+        forms.extend(url.query().map(str::to_owned));
+        url.set_path(text);
+        forms.push(url.path().trim_start_matches('/').to_owned());
+    }
+    forms
+}
+
 /// Removes secrets from results. Apply it before a result is cut or encoded, because that could hide a secret from it.
 #[derive(Clone, Default)]
 pub(crate) struct Mask(Vec<String>);
 
 impl Mask {
-    /// A mask for all parts of these secrets, in their original form and as JSON.
+    /// A mask for all parts of these secrets, in all forms in which effects send them.
     pub(crate) fn of<'a>(secrets: impl Iterator<Item = &'a Value>) -> Self {
         let mut texts = Vec::new();
         let mut left: Vec<&Value> = secrets.collect();
@@ -172,6 +219,7 @@ impl Mask {
                 Value::String(text) => {
                     let json = value.to_string();
                     texts.extend([text.clone(), json[1..json.len() - 1].to_owned()]);
+                    texts.extend(url_forms(text));
                 }
                 Value::Number(number) => texts.push(number.to_string()),
                 Value::Array(items) => left.extend(items),

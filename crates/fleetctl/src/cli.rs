@@ -126,6 +126,9 @@ pub(crate) enum Command {
     /// Create, list and revoke join tokens
     #[command(subcommand)]
     Token(token::Command),
+    /// Store, list, rotate and delete the secrets of jobs
+    #[command(subcommand)]
+    Secret(crate::commands::secret::Command),
     /// Create, list, rotate and revoke API keys
     #[command(subcommand)]
     Key(key::Command),

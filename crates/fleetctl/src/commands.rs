@@ -21,6 +21,7 @@ pub(crate) mod role;
 mod run;
 pub(crate) mod schedule;
 mod scope;
+pub(crate) mod secret;
 mod selection;
 pub(crate) mod site;
 mod status;
@@ -69,6 +70,7 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
                 Command::Site(command) => site::run(&session, command).await,
                 Command::Workflow(command) => workflow::run(&session, command).await,
                 Command::Token(command) => token::run(&session, command).await,
+                Command::Secret(command) => secret::run(&session, command).await,
                 Command::Key(command) => key::run(&session, command).await,
                 Command::User(command) => user::run(&session, command).await,
                 Command::Role(command) => role::run(&session, command).await,

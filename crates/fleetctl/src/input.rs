@@ -95,7 +95,8 @@ pub(crate) fn read_archive(file: &str) -> Result<Vec<u8>, Error> {
     Ok(text.into_owned().into_bytes())
 }
 
-fn read_bounded(path: &str, bytes_max: usize, kind_of_file: &str) -> Result<Vec<u8>, Error> {
+/// The bytes of a file; `-` is standard input.
+pub(crate) fn read_bounded(path: &str, bytes_max: usize, kind_of_file: &str) -> Result<Vec<u8>, Error> {
     let failed = |source: io::Error| {
         let kind = match source.kind() {
             io::ErrorKind::NotFound => ErrorKind::NotFound,

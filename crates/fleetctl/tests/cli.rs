@@ -95,6 +95,7 @@ fn help_lists_every_command() {
         "deadletter",
         "schedule",
         "trigger",
+        "secret",
         "approval",
         "node",
         "site",

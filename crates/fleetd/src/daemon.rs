@@ -136,7 +136,8 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
     let trust = TrustKeeper::new(identity.node_id, enrolled.sealing_key, tls.trust.validity.clone());
     let interpreter = InterpreterPort::default();
     let intake = Intake::new(identity.site.clone(), interpreter.clone());
-    let effects = parts::open_effects(settings, directory, &site, Workflows::new(catalog.clone(), intake)).await?;
+    let workflows = Workflows::new(catalog.clone(), intake);
+    let effects = parts::open_effects(settings, directory, &site, &trust, workflows).await?;
     let (gossip_keys, seeds) = (watch::Sender::new(identity.keyring()), seeds::configured(settings, beginning));
     let (sites, home) = between_sites::links(&site, &membership, &identity, &tls.trust, seeds);
     let (task_events, told) = mpsc::channel(TASK_EVENTS_WAITING_MAX);

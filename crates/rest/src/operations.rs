@@ -12,6 +12,7 @@ mod nodes;
 mod policies;
 mod queues;
 mod schedules;
+mod secrets;
 mod sites;
 mod status;
 mod tokens;
@@ -48,6 +49,7 @@ fn collect() -> Vec<Operation> {
         keys::operations(),
         users::operations(),
         policies::operations(),
+        secrets::operations(),
         leases::operations(),
         audit::operations(),
         status::operations(),

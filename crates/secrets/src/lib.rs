@@ -1,1 +1,28 @@
-//! Secrets of a site, and those in HashiCorp Vault.
+//! The secrets that a site stores, and those in HashiCorp Vault.
+//!
+//! The site's state has only encrypted values. The leader decrypts one for each effect, and only for the robot that holds the
+//! job. Nothing is cached, so the next effect uses a changed value.
+//!
+//! Invariant: no client receives a value, and no error or log contains one.
+
+pub mod cipher;
+mod keeper;
+pub mod rules;
+mod service;
+mod stored;
+pub mod vault;
+
+pub use keeper::SecretKeeper;
+pub use stored::StoredSecrets;
+
+use fleet_core::Error;
+
+/// Counts a robot's request to `source`.
+fn count_read(source: &'static str, value: &Result<Option<String>, Error>) {
+    let result = match value {
+        Ok(Some(_)) => "ok",
+        Ok(None) => "not_found",
+        Err(error) => error.kind.as_str(),
+    };
+    metrics::counter!("fleet_secret_reads_total", "source" => source, "result" => result).increment(1);
+}

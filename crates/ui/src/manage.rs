@@ -7,6 +7,7 @@ mod logs;
 mod nodes;
 mod queues;
 mod schedules;
+mod secrets;
 mod settings;
 mod sites;
 mod triggers;
@@ -42,13 +43,14 @@ pub(crate) fn routes() -> Routes {
         .route("/logs", show(logs::page))
         .route("/audit", show(audit::page))
         .route("/settings", show(settings::page))
+        .route("/secrets", show(secrets::page))
         .route("/keys", show(keys::page))
         .route("/users", show(users::page))
 }
 
 pub(crate) fn actions() -> Vec<Action> {
     let work = [queues::ACTIONS, schedules::ACTIONS, triggers::ACTIONS, nodes::ACTIONS, sites::ACTIONS];
-    let access = [audit::ACTIONS, settings::ACTIONS, keys::ACTIONS, users::ACTIONS];
+    let access = [audit::ACTIONS, settings::ACTIONS, keys::ACTIONS, secrets::ACTIONS, users::ACTIONS];
     [work.concat(), access.concat()].concat()
 }
 

@@ -1,6 +1,7 @@
 //! The configuration file. Every key is read by name, all mistakes are collected, and remaining keys are unknown.
 
 mod oidc;
+mod vault;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -61,6 +62,8 @@ pub struct FileConfig {
     pub tools: Vec<(String, String, Vec<String>)>,
     /// `robot.secrets-dir`
     pub secrets_dir: Option<PathBuf>,
+    /// `vault`
+    pub vault: Option<fleet_secrets::vault::VaultSettings>,
     /// `robot.tls`
     pub tls: TlsFiles,
     /// `robot.proxy`
@@ -131,6 +134,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     config.provider = oidc::read(top.section("oidc"));
     config.viewer = read_viewer(top.section("viewer"));
     read_robot(top.section("robot"), &mut config);
+    config.vault = vault::read(top.section("vault"));
     let mut store = top.section("store");
     config.reserve_bytes = store.number("reserve-bytes", 0, u64::MAX);
     config.cache_bytes = store.number("cache-bytes", 1 << 20, 1 << 40);

@@ -242,6 +242,8 @@ pub struct Settings {
     pub tools: Vec<(String, String, Vec<String>)>,
     /// Directory with a file for each secret.
     pub secrets_dir: PathBuf,
+    /// The secrets in HashiCorp Vault.
+    pub vault: Option<fleet_secrets::vault::VaultSettings>,
     /// Files with certificates for connections of jobs.
     pub tls: TlsFiles,
     /// Proxy for HTTP calls and files; `None`: as in the environment.
@@ -313,6 +315,7 @@ impl Settings {
             allow: if flags.dev { RobotAllow::everything() } else { file.allow.unwrap_or_default() },
             tools: file.tools,
             secrets_dir: file.secrets_dir.unwrap_or_else(|| PathBuf::from(SECRETS_DIR)),
+            vault: file.vault,
             tls: file.tls,
             proxy: file.proxy,
             no_proxy: file.no_proxy,

@@ -6,7 +6,7 @@ mod diagnostics;
 mod logs;
 mod maintenance;
 mod monitor;
-mod secrets;
+pub(super) mod secrets;
 
 use fleet_core::Error;
 use tokio::task::JoinSet;

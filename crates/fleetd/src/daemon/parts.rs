@@ -342,6 +342,7 @@ pub(super) async fn open_effects(
     settings: &Settings,
     directory: &DataDir,
     site: &Site,
+    trust: &TrustKeeper,
     workflows: Workflows,
 ) -> Result<OpenedEffects, Error> {
     let guard_dir = directory.path().join("guards");
@@ -360,6 +361,7 @@ pub(super) async fn open_effects(
             Arc::new(SecretFiles { directory: settings.secrets_dir.clone() }),
             Arc::new(SecretVariables::among(std::env::vars_os())),
         ],
+        secret_services: super::operations::secrets::sources(settings, site, trust)?,
         extra_authorities_pem: Vec::new(),
         tls: settings.tls.clone(),
         proxies: proxies(settings),

@@ -36,6 +36,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ("fleet_refused_records", "Results of a disconnected robot that were refused because the job was reassigned"),
     ("fleet_schedule_lateness_seconds", "Time between a tick of a schedule and the acceptance of its job"),
     ("fleet_schedule_ticks_total", "Processed ticks of schedules, by result"),
+    ("fleet_secret_reads_total", "Requests of the robot for secrets of the site or of Vault, by source and result"),
     ("fleet_store_commit_operations", "Operations per commit to disk"),
     ("fleet_store_commit_seconds", "Duration of commits to disk"),
     ("fleet_store_reads_total", "Read transactions"),

@@ -29,6 +29,7 @@ const MORE: &[Section] = &[
     ("/logs", "Logs", "job logs", "p"),
     ("/nodes", "Nodes", "node list", "n"),
     ("/sites", "Sites", "site list", "i"),
+    ("/secrets", "Secrets", "secret list", "x"),
     ("/audit", "Audit log", "audit list", "u"),
     ("/settings", "Settings", "whoami", ","),
 ];

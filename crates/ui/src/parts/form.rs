@@ -110,7 +110,11 @@ fn control(field: &Field<'_>, id: &str, hint: Option<&str>, text: &str) -> Marku
             };
         }
         Kind::Lines(_) | Kind::Document | Kind::LongText => {
-            let (rows, is_code) = (text.lines().count().clamp(3, 16), !matches!(field.kind, Kind::LongText));
+            // A secret is not sent back after an error, and no spell checker reads it.
+            let is_secret = field.schema["writeOnly"] == true;
+            let text = if is_secret { "" } else { text };
+            let (rows, is_code) =
+                (text.lines().count().clamp(3, 16), is_secret || !matches!(field.kind, Kind::LongText));
             return html! {
                 textarea.code[is_code] #(id) name=(name) rows=(rows) required[required] spellcheck=(!is_code)
                     maxlength=[limit("maxLength")] aria-describedby=[hint] { "\n" (text) }

@@ -1,0 +1,23 @@
+//! `Debug` for the messages with the value of a secret. It leaves the value out.
+
+use std::fmt;
+
+use super::{peer, v1};
+
+impl fmt::Debug for v1::SetSecretRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SetSecretRequest").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for v1::RotateSecretRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RotateSecretRequest").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for peer::OpenSecretResponse {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("OpenSecretResponse").finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,42 @@
+//! Stored secrets. No view has a value.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::{all, time};
+use crate::pb::v1;
+
+/// A secret without its value.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Secret {
+    name: String,
+    site: String,
+    namespaces: Vec<String>,
+    created_at: Option<String>,
+    changed_at: Option<String>,
+}
+
+impl From<&v1::SecretInfo> for Secret {
+    fn from(secret: &v1::SecretInfo) -> Self {
+        Self {
+            name: secret.name.clone(),
+            site: secret.site.clone(),
+            namespaces: secret.namespaces.clone(),
+            created_at: time(secret.created_ms),
+            changed_at: time(secret.changed_ms),
+        }
+    }
+}
+
+/// Secrets without their values.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct Secrets {
+    secrets: Vec<Secret>,
+}
+
+impl From<&[v1::SecretInfo]> for Secrets {
+    fn from(secrets: &[v1::SecretInfo]) -> Self {
+        Self { secrets: all(secrets) }
+    }
+}

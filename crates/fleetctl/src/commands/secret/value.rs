@@ -1,0 +1,90 @@
+//! Reads the value of a secret. It is never an argument, because other users and the shell's history would see it.
+
+use std::io::{self, IsTerminal, Read};
+
+use clap::Args;
+use crossterm::terminal::{disable_raw_mode, enable_raw_mode};
+use fleet_core::{Error, text};
+
+use crate::error::{internal, invalid};
+use crate::input::{STDIN, read_bounded};
+use crate::render;
+
+/// The largest value in UTF-16, with room for a byte-order mark and line breaks. The site checks the exact limit.
+const INPUT_BYTES_MAX: usize = 129 * 1024;
+/// Robots do not mask shorter values.
+const MASKED_BYTES_MIN: usize = 4;
+
+const CTRL_C: u8 = 0x03;
+const CTRL_D: u8 = 0x04;
+const BACKSPACE: u8 = 0x08;
+const CTRL_U: u8 = 0x15;
+const DELETE: u8 = 0x7f;
+
+/// The source of a value.
+#[derive(Debug, Args)]
+pub(crate) struct ValueFlags {
+    /// Read the value from this file, without the line breaks at its end [default: a prompt, or standard input]
+    #[arg(long, value_name = "FILE")]
+    from_file: Option<String>,
+    /// Accepted only to refuse it: the parser's own error would print the value.
+    #[arg(hide = true)]
+    misplaced: Vec<String>,
+}
+
+impl ValueFlags {
+    /// The value of the secret `name`.
+    pub(super) fn read(&self, name: &str) -> Result<String, Error> {
+        if !self.misplaced.is_empty() || name.contains('=') {
+            return Err(invalid("the value of a secret cannot be an argument, because other users could see it")
+                .with_next_step("Type it at the prompt, pipe it to standard input, or use `--from-file FILE`."));
+        }
+        let bytes = match self.from_file.as_deref().unwrap_or(STDIN) {
+            STDIN if io::stdin().is_terminal() => prompt(name)?,
+            file => read_bounded(file, INPUT_BYTES_MAX, "value in")?,
+        };
+        let decoded = text::decode(&bytes).map_err(|error| {
+            invalid(format!("cannot read the value: {error}")).with_next_step("Encode binary data with base64 first.")
+        })?;
+        let value = decoded.trim_end_matches(['\r', '\n']);
+        if (1..MASKED_BYTES_MIN).contains(&value.len()) {
+            render::say(&format!(
+                "Values with fewer than {MASKED_BYTES_MIN} bytes are not masked in the output of jobs."
+            ));
+        }
+        Ok(value.to_owned())
+    }
+}
+
+/// Reads a line from the terminal without showing it.
+fn prompt(name: &str) -> Result<Vec<u8>, Error> {
+    enable_raw_mode().map_err(|source| internal("hide the input", source))?;
+    render::say(&format!("Value of {} (not shown):\r", render::one_line(name)));
+    let line = read_line();
+    disable_raw_mode().map_err(|source| internal("restore the terminal", source))?;
+    line
+}
+
+fn read_line() -> Result<Vec<u8>, Error> {
+    let (mut line, mut buffer) = (Vec::new(), vec![0; INPUT_BYTES_MAX]);
+    loop {
+        let count = io::stdin().read(&mut buffer).map_err(|source| internal("read the value", source))?;
+        if count == 0 || line.len() > INPUT_BYTES_MAX {
+            return Ok(line);
+        }
+        let mut keys = buffer[..count].iter().copied();
+        while let Some(key) = keys.next() {
+            match key {
+                b'\r' | b'\n' | CTRL_D if keys.all(|rest| rest.is_ascii_whitespace()) => return Ok(line),
+                b'\r' | b'\n' | CTRL_D => {
+                    return Err(invalid("the prompt takes only one line").with_next_step("Use `--from-file FILE`."));
+                }
+                CTRL_C => return Err(invalid("cancelled; nothing was changed")),
+                CTRL_U => line.clear(),
+                // Also the other bytes of a UTF-8 character.
+                BACKSPACE | DELETE => while line.pop().is_some_and(|byte| byte & 0xC0 == 0x80) {},
+                _ => line.push(key),
+            }
+        }
+    }
+}

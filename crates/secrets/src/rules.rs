@@ -1,0 +1,85 @@
+//! Valid names, values and namespaces, and which robot receives a value. Pure.
+
+use fleet_core::{Error, ErrorKind, NodeId};
+
+/// Stands for all namespaces.
+pub const ALL_NAMESPACES: &str = "*";
+/// Most secrets of a site. Their list fits into one response.
+pub const SECRETS_MAX: usize = 1_000;
+/// Largest value, bytes. Encrypted and with its namespaces, it fits into a document.
+pub const VALUE_BYTES_MAX: usize = 64 * 1024;
+const NAME_BYTES_MAX: usize = 63;
+const NAMESPACES_MAX: usize = 32;
+
+fn is_name(name: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+    (1..=NAME_BYTES_MAX).contains(&name.len()) && !name.starts_with('.') && name.bytes().all(is_allowed)
+}
+
+/// Checks the name of a secret.
+///
+/// # Errors
+/// `InvalidInput`. It does not repeat the name, which may be `NAME=VALUE`.
+pub fn check_name(name: &str) -> Result<(), Error> {
+    if is_name(name) {
+        return Ok(());
+    }
+    Err(invalid(format!(
+        "the name of a secret has 1 to {NAME_BYTES_MAX} letters, digits, `-`, `_` and `.`, and does not begin with `.`"
+    )))
+}
+
+/// Checks a new value.
+///
+/// # Errors
+/// `InvalidInput` if it is empty or too large.
+pub fn check_value(value: &str) -> Result<(), Error> {
+    match value.len() {
+        1..=VALUE_BYTES_MAX => Ok(()),
+        0 => Err(invalid("the value of the secret is empty".to_owned())),
+        _ => Err(invalid(format!("the value of the secret has more than {VALUE_BYTES_MAX} bytes"))),
+    }
+}
+
+/// The namespaces to store, sorted. Without `requested` ones a secret keeps its `current` ones, so that a new value never
+/// reaches more jobs by accident.
+///
+/// # Errors
+/// `InvalidInput` for malformed or too many names.
+pub fn namespaces(mut requested: Vec<String>, current: Option<&[String]>) -> Result<Vec<String>, Error> {
+    requested.sort();
+    requested.dedup();
+    match requested.as_slice() {
+        [] => Ok(current.map_or_else(|| vec![ALL_NAMESPACES.to_owned()], <[String]>::to_vec)),
+        [only] if only == ALL_NAMESPACES => Ok(requested),
+        names if names.len() <= NAMESPACES_MAX && names.iter().all(|name| is_name(name)) => Ok(requested),
+        _ => Err(invalid(format!("the namespaces of a secret are at most {NAMESPACES_MAX} names, or only `*`"))),
+    }
+}
+
+/// A job as the site's state has it.
+#[derive(Clone, Debug)]
+pub struct HeldJob {
+    /// The node whose robot holds it.
+    pub holder: NodeId,
+    /// The namespace of its workflow.
+    pub namespace: String,
+}
+
+/// Checks that `robot` may receive a secret with these `namespaces` for `job`, which is `None` if no robot holds it.
+///
+/// # Errors
+/// `PermissionDenied` with the reason.
+pub fn check_use(robot: NodeId, job: Option<&HeldJob>, namespaces: &[String]) -> Result<(), Error> {
+    let denied = |message: String| Error::new(ErrorKind::PermissionDenied, message);
+    let job = job.filter(|job| job.holder == robot).ok_or_else(|| denied("this robot does not hold the job".into()))?;
+    if namespaces.iter().any(|namespace| namespace == ALL_NAMESPACES || *namespace == job.namespace) {
+        return Ok(());
+    }
+    Err(denied(format!("jobs of the namespace `{}` may not use it", job.namespace))
+        .with_next_step("`fleetctl secret list` shows its namespaces, and `fleetctl secret set` changes them."))
+}
+
+fn invalid(message: String) -> Error {
+    Error::new(ErrorKind::InvalidInput, message)
+}

@@ -1,0 +1,41 @@
+//! Names, namespaces, and who receives a value.
+
+use fleet_core::NodeId;
+use fleet_secrets::rules::{HeldJob, VALUE_BYTES_MAX, check_name, check_use, check_value, namespaces};
+
+fn names(names: &[&str]) -> Vec<String> {
+    names.iter().map(|name| (*name).to_owned()).collect()
+}
+
+#[test]
+fn only_the_holder_of_a_job_in_scope_receives_a_value() {
+    let (robot, other) = (NodeId::generate(), NodeId::generate());
+    let job = HeldJob { holder: robot, namespace: "shop".to_owned() };
+    assert!(check_use(robot, Some(&job), &names(&["*"])).is_ok());
+    assert!(check_use(robot, Some(&job), &names(&["billing", "shop"])).is_ok());
+    assert!(check_use(robot, Some(&job), &names(&["shops"])).is_err());
+    assert!(check_use(robot, Some(&job), &[]).is_err());
+    assert!(check_use(other, Some(&job), &names(&["*"])).is_err());
+    assert!(check_use(robot, None, &names(&["*"])).is_err());
+}
+
+#[test]
+fn new_value_keeps_the_namespaces_unless_it_names_some() {
+    let current = names(&["shop"]);
+    assert_eq!(namespaces(Vec::new(), None).unwrap(), ["*"]);
+    assert_eq!(namespaces(Vec::new(), Some(&current)).unwrap(), ["shop"]);
+    assert_eq!(namespaces(names(&["*"]), Some(&current)).unwrap(), ["*"]);
+    assert_eq!(namespaces(names(&["b", "a", "b"]), Some(&current)).unwrap(), ["a", "b"]);
+    for wrong in [names(&["*", "a"]), names(&["a b"]), names(&[""]), (0..33).map(|n| n.to_string()).collect()] {
+        assert!(namespaces(wrong.clone(), None).is_err(), "{wrong:?}");
+    }
+}
+
+#[test]
+fn wrong_names_and_values_are_refused_but_not_repeated() {
+    assert!(check_name("Db_key-1.pem").is_ok() && check_value(&"x".repeat(VALUE_BYTES_MAX)).is_ok());
+    assert!(check_value("").is_err() && check_value(&"x".repeat(VALUE_BYTES_MAX + 1)).is_err());
+    for name in ["", ".db", "a/b", "db=hunter2", &"x".repeat(64)] {
+        assert!(!check_name(name).unwrap_err().message.contains("hunter2"), "{name}");
+    }
+}
