@@ -163,6 +163,35 @@ log:
   level: info
   # text or json. (--log-format, FLEET_LOG_FORMAT)
   format: text
+  # Write lines to a stream of the process: stderr or stdout.
+  console: true
+  stream: stderr
+  # Write application.log, errors.log, audit.log and one log per job. `fleetctl logs` reads them.
+  files: true
+  # Their folder. The default is `logs` in the data directory.
+  dir: null
+  # A file is rotated at this size in bytes, and every day.
+  file-bytes: 10485760
+  # The rotated files of one log take at most the space of this many full files.
+  backups: 5
+  # Days to keep rotated files and the logs of jobs.
+  keep-days: 90
+  # Size of all log files and archives in bytes. The oldest ones are deleted first.
+  total-bytes: 536870912
+  http:
+    # A server that receives lines as JSON arrays, such as https://logs.example.com/ingest.
+    url: null
+    # Headers of its requests, such as Authorization.
+    headers: {}
+  otlp:
+    # An OpenTelemetry collector with OTLP/HTTP, such as http://collector:4318.
+    endpoint: null
+    # Headers of its requests.
+    headers: {}
+    # Send it the lines of this node.
+    logs: true
+    # Send it one trace per job while this node leads. Set it on all voters.
+    traces: false
 
 stop:
   # Time limit for stopping, in milliseconds. Running jobs may finish in the first half; the others are handed back to the

@@ -1,1 +1,3 @@
 //! Operations with real processes: logs, alerts, secrets, backups, maintenance, upgrades and packages.
+
+mod logs;

@@ -16,6 +16,7 @@ pub mod cut;
 pub mod download;
 pub mod identity;
 pub mod methods;
+pub mod node_logs;
 pub mod output;
 pub mod pages;
 pub mod pb;

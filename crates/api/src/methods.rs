@@ -164,6 +164,8 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     // Diagnostics
 
     // Logs
+    (Method::LogsListNodeLogs, read("log.list").by_nodes().remote()),
+    (Method::LogsArchiveLogs, change("log.archive").by_nodes().remote().mutating()),
 
     // Maintenance
 

@@ -30,5 +30,6 @@ macro_rules! stub {
 stub!(admission_client::AdmissionClient);
 stub!(catalog_client::CatalogClient);
 stub!(fleet_client::FleetClient);
+stub!(logs_client::LogsClient);
 stub!(outbox_client::OutboxClient);
 stub!(secrets_client::SecretsClient);

@@ -14,6 +14,7 @@ mod job;
 mod key;
 mod lease;
 mod node;
+mod node_log;
 mod outbox;
 mod policy;
 mod queue;
@@ -42,6 +43,7 @@ pub use job::{Job, JobDefinition, JobJournal, JobLogs, Jobs, JournalRecord, LogC
 pub use key::{Caller, ChangedUser, CreatedKey, DeletedRole, Key, Keys, RevokedKey, Role, Roles, Session, User, Users};
 pub use lease::{Claim, Lease};
 pub use node::{Node, Nodes, RemovedNode};
+pub use node_log::{LogArchive, LogArchives, NodeLogLine, NodeLogSource, NodeLogs};
 pub use outbox::{AbandonedSite, MovedJob, Outbox, OutboxJob};
 pub use policy::{Policies, Policy};
 pub use queue::{AddedJobs, ChangedJobs, DeletedQueue, Queue, Queues};

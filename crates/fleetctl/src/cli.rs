@@ -120,6 +120,8 @@ pub(crate) enum Command {
     /// List, drain and remove nodes
     #[command(subcommand)]
     Node(node::Command),
+    /// Search and follow the logs of all nodes, and archive old files
+    Logs(crate::commands::node_logs::Flags),
     /// List, remove and recover sites
     #[command(subcommand)]
     Site(site::Command),

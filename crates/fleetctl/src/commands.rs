@@ -13,6 +13,7 @@ pub(crate) mod key;
 mod logs;
 mod mcp;
 pub(crate) mod node;
+pub(crate) mod node_logs;
 pub(crate) mod open;
 pub(crate) mod outbox;
 pub(crate) mod policy;
@@ -67,6 +68,7 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
                 Command::Event(command) => event::run(&session, command).await,
                 Command::Outbox(command) => outbox::run(&session, command).await,
                 Command::Node(command) => node::run(&session, command).await,
+                Command::Logs(flags) => Box::pin(node_logs::run(&session, flags)).await,
                 Command::Site(command) => site::run(&session, command).await,
                 Command::Workflow(command) => workflow::run(&session, command).await,
                 Command::Token(command) => token::run(&session, command).await,

@@ -98,6 +98,7 @@ fn help_lists_every_command() {
         "secret",
         "approval",
         "node",
+        "logs",
         "site",
         "token",
         "status",

@@ -65,8 +65,8 @@ fn seeds_for_join(settings: &Settings) -> Vec<String> {
 }
 
 fn run_node(settings: Settings, join: JoinWords) -> Result<ExitCode, Error> {
-    let _log = telemetry::start_logs(&settings.log_level, settings.log_format)?;
     let metrics = telemetry::start_metrics()?;
+    let log = telemetry::start_logs(&settings)?;
     let beginning = beginning(&settings, join);
     let clients = runtime("fleet-client")?;
     let peers = runtime("fleet-peer")?;
@@ -75,8 +75,9 @@ fn run_node(settings: Settings, join: JoinWords) -> Result<ExitCode, Error> {
         if settings.stop_on_stdin_close {
             daemon::watch_stdin(sender);
         }
-        let process = daemon::Process::new(daemon::with_tools(settings).await, metrics);
-        daemon::keep(process, beginning, peers.handle().clone(), stop).await
+        let process = daemon::Process::new(daemon::with_tools(settings).await, metrics, log.outputs());
+        let node = Box::pin(daemon::keep(process.clone(), beginning, peers.handle().clone(), stop));
+        log.accompany(&process, node).await
     });
     // Dropping a runtime would wait for unfinished name lookups.
     peers.shutdown_background();

@@ -1,18 +1,29 @@
 //! Logs and metrics of the process: one subscriber, one recorder.
 
+mod console;
 mod descriptions;
 mod filter;
 mod log_writer;
 
 use std::backtrace::{Backtrace, BacktraceStatus};
-use std::io::{self, IsTerminal};
+use std::convert::Infallible;
+use std::io;
 use std::time::Duration;
 
+use fleet_core::error::chain;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_logs::settings::Setup;
+use fleet_logs::{Level, Line, Logs, capture};
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
-use tracing_subscriber::EnvFilter;
+use tokio::sync::watch;
+use tracing_subscriber::filter::{FilterExt, LevelFilter, filter_fn};
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{EnvFilter, Layer, Registry, reload};
 
-use crate::config::LogFormat;
+use crate::config::{LogFormat, Settings};
+use crate::daemon::Process;
+use console::Stream;
 use log_writer::LogWriter;
 
 /// Buckets for durations, seconds: from a fast commit to a long effect.
@@ -23,39 +34,90 @@ const DURATION_BUCKETS_SECONDS: &[f64] =
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The log of this process. Dropping it writes the queued lines.
-#[derive(Debug)]
-pub struct Log(LogWriter);
+pub struct Log {
+    console: LogWriter,
+    outputs: Logs,
+    filter: reload::Handle<EnvFilter, Registry>,
+}
 
-impl Drop for Log {
-    fn drop(&mut self) {
-        self.0.flush(FLUSH_TIMEOUT);
+impl Log {
+    /// The files and the remote outputs.
+    pub fn outputs(&self) -> Logs {
+        self.outputs.clone()
+    }
+
+    /// Runs `node`. Meanwhile it sends lines to the remote outputs, and follows the settings of `process`.
+    ///
+    /// # Errors
+    /// That of `node`.
+    pub async fn accompany(
+        &self,
+        process: &Process,
+        node: impl Future<Output = Result<(), Error>>,
+    ) -> Result<(), Error> {
+        let (outputs, exporting) = (self.outputs(), process.clone());
+        let export = tokio::spawn(async move { outputs.export(|| exporting.http_client()).await });
+        let ended = tokio::select! {
+            ended = node => ended,
+            never = self.follow(process.settings.subscribe()) => match never {},
+        };
+        if let Err(error) = &ended {
+            // The command line prints the error on the console.
+            let (at, target, message) = (SystemClock.now(), "fleetd".to_owned(), chain(error));
+            self.outputs.write(Line { at, level: Level::Error, target, message, ..Line::default() });
+        }
+        let _timed_out = tokio::time::timeout(FLUSH_TIMEOUT, self.outputs.exported()).await;
+        export.abort();
+        ended
+    }
+
+    async fn follow(&self, mut settings: watch::Receiver<Settings>) -> Infallible {
+        while settings.changed().await.is_ok() {
+            let settings = settings.borrow_and_update().clone();
+            self.outputs.configure(setup(&settings));
+            match level_filter(&settings.log_level) {
+                // This fails only if another subscriber was started first.
+                Ok(filter) => drop(self.filter.reload(filter)),
+                Err(error) => tracing::warn!(%error, "the log level stays as it was"),
+            }
+        }
+        std::future::pending().await
     }
 }
 
-/// Starts logging to standard error. Call it once per process.
+impl Drop for Log {
+    fn drop(&mut self) {
+        self.outputs.flush(FLUSH_TIMEOUT);
+        self.console.flush(FLUSH_TIMEOUT);
+    }
+}
+
+/// Starts logging. Call it once per process, after [`start_metrics`].
 ///
 /// # Errors
-/// `InvalidInput` if `level` is neither a level nor directives; `Internal` if the thread that writes cannot be started.
-pub fn start_logs(level: &str, format: LogFormat) -> Result<Log, Error> {
-    let filter =
-        filter::directives(level).and_then(|directives| EnvFilter::try_new(directives).ok()).ok_or_else(|| {
-            Error::new(ErrorKind::InvalidInput, format!("invalid log level `{}`", level.escape_debug()))
-                .with_next_step("Use error, warn, info, debug or trace, or directives such as info,fleet_node=debug.")
-        })?;
-    let writer = LogWriter::start(io::stderr(), move |lines| dropped_lines_report(format, lines))
-        .map_err(|source| Error::new(ErrorKind::Internal, "start the log thread").with_source(source))?;
-    let log = Log(writer.clone());
-    let subscriber = tracing_subscriber::fmt()
-        .with_env_filter(filter)
+/// `InvalidInput` if the level is neither a level nor directives; `Internal` if a thread that writes cannot be started.
+pub fn start_logs(settings: &Settings) -> Result<Log, Error> {
+    let (filter, handle) = reload::Layer::new(level_filter(&settings.log_level)?);
+    let failed = |source: io::Error| Error::new(ErrorKind::Internal, "start the log thread").with_source(source);
+    let outputs = Logs::start(&settings.name, setup(settings)).map_err(failed)?;
+    let (stream, format) = (Stream(outputs.setup()), settings.log_format);
+    let is_terminal = stream.is_terminal();
+    let writer = LogWriter::start(stream, move |lines| dropped_lines_report(format, lines)).map_err(failed)?;
+    let log = Log { console: writer.clone(), outputs: outputs.clone(), filter: handle };
+    let console = tracing_subscriber::fmt::layer()
         .with_writer(move || writer.clone())
-        .with_ansi(io::stderr().is_terminal())
+        .with_ansi(is_terminal)
         // The subscriber reports its own errors with `eprintln!`, which panics where standard error cannot be written.
         .log_internal_errors(false);
-    // A second start in one process (tests) keeps the first subscriber; `try_init` then fails.
-    let _already_started = match format {
-        LogFormat::Text => subscriber.try_init(),
-        LogFormat::Json => subscriber.json().try_init(),
+    let console = match format {
+        LogFormat::Text => console.boxed(),
+        LogFormat::Json => console.json().boxed(),
     };
+    let without_audit = filter_fn(|metadata| metadata.target() != capture::AUDIT_TARGET);
+    let filter = FilterExt::and(filter, without_audit.with_max_level_hint(LevelFilter::TRACE));
+    let application = console.and_then(capture::application(outputs.clone())).with_filter(filter);
+    // A second start in one process (tests) keeps the first subscriber; `try_init` then fails.
+    let _already_started = Registry::default().with(application).with(capture::records(outputs)).try_init();
     // The default hook writes to standard error itself, and blocks if the reader is stuck.
     std::panic::set_hook(Box::new(|panic| {
         let backtrace = Backtrace::capture();
@@ -64,6 +126,23 @@ pub fn start_logs(level: &str, format: LogFormat) -> Result<Log, Error> {
         tracing::error!("{panic}{trace}");
     }));
     Ok(log)
+}
+
+/// The filter for `level`.
+pub(crate) fn level_filter(level: &str) -> Result<EnvFilter, Error> {
+    filter::directives(level).and_then(|directives| EnvFilter::try_new(directives).ok()).ok_or_else(|| {
+        Error::new(ErrorKind::InvalidInput, format!("invalid log level `{}`", level.escape_debug()))
+            .with_next_step("Use error, warn, info, debug or trace, or directives such as info,fleet_node=debug.")
+    })
+}
+
+fn setup(settings: &Settings) -> Setup {
+    Setup {
+        outputs: settings.log.clone(),
+        is_json: settings.log_format == LogFormat::Json,
+        data_dir: settings.data_dir.clone(),
+        reserve_bytes: settings.reserve_bytes,
+    }
 }
 
 /// The log line that reports `lines` lost lines, in the subscriber's format.

@@ -8,6 +8,7 @@ mod filter;
 mod jobs;
 mod keys;
 mod leases;
+mod node_logs;
 mod nodes;
 mod policies;
 mod queues;
@@ -44,6 +45,7 @@ fn collect() -> Vec<Operation> {
         approvals::operations(),
         events::operations(),
         nodes::operations(),
+        node_logs::operations(),
         sites::operations(),
         tokens::operations(),
         keys::operations(),

@@ -4,6 +4,7 @@ mod audit;
 mod dead_letters;
 mod keys;
 mod logs;
+mod node_logs;
 mod nodes;
 mod queues;
 mod schedules;
@@ -40,7 +41,7 @@ pub(crate) fn routes() -> Routes {
         .route("/nodes/{name}", show(nodes::one))
         .route("/sites", show(sites::list))
         .route("/sites/{name}", show(sites::one))
-        .route("/logs", show(logs::page))
+        .route("/logs", show(node_logs::page))
         .route("/audit", show(audit::page))
         .route("/settings", show(settings::page))
         .route("/secrets", show(secrets::page))
@@ -50,7 +51,8 @@ pub(crate) fn routes() -> Routes {
 
 pub(crate) fn actions() -> Vec<Action> {
     let work = [queues::ACTIONS, schedules::ACTIONS, triggers::ACTIONS, nodes::ACTIONS, sites::ACTIONS];
-    let access = [audit::ACTIONS, settings::ACTIONS, keys::ACTIONS, secrets::ACTIONS, users::ACTIONS];
+    let access =
+        [audit::ACTIONS, node_logs::ACTIONS, settings::ACTIONS, keys::ACTIONS, secrets::ACTIONS, users::ACTIONS];
     [work.concat(), access.concat()].concat()
 }
 

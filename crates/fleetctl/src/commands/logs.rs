@@ -53,7 +53,7 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
 }
 
 /// All output so far.
-async fn all(client: &FleetClient, job: &str) -> Result<Vec<v1::LogChunk>, Error> {
+pub(super) async fn all(client: &FleetClient, job: &str) -> Result<Vec<v1::LogChunk>, Error> {
     match pages::output(|request| client.get_live_logs(request), job.to_owned()).await {
         // The leader may have an older release.
         Err(error) if is_unknown_call(&error) => {
@@ -68,7 +68,7 @@ fn is_unknown_call(error: &Error) -> bool {
     matches!(error.kind, ErrorKind::Unsupported | ErrorKind::PermissionDenied)
 }
 
-fn section(chunk: &v1::LogChunk) -> String {
+pub(super) fn section(chunk: &v1::LogChunk) -> String {
     let at = views::time(chunk.at_ms).unwrap_or_default();
     let end = if chunk.text.ends_with('\n') { "" } else { "\n" };
     let place = match chunk.file.as_str() {
@@ -80,7 +80,12 @@ fn section(chunk: &v1::LogChunk) -> String {
 }
 
 /// Prints the output of `job` until it has ended.
-async fn follow(session: &Session, client: &FleetClient, job: String, tail: Option<usize>) -> Result<(), Failure> {
+pub(super) async fn follow(
+    session: &Session,
+    client: &FleetClient,
+    job: String,
+    tail: Option<usize>,
+) -> Result<(), Failure> {
     let (mut selection, mut printer) = (Selection::default(), Printer { format: session.format, last: None });
     let mut request = v1::GetLiveLogsRequest { job, from: None };
     // The output before this command, of which only the last lines are wanted.

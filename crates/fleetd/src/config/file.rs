@@ -1,5 +1,6 @@
 //! The configuration file. Every key is read by name, all mistakes are collected, and remaining keys are unknown.
 
+mod log;
 mod oidc;
 mod vault;
 
@@ -86,6 +87,8 @@ pub struct FileConfig {
     pub log_level: Option<String>,
     /// `log.format`
     pub log_format: Option<LogFormat>,
+    /// The other keys of `log`
+    pub log: fleet_logs::settings::Outputs,
     /// `stop.grace-ms`
     pub grace: Option<Duration>,
     /// Mistakes in the file; reported together with those in flags.
@@ -151,6 +154,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     config.log_level = log.string("level");
     config.log_format =
         log.strings_of_one("format", &["text", "json"]).and_then(|format| LogFormat::from_word(&format));
+    config.log = log::read(&mut log);
     log.finish();
     let mut stop = top.section("stop");
     config.grace = stop.number("grace-ms", 0, 3_600_000).map(Duration::from_millis);

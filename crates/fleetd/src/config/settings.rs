@@ -260,6 +260,8 @@ pub struct Settings {
     pub log_level: String,
     /// Log format.
     pub log_format: LogFormat,
+    /// The outputs of the log.
+    pub log: fleet_logs::settings::Outputs,
     /// Time that running jobs have to end when the node stops.
     pub grace: Duration,
     /// Retention of ended jobs.
@@ -324,6 +326,7 @@ impl Settings {
             actor_links: file.actor_links.unwrap_or(true),
             log_level: given(&flags.log_level).or(given(&file.log_level)).unwrap_or("info").to_owned(),
             log_format: log_format.or(file.log_format).unwrap_or_default(),
+            log: file.log,
             ended_jobs_kept: file
                 .keep_days
                 .map_or(limits::ENDED_JOB_RETENTION, |days| Duration::from_secs(days * 24 * 60 * 60)),

@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use fleet_core::{Error, ErrorKind};
+use fleet_logs::Logs;
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio::sync::watch;
 
@@ -15,13 +16,15 @@ pub struct Process {
     pub(crate) settings: watch::Sender<Settings>,
     /// The metrics of this node.
     pub(crate) metrics: PrometheusHandle,
+    /// The outputs of the log.
+    pub(crate) logs: Logs,
     client: Arc<OnceLock<reqwest::Client>>,
 }
 
 impl Process {
     /// A process that has started with `settings`.
-    pub fn new(settings: Settings, metrics: PrometheusHandle) -> Self {
-        Self { settings: watch::Sender::new(settings), metrics, client: Arc::default() }
+    pub fn new(settings: Settings, metrics: PrometheusHandle, logs: Logs) -> Self {
+        Self { settings: watch::Sender::new(settings), metrics, logs, client: Arc::default() }
     }
 
     /// The client for the node's own HTTP requests. It reads the trust store, so it is created on first use.

@@ -102,6 +102,7 @@ impl AuditLog for Auditor {
     }
 
     fn store(&self, entry: AuditEntry) -> BoxFuture<'static, ()> {
+        copy_to_file(&entry);
         let (stored, told) = oneshot::channel();
         if self.notes.try_send(Note(entry, Some(stored))).is_err() {
             lost(1);
@@ -119,6 +120,12 @@ pub(crate) fn about<T>(mut response: tonic::Response<T>, object: impl FnOnce(&T)
     response
 }
 
+/// Passes `entry` to this node's `audit.log`. The subscriber sends events with this target to no other output.
+fn copy_to_file(entry: &AuditEntry) {
+    let AuditEntry { caller, source, action, object, outcome, count, .. } = entry;
+    tracing::info!(target: "fleet_audit", caller, source, object, outcome, count, "{action}");
+}
+
 fn lost(entries: u64) {
     metrics::counter!("fleet_audit_entries_lost_total").increment(entries);
 }
@@ -134,7 +141,7 @@ async fn run(site: Site, mut notes: mpsc::Receiver<Note>, counted: Arc<Mutex<BTr
         let has_ended = tokio::select! {
             count = notes.recv_many(&mut waiting, BATCH_MAX) => count == 0,
             _ = tick.tick() => {
-                waiting.extend(take().map(|entry| Note(entry, None)));
+                waiting.extend(take().inspect(copy_to_file).map(|entry| Note(entry, None)));
                 false
             }
         };

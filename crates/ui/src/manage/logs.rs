@@ -53,6 +53,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let next_step = "Shell commands, scripts and containers write here. The page of each job has more of its output.";
     let content = html! {
         (parts::heading(&title, details, html! {}))
+        (super::node_logs::tabs(&visit, true))
         (filter::bar(&visit, &filters))
         @for card in cards { (card) }
         @if shown == 0 {

@@ -1,0 +1,93 @@
+//! The logs of nodes.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::{all, text, time};
+use crate::pb::v1;
+
+/// A line of a node's log.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct NodeLogLine {
+    at: Option<String>,
+    level: String,
+    site: String,
+    node: String,
+    target: String,
+    message: String,
+    job: Option<String>,
+}
+
+impl From<&v1::NodeLogLine> for NodeLogLine {
+    fn from(line: &v1::NodeLogLine) -> Self {
+        let v1::NodeLogLine { at_ms, level, site, node, target, message, job } = line.clone();
+        Self { at: time(at_ms), level, site, node, target, message, job: text(&job) }
+    }
+}
+
+/// A node that was asked for its log, or a site that did not respond.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct NodeLogSource {
+    site: String,
+    node: Option<String>,
+    /// Why it did not respond.
+    problem: Option<String>,
+    /// Outputs that fail, and reasons why lines may be missing.
+    warnings: Vec<String>,
+}
+
+impl From<&v1::NodeLogSource> for NodeLogSource {
+    fn from(source: &v1::NodeLogSource) -> Self {
+        let (site, warnings) = (source.site.clone(), source.warnings.clone());
+        Self { site, node: text(&source.node), problem: text(&source.problem), warnings }
+    }
+}
+
+/// The result of a search in the logs of nodes.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct NodeLogs {
+    /// The oldest line first.
+    lines: Vec<NodeLogLine>,
+    sources: Vec<NodeLogSource>,
+    /// Whether older lines match too.
+    has_more: bool,
+}
+
+impl From<&v1::ListNodeLogsResponse> for NodeLogs {
+    fn from(response: &v1::ListNodeLogsResponse) -> Self {
+        Self { lines: all(&response.lines), sources: all(&response.sources), has_more: response.has_more }
+    }
+}
+
+/// The new archive of one node.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LogArchive {
+    node: String,
+    file: Option<String>,
+    files: u32,
+    bytes: u64,
+    /// Whether old files remain for another call.
+    has_more: bool,
+    problem: Option<String>,
+}
+
+impl From<&v1::LogArchive> for LogArchive {
+    fn from(archive: &v1::LogArchive) -> Self {
+        let v1::LogArchive { node, file, files, bytes, has_more, problem } = archive.clone();
+        Self { node, file: text(&file), files, bytes, has_more, problem: text(&problem) }
+    }
+}
+
+/// The new archives of the nodes of a site.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct LogArchives {
+    archives: Vec<LogArchive>,
+}
+
+impl From<&v1::ArchiveLogsResponse> for LogArchives {
+    fn from(response: &v1::ArchiveLogsResponse) -> Self {
+        Self { archives: all(&response.archives) }
+    }
+}

@@ -1,0 +1,149 @@
+//! The logs of all nodes, the newest line first. A second tab has the output of jobs.
+
+use fleet_core::Error;
+use maud::{Markup, html};
+use serde_json::{Value, json};
+
+use super::logs;
+use crate::action::{Action, Look, Then};
+use crate::fields::Fields;
+use crate::page::Page;
+use crate::parts::filter::{self, Filter};
+use crate::parts::form::Filled;
+use crate::parts::table::{Column, Table};
+use crate::parts::{self, notice, state, text};
+use crate::visit::Visit;
+
+/// Lines that are sorted and exported at a time.
+const LINES_READ: u32 = 500;
+/// Characters of a message on the page. The export has all.
+const CHARACTERS_MAX: usize = 600;
+/// New lines cause no event, milliseconds.
+const REFRESH_MS: u32 = 5_000;
+
+const LEVELS: [(&str, &str); 4] =
+    [("", "All levels"), ("info", "Info and above"), ("warn", "Warnings and errors"), ("error", "Errors")];
+const PERIODS: [(&str, &str); 5] = [
+    ("", "Any time"),
+    ("15m", "Last 15 minutes"),
+    ("1h", "Last hour"),
+    ("24h", "Last 24 hours"),
+    ("7d", "Last 7 days"),
+];
+
+const ARCHIVE: Action = Action {
+    fields: &["olderThanMs", "node"],
+    then: Then::Show(archives),
+    ..Action::new("logs_archive", "logs archive", ["Archive", "Archive old log files", "Archives of the nodes"])
+};
+pub(super) const ACTIONS: &[Action] = &[ARCHIVE];
+
+pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
+    let filters_output = ["find", "workflow", "state"].iter().any(|name| !visit.query(name).is_empty());
+    if visit.query("tab") == "output" || filters_output || !visit.may("logs") {
+        return logs::page(visit).await;
+    }
+    let [node, job, level, since, grep] =
+        ["node", "job", "level", "since", "grep"].map(|name| visit.query(name).trim());
+    let input = json!({ "node": node, "job": job, "level": level, "since": since, "grep": grep, "limit": LINES_READ });
+    // The search has its own time limit, and works without a leader.
+    let (found, error) = match visit.call("logs", input).await {
+        Ok(found) => (found, None),
+        Err(error) => (Value::Null, Some(error)),
+    };
+    let (sources, rows): (_, Vec<Value>) =
+        (found.items("sources"), found.items("lines").iter().rev().cloned().collect());
+    let nodes: Vec<&str> = sources.iter().filter_map(|source| source["node"].as_str()).collect();
+    let responded = sources.iter().filter(|source| source["problem"].is_null()).count();
+    let filters = [
+        Filter::Text("grep", "Search (regular expression)"),
+        Filter::Suggesting("node", "Node", &nodes),
+        Filter::Text("job", "Job"),
+        Filter::Choice("level", "Level", &LEVELS),
+        Filter::Choice("since", "Period", &PERIODS),
+    ];
+    let empty = notice::empty("No line matches", "Each node keeps its own log, and this page merges them.", html! {});
+    let title = if responded == 0 { "Logs".to_owned() } else { format!("Logs of {}", text::count(responded, "node")) };
+    let content = html! {
+        (parts::heading(&title, html! {}, ARCHIVE.button(&visit, &[], Look::Plain)))
+        (tabs(&visit, false))
+        @for source in sources { (trouble(source)) }
+        (filter::bar(&visit, &filters))
+        @if let Some(error) = &error { (notice::error(error, html! {})) }
+        @else {
+            section.sheet {
+                (Table::new(&visit, "lines", columns(&visit)).without_search().empty(empty).render(&rows))
+                @if found.flag("hasMore") { p.hint { "These are the latest " (text::count(rows.len(), "line")) ". Filters find older ones." } }
+            }
+        }
+    };
+    Ok(Page::new("Logs", content).following(None, REFRESH_MS))
+}
+
+/// The links to both views; nothing if the visitor may not read the logs of nodes.
+pub(super) fn tabs(visit: &Visit, is_output: bool) -> Markup {
+    let tabs = [
+        ("Nodes", visit.to("/logs"), !is_output),
+        ("Output of jobs", visit.to("/logs").with("tab", "output"), is_output),
+    ];
+    html! { @if visit.may("logs") { (parts::tabs("Logs", tabs)) } }
+}
+
+fn columns(visit: &Visit) -> Vec<Column<'_>> {
+    vec![
+        Column::time("When", "at", visit),
+        Column::state("Level", "level").cell(|line| match line.text("level") {
+            "error" => html! { span.state.faulted { "error" } },
+            level => state::badge(level),
+        }),
+        Column::new("Node", "node").narrow().wide(),
+        Column::new("Message", "message").cell(move |line| {
+            html! {
+                span.line title=(line.text("target")) { (text::short(line.text("message"), CHARACTERS_MAX)) }
+                @if let Some(job) = line["job"].as_str() {
+                    " " a href=(visit.to("/jobs").below(job).with("site", line.text("site"))) { "Open the job" }
+                }
+            }
+        }),
+        Column::new("Site", "site").narrow().wide(),
+        Column::new("Module", "target").hidden(),
+    ]
+}
+
+/// The reasons why lines of a node or a site may be missing.
+fn trouble(source: &Value) -> Markup {
+    let name = html! {
+        @if let Some(node) = source["node"].as_str() { "Node " (text::name(node)) " of site " } @else { "Site " }
+        (text::name(source.text("site")))
+    };
+    let reason = |reason: &str| text::message(&text::capital(reason));
+    html! {
+        @if let Some(problem) = source["problem"].as_str() {
+            (notice::warning(html! { (name) " did not respond" }, reason(problem), html! {}))
+        }
+        @for warning in source.items("warnings").iter().filter_map(Value::as_str) {
+            (notice::warning(html! { (name) " may lose log lines" }, reason(warning), html! {}))
+        }
+    }
+}
+
+fn archives(_: &Visit, result: &Value, _: &Filled) -> Markup {
+    html! {
+        ul.list {
+            @for archive in result.items("archives") {
+                li {
+                    div {
+                        strong { (text::name(archive.text("node"))) } ": "
+                        @match (archive["problem"].as_str(), archive["file"].as_str()) {
+                            (Some(problem), _) => (text::message(problem)),
+                            (None, Some(file)) => { (text::count(archive.number("files"), "file")) " in " span.line { (file) } }
+                            (None, None) => "no file is old enough",
+                        }
+                        @if archive.flag("hasMore") { ". More old files remain for another archive." }
+                    }
+                    (state::badge(if archive["problem"].is_string() { "failed" } else { "ok" }))
+                }
+            }
+        }
+    }
+}
