@@ -25,6 +25,8 @@ pub enum Command {
     Start(StartFlags),
     /// Join a fleet, or resume the node stored in the data directory.
     Join(JoinFlags),
+    /// Check that the node with these settings is ready; exit code 1 if it is not.
+    Ready(NodeFlags),
     /// Start three nodes, kill the one that runs a job, and show that another node finishes the job.
     Demo(DemoFlags),
     /// Run a development fleet in a temporary directory until Ctrl-C, and print its addresses.

@@ -42,6 +42,7 @@ fn execute(command: Command) -> Result<ExitCode, Error> {
             run_node(settings, (seeds, flags.token, flags.token_file))
         }
         Command::Join(flags) => run_node(resolve(&flags.node)?, (flags.seeds, flags.token, flags.token_file)),
+        Command::Ready(flags) => crate::probe::check_ready(resolve(&flags)?.http).map(|()| ExitCode::SUCCESS),
         Command::Demo(flags) => {
             let kept = runtime("fleet-demo")?.block_on(run_demo(&flags))?;
             Ok(if kept { ExitCode::SUCCESS } else { ExitCode::FAILURE })

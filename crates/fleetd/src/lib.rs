@@ -8,5 +8,6 @@ pub mod config;
 pub mod daemon;
 pub mod demo;
 mod platform;
+mod probe;
 pub mod telemetry;
 mod terminal;

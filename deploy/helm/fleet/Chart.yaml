@@ -1,0 +1,5 @@
+apiVersion: v2
+name: fleet
+description: Workflow automation on equal nodes, without a central server
+version: 0.2.0
+appVersion: "0.2.0"

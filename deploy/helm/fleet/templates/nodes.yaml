@@ -1,0 +1,103 @@
+{{- $name := .Release.Name }}
+{{- $domain := printf "%s-nodes.%s.svc" $name .Release.Namespace }}
+{{- $seeds := list }}
+{{- range until (min 5 .Values.nodes | int) }}
+{{- $seeds = append $seeds (printf "%s-%d.%s:7000" $name . $domain) }}
+{{- end }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+spec:
+  serviceName: {{ $name }}-nodes
+  replicas: {{ .Values.nodes }}
+  # A node is ready only with a majority, so all nodes must start together. Updates still replace one at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: {{- include "fleet.labels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "fleet.labels" . | nindent 8 }}
+      annotations:
+        checksum/config: {{ toYaml .Values.config | sha256sum }}
+    spec:
+      automountServiceAccountToken: false
+      # Kubernetes would otherwise set variables such as FLEET_PORT.
+      enableServiceLinks: false
+      # The pod's first process then ends the processes that jobs leave behind.
+      shareProcessNamespace: true
+      terminationGracePeriodSeconds: 30
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7000
+        runAsGroup: 7000
+        fsGroup: 7000
+        # Otherwise each start would make the keys readable for the group.
+        fsGroupChangePolicy: OnRootMismatch
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "fleet.labels" . | nindent 14 }}
+      containers:
+        - name: fleetd
+          image: {{ printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag | toString) | quote }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+          env:
+            - name: FLEET_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - {name: FLEET_ADVERTISE, value: "$(FLEET_NAME).{{ $domain }}:7000"}
+            - {name: FLEET_FOUNDER, value: "{{ $name }}-0"}
+            - {name: FLEET_SEEDS, value: {{ join "," $seeds | quote }}}
+            - {name: FLEET_TOKEN_FILE, value: /run/fleet/token}
+            # fleetd must own its directory, and root owns the volume.
+            - {name: FLEET_DATA_DIR, value: /var/lib/fleet/data}
+            - {name: FLEET_CREDENTIAL, value: /var/lib/fleet/data/admin.json}
+          envFrom: {{- toYaml .Values.envFrom | nindent 12 }}
+          ports:
+            - {name: grpc, containerPort: 7000}
+            - {name: gossip, containerPort: 7000, protocol: UDP}
+            - {name: http, containerPort: 8000}
+          readinessProbe:
+            httpGet: {path: /ready, port: http}
+            periodSeconds: 5
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/fleet}
+            - {name: config, mountPath: /etc/fleet, readOnly: true}
+            - {name: token, mountPath: /run/fleet, readOnly: true}
+      volumes:
+        - name: config
+          configMap: {name: {{ $name }}}
+        - name: token
+          secret: {secretName: {{ $name }}-token, optional: true}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.storage.size }}}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "fleet.labels" . | nindent 6 }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+data:
+  fleetd.yaml: {{ toYaml .Values.config | quote }}
