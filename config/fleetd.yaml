@@ -153,6 +153,21 @@ files:
   # Days to keep a file. A workflow can request less with `metadata.fleet.files.keep`.
   keep-days: 30
 
+# Backups that the leader stores. Give every voter the same values. See docs/operations/backup.md.
+backup:
+  # An absolute directory, or s3://BUCKET/PREFIX with the AWS_* variables of fleetd. Nodes write backups nowhere else.
+  to: null
+  # A cron expression, such as "0 2 * * *". Default: no scheduled backups.
+  schedule: null
+  # The time zone of the schedule.
+  zone: UTC
+  # Number of good backups to keep. Scheduled and requested backups are counted separately.
+  keep: 7
+  # File with the passphrase. Keep a copy outside the fleet: nothing can be restored without it.
+  passphrase-file: null
+  # Without encryption, a backup has no keys, credentials, triggers or secrets.
+  encrypt: true
+
 actors:
   # Connections between the nodes of a site for live status. Without them, the status of other nodes may lag. Turn them off in
   # networks that limit connections.

@@ -32,14 +32,15 @@ const EDGES: &[(&str, &[&str])] = &[
     ("sites", &["core", "api", "store", "replication", "node", "trust", "gateway"]),
     ("services", SERVICES_USE),
     ("alerts", OPERATIONS_USE),
-    ("backup", OPERATIONS_USE),
+    ("archives", &["core"]),
+    ("backup", BACKUP_USES),
     ("diagnostics", OPERATIONS_USE),
     ("logs", OPERATIONS_USE),
     ("maintenance", OPERATIONS_USE),
     ("monitor", OPERATIONS_USE),
     ("secrets", OPERATIONS_USE),
     ("fleetd", FLEETD_USES),
-    ("fleetctl", &["core", "api", "workflow", "effects", "schedule", "rest", "graph", "import"]),
+    ("fleetctl", &["core", "api", "archives", "workflow", "effects", "schedule", "rest", "graph", "import"]),
     ("sim", &["core"]),
     ("fixtures", &["core", "api", "trust"]),
 ];
@@ -65,6 +66,10 @@ const SERVICES_USE: &[&str] = &[
 const OPERATIONS_USE: &[&str] =
     &["core", "api", "workflow", "schedule", "effects", "store", "replication", "node", "trust", "http", "gateway"];
 
+/// A backup also has the files of jobs, and its verification runs a workflow.
+const BACKUP_USES: &[&str] =
+    &["core", "api", "archives", "workflow", "schedule", "store", "replication", "node", "trust", "runtime", "gateway"];
+
 /// The daemon wires all others together.
 const FLEETD_USES: &[&str] = &[
     "core",
@@ -85,6 +90,7 @@ const FLEETD_USES: &[&str] = &[
     "services",
     "ui",
     "alerts",
+    "archives",
     "backup",
     "diagnostics",
     "logs",
@@ -126,7 +132,7 @@ const TECHNOLOGIES: &[(&str, &[&str])] = &[
     ("openraft", &["replication"]),
     ("miniz_oxide", &["node"]),
     ("flate2", &["fleetctl", "toolkit", "logs", "backup"]),
-    ("reqwest", &["effects", "logs", "alerts", "secrets", "backup", "fleetd"]),
+    ("reqwest", &["effects", "archives", "logs", "alerts", "secrets", "backup", "fleetd"]),
     ("rumqttc", &["effects"]),
     ("tokio-tungstenite", &["effects", "rest", "tools"]),
     ("prost", &["api", "services"]),

@@ -13,6 +13,8 @@ const REPEATED: i32 = 3;
 /// Messages with a secret. `src/pb.rs` implements their `Debug`.
 const WITH_SECRET: &[&str] = &[
     ".fleet.v1.ProviderCode",
+    ".fleet.v1.ExportBackupRequest",
+    ".fleet.v1.OpenBackupRequest",
     ".fleet.v1.TriggerSettings",
     ".fleet.v1.CreateKeyResponse",
     ".fleet.v1.PutUserResponse",

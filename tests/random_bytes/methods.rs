@@ -210,6 +210,17 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
             let topic = peer::SiteMessageTopic::Client.into();
             peer::SiteMessage { site, topic, payload: payload(random) }.encode_to_vec()
         }
+        // A task has a UUID, so these start none.
+        Method::BackupCreateBackup => v1::CreateBackupRequest { id: job, to: site }.encode_to_vec(),
+        Method::BackupExportBackup => v1::ExportBackupRequest { id: job, ..Default::default() }.encode_to_vec(),
+        Method::BackupGetBackupPart | Method::BackupPutBackupPart => {
+            v1::GetBackupPartRequest { id: job, offset: 7 }.encode_to_vec()
+        }
+        Method::BackupEndBackupExport
+        | Method::BackupVerifyBackup
+        | Method::BackupImportBackup
+        | Method::BackupGetBackupTask => v1::GetBackupTaskRequest { id: job }.encode_to_vec(),
+        Method::BackupListBackups | Method::BackupReleaseRestore => Vec::new(),
         // These requests have no fields.
         Method::FleetListNodes
         | Method::FleetListSites

@@ -7,6 +7,7 @@
 //! deadline. TLS sessions are never resumed, so every handshake checks certificates and revocations again.
 
 pub mod api_key;
+pub mod backup;
 pub mod chain;
 pub mod changes;
 pub mod client;

@@ -160,6 +160,17 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     // Alerts
 
     // Backup
+    (Method::BackupCreateBackup, admin("backup.create").by_nodes().decides_membership().mutating()),
+    // The archive has the key of the site's authority, so the leader verifies the caller itself.
+    (Method::BackupExportBackup, admin("backup.export").by_nodes().proven().decides_membership().mutating()),
+    (Method::BackupGetBackupPart, admin("backup.export").by_nodes().proven().decides_membership()),
+    (Method::BackupEndBackupExport, admin("backup.export").by_nodes().proven().decides_membership().mutating()),
+    (Method::BackupPutBackupPart, admin("backup.verify").by_nodes().decides_membership().mutating().frequent()),
+    (Method::BackupVerifyBackup, admin("backup.verify").by_nodes().decides_membership().mutating()),
+    (Method::BackupImportBackup, admin("backup.restore").by_nodes().proven().decides_membership().mutating()),
+    (Method::BackupGetBackupTask, read("backup.list").by_nodes()),
+    (Method::BackupListBackups, read("backup.list").by_nodes().remote()),
+    (Method::BackupReleaseRestore, admin("backup.release").by_nodes().decides_membership().mutating()),
 
     // Diagnostics
 

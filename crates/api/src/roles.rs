@@ -11,7 +11,7 @@ const ROBOT: [&str; 8] =
     ["job.submit", "job.get", "job.watch", "queue.add", "event.publish", "trigger.fire", "workflow.get", "lease.*"];
 
 /// Actions with which a caller could get all others. Only the role `admin` has them.
-const GRANTING: [&str; 5] = ["key.create", "key.rotate", "role.set", "token.create", "user.set"];
+const GRANTING: [&str; 6] = ["backup.export", "key.create", "key.rotate", "role.set", "token.create", "user.set"];
 
 /// Actions that take or return secrets or tokens. A job's journal would keep them.
 const WITH_SECRETS: [&str; 3] = ["secret.*", "trigger.set", "lease.*"];

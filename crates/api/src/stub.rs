@@ -28,6 +28,7 @@ macro_rules! stub {
 }
 
 stub!(admission_client::AdmissionClient);
+stub!(backup_client::BackupClient);
 stub!(catalog_client::CatalogClient);
 stub!(fleet_client::FleetClient);
 stub!(logs_client::LogsClient);

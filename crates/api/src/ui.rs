@@ -9,6 +9,7 @@ pub const SIGN_OUT: &str = "/ui/do/logout";
 pub const SECTIONS: &[&str] = &[
     "approvals",
     "audit",
+    "backups",
     "dead-letters",
     "designer",
     "jobs",

@@ -8,6 +8,7 @@
 
 mod approval;
 mod audit;
+mod backup;
 mod event;
 mod file;
 mod job;
@@ -37,6 +38,7 @@ use serde_json::Value;
 
 pub use approval::{Approval, Approvals, DecidedApproval};
 pub use audit::{AuditCopies, AuditCopy, AuditEntries, AuditEntry};
+pub use backup::{Archive, Archives, Backup, BackupReport, Backups, CreatedBackups, Restore};
 pub use event::{Event, Events, PublishedEvent, Subscription, Subscriptions};
 pub use file::{JobFile, JobFiles, size};
 pub use job::{Job, JobDefinition, JobJournal, JobLogs, Jobs, JournalRecord, LogChunk, SubmittedJob, Task};

@@ -1,1 +1,29 @@
-//! Backups: archives, their places, verification and restore.
+//! Backups of a site: their creation, schedule, verification and restore.
+//!
+//! `capture` writes an [`archive`], and [`Unpacked`] reads it into an empty directory. From there the site is founded again,
+//! tried in isolation, or its history is imported. On the leader, one `worker` does this for the `service` and the schedule.
+//!
+//! Invariants: a node writes archives only below the place in its settings. Only encrypted archives have keys. Nothing in
+//! an archive runs before an operator releases the restored site.
+
+pub mod archive;
+mod capture;
+mod context;
+mod import;
+mod integrity;
+pub mod plan;
+mod records;
+mod refound;
+mod release;
+mod service;
+mod settings;
+mod tasks;
+mod trial;
+mod unpack;
+mod worker;
+
+pub use context::Context;
+pub use refound::Refounded;
+pub use service::Service;
+pub use settings::{Schedule, Settings};
+pub use unpack::{Contents, Unpacked};

@@ -8,8 +8,8 @@ use clap::{Args, Parser, Subcommand};
 use clap_complete::Shell;
 
 use crate::commands::{
-    approval, audit, deadletter, event, job, key, node, open, outbox, policy, queue, role, schedule, site, token,
-    trigger, user, workflow,
+    approval, audit, backup, deadletter, event, job, key, node, open, outbox, policy, queue, role, schedule, site,
+    token, trigger, user, workflow,
 };
 use crate::input::{parse_duration, parse_moment, parse_priority};
 use crate::render::Format;
@@ -125,6 +125,9 @@ pub(crate) enum Command {
     /// List, remove and recover sites
     #[command(subcommand)]
     Site(site::Command),
+    /// Create, list, verify and restore backups
+    #[command(subcommand, after_help = backup::AFTER_HELP)]
+    Backup(backup::Command),
     /// Create, list and revoke join tokens
     #[command(subcommand)]
     Token(token::Command),

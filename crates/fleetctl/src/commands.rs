@@ -2,6 +2,7 @@
 
 pub(crate) mod approval;
 pub(crate) mod audit;
+pub(crate) mod backup;
 mod completion;
 pub(crate) mod deadletter;
 mod doctor;
@@ -71,6 +72,7 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
                 Command::Logs(flags) => Box::pin(node_logs::run(&session, flags)).await,
                 Command::Site(command) => site::run(&session, command).await,
                 Command::Workflow(command) => workflow::run(&session, command).await,
+                Command::Backup(command) => Box::pin(backup::run(&session, command)).await,
                 Command::Token(command) => token::run(&session, command).await,
                 Command::Secret(command) => secret::run(&session, command).await,
                 Command::Key(command) => key::run(&session, command).await,

@@ -27,6 +27,7 @@ const API_KEY: &str = "FLEET_API_KEY";
 /// The context of every command that uses a fleet.
 pub(crate) struct Session {
     client: FleetClient,
+    options: ClientOptions,
     /// The output format.
     pub(crate) format: Format,
 }
@@ -49,8 +50,8 @@ impl Session {
             deadline: DEADLINE,
             try_timeout: DEADLINE / 2,
         };
-        let client = FleetClient::new(options)?.with_refused_max(REFUSED_MAX);
-        Ok(Self { client, format: global.output })
+        let client = FleetClient::new(options.clone())?.with_refused_max(REFUSED_MAX);
+        Ok(Self { client, options, format: global.output })
     }
 
     /// The client.
@@ -66,6 +67,11 @@ impl Session {
     /// The client for requests about `site`, if it is set.
     pub(crate) fn client_at(&self, site: Option<&str>) -> Result<FleetClient, Error> {
         site.map_or_else(|| Ok(self.client.clone()), |site| self.client.at_site(site))
+    }
+
+    /// A client with the same credential for the nodes at `endpoints`.
+    pub(crate) fn client_of(&self, endpoints: Vec<String>) -> Result<FleetClient, Error> {
+        Ok(FleetClient::new(ClientOptions { endpoints, ..self.options.clone() })?.with_refused_max(REFUSED_MAX))
     }
 
     /// Waits for a request to the fleet, with a progress line if it takes long.

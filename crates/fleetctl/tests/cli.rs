@@ -104,6 +104,7 @@ fn help_lists_every_command() {
         "status",
         "top",
         "outbox",
+        "backup",
         "workflow",
         "doctor",
         "version",

@@ -27,6 +27,8 @@ pub enum Command {
     Join(JoinFlags),
     /// Check that the node with these settings is ready; exit code 1 if it is not.
     Ready(NodeFlags),
+    /// Restore a site from a backup into an empty data directory, after all its machines were lost.
+    Restore(RestoreFlags),
     /// Start three nodes, kill the one that runs a job, and show that another node finishes the job.
     Demo(DemoFlags),
     /// Run a development fleet in a temporary directory until Ctrl-C, and print its addresses.
@@ -80,6 +82,22 @@ pub struct JoinFlags {
     /// File with a join token.
     #[arg(long, env = "FLEET_TOKEN_FILE", value_name = "FILE")]
     pub token_file: Option<PathBuf>,
+    /// Flags shared with `start`.
+    #[command(flatten)]
+    pub node: NodeFlags,
+}
+
+/// Flags of `restore`.
+#[derive(Args, Clone, Debug)]
+pub struct RestoreFlags {
+    /// An archive, or a directory or `s3://BUCKET/PREFIX` whose newest archive is used.
+    pub place: fleet_archives::Place,
+    /// File with the passphrase [default: FLEET_BACKUP_PASSPHRASE, else `backup.passphrase-file`].
+    #[arg(long, value_name = "FILE")]
+    pub passphrase_file: Option<PathBuf>,
+    /// Only verify the archive, in a temporary directory.
+    #[arg(long)]
+    pub dry_run: bool,
     /// Flags shared with `start`.
     #[command(flatten)]
     pub node: NodeFlags,

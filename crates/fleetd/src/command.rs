@@ -43,6 +43,10 @@ fn execute(command: Command) -> Result<ExitCode, Error> {
         }
         Command::Join(flags) => run_node(resolve(&flags.node)?, (flags.seeds, flags.token, flags.token_file)),
         Command::Ready(flags) => crate::probe::check_ready(resolve(&flags)?.http).map(|()| ExitCode::SUCCESS),
+        Command::Restore(flags) => {
+            let settings = resolve(&flags.node)?;
+            runtime("fleet-restore")?.block_on(Box::pin(daemon::restore(&flags, &settings))).map(|()| ExitCode::SUCCESS)
+        }
         Command::Demo(flags) => {
             let kept = runtime("fleet-demo")?.block_on(run_demo(&flags))?;
             Ok(if kept { ExitCode::SUCCESS } else { ExitCode::FAILURE })

@@ -30,6 +30,7 @@ mod recovery;
 mod rejoin;
 mod removed_sites;
 mod renewal;
+mod restoring;
 mod rotation;
 mod schema;
 mod seeds;
@@ -47,6 +48,7 @@ mod welcome;
 pub use enroll::{Beginning, Token};
 pub use keep::keep;
 pub use process::Process;
+pub use restoring::restore;
 pub use signals::{watch_signals, watch_stdin};
 pub use tools::with_tools;
 

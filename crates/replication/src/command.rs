@@ -8,6 +8,7 @@ mod access;
 mod action;
 mod batch;
 mod document;
+mod import;
 mod lease;
 mod managing;
 mod moving;
@@ -23,6 +24,7 @@ pub use action::{
 };
 pub use batch::{Batch, BatchError};
 pub use document::{DocumentChange, DocumentCommand};
+pub use import::{ImportedContents, ImportedJob};
 pub use lease::{LeaseChange, LeaseCommand};
 pub use managing::{ApprovalCommand, QueueCommand, ScheduleCommand, TriggerCommand};
 pub use moving::{Arriving, Moving, Report};

@@ -24,6 +24,7 @@ mod events;
 mod expulsion;
 mod forget;
 mod holder;
+mod import;
 mod leases;
 mod lifecycle;
 mod mirrors;
@@ -159,6 +160,7 @@ fn apply_one(scope: &mut Scope<'_, '_>, action: &Action) -> Result<Outcome, Halt
         Action::Access(command) => access::apply(scope, command),
         Action::Lease(command) => leases::apply(scope, command),
         Action::Documents(command) => documents::apply(scope, command),
+        Action::Import(imported) => import::apply(scope, imported),
     }
 }
 

@@ -41,7 +41,7 @@ pub use group::{Group, GroupConfig};
 pub use log_storage::LogStorage;
 pub use network::{CallError, CallFuture, GroupNetwork};
 pub use read_index::Confirmed;
-pub use recover::{NodeFact, Recovered, recover, rejoin, unapplied};
+pub use recover::{NodeFact, Recovered, recover, rejoin, restore, unapplied};
 pub use remembered::Remembered;
 pub use site_view::{SiteNode, SiteView};
 pub use snapshot::SnapshotData;

@@ -16,6 +16,7 @@ use openraft::{EmptyNode, EntryPayload, Membership, StoredMembership, Vote};
 use crate::command::{Batch, Command};
 use crate::consensus::{self, AppliedTo, Entry, VoterId};
 use crate::error::Error;
+use crate::fsm::{self, EntryPosition};
 use crate::snapshot;
 
 /// The result of a recovery.
@@ -54,6 +55,8 @@ pub async fn recover(
         None => Vote::default(),
     };
     let own = VoterId(store.node_id());
+    // A state from a backup has no vote.
+    let term = vote.leader_id.term.max(last.leader_id.term);
     let voters = Membership::new(vec![BTreeSet::from([own])], None);
     let to =
         AppliedTo { last: Some(last), membership: StoredMembership::<VoterId, EmptyNode>::new(Some(last), voters) };
@@ -62,7 +65,7 @@ pub async fn recover(
         |what, result: Result<Vec<u8>, consensus::CodecError>| result.map_err(|error| Error::consensus(what, &error));
     let refounding = Refounding {
         applied: encode(operation, consensus::encode("applied log id", &to))?,
-        vote: encode(operation, consensus::encode("vote", &Vote::new(vote.leader_id.term + 1, own)))?,
+        vote: encode(operation, consensus::encode("vote", &Vote::new(term + 1, own)))?,
         committed: encode(operation, consensus::encode("committed log id", &last))?,
         epoch: epoch.to_be_bytes().to_vec(),
         purged: encode(operation, consensus::encode("purged log id", &last))?,
@@ -72,6 +75,15 @@ pub async fn recover(
     };
     store.refound(group, refounding, prepare).await.map_err(Error::store(operation))?;
     Ok(Recovered { epoch, applied_index: last.index, kept_index })
+}
+
+/// Founds `group` in `epoch` from a state that was installed from a backup, with this node as the only voter. `commands` are
+/// applied to that state first; refused ones have no effect. The group must not be open.
+pub async fn restore(store: &Store, group: GroupId, epoch: u64, commands: Vec<Command>) -> Result<(), Error> {
+    let before = store.put_log_fact(group, LogFact::Epoch, epoch.saturating_sub(1).to_be_bytes().to_vec());
+    before.await.map_err(Error::store("restore the group"))?;
+    let position = EntryPosition { epoch, term: 0, index: 0 };
+    recover(store, group, Vec::new(), move |state| fsm::apply(state, position, &commands).map(drop)).await.map(drop)
 }
 
 /// Gives up the local data of `group`, so that this node can join it in `epoch` as a new member. The same transaction

@@ -19,6 +19,7 @@ mod encoding_triggers;
 mod events;
 mod expulsion;
 mod forget;
+mod import;
 mod jobs;
 mod leases;
 mod lifecycle;

@@ -2,6 +2,7 @@
 
 mod approvals;
 mod audit;
+mod backups;
 mod changes;
 mod events;
 mod filter;
@@ -53,6 +54,7 @@ fn collect() -> Vec<Operation> {
         policies::operations(),
         secrets::operations(),
         leases::operations(),
+        backups::operations(),
         audit::operations(),
         status::operations(),
     ];

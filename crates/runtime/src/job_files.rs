@@ -138,6 +138,21 @@ impl JobFiles {
         }
     }
 
+    /// The intact files of `job`, read one at a time, each with the start of its retention.
+    pub fn contents(&self, job: JobId) -> impl Iterator<Item = io::Result<(NewFile, Timestamp)>> {
+        let files: Vec<(JobId, Digest)> = self.index().files_of(job).collect();
+        files.into_iter().filter_map(|(job, digest)| {
+            let stored = self.index().get(job, digest)?;
+            match disk::read(&self.path(job, digest, stored), 0, stored.size) {
+                Ok(content) if Digest::of(&content) == digest => {
+                    Some(Ok((NewFile { job, digest, keep_ms: stored.keep_ms, content: Arc::new(content) }, stored.at)))
+                }
+                Err(error) if error.kind() != io::ErrorKind::NotFound => Some(Err(error)),
+                Ok(_) | Err(_) => None,
+            }
+        })
+    }
+
     /// The jobs that have files here.
     pub fn jobs(&self) -> Vec<JobId> {
         self.index().jobs()

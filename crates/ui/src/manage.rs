@@ -1,6 +1,7 @@
 //! The pages for queues, schedules, triggers, nodes, sites and access.
 
 mod audit;
+mod backups;
 mod dead_letters;
 mod keys;
 mod logs;
@@ -42,6 +43,8 @@ pub(crate) fn routes() -> Routes {
         .route("/sites", show(sites::list))
         .route("/sites/{name}", show(sites::one))
         .route("/logs", show(node_logs::page))
+        .route("/logs", show(logs::page))
+        .route("/backups", show(backups::page))
         .route("/audit", show(audit::page))
         .route("/settings", show(settings::page))
         .route("/secrets", show(secrets::page))
@@ -53,6 +56,7 @@ pub(crate) fn actions() -> Vec<Action> {
     let work = [queues::ACTIONS, schedules::ACTIONS, triggers::ACTIONS, nodes::ACTIONS, sites::ACTIONS];
     let access =
         [audit::ACTIONS, node_logs::ACTIONS, settings::ACTIONS, keys::ACTIONS, secrets::ACTIONS, users::ACTIONS];
+    let access = [audit::ACTIONS, backups::ACTIONS, settings::ACTIONS, keys::ACTIONS, users::ACTIONS];
     [work.concat(), access.concat()].concat()
 }
 

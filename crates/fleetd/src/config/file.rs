@@ -1,5 +1,6 @@
 //! The configuration file. Every key is read by name, all mistakes are collected, and remaining keys are unknown.
 
+mod backup;
 mod log;
 mod oidc;
 mod vault;
@@ -81,6 +82,8 @@ pub struct FileConfig {
     pub keep_count: Option<u64>,
     /// `files`, with the defaults for absent keys
     pub files: FileLimits,
+    /// `backup`
+    pub backup: fleet_backup::Settings,
     /// `actors.links`
     pub actor_links: Option<bool>,
     /// `log.level`
@@ -147,6 +150,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     config.keep_count = jobs.number("keep-count", 1, 1_000_000_000);
     jobs.finish();
     config.files = read_files(top.section("files"));
+    config.backup = backup::read(top.section("backup"));
     let mut actors = top.section("actors");
     config.actor_links = actors.boolean("links");
     actors.finish();

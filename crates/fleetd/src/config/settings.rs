@@ -270,6 +270,8 @@ pub struct Settings {
     pub ended_jobs_max: Option<u64>,
     /// Limits and retention of the files of jobs.
     pub files: FileLimits,
+    /// The place and the schedule of backups.
+    pub backup: fleet_backup::Settings,
     /// Nodes to join; empty: found a fleet.
     pub seeds: Vec<String>,
     /// File with a join token.
@@ -332,6 +334,7 @@ impl Settings {
                 .map_or(limits::ENDED_JOB_RETENTION, |days| Duration::from_secs(days * 24 * 60 * 60)),
             ended_jobs_max: file.keep_count,
             files: file.files,
+            backup: file.backup,
             grace: file.grace.unwrap_or(Duration::from_secs(10)),
             seeds: file.seeds,
             token_file: file.token_file,

@@ -9,6 +9,8 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ("casare_jobs_queue_depth", "Queued jobs"),
     ("casare_robots_active", "Live nodes"),
     ("casare_workflows_total", "Ended jobs by status; add up all nodes"),
+    ("fleet_backup_age_seconds", "Age of the site's newest good backup; on the leader"),
+    ("fleet_backup_failed", "1 if the last backup to `backup.to` failed; on the leader"),
     ("fleet_catalog_bytes", "Size of the catalog"),
     ("fleet_catalog_conflicts_total", "Versions for which two files were deployed at the same time"),
     ("fleet_catalog_deletions", "Stored deletions of workflows"),

@@ -112,6 +112,10 @@ pub fn find_moves(group: &dyn Group, known: &KnownSites, after: Option<QueuePlac
     let failed = || Error::store("scan the queued jobs");
     let reader = group.reader()?;
     let site = jobs::site(&reader).map_err(failed())?;
+    if site.hold.is_some() {
+        // The jobs of a held site must not start at another one either.
+        return Ok(QueueScanResult { moving: Vec::new(), next_after: None, has_space: true });
+    }
     let mut space = OUTBOX_JOBS_MAX.saturating_sub(site.counters.jobs_in(JobState::Transferring));
     let own = own_robots(&reader).map_err(failed())?;
     let heads = queue::heads(&reader, after, SCANNED_MAX).map_err(failed())?;

@@ -8,8 +8,8 @@ use fleet_store::record::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AccessCommand, ApprovalCommand, DocumentCommand, LeaseCommand, Moving, Publication, QueueCommand, ScheduleCommand,
-    Taken, TriggerCommand,
+    AccessCommand, ApprovalCommand, DocumentCommand, ImportedJob, LeaseCommand, Moving, Publication, QueueCommand,
+    ScheduleCommand, Taken, TriggerCommand,
 };
 
 /// The version of all commands in the first release. Every program knows them.
@@ -22,7 +22,7 @@ pub const CONTINUE_VERSION: u32 = 14;
 pub const ACCESS_VERSION: u32 = 15;
 /// The version of nodes that have interpreter 7, with tool servers and the files of jobs.
 pub const TOOLS_VERSION: u32 = 16;
-/// The version that introduced [`Action::Documents`].
+/// The version that introduced [`Action::Documents`] and [`Action::Import`].
 pub const OPERATIONS_VERSION: u32 = 17;
 
 /// The change that a command requests.
@@ -245,6 +245,8 @@ pub enum Action {
     Lease(Box<LeaseCommand>),
     /// A command about documents.
     Documents(Box<DocumentCommand>),
+    /// Adds an ended job from a backup, or a further part of its journal.
+    Import(Box<ImportedJob>),
 }
 
 impl Action {
@@ -256,7 +258,7 @@ impl Action {
                 CONTINUE_VERSION
             }
             Self::Access(_) | Self::Lease(_) => ACCESS_VERSION,
-            Self::Documents(_) => OPERATIONS_VERSION,
+            Self::Documents(_) | Self::Import(_) => OPERATIONS_VERSION,
             Self::Record(records) => records.version(),
             _ => BASELINE_VERSION,
         }

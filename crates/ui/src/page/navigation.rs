@@ -30,6 +30,7 @@ const MORE: &[Section] = &[
     ("/nodes", "Nodes", "node list", "n"),
     ("/sites", "Sites", "site list", "i"),
     ("/secrets", "Secrets", "secret list", "x"),
+    ("/backups", "Backups", "backup list", "b"),
     ("/audit", "Audit log", "audit list", "u"),
     ("/settings", "Settings", "whoami", ","),
 ];

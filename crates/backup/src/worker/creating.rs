@@ -1,0 +1,87 @@
+//! Creates backups, and applies the retention.
+//!
+//! Invariant: archives are deleted only after a new one was read back from the same place and restored in a trial.
+
+use std::sync::{Arc, PoisonError};
+
+use fleet_archives::{ArchiveName, Passphrase, Place, Storage};
+use fleet_core::error::chain;
+use fleet_core::{Clock, Error, SystemClock};
+use uuid::Uuid;
+
+use super::{Location, Source, Worker};
+use crate::archive::damaged;
+use crate::capture::capture;
+use crate::plan;
+use crate::records::{self, Record};
+
+impl Worker {
+    /// Writes the archive of `record` into the directory of its task.
+    pub(super) async fn write(
+        &self,
+        id: Uuid,
+        record: &mut Record,
+        passphrase: Option<Passphrase>,
+    ) -> Result<(), Error> {
+        self.prepare(id).await?;
+        let backup = (record.id.clone(), record.started_at);
+        let written = capture(Arc::clone(&self.context), backup, passphrase, self.tasks.archive(id)).await;
+        (record.bytes, record.jobs) = written.inspect_err(|error| {
+            record.fail(&chain(error));
+            record.ended_at = Some(SystemClock.now());
+        })?;
+        Ok(())
+    }
+
+    /// Creates a backup at `place`, and records the result.
+    pub(super) async fn store(&self, id: Uuid, record: &mut Record, place: &Place) -> Result<(), Error> {
+        let result = Box::pin(self.store_verified(id, record, place)).await;
+        record.ended_at = Some(SystemClock.now());
+        let mut deleted = Vec::new();
+        match &result {
+            Err(error) => record.fail(&chain(error)),
+            Ok(storage) => {
+                tracing::info!(archive = record.place, bytes = record.bytes, "the backup is stored and verified");
+                if let Err(error) = self.delete_expired(storage, record, &mut deleted).await {
+                    tracing::warn!(error = chain(&error), "old backups were not deleted");
+                }
+            }
+        }
+        if let Some(attempt) = record.attempt() {
+            *self.last_attempt.lock().unwrap_or_else(PoisonError::into_inner) = Some(attempt);
+        }
+        records::save(&self.context.site, record, &deleted).await;
+        result.map(drop)
+    }
+
+    async fn store_verified(&self, id: Uuid, record: &mut Record, place: &Place) -> Result<Storage, Error> {
+        let settings = (self.context.settings)();
+        let passphrase = record.is_encrypted.then(|| settings.passphrase_to_encrypt(None)).transpose()?;
+        let storage = Storage::open(place, &*self.context.http_client)?;
+        self.write(id, record, passphrase.clone()).await?;
+        storage.store(&record.name, &self.tasks.archive(id)).await?;
+        self.tasks.clean(id).await;
+        let stored = storage.place_of(&record.name);
+        record.place = stored.to_string();
+        let source = Source { location: Location::Stored(stored), passphrase };
+        if self.try_out(id, source, &mut String::new()).await?.backup != record.id {
+            return Err(damaged("the place returned another archive"));
+        }
+        record.verified_at = Some(SystemClock.now());
+        Ok(storage)
+    }
+
+    /// Adds the places of deleted archives to `deleted`.
+    async fn delete_expired(&self, storage: &Storage, newest: &Record, deleted: &mut Vec<String>) -> Result<(), Error> {
+        let Some(verified) = ArchiveName::parse(&newest.name) else { return Ok(()) };
+        let known = records::all(&self.context.site)?;
+        let is_bad =
+            |name: &ArchiveName| known.iter().any(|record| !record.is_good() && record.name == name.to_string());
+        let (archives, _): (Vec<ArchiveName>, Vec<u64>) = storage.list().await?.into_iter().unzip();
+        for name in plan::expired(archives, &verified, is_bad, (self.context.settings)().keep) {
+            storage.delete(&name).await?;
+            deleted.push(storage.place_of(&name.to_string()).to_string());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,6 @@
+//! Tests of the archive's format, of places, and of the decisions about schedule and retention.
+#![cfg(test)]
+
+mod archive;
+mod places;
+mod plan;

@@ -1,0 +1,43 @@
+//! The section `backup`: where and when the leader stores backups.
+
+use std::path::PathBuf;
+
+use fleet_archives::Place;
+use fleet_backup::{Schedule, Settings};
+
+use super::Section;
+
+/// Most backups to keep. The site's list must have room for them.
+const KEEP_MAX: u64 = 90;
+
+pub(super) fn read(mut backup: Section<'_>) -> Settings {
+    let default = Settings::default();
+    let to = backup.string("to").map(|text| place(&text));
+    let zone = backup.string("zone").unwrap_or_else(|| "UTC".to_owned());
+    let schedule = backup.string("schedule").map(|expression| Schedule::new(expression, zone));
+    let has_place = to.is_some();
+    let settings = Settings {
+        to: to.and_then(|to| to.map_err(|problem| backup.problems.push(format!("backup.to: {problem}"))).ok()),
+        schedule: schedule.and_then(|schedule| {
+            schedule.map_err(|problem| backup.problems.push(format!("backup.schedule: {problem}"))).ok()
+        }),
+        keep: backup.number("keep", 1, KEEP_MAX).and_then(|keep| keep.try_into().ok()).unwrap_or(default.keep),
+        passphrase_file: backup.string("passphrase-file").map(PathBuf::from),
+        encrypt: backup.boolean("encrypt").unwrap_or(default.encrypt),
+    };
+    if settings.schedule.is_some() && !has_place {
+        backup.problems.push("backup.schedule: it needs `backup.to`".to_owned());
+    }
+    if has_place && settings.encrypt && settings.passphrase_file.is_none() {
+        backup.problems.push("backup.to: it needs `backup.passphrase-file`, or `backup.encrypt: false`".to_owned());
+    }
+    backup.finish();
+    settings
+}
+
+fn place(text: &str) -> Result<Place, String> {
+    match text.parse()? {
+        Place::Local(path) if path.is_relative() => Err("expected an absolute path or s3://BUCKET/PREFIX".to_owned()),
+        place => Ok(place),
+    }
+}

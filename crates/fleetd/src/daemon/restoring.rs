@@ -1,0 +1,159 @@
+//! `fleetd restore`: turns a backup into the data directory of a site's only node. It opens no port. The first start admits
+//! the node and seals the authority's key for it, as for the founder of a site.
+//!
+//! Invariant: the identity file is written last, and a failed restore leaves the directory without a store.
+
+use std::fs;
+use std::path::Path;
+
+use fleet_archives::{ArchiveName, Passphrase, Storage};
+use fleet_backup::{Refounded, Unpacked};
+use fleet_core::time::age;
+use fleet_core::{Clock, Error, ErrorKind, FleetId, SystemClock};
+use fleet_trust::authority::{Authority, SigningRequest};
+use fleet_trust::identity::{DataDir, Identity, NewIdentity, StoredGossipKey, write_secret};
+use fleet_trust::node_key::NodeKey;
+
+use super::enroll::random_key;
+use super::foundation::Foundation;
+use super::own_address::advertised;
+use super::parts::proxies;
+use crate::cli::RestoreFlags;
+use crate::config::{HostFacts, Settings};
+use crate::terminal::say;
+
+/// The directory in which the archive is unpacked, in the data directory.
+const STAGING: &str = "restoring";
+/// The file for the settings in the backup. No node reads it.
+const CONFIGURATION: &str = "fleetd.restored.yaml";
+
+/// Restores or verifies the backup that `flags` name.
+///
+/// # Errors
+/// `Conflict` if the data directory is in use; otherwise the failure of a step.
+pub async fn restore(flags: &RestoreFlags, settings: &Settings) -> Result<(), Error> {
+    if flags.dry_run {
+        let scratch = tempfile::tempdir().map_err(failed)?;
+        unpack(flags, settings, scratch.path()).await?.try_out().await?;
+        say("The backup can be restored, and a test job completed on a temporary copy. Nothing was changed.");
+        return Ok(());
+    }
+    let directory = DataDir::open(&settings.data_dir)?;
+    if directory.store_file().exists() || directory.load_identity()?.is_some() {
+        return Err(Error::new(ErrorKind::Conflict, format!("{} has the data of a node", directory.path().display()))
+            .with_next_step(
+                "Use an empty --data-dir. `fleetctl backup restore` imports history into a running fleet.",
+            ));
+    }
+    let staging = directory.path().join(STAGING);
+    let _absent = fs::remove_dir_all(&staging);
+    fs::create_dir(&staging).map_err(failed)?;
+    let restored = Box::pin(restore_into(flags, settings, &directory, &staging)).await;
+    restored.and(fs::remove_dir_all(&staging).map_err(failed))
+}
+
+async fn unpack(flags: &RestoreFlags, settings: &Settings, scratch: &Path) -> Result<Unpacked, Error> {
+    let passphrase = settings.backup.passphrase_or(Passphrase::of_command(flags.passphrase_file.as_deref())?)?;
+    let client = || {
+        fleet_effects::node_client(settings.tls.clone(), proxies(settings))
+            .map_err(|source| Error::new(ErrorKind::InvalidInput, "set up the HTTP client").with_source(source))
+    };
+    let is_wanted = |name: &ArchiveName| settings.site.as_ref().is_none_or(|site| site == name.site());
+    let (storage, name) = Storage::find(&flags.place, &client, is_wanted).await?;
+    say(format_args!("Reading {}", storage.place_of(&name)));
+    let archive = storage.fetch(&name, scratch).await?;
+    let backup = Unpacked::new(archive, passphrase, scratch.join("node"), settings.reserve_bytes).await?;
+    let Unpacked { manifest, contents, .. } = &backup;
+    say(format_args!(
+        "It is the backup of site {} at {}, {} ago. Jobs: {}, of which unfinished: {}. Workflows: {}.",
+        manifest.founding.site,
+        manifest.created_at,
+        age(SystemClock.now().saturating_since(manifest.created_at)),
+        contents.counters.jobs.iter().sum::<u64>(),
+        contents.counters.unfinished(),
+        contents.workflows,
+    ));
+    Ok(backup)
+}
+
+async fn restore_into(
+    flags: &RestoreFlags,
+    settings: &Settings,
+    directory: &DataDir,
+    staging: &Path,
+) -> Result<(), Error> {
+    let backup = unpack(flags, settings, staging).await?;
+    if backup.manifest.founding.dev != settings.dev {
+        return Err(Error::new(ErrorKind::InvalidInput, "restore the site: `--dev` does not fit the backup")
+            .with_next_step("Use `--dev` exactly for the backup of a development fleet."));
+    }
+    let authority = match &backup.contents.keys {
+        Some(keys) => keys.authority()?,
+        None => Authority::found(FleetId::generate(), SystemClock.now())?,
+    };
+    let refounded = backup.refound(authority.fleet()).await?;
+    let identity = identity(&backup, settings, authority.fleet(), refounded.epoch)?;
+    let key = NodeKey::generate()?;
+    let request = SigningRequest::parse(&key.signing_request()?)?;
+    key.with_chain(authority.issue_node(&request, identity.node_id, SystemClock.now())?.chain)?
+        .save(directory.path())?;
+    Foundation { authority, token: None, sites: Vec::new() }.save(directory)?;
+    if let Some(text) = &backup.contents.configuration {
+        write_secret(directory.path(), CONFIGURATION, text.as_bytes()).map_err(failed)?;
+    }
+    backup.store.close();
+    for entry in fs::read_dir(staging.join("node")).map_err(failed)? {
+        let entry = entry.map_err(failed)?;
+        let target = directory.path().join(entry.file_name());
+        // This process has locked the lock file that is there.
+        if !target.is_file() {
+            fs::rename(entry.path(), target).map_err(failed)?;
+        }
+    }
+    directory.save_identity(&identity)?;
+    tell(&backup, refounded, directory.path());
+    Ok(())
+}
+
+fn identity(backup: &Unpacked, settings: &Settings, fleet_id: FleetId, epoch: u64) -> Result<Identity, Error> {
+    let (founding, keys) = (&backup.manifest.founding, backup.contents.keys.as_ref());
+    let identity = NewIdentity {
+        fleet_id,
+        node_id: backup.store.node_id(),
+        name: settings.name.clone(),
+        site: founding.site.clone(),
+        group_id: founding.group,
+        epoch,
+        dev: founding.dev,
+        advertise: advertised(settings, HostFacts::read().route),
+        gossip_keys: vec![StoredGossipKey { key_id: 1, key: random_key()? }],
+        keyring_generation: 0,
+        link_secret: keys.and_then(|keys| keys.link_secret.as_slice().try_into().ok()),
+        contacts: Vec::new(),
+        first_site: keys.and_then(|keys| keys.first_site.clone()),
+    };
+    Ok(identity.into())
+}
+
+fn tell(backup: &Unpacked, Refounded { schedules, triggers, .. }: Refounded, directory: &Path) {
+    say(format_args!("The site is restored in {}.", directory.display()));
+    if backup.contents.keys.is_none() {
+        say("The backup is not encrypted and has no keys. The site is a new fleet: old credentials do not work.");
+    }
+    if backup.contents.configuration.is_some() {
+        say(format_args!("The settings of the node that wrote the backup are in {CONFIGURATION} there."));
+    }
+    say(format_args!(
+        "It starts no jobs until you release it. Paused schedules: {schedules}. Paused triggers: {triggers}."
+    ));
+    say("Next steps:");
+    say("  1. Make sure that the old nodes of the site stay off. They would run the same jobs.");
+    say("  2. Run `fleetd start` with the same flags, and join other machines with empty data directories.");
+    say("  3. Cancel the jobs that must not continue, then run `fleetctl backup release`.");
+}
+
+fn failed(source: std::io::Error) -> Error {
+    Error::new(ErrorKind::Internal, "write the restored data")
+        .with_next_step("Check the disk and its free space.")
+        .with_source(source)
+}
