@@ -26,7 +26,7 @@ mod schedules;
 mod site_removal;
 mod sites;
 mod ticks;
-mod transfers;
+pub(crate) mod transfers;
 mod triggers;
 mod watching;
 mod wiping;

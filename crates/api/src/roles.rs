@@ -16,6 +16,9 @@ const GRANTING: [&str; 6] = ["backup.export", "key.create", "key.rotate", "role.
 /// Actions that take or return secrets or tokens. A job's journal would keep them.
 const WITH_SECRETS: [&str; 3] = ["secret.*", "trigger.set", "lease.*"];
 
+/// Actions that the jobs of an admin may do. They use only the place in the settings of the site, and return no keys.
+const ADMIN_JOBS: [&str; 2] = ["backup.create", "backup.verify"];
+
 /// A role that every site has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
@@ -118,7 +121,8 @@ pub fn matching(pattern: &str) -> Vec<String> {
 /// it gets no method for which that is not enough.
 pub fn is_for_jobs(rules: Rules) -> bool {
     let has_secrets = WITH_SECRETS.iter().any(|pattern| covers(pattern, rules.action));
-    matches!(rules.access, Access::Read | Access::Change) && !rules.is_proven && !has_secrets
+    let is_harmless = matches!(rules.access, Access::Read | Access::Change) || ADMIN_JOBS.contains(&rules.action);
+    is_harmless && !rules.is_proven && !has_secrets
 }
 
 /// The first action in `pattern` that only the role `admin` can have.

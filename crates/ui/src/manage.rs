@@ -56,8 +56,7 @@ pub(crate) fn actions() -> Vec<Action> {
     let work = [queues::ACTIONS, schedules::ACTIONS, triggers::ACTIONS, nodes::ACTIONS, sites::ACTIONS];
     let access =
         [audit::ACTIONS, node_logs::ACTIONS, settings::ACTIONS, keys::ACTIONS, secrets::ACTIONS, users::ACTIONS];
-    let access = [audit::ACTIONS, backups::ACTIONS, settings::ACTIONS, keys::ACTIONS, users::ACTIONS];
-    [work.concat(), access.concat()].concat()
+    [work.concat(), access.concat(), backups::ACTIONS.to_vec()].concat()
 }
 
 /// A heading such as `2 queues, 1 paused`. `notable` has the numbers that are mentioned unless they are 0.
