@@ -42,6 +42,23 @@ node:
   # need an API key of the first site, and a machine stolen elsewhere cannot make such changes. Use the same value on all nodes of a site.
   trust-sites: true
 
+health:
+  # A second address with only /health, /ready and /metrics, such as 0.0.0.0:8001. (--robot-http, FLEET_ROBOT_HTTP)
+  listen: null
+  # Percentages above which a check of /health warns or fails. Both make the node `degraded`; it stays ready. 100 turns one off.
+  # Memory, without the page cache. Limits of containers and services count.
+  memory:
+    warning: 75
+    critical: 90
+  # The disk with the data directory.
+  disk:
+    warning: 80
+    critical: 90
+  # Processors, averaged over five minutes.
+  cpu:
+    warning: 90
+    critical: 100
+
 # The OpenID provider at which people sign in. Use the same section on all nodes of a site. `robot.tls` and `robot.proxy` apply to its requests.
 oidc:
   # Address of the provider, with https.

@@ -25,7 +25,7 @@ async fn probes_and_dashboards_find_their_keys() {
     assert_eq!(keys(&health), "status database queue robots_online timestamp checks");
     assert_eq!((&health["database"], &health["queue"]), (&"connected".into(), &"active".into()));
     assert_eq!(health["robots_online"], 1);
-    assert_eq!(keys(&health["checks"]), "disk group store", "checks are found by name");
+    assert_eq!(keys(&health["checks"]), "application cpu disk group memory store", "checks are found by name");
     assert_eq!(health["checks"]["store"]["status"], "ok");
     let (status, ready) = get_json(port, "/ready").await.expect("it responds");
     assert_eq!((status, &ready["ready"]), (200, &true.into()));

@@ -57,7 +57,7 @@ async fn status_doctor_and_token_keys_are_stable() {
     let checks = status["checks"].as_array().expect("checks are a list");
     assert_eq!(
         checks.iter().map(|check| text(&check["name"])).collect::<Vec<_>>(),
-        ["disk", "group", "store", "voters"]
+        ["application", "cpu", "disk", "group", "memory", "store", "voters"]
     );
     assert!(operator.run(&["status"]).await.stdout.contains("checks"));
 

@@ -56,6 +56,14 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
     let event = br#"{"specversion": "1.0", "id": "1", "source": "/noise", "type": "noise", "data": {"a": 1}}"#.to_vec();
     match method {
         Method::FleetSubmit => submit().encode_to_vec(),
+        Method::MonitorGetHealth => v1::GetHealthRequest { all: true }.encode_to_vec(),
+        Method::MonitorGetReport => v1::GetReportRequest { kind: text("capacity") }.encode_to_vec(),
+        Method::MonitorGetSecurityReport => Vec::new(),
+        Method::MonitorGetPerformance => {
+            let (workflow, within_ms, slower_than_ms) = (text("shop/order"), Some(7), Some(7));
+            v1::GetPerformanceRequest { workflow, within_ms, slower_than_ms, limit: 7 }.encode_to_vec()
+        }
+        Method::MonitorListStreams => v1::ListStreamsRequest { name: text("noise") }.encode_to_vec(),
         Method::FleetGetJob => v1::GetJobRequest { job, ..Default::default() }.encode_to_vec(),
         Method::FleetListJobs => {
             let (states, page) = (vec![text("running")], text("0192f000-0000-7000-8000-000000000000"));

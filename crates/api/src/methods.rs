@@ -181,6 +181,11 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     // Maintenance
 
     // Monitor
+    (Method::MonitorGetHealth, read("fleet.health").by_nodes().remote().shared()),
+    (Method::MonitorGetReport, read("report.get").remote()),
+    (Method::MonitorGetSecurityReport, admin("report.security").by_nodes().proven().decides_membership()),
+    (Method::MonitorGetPerformance, read("report.performance").remote()),
+    (Method::MonitorListStreams, read("event.list").remote()),
 
     // Secrets
     (Method::SecretsSetSecret, change("secret.set").by_nodes().remote().proven().mutating()),

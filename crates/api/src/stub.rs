@@ -32,5 +32,6 @@ stub!(backup_client::BackupClient);
 stub!(catalog_client::CatalogClient);
 stub!(fleet_client::FleetClient);
 stub!(logs_client::LogsClient);
+stub!(monitor_client::MonitorClient);
 stub!(outbox_client::OutboxClient);
 stub!(secrets_client::SecretsClient);

@@ -15,6 +15,7 @@ pub const SECTIONS: &[&str] = &[
     "jobs",
     "keys",
     "logs",
+    "monitoring",
     "nodes",
     "queues",
     "schedules",

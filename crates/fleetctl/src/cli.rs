@@ -159,6 +159,14 @@ pub(crate) enum Command {
     Status,
     /// Show nodes and unfinished jobs, updated every second; Ctrl-C exits
     Top,
+    /// Show the health, memory, disk and processors of nodes; exit code 1 if one is unhealthy or down
+    Health(crate::commands::health::Flags),
+    /// Show a daily, weekly, monthly, capacity or security report
+    Report(crate::commands::report::Flags),
+    /// Show durations of recent jobs and their slow steps
+    Perf(crate::commands::perf::Flags),
+    /// Show the stored events by type, and their consumers
+    Streams(crate::commands::streams::Flags),
     /// Check the fleet's health and recommend actions; exit code 1 if a check fails
     Doctor,
     /// Let an assistant use the fleet: serves the Model Context Protocol on standard input and output

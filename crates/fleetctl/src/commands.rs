@@ -9,6 +9,7 @@ mod doctor;
 pub(crate) mod event;
 mod explain;
 mod follow;
+pub(crate) mod health;
 pub(crate) mod job;
 pub(crate) mod key;
 mod logs;
@@ -17,8 +18,10 @@ pub(crate) mod node;
 pub(crate) mod node_logs;
 pub(crate) mod open;
 pub(crate) mod outbox;
+pub(crate) mod perf;
 pub(crate) mod policy;
 pub(crate) mod queue;
+pub(crate) mod report;
 pub(crate) mod role;
 mod run;
 pub(crate) mod schedule;
@@ -27,6 +30,7 @@ pub(crate) mod secret;
 mod selection;
 pub(crate) mod site;
 mod status;
+pub(crate) mod streams;
 mod submit;
 pub(crate) mod token;
 mod top;
@@ -84,6 +88,10 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
                 Command::Open(flags) => open::run(&session, &flags).await,
                 Command::Whoami => whoami::run(&session).await,
                 Command::Top => top::run(&session).await,
+                Command::Health(flags) => health::run(&session, flags).await,
+                Command::Report(flags) => report::run(&session, flags).await,
+                Command::Perf(flags) => perf::run(&session, flags).await,
+                Command::Streams(flags) => streams::run(&session, flags).await,
                 Command::Doctor => doctor::run(&session).await,
                 _ => status::run(&session).await,
             }

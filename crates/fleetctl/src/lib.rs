@@ -13,6 +13,7 @@ mod input;
 mod progress;
 mod render;
 mod runner;
+mod sections;
 mod session;
 mod table;
 

@@ -33,6 +33,8 @@ pub enum Command {
     Demo(DemoFlags),
     /// Run a development fleet in a temporary directory until Ctrl-C, and print its addresses.
     Dev(DevFlags),
+    /// Print the reference of all metrics as Markdown.
+    Metrics,
 }
 
 /// A text that is never logged.

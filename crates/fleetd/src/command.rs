@@ -51,6 +51,10 @@ fn execute(command: Command) -> Result<ExitCode, Error> {
             let kept = runtime("fleet-demo")?.block_on(run_demo(&flags))?;
             Ok(if kept { ExitCode::SUCCESS } else { ExitCode::FAILURE })
         }
+        Command::Metrics => {
+            crate::terminal::say(telemetry::reference().trim_end());
+            Ok(ExitCode::SUCCESS)
+        }
         Command::Dev(flags) => runtime("fleet-dev")?.block_on(run_dev(&flags)).map(|()| ExitCode::SUCCESS),
     }
 }

@@ -9,6 +9,7 @@ mod places;
 mod settings;
 mod variables;
 
+pub use file::health::HealthSettings;
 pub use file::{FileConfig, parse_file};
 pub use host::HostFacts;
 pub use settings::{LogFormat, NodeFlags, RobotAllow, Settings, ViewerSettings};

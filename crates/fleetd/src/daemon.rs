@@ -25,6 +25,7 @@ mod operations;
 mod outbox_gauges;
 mod own_address;
 mod parts;
+mod probes;
 mod process;
 mod recovery;
 mod rejoin;

@@ -4,6 +4,7 @@ mod console;
 mod descriptions;
 mod filter;
 mod log_writer;
+mod reference;
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::convert::Infallible;
@@ -25,10 +26,13 @@ use crate::config::{LogFormat, Settings};
 use crate::daemon::Process;
 use console::Stream;
 use log_writer::LogWriter;
+pub use reference::reference;
 
-/// Buckets for durations, seconds: from a fast commit to a long effect.
-const DURATION_BUCKETS_SECONDS: &[f64] =
-    &[0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 300.0];
+/// Buckets for durations, seconds: from a fast commit to a job that runs for a day.
+const DURATION_BUCKETS_SECONDS: &[f64] = &[
+    0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 300.0, 900.0,
+    3_600.0, 14_400.0, 86_400.0,
+];
 
 /// Time limit for writing the remaining log lines when the process ends.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);

@@ -5,6 +5,10 @@ use std::collections::BTreeMap;
 
 use fleet_core::Timestamp;
 use serde::Serialize;
+use serde_json::{Map, Value};
+
+/// The next step for problems of the node itself.
+const RUN_DOCTOR: &str = "Run `fleetctl doctor`.";
 
 /// The facts about this node and its site at one time.
 #[derive(Clone, Debug, Default)]
@@ -25,6 +29,8 @@ pub struct HealthFacts {
     pub robots_online: u32,
     /// Additional checks.
     pub checks: Vec<NamedCheck>,
+    /// The checks of the machine. They never make the node unhealthy: a restart would not free its disk.
+    pub resources: Vec<ResourceCheck>,
     /// The reason why the store is not open, if known.
     pub failure: Option<String>,
     /// Wall time of these facts.
@@ -47,6 +53,49 @@ pub struct HealthCheck {
     pub status: &'static str,
     /// The finding.
     pub detail: String,
+}
+
+/// The check of a resource of the machine.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ResourceCheck {
+    /// The name of the check.
+    pub name: &'static str,
+    /// Its result.
+    pub check: HealthCheck,
+    /// What to do about a problem.
+    pub next_step: &'static str,
+    /// Its measurements by key.
+    pub figures: Vec<(&'static str, Value)>,
+}
+
+/// A check in the document of `/health`.
+#[derive(Clone, Debug, Serialize)]
+pub struct CheckReport {
+    /// `ok`, `warn` or `fail`.
+    pub status: &'static str,
+    /// The finding.
+    pub detail: String,
+    /// What to do; empty without a problem.
+    #[serde(skip)]
+    pub next_step: &'static str,
+    /// Further keys, which existing probes of machines parse.
+    #[serde(flatten)]
+    figures: Map<String, Value>,
+}
+
+impl CheckReport {
+    fn of(check: HealthCheck, next_step: &'static str, figures: &[(&'static str, Value)]) -> Self {
+        let HealthCheck { status, detail } = check;
+        let level = match status {
+            "ok" => HealthStatus::Healthy,
+            "warn" => HealthStatus::Degraded,
+            _ => HealthStatus::Unhealthy,
+        };
+        let words = [("level", Value::from(level.as_str())), ("message", Value::from(detail.as_str()))];
+        let all = words.iter().chain(figures).map(|(key, value)| ((*key).to_owned(), value.clone()));
+        let figures = all.collect();
+        Self { status, detail, next_step: if status == "ok" { "" } else { next_step }, figures }
+    }
 }
 
 /// The health of the node.
@@ -108,16 +157,16 @@ pub struct HealthDocument {
     /// RFC 3339.
     pub timestamp: String,
     /// The single checks by name.
-    pub checks: BTreeMap<&'static str, HealthCheck>,
+    pub checks: BTreeMap<&'static str, CheckReport>,
 }
 
 impl HealthFacts {
     /// The document for these facts.
     pub fn document(&self) -> HealthDocument {
-        let warns = self.checks.iter().any(|named| named.check.status != "ok");
+        let checks = self.all_checks();
         let status = if !self.store_open || !self.group_running {
             HealthStatus::Unhealthy
-        } else if !self.leader_known || warns {
+        } else if checks.values().any(|check| check.status != "ok") {
             HealthStatus::Degraded
         } else {
             HealthStatus::Healthy
@@ -135,21 +184,32 @@ impl HealthFacts {
             queue,
             robots_online: self.robots_online,
             timestamp: self.now.to_string(),
-            checks: self.all_checks(),
+            checks,
         }
     }
 
-    fn all_checks(&self) -> BTreeMap<&'static str, HealthCheck> {
+    fn all_checks(&self) -> BTreeMap<&'static str, CheckReport> {
         let store = if self.store_open { ("ok", "open".to_owned()) } else { ("fail", self.why_closed()) };
         let group = match (self.group_running, self.leader_known) {
             (false, _) => ("fail", "not running"),
             (true, false) => ("warn", "no leader is known"),
             (true, true) => ("ok", "a leader is known"),
         };
+        let application = match self.store_open && self.group_running {
+            true => ("ok", "Application is running"),
+            false => ("fail", "Application is not running"),
+        };
+        let own = [("store", (store.0, store.1.as_str())), ("group", group), ("application", application)];
+        let own = own.map(|(name, (status, detail))| (name, HealthCheck { status, detail: detail.to_owned() }));
         let named = self.checks.iter().map(|named| (named.name, named.check.clone()));
-        let mut checks: BTreeMap<_, _> = named.collect();
-        checks.insert("store", HealthCheck { status: store.0, detail: store.1 });
-        checks.insert("group", HealthCheck { status: group.0, detail: group.1.to_owned() });
+        let mut checks: BTreeMap<_, _> =
+            named.chain(own).map(|(name, check)| (name, CheckReport::of(check, RUN_DOCTOR, &[]))).collect();
+        for resource in &self.resources {
+            // A problem of the node with this resource, such as refused work, matters more than a threshold.
+            let problem = self.checks.iter().find(|named| named.name == resource.name && named.check.status != "ok");
+            let check = problem.map_or(&resource.check, |named| &named.check).clone();
+            checks.insert(resource.name, CheckReport::of(check, resource.next_step, &resource.figures));
+        }
         checks
     }
 
@@ -232,7 +292,8 @@ mod tests {
         facts.store_open = false;
         facts.failure = Some("no space left".to_owned());
         let text = serde_json::to_value(facts.document()).expect("it is plain data");
-        assert_eq!(text["checks"]["store"], serde_json::json!({ "status": "fail", "detail": "no space left" }));
+        let store = &text["checks"]["store"];
+        assert_eq!([&store["status"], &store["detail"], &store["level"]], ["fail", "no space left", "unhealthy"]);
         assert_eq!(text["checks"]["group"]["status"], "ok");
         assert_eq!(text["database"], "disconnected");
     }

@@ -19,6 +19,9 @@ use super::problem::problem;
 use super::response::{body_of, json, status};
 use super::{events, hooks};
 
+/// The methods that are labels. A caller can invent others.
+const METHODS: [&str; 8] = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS", "TRACE"];
+
 /// Routes of one feature on the plain port, by the caller's location.
 #[derive(Clone)]
 pub struct PlainRoutes {
@@ -66,7 +69,7 @@ pub fn refusing(refusal: &Error) -> Router {
 /// Counts each request under its route. The path that the caller sent is no label, so the number of labels stays small.
 async fn count(request: Request, next: Next) -> Response {
     let endpoint = request.extensions().get::<MatchedPath>().map_or("other", MatchedPath::as_str).to_owned();
-    let method = if request.method().is_safe() { request.method().to_string() } else { "other".to_owned() };
+    let method = METHODS.into_iter().find(|method| request.method().as_str() == *method).unwrap_or("other");
     metrics::counter!("casare_api_requests_total", "method" => method, "endpoint" => endpoint).increment(1);
     next.run(request).await
 }

@@ -9,6 +9,7 @@ mod filter;
 mod jobs;
 mod keys;
 mod leases;
+mod monitor;
 mod node_logs;
 mod nodes;
 mod policies;
@@ -57,6 +58,7 @@ fn collect() -> Vec<Operation> {
         backups::operations(),
         audit::operations(),
         status::operations(),
+        monitor::operations(),
     ];
     groups.into_iter().flatten().collect()
 }

@@ -63,7 +63,9 @@ impl ports::Effects for EffectsPort {
         let (effects, logs, keeper) = (self.effects.clone(), self.logs.clone(), self.keeper.clone());
         async move {
             let (job, path, deadline) = (context.job, context.path.clone(), context.deadline);
+            let began = SystemClock.boot_now();
             let report = effects.run(context.clone(), &effect).await;
+            crate::step_metrics::count(&effect, SystemClock.boot_now().saturating_since(began));
             let mut report = keeper.keep(context, report).await;
             let left = deadline.map_or(Duration::MAX, |deadline| deadline.saturating_since(SystemClock.now()));
             // The timeout of a task can end its effect first, which then has no record.

@@ -10,6 +10,7 @@ pub mod job_files;
 pub mod job_logs;
 mod kept;
 mod platform;
+mod step_metrics;
 mod workflows;
 
 pub use effects::EffectsPort;

@@ -11,6 +11,7 @@ pub(crate) mod provider;
 pub(crate) mod roles;
 pub(crate) mod users;
 
+use fleet_api::pb::v1;
 use fleet_core::limits::ACCESS_ROWS_MAX;
 use fleet_core::{Digest, Error, ErrorKind};
 use fleet_gateway::{Site, check_gate, read_failed};
@@ -23,6 +24,14 @@ use serde::de::DeserializeOwned;
 
 pub(crate) use audit::Auditor;
 pub use users::SiteUsers;
+
+/// The keys and users of the site.
+///
+/// # Errors
+/// If this node does not lead or the store failed.
+pub async fn credentials(site: &Site) -> Result<(Vec<v1::Key>, Vec<v1::User>), Error> {
+    Ok((keys::list(site, None).await?.keys, users::list(site).await?.users))
+}
 
 /// All rows of a kind, by name.
 fn rows<Value: DeserializeOwned>(

@@ -3,7 +3,7 @@
 use fleet_api::pb::{peer, v1};
 use fleet_core::{Error, NodeId, SiteName, limits};
 use fleet_gateway::read_failed;
-use fleet_http::{HealthCheck, HealthDocument};
+use fleet_http::{CheckReport, HealthDocument};
 use fleet_membership::{Member, MemberState, Metadata, View};
 use fleet_node::ports::KnownSite;
 use fleet_replication::Status;
@@ -82,12 +82,12 @@ fn node_state(record: &NodeRecord, member: Option<&Member>) -> &'static str {
 
 /// The checks of `/health` of `node`.
 pub(super) fn health_checks(node: &str, document: HealthDocument) -> Vec<v1::Check> {
-    let check = |(name, check): (&'static str, HealthCheck)| v1::Check {
+    let check = |(name, check): (&'static str, CheckReport)| v1::Check {
         name: name.to_owned(),
         node: node.to_owned(),
         result: check.status.to_owned(),
         detail: check.detail,
-        next_step: if check.status == "ok" { String::new() } else { "Run `fleetctl doctor`.".to_owned() },
+        next_step: check.next_step.to_owned(),
     };
     document.checks.into_iter().map(check).collect()
 }

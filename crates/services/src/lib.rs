@@ -37,6 +37,7 @@ mod tokens;
 mod watch;
 
 pub use access::SiteUsers;
+pub use access::credentials;
 pub use access::keys::{end_rotated, note_certificate};
 pub use access::provider::{GroupRole, Provider, ProviderSettings};
 pub use convert::current_profile;

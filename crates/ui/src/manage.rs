@@ -5,6 +5,7 @@ mod backups;
 mod dead_letters;
 mod keys;
 mod logs;
+mod monitoring;
 mod node_logs;
 mod nodes;
 mod queues;
@@ -40,6 +41,7 @@ pub(crate) fn routes() -> Routes {
         .route("/triggers/{name}", show(triggers::one))
         .route("/nodes", show(nodes::list))
         .route("/nodes/{name}", show(nodes::one))
+        .route("/monitoring", show(monitoring::page))
         .route("/sites", show(sites::list))
         .route("/sites/{name}", show(sites::one))
         .route("/logs", show(node_logs::page))

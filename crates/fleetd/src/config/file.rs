@@ -1,6 +1,7 @@
 //! The configuration file. Every key is read by name, all mistakes are collected, and remaining keys are unknown.
 
 mod backup;
+pub(super) mod health;
 mod log;
 mod oidc;
 mod vault;
@@ -52,6 +53,8 @@ pub struct FileConfig {
     pub trusts_sites: Option<bool>,
     /// `oidc`
     pub provider: Option<ProviderSettings>,
+    /// `health`
+    pub health: health::HealthSettings,
     /// `viewer`
     pub viewer: ViewerSettings,
     /// `robot.tags`
@@ -138,6 +141,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     config.trusts_sites = node.boolean("trust-sites");
     node.finish();
     config.provider = oidc::read(top.section("oidc"));
+    config.health = health::read(top.section("health"));
     config.viewer = read_viewer(top.section("viewer"));
     read_robot(top.section("robot"), &mut config);
     config.vault = vault::read(top.section("vault"));

@@ -14,6 +14,7 @@ use fleet_trust::identity::{is_host_port, is_plain};
 use fleet_workflow::SECRET_WORD;
 
 use super::file::FileConfig;
+use super::file::health::HealthSettings;
 use super::host::HostFacts;
 use super::places::Places;
 
@@ -52,6 +53,9 @@ pub struct NodeFlags {
     /// Listen address for health, metrics and the HTTP API [default: 0.0.0.0:8000; 127.0.0.1:8000 with --dev].
     #[arg(long, env = "FLEET_HTTP", value_name = "ADDRESS:PORT")]
     pub http: Option<String>,
+    /// Second listen address with only health and metrics, such as 0.0.0.0:8001 [default: none].
+    #[arg(long, env = "FLEET_ROBOT_HTTP", value_name = "ADDRESS:PORT")]
+    pub robot_http: Option<SocketAddr>,
     /// Tag that workflows can require (repeatable).
     #[arg(long = "tag", env = "FLEET_TAG", value_delimiter = ',', value_name = "TAG")]
     pub tags: Vec<String>,
@@ -232,6 +236,8 @@ pub struct Settings {
     pub provider: Option<ProviderSettings>,
     /// The sources of the workflow viewer and the form renderer.
     pub viewer: ViewerSettings,
+    /// The thresholds of `/health`, and its second port.
+    pub health: HealthSettings,
     /// Tags of the robot.
     pub tags: Vec<String>,
     /// Slots of the robot.
@@ -313,6 +319,7 @@ impl Settings {
             http_rate: file.http_rate.unwrap_or(limits::HTTP_REQUESTS_PER_MINUTE),
             trusts_sites: file.trusts_sites.unwrap_or(true),
             provider: file.provider.clone(),
+            health: HealthSettings { listen: flags.robot_http.or(file.health.listen), ..file.health },
             viewer: file.viewer.clone(),
             tags,
             slots: slots.unwrap_or(host.cores.saturating_mul(2).min(limits::SLOTS_MAX)),
@@ -379,7 +386,8 @@ impl Settings {
         for seed in self.seeds.iter().filter(|seed| !is_host_port(seed)) {
             problems.push(format!("the file's fleet.seeds: `{}` is not host:port", shown(seed)));
         }
-        for (place, address) in [(&places.listen, self.listen), (&places.http, self.http)] {
+        let second = self.health.listen.map(|address| ("--robot-http or health.listen", address));
+        for (place, address) in [(&*places.listen, self.listen), (&*places.http, self.http)].into_iter().chain(second) {
             if self.dev && !address.ip().is_loopback() {
                 problems.push(format!(
                     "{place}: a development fleet listens on loopback only; {address} is not a loopback address"

@@ -87,6 +87,7 @@ impl FactsSource for NodeFacts {
             held,
             robots_online: self.robots_online(),
             checks: vec![self.disk_check()],
+            resources: Vec::new(),
             failure: None,
             now: SystemClock.now(),
         }
@@ -95,6 +96,7 @@ impl FactsSource for NodeFacts {
     fn refresh_gauges(&self) {
         gauge!("casare_robots_active").set(f64::from(self.robots_online()));
         let load = *self.load.borrow();
+        gauge!("casare_active_jobs").set(f64::from(load.slots_busy));
         gauge!("fleet_kept_journals").set(load.kept_journals as f64);
         gauge!("fleet_refused_records").set(load.refused_records as f64);
         gauge!("fleet_dropped_journals").set(load.dropped_journals as f64);

@@ -16,6 +16,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::expulsion::expelled;
+use super::probes::Probes;
 use super::standing::Standing;
 use super::{Beginning, End, Process, run};
 use crate::config::Settings;
@@ -46,6 +47,7 @@ pub async fn keep(
     let (settings, metrics) = (process.settings.borrow().clone(), process.metrics.clone());
     let standing = Standing::starting();
     let listener = bind_http(&settings).await?;
+    let probes = Probes::start(&process, &standing).await?;
     let facts = Arc::new(standing.clone());
     let door = settings.http_events.then(|| Arc::new(standing.clone()) as Arc<dyn EventDoor>);
     let api = {
@@ -73,7 +75,7 @@ pub async fn keep(
     })
     .await;
     upkeep.abort();
-    http.stop().await;
+    tokio::join!(http.stop(), probes.stop());
     kept
 }
 

@@ -11,6 +11,7 @@ use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_http::hooks::{HookCall, HookRefusal, HookResponse};
 use fleet_http::{Client, EventDoor, FactsSource, HealthFacts, HookDoor, problem};
 use fleet_listener::for_caller;
+use fleet_monitor::machine::Machine;
 use fleet_services::Events;
 use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::caller::{LatestKey, Origin, PeerIdentity, Remote};
@@ -26,6 +27,7 @@ use super::facts::NodeFacts;
 #[derive(Clone)]
 pub(crate) struct Standing {
     now: Arc<watch::Sender<Now>>,
+    machine: Machine,
 }
 
 /// The current status.
@@ -50,7 +52,13 @@ pub(super) struct HttpRoutes {
 impl Standing {
     /// The status of a process whose node is starting.
     pub(super) fn starting() -> Self {
-        Self { now: Arc::new(watch::Sender::new(Now::Down("the node is starting".to_owned()))) }
+        let now = Arc::new(watch::Sender::new(Now::Down("the node is starting".to_owned())));
+        Self { now, machine: Machine::default() }
+    }
+
+    /// The measurements of the machine.
+    pub(super) fn machine(&self) -> &Machine {
+        &self.machine
     }
 
     /// Marks the node as up, with its facts, its receiver of events, and its HTTP routes.
@@ -109,12 +117,13 @@ impl Standing {
 
 impl FactsSource for Standing {
     fn facts(&self) -> HealthFacts {
-        match &*self.now.borrow() {
+        let facts = match &*self.now.borrow() {
             Now::Up(facts, ..) => facts.facts(),
             Now::Down(why) => {
                 HealthFacts { failure: Some(why.clone()), now: SystemClock.now(), ..HealthFacts::default() }
             }
-        }
+        };
+        HealthFacts { resources: self.machine.checks(), ..facts }
     }
 
     fn refresh_gauges(&self) {

@@ -27,6 +27,7 @@ const MORE: &[Section] = &[
     ("/queues", "Queues", "queue list", "q"),
     ("/dead-letters", "Dead letters", "job list", "l"),
     ("/logs", "Logs", "job logs", "p"),
+    ("/monitoring", "Monitoring", "health", "h"),
     ("/nodes", "Nodes", "node list", "n"),
     ("/sites", "Sites", "site list", "i"),
     ("/secrets", "Secrets", "secret list", "x"),

@@ -1,9 +1,65 @@
 //! Connects `fleet-monitor` to the node.
 
-use fleet_core::Error;
+use std::sync::Arc;
+
+use fleet_api::pb::v1::monitor_server::MonitorServer;
+use fleet_core::{Error, Timestamp};
+use fleet_http::{FactsSource, HealthDocument};
+use fleet_monitor::machine::Resources;
+use fleet_monitor::{Credentials, Member, Monitor, Surroundings};
+use fleet_store::record::{NodeRecord, NodeStanding};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 
 use super::{Around, Operations, Parts};
 
-pub(super) fn start(_around: &Around, _parts: &Parts, _operations: &mut Operations) -> Result<(), Error> {
+pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
+    let settings = &around.settings;
+    let addresses = std::iter::once(settings.http).chain(settings.health.listen);
+    let unencrypted = addresses.filter(|address| settings.http_tls.is_none() && !address.ip().is_loopback());
+    let node = ThisNode { parts: parts.clone(), unencrypted: unencrypted.map(|address| address.to_string()).collect() };
+    let monitor = Monitor::new(parts.site.clone(), Arc::new(node));
+    operations.services.add_service(MonitorServer::new(monitor.clone()));
+    operations.tasks.spawn(monitor.run());
     Ok(())
+}
+
+struct ThisNode {
+    parts: Parts,
+    unencrypted: Vec<String>,
+}
+
+impl Surroundings for ThisNode {
+    fn name(&self) -> &str {
+        &self.parts.identity.name
+    }
+
+    fn members(&self) -> Result<Vec<Member>, Error> {
+        let (roster, view) = (self.parts.site.roster()?, self.parts.membership.current_view());
+        let member = |node: &NodeRecord| Member {
+            id: node.id,
+            name: node.profile.name.clone(),
+            is_online: view.is_active(node.id),
+            is_drained: matches!(node.standing, NodeStanding::Draining { .. }),
+            slots: node.profile.slots,
+            slots_busy: view.get(node.id).and_then(|seen| seen.metadata.as_ref()).map_or(0, |told| told.slots_busy),
+        };
+        Ok(roster.nodes.iter().filter(|node| node.standing != NodeStanding::Removed).map(member).collect())
+    }
+
+    fn health(&self) -> (HealthDocument, Resources) {
+        (self.parts.standing.facts().document(), self.parts.standing.machine().resources())
+    }
+
+    fn unencrypted_addresses(&self) -> Vec<String> {
+        self.unencrypted.clone()
+    }
+
+    fn certificate_end(&self) -> Option<Timestamp> {
+        self.parts.tls.certificate.facts().ok().map(|facts| facts.not_after)
+    }
+
+    fn credentials(&self) -> BoxFuture<'_, Result<Credentials, Error>> {
+        fleet_services::credentials(&self.parts.site).boxed()
+    }
 }

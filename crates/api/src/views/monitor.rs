@@ -1,0 +1,168 @@
+//! The health of nodes, durations of recent jobs, and event streams.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::{Check, all, job_id, text, time};
+use crate::pb::v1;
+
+/// The health of nodes.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct Health {
+    nodes: Vec<NodeHealth>,
+}
+
+impl From<&v1::GetHealthResponse> for Health {
+    fn from(response: &v1::GetHealthResponse) -> Self {
+        Self { nodes: all(&response.nodes) }
+    }
+}
+
+/// The health of one node.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct NodeHealth {
+    node: String,
+    status: String,
+    cpu_percent: Option<f64>,
+    memory_percent: Option<f64>,
+    disk_percent: Option<f64>,
+    disk_free_bytes: Option<u64>,
+    checks: Vec<Check>,
+}
+
+impl From<&v1::NodeHealth> for NodeHealth {
+    fn from(health: &v1::NodeHealth) -> Self {
+        Self {
+            node: health.node.clone(),
+            status: health.status.clone(),
+            cpu_percent: health.cpu_percent,
+            memory_percent: health.memory_percent,
+            disk_percent: health.disk_percent,
+            disk_free_bytes: health.disk_percent.map(|_| health.disk_free_bytes),
+            checks: all(&health.checks),
+        }
+    }
+}
+
+/// Durations of recent jobs and their steps.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Performance {
+    queue_depth: u64,
+    processing_rate: f64,
+    jobs: u64,
+    partial: bool,
+    slower_than_ms: u64,
+    workflows: Vec<PerformanceRow>,
+    tasks: Vec<PerformanceRow>,
+    slow_steps: Vec<SlowStep>,
+}
+
+impl From<&v1::PerformanceReport> for Performance {
+    fn from(report: &v1::PerformanceReport) -> Self {
+        Self {
+            queue_depth: report.queue_depth,
+            processing_rate: report.processing_rate,
+            jobs: report.jobs,
+            partial: report.partial,
+            slower_than_ms: report.slower_than_ms,
+            workflows: all(&report.workflows),
+            tasks: all(&report.tasks),
+            slow_steps: all(&report.slow_steps),
+        }
+    }
+}
+
+/// Durations of a workflow or of one of its tasks.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct PerformanceRow {
+    workflow: String,
+    task: Option<String>,
+    count: u64,
+    average_ms: u64,
+    p95_ms: u64,
+    max_ms: u64,
+}
+
+impl From<&v1::PerformanceRow> for PerformanceRow {
+    fn from(row: &v1::PerformanceRow) -> Self {
+        let v1::DurationSummary { count, average_ms, p95_ms, max_ms } = row.durations.unwrap_or_default();
+        Self { workflow: row.workflow.clone(), task: text(&row.task), count, average_ms, p95_ms, max_ms }
+    }
+}
+
+/// One slow call or process.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct SlowStep {
+    job_id: Option<String>,
+    workflow: String,
+    task: String,
+    started_at: Option<String>,
+    duration_ms: u64,
+}
+
+impl From<&v1::SlowStep> for SlowStep {
+    fn from(step: &v1::SlowStep) -> Self {
+        Self {
+            job_id: job_id(&step.job_id),
+            workflow: step.workflow.clone(),
+            task: step.task.clone(),
+            started_at: time(step.started_ms),
+            duration_ms: step.duration_ms,
+        }
+    }
+}
+
+/// Event streams and their consumers.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct Streams {
+    streams: Vec<EventStream>,
+    consumers: Vec<StreamConsumer>,
+}
+
+impl From<&v1::ListStreamsResponse> for Streams {
+    fn from(response: &v1::ListStreamsResponse) -> Self {
+        Self { streams: all(&response.streams), consumers: all(&response.consumers) }
+    }
+}
+
+/// The stored events of a site, or those of one type.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct EventStream {
+    name: String,
+    messages: u64,
+    bytes: Option<u64>,
+    first: u64,
+    last: u64,
+    last_at: Option<String>,
+    consumers: u64,
+}
+
+impl From<&v1::EventStream> for EventStream {
+    fn from(stream: &v1::EventStream) -> Self {
+        let v1::EventStream { messages, bytes, first, last, last_ms, consumers, .. } = *stream;
+        Self { name: stream.name.clone(), messages, bytes, first, last, last_at: time(last_ms), consumers }
+    }
+}
+
+/// A reader of events.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct StreamConsumer {
+    name: String,
+    kind: String,
+    state: String,
+    types: Vec<String>,
+    position: u64,
+    pending: u64,
+}
+
+impl From<&v1::StreamConsumer> for StreamConsumer {
+    fn from(consumer: &v1::StreamConsumer) -> Self {
+        let v1::StreamConsumer { name, kind, state, types, position, pending } = consumer.clone();
+        Self { name, kind, state, types, position, pending }
+    }
+}

@@ -1,0 +1,131 @@
+//! Reports about a site.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::{Check, all, time};
+use crate::pb::v1;
+
+/// A report from the recorded history of a site.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Report {
+    kind: String,
+    site: String,
+    status: String,
+    to: Option<String>,
+    data_from: Option<String>,
+    step_ms: u64,
+    total: ReportPeriod,
+    periods: Vec<ReportPeriod>,
+    failures: Vec<WorkflowFailures>,
+    disks: Vec<DiskForecast>,
+    findings: Vec<Check>,
+}
+
+impl From<&v1::SiteReport> for Report {
+    fn from(report: &v1::SiteReport) -> Self {
+        Self {
+            kind: report.kind.clone(),
+            site: report.site.clone(),
+            status: report.status.clone(),
+            to: time(report.to_ms),
+            data_from: time(report.data_from_ms),
+            step_ms: report.step_ms,
+            total: ReportPeriod::from(&report.total.unwrap_or_default()),
+            periods: all(&report.periods),
+            failures: all(&report.failures),
+            disks: all(&report.disks),
+            findings: all(&report.findings),
+        }
+    }
+}
+
+/// The figures of a period.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ReportPeriod {
+    from: Option<String>,
+    recorded_minutes: u64,
+    completed: u64,
+    failed: u64,
+    cancelled: u64,
+    success_percent: Option<f64>,
+    average_ms: Option<u64>,
+    p95_ms: Option<u64>,
+    max_ms: Option<u64>,
+    queue_average: f64,
+    queue_max: u64,
+    slots_percent: Option<f64>,
+    slots_busy_max: u64,
+    availability_percent: Option<f64>,
+}
+
+impl From<&v1::ReportPeriod> for ReportPeriod {
+    fn from(period: &v1::ReportPeriod) -> Self {
+        Self {
+            from: time(period.from_ms),
+            recorded_minutes: period.recorded_minutes,
+            completed: period.completed,
+            failed: period.failed,
+            cancelled: period.cancelled,
+            success_percent: period.success_percent,
+            average_ms: period.durations.map(|durations| durations.average_ms),
+            p95_ms: period.durations.map(|durations| durations.p95_ms),
+            max_ms: period.durations.map(|durations| durations.max_ms),
+            queue_average: period.queue_average,
+            queue_max: period.queue_max,
+            slots_percent: period.slots_percent,
+            slots_busy_max: period.slots_busy_max,
+            availability_percent: period.availability_percent,
+        }
+    }
+}
+
+/// Failed jobs of a workflow.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+struct WorkflowFailures {
+    workflow: String,
+    failed: u64,
+}
+
+impl From<&v1::WorkflowFailures> for WorkflowFailures {
+    fn from(failures: &v1::WorkflowFailures) -> Self {
+        Self { workflow: failures.workflow.clone(), failed: failures.failed }
+    }
+}
+
+/// The disk of a node.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct DiskForecast {
+    node: String,
+    used_bytes: u64,
+    free_bytes: u64,
+    growth_bytes_per_day: Option<i64>,
+    days_until_full: Option<u64>,
+}
+
+impl From<&v1::DiskForecast> for DiskForecast {
+    fn from(disk: &v1::DiskForecast) -> Self {
+        let v1::DiskForecast { node, used_bytes, free_bytes, growth_bytes_per_day, days_until_full } = disk.clone();
+        Self { node, used_bytes, free_bytes, growth_bytes_per_day, days_until_full }
+    }
+}
+
+/// Findings about keys, certificates, endpoints, permissions and refused calls.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct SecurityReport {
+    findings: Vec<Check>,
+}
+
+impl From<&v1::SecurityReport> for SecurityReport {
+    fn from(report: &v1::SecurityReport) -> Self {
+        Self { findings: all(&report.findings) }
+    }
+}
+
+/// A change of a size, such as `+1.2 GiB`.
+pub fn growth(bytes: i64) -> String {
+    format!("{}{}", if bytes < 0 { '-' } else { '+' }, super::size(bytes.unsigned_abs()))
+}
