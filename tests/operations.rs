@@ -2,4 +2,5 @@
 
 mod backup;
 mod logs;
+mod monitor;
 mod packages;

@@ -9,6 +9,10 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::wait::until;
 
+/// A configuration file for tests that expect `healthy`, however full and busy this machine is.
+pub(crate) const WITHOUT_THRESHOLDS: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/harness/without-thresholds.yaml");
+
 /// The binary `name` of the same build, next to this test's executable.
 pub(crate) fn binary(name: &str) -> PathBuf {
     if let Some(path) = std::env::var_os(format!("FLEET_TEST_{}", name.to_uppercase())) {

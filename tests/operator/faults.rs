@@ -6,7 +6,7 @@ use std::time::Duration;
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 use crate::harness::cluster::{Cluster, free_port};
-use crate::harness::node::binary;
+use crate::harness::node::{WITHOUT_THRESHOLDS, binary};
 use crate::harness::raw::http_get;
 use crate::harness::recorder::Recorder;
 use crate::harness::tool::{Operator, get_json, text};
@@ -61,6 +61,7 @@ impl LimitedNode {
             .args(["start", "--dev", "--name", "node-1", "--listen", &format!("127.0.0.1:{port}")])
             .args(["--http", &format!("127.0.0.1:{http_port}"), "--data-dir"])
             .arg(&root)
+            .args(["--config", WITHOUT_THRESHOLDS])
             .env_clear()
             .env("PATH", std::env::var_os("PATH").unwrap_or_default())
             .stdin(Stdio::null())
@@ -117,6 +118,7 @@ async fn node_serves_while_its_log_cannot_be_written() {
             .args(["start", "--name", "node-1", "--log-level", "debug", "--listen", &format!("127.0.0.1:{port}")])
             .args(["--http", &format!("127.0.0.1:{http_port}"), "--data-dir"])
             .arg(&root)
+            .args(["--config", WITHOUT_THRESHOLDS])
             .env_remove("FLEET_SEED")
             .stdin(Stdio::null())
             .stdout(output())

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::harness::cluster::Cluster;
-use crate::harness::node::TestNode;
+use crate::harness::node::{TestNode, WITHOUT_THRESHOLDS};
 use crate::harness::raw::http_get;
 use crate::harness::recorder::Recorder;
 use crate::harness::tool::{Operator, get_json, keys};
@@ -14,7 +14,8 @@ const BOUND: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn probes_and_dashboards_find_their_keys() {
-    let cluster = Cluster::start("op-http", 1, 4).await;
+    let mut cluster = Cluster::new("op-http", 4);
+    cluster.add_node(&["--config", WITHOUT_THRESHOLDS]).await;
     let (port, operator) = (cluster.nodes[0].http_port, Operator::at(cluster.nodes[0].endpoint()));
     let recorder = Recorder::start().await;
     let health = until("the node to be healthy", BOUND, || async {

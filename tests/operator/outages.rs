@@ -5,6 +5,7 @@ use std::process::Child;
 use std::time::Duration;
 
 use crate::harness::cluster::Cluster;
+use crate::harness::node::WITHOUT_THRESHOLDS;
 use crate::harness::tool::{Operator, text};
 use crate::harness::wait::until;
 use crate::harness::workflows;
@@ -56,7 +57,11 @@ async fn waiting_submit_tells_why_its_job_is_queued() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dead_voter_shows_in_status_and_can_be_removed() {
-    let mut cluster = Cluster::start("op-voter", 3, 4).await;
+    let mut cluster = Cluster::new("op-voter", 4);
+    for _ in 0..3 {
+        cluster.add_node(&["--config", WITHOUT_THRESHOLDS]).await;
+    }
+    cluster.wait_for_voters(3).await;
     let leader = cluster.leader(&[0, 1, 2]).await;
     let dead = (leader + 1) % 3;
     let (name, other) = (cluster.nodes[dead].name.clone(), cluster.nodes[(leader + 2) % 3].name.clone());

@@ -84,7 +84,6 @@ impl Observer {
     fn sample(&mut self) -> Result<(), Error> {
         let (site, now) = (&self.monitor.site, SystemClock.now());
         let applied = site.group().applied_index();
-        gauge!("fleet_leader").set(f64::from(u8::from(site.group().serving_term().is_some())));
         if self.counters.1 != applied {
             self.counters = (jobs::site(&site.reader()?).map_err(read_failed)?.counters, applied);
         }

@@ -70,6 +70,13 @@ impl NodeFacts {
     }
 }
 
+/// Sets the gauges that tell whether the others of this node are current.
+pub(super) fn set_role_gauges(is_up: bool, knows_leader: bool, leads: bool) {
+    gauge!("fleet_up").set(u8::from(is_up));
+    gauge!("fleet_leader_known").set(u8::from(knows_leader));
+    gauge!("fleet_leader").set(u8::from(leads));
+}
+
 impl FactsSource for NodeFacts {
     fn facts(&self) -> HealthFacts {
         let status = self.site.group().status().borrow().clone();
@@ -94,6 +101,9 @@ impl FactsSource for NodeFacts {
     }
 
     fn refresh_gauges(&self) {
+        let status = self.site.group().status().borrow().clone();
+        let is_up = !self.site.store().is_poisoned() && !status.is_stopped();
+        set_role_gauges(is_up, status.leader.is_some(), self.site.group().serving_term().is_some());
         gauge!("casare_robots_active").set(f64::from(self.robots_online()));
         let load = *self.load.borrow();
         gauge!("casare_active_jobs").set(f64::from(load.slots_busy));

@@ -21,7 +21,7 @@ use futures_util::future::BoxFuture;
 use tokio::sync::watch;
 use tower::ServiceExt;
 
-use super::facts::NodeFacts;
+use super::facts::{NodeFacts, set_role_gauges};
 
 /// The process status. A cheap handle.
 #[derive(Clone)]
@@ -127,8 +127,9 @@ impl FactsSource for Standing {
     }
 
     fn refresh_gauges(&self) {
-        if let Now::Up(facts, ..) = &*self.now.borrow() {
-            facts.refresh_gauges();
+        match &*self.now.borrow() {
+            Now::Up(facts, ..) => facts.refresh_gauges(),
+            Now::Down(_) => set_role_gauges(false, false, false),
         }
     }
 

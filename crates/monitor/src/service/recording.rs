@@ -46,6 +46,7 @@ impl Monitor {
                 self.read(Self::oldest_beyond_limit).await?.iter().for_each(|old| changes.delete(old));
             }
             changes.commit(&self.site, "store the history").await?;
+            metrics::counter!("fleet_history_writes_total").increment(1);
         }
         Ok(())
     }

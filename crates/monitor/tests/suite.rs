@@ -1,0 +1,8 @@
+//! The pure parts of the monitor.
+
+mod suite {
+    mod history;
+    mod machine;
+    mod performance;
+    mod security;
+}
