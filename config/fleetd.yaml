@@ -1,6 +1,7 @@
 # All settings of fleetd with their defaults. Unknown keys are errors; all errors are reported together.
 # Precedence: flags, FLEET_* variables, this file, defaults.
-# `${NAME}` in a value is replaced by the environment variable NAME, which must be set. `$${` stands for the text `${`.
+# `${NAME}` in a value is replaced by the environment variable NAME, which must be set; `${NAME:-DEFAULT}` has a default. `$${`
+# stands for the text `${`. With FLEET_ENV=production, fleetd.production.yaml beside this file overrides its keys.
 
 fleet:
   # Nodes to join, `host:port`. With seeds `fleetd start` joins a fleet, without them it founds one. After the first start, seeds

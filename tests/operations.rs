@@ -1,6 +1,7 @@
 //! Operations with real processes: logs, alerts, secrets, backups, maintenance, upgrades and packages.
 
 mod backup;
+mod diagnostics;
 mod logs;
 mod monitor;
 mod packages;

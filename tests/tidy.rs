@@ -131,7 +131,7 @@ const TECHNOLOGIES: &[(&str, &[&str])] = &[
     ("foca", &["membership"]),
     ("openraft", &["replication"]),
     ("miniz_oxide", &["node"]),
-    ("flate2", &["fleetctl", "toolkit", "logs", "backup"]),
+    ("flate2", &["fleetctl", "rest", "toolkit", "logs", "backup"]),
     ("reqwest", &["effects", "archives", "logs", "alerts", "secrets", "backup", "fleetd"]),
     ("rumqttc", &["effects"]),
     ("tokio-tungstenite", &["effects", "rest", "tools"]),

@@ -114,6 +114,10 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::FleetListAudit => v1::ListAuditRequest { after: 3, limit: 7, latest: true }.encode_to_vec(),
         Method::FleetVerifyAudit => v1::VerifyAuditRequest { local_only: true, last: 3 }.encode_to_vec(),
         Method::PeerKeepAudit => peer::AuditBatch { batch: 1, entries: vec![FORMAT, 0], start: 1 }.encode_to_vec(),
+        Method::DiagnosticsGetConfig
+        | Method::DiagnosticsGetConfigDiff
+        | Method::DiagnosticsReloadConfig
+        | Method::DiagnosticsGetNodeDiagnostics => v1::GetConfigRequest { node }.encode_to_vec(),
         Method::FleetRunDoctor => v1::RunDoctorRequest { local_only: true }.encode_to_vec(),
         Method::FleetPublishEvent => v1::PublishEventRequest { event }.encode_to_vec(),
         Method::FleetPublishEvents => v1::PublishEventsRequest { events: vec![event; 2] }.encode_to_vec(),

@@ -173,6 +173,10 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::BackupReleaseRestore, admin("backup.release").by_nodes().decides_membership().mutating()),
 
     // Diagnostics
+    (Method::DiagnosticsGetConfig, read("config.get").by_nodes().remote()),
+    (Method::DiagnosticsGetConfigDiff, read("config.get").by_nodes().remote()),
+    (Method::DiagnosticsReloadConfig, change("config.reload").by_nodes().remote().mutating()),
+    (Method::DiagnosticsGetNodeDiagnostics, read("fleet.diagnose").by_nodes().remote()),
 
     // Logs
     (Method::LogsListNodeLogs, read("log.list").by_nodes().remote()),

@@ -30,6 +30,7 @@ macro_rules! stub {
 stub!(admission_client::AdmissionClient);
 stub!(backup_client::BackupClient);
 stub!(catalog_client::CatalogClient);
+stub!(diagnostics_client::DiagnosticsClient);
 stub!(fleet_client::FleetClient);
 stub!(logs_client::LogsClient);
 stub!(monitor_client::MonitorClient);

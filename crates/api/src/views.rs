@@ -9,6 +9,7 @@
 mod approval;
 mod audit;
 mod backup;
+mod diagnostics;
 mod event;
 mod file;
 mod job;
@@ -41,6 +42,7 @@ use serde_json::Value;
 pub use approval::{Approval, Approvals, DecidedApproval};
 pub use audit::{AuditCopies, AuditCopy, AuditEntries, AuditEntry};
 pub use backup::{Archive, Archives, Backup, BackupReport, Backups, CreatedBackups, Restore};
+pub use diagnostics::{BundleFile, Checklist, Config, ConfigDiff, MissingPart, ReloadedConfig, SupportBundle};
 pub use event::{Event, Events, PublishedEvent, Subscription, Subscriptions};
 pub use file::{JobFile, JobFiles, size};
 pub use job::{Job, JobDefinition, JobJournal, JobLogs, Jobs, JournalRecord, LogChunk, SubmittedJob, Task};

@@ -169,6 +169,15 @@ pub(crate) enum Command {
     Streams(crate::commands::streams::Flags),
     /// Check the fleet's health and recommend actions; exit code 1 if a check fails
     Doctor,
+    /// Show, compare, check and reload the configuration of nodes
+    #[command(subcommand)]
+    Config(crate::commands::config::Command),
+    /// Go through a checklist for a deployment; exit code 1 if an item fails
+    Checklist(crate::commands::checklist::Flags),
+    /// Collect the state of a site in one archive, without secrets and job data
+    SupportBundle(crate::commands::support_bundle::Flags),
+    /// Wait until a new fleet is ready, and verify that it runs jobs and delivers events
+    Bootstrap(crate::commands::bootstrap::Flags),
     /// Let an assistant use the fleet: serves the Model Context Protocol on standard input and output
     Mcp(McpFlags),
     /// Print the version of this program

@@ -3,7 +3,10 @@
 pub(crate) mod approval;
 pub(crate) mod audit;
 pub(crate) mod backup;
+pub(crate) mod bootstrap;
+pub(crate) mod checklist;
 mod completion;
+pub(crate) mod config;
 pub(crate) mod deadletter;
 mod doctor;
 pub(crate) mod event;
@@ -32,6 +35,7 @@ pub(crate) mod site;
 mod status;
 pub(crate) mod streams;
 mod submit;
+pub(crate) mod support_bundle;
 pub(crate) mod token;
 mod top;
 pub(crate) mod trigger;
@@ -58,6 +62,7 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Validate(flags) => validate::run(&flags, format),
         Command::Explain(flags) => explain::run(&flags, format),
         Command::Workflow(workflow::Command::Convert(flags)) => workflow::converting::run(&flags, format),
+        Command::Config(config::Command::Lint { file }) => config::lint(file.as_deref(), format),
         Command::Version => version::run(format),
         Command::Completion { shell } => completion::run(shell),
         online => {
@@ -93,6 +98,10 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
                 Command::Perf(flags) => perf::run(&session, flags).await,
                 Command::Streams(flags) => streams::run(&session, flags).await,
                 Command::Doctor => doctor::run(&session).await,
+                Command::Config(command) => config::run(&session, command).await,
+                Command::Checklist(flags) => checklist::run(&session, flags).await,
+                Command::SupportBundle(flags) => support_bundle::run(&session, flags).await,
+                Command::Bootstrap(flags) => bootstrap::run(&session, flags).await,
                 _ => status::run(&session).await,
             }
         }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use fleet_api::credential::{self, Credential};
 use fleet_api::{ApiKey, ClientOptions, FleetClient};
 use fleet_core::Error;
+use fleet_rest::{Calls, Transport};
 
 use crate::cli::Global;
 use crate::progress;
@@ -72,6 +73,16 @@ impl Session {
     /// A client with the same credential for the nodes at `endpoints`.
     pub(crate) fn client_of(&self, endpoints: Vec<String>) -> Result<FleetClient, Error> {
         Ok(FleetClient::new(ClientOptions { endpoints, ..self.options.clone() })?.with_refused_max(REFUSED_MAX))
+    }
+
+    /// The calls for the operations of the HTTP API. The nodes check what the caller may do.
+    pub(crate) fn calls(&self) -> Calls {
+        let client = self.patient_client();
+        let transport = Transport::new(tower::service_fn(move |request| {
+            let client = client.clone();
+            async move { Ok(client.forward(request).await) }
+        }));
+        Calls::new(transport, |_| Ok(()))
     }
 
     /// Waits for a request to the fleet, with a progress line if it takes long.

@@ -111,6 +111,10 @@ fn help_lists_every_command() {
         "backup",
         "workflow",
         "doctor",
+        "config",
+        "checklist",
+        "support-bundle",
+        "bootstrap",
         "version",
         "completion",
     ] {

@@ -35,6 +35,27 @@ pub enum Command {
     Dev(DevFlags),
     /// Print the reference of all metrics as Markdown.
     Metrics,
+    /// Check the configuration.
+    #[command(subcommand)]
+    Config(ConfigCommand),
+}
+
+/// The commands of `config`.
+#[derive(Subcommand, Debug)]
+pub enum ConfigCommand {
+    /// List all errors in the configuration, without starting a node. Exit code 2 if there is one.
+    Lint(LintFlags),
+}
+
+/// Flags of `config lint`.
+#[derive(Args, Clone, Debug)]
+pub struct LintFlags {
+    /// Configuration file, or a directory with such files [default: /etc/fleet/fleetd.yaml if present].
+    #[arg(env = "FLEET_CONFIG")]
+    pub file: Option<PathBuf>,
+    /// Print the result as JSON.
+    #[arg(long)]
+    pub json: bool,
 }
 
 /// A text that is never logged.
@@ -147,6 +168,8 @@ mod tests {
         let mut read: Vec<_> = start.get_arguments().filter_map(|flag| flag.get_env()?.to_str()).collect();
         // `start` also reads `fleet.token-file`.
         read.push("FLEET_TOKEN_FILE");
+        // It has no flag.
+        read.push("FLEET_ENV");
         for text in [include_str!("../../../deploy/fleetd.service"), include_str!("../../../config/fleetd.yaml")] {
             // Workflows choose the names of secrets.
             for variable in variables(text).into_iter().filter(|name| !name.starts_with("FLEET_SECRET_")) {

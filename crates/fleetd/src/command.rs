@@ -7,18 +7,15 @@ use clap::Parser;
 use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind};
 use fleet_trust::identity;
-use fleet_workflow::{source, text};
 use tokio::runtime::{Builder, Runtime};
 
-use crate::cli::{Cli, Command, Secret};
-use crate::config::{FileConfig, HostFacts, NodeFlags, Settings, parse_file};
+use crate::cli::{Cli, Command, ConfigCommand, Secret};
+use crate::config::{Configuration, NodeFlags, Settings, lint};
 use crate::daemon::{Beginning, Token};
 use crate::demo::{run_demo, run_dev};
 use crate::terminal::complain;
 use crate::{daemon, telemetry};
 
-/// The configuration file without `--config`.
-const CONFIG_DEFAULT: &str = "/etc/fleet/fleetd.yaml";
 /// The variable with the seeds of `join`.
 const JOIN_VARIABLE: &str = "FLEET_SEED";
 
@@ -37,11 +34,14 @@ pub fn run() -> ExitCode {
 fn execute(command: Command) -> Result<ExitCode, Error> {
     match command {
         Command::Start(flags) => {
-            let settings = resolve(&flags.node)?;
+            let (configuration, settings) = Configuration::load(&flags.node)?;
             let seeds = if flags.seeds.is_empty() { seeds_for_join(&settings) } else { flags.seeds };
-            run_node(settings, (seeds, flags.token, flags.token_file))
+            run_node((configuration, settings), (seeds, flags.token, flags.token_file))
         }
-        Command::Join(flags) => run_node(resolve(&flags.node)?, (flags.seeds, flags.token, flags.token_file)),
+        Command::Config(ConfigCommand::Lint(flags)) => Ok(lint(flags)),
+        Command::Join(flags) => {
+            run_node(Configuration::load(&flags.node)?, (flags.seeds, flags.token, flags.token_file))
+        }
         Command::Ready(flags) => crate::probe::check_ready(resolve(&flags)?.http).map(|()| ExitCode::SUCCESS),
         Command::Restore(flags) => {
             let settings = resolve(&flags.node)?;
@@ -60,7 +60,7 @@ fn execute(command: Command) -> Result<ExitCode, Error> {
 }
 
 fn resolve(flags: &NodeFlags) -> Result<Settings, Error> {
-    Settings::resolve(flags, read_file(flags)?, &HostFacts::read())
+    Configuration::load(flags).map(|(_, settings)| settings)
 }
 
 /// The seeds in the variable of `join`. A new node must not found a second fleet because `start` was used with it. An
@@ -73,18 +73,20 @@ fn seeds_for_join(settings: &Settings) -> Vec<String> {
     seeds.split(',').map(|seed| seed.trim().to_owned()).collect()
 }
 
-fn run_node(settings: Settings, join: JoinWords) -> Result<ExitCode, Error> {
+fn run_node((configuration, settings): (Configuration, Settings), join: JoinWords) -> Result<ExitCode, Error> {
     let metrics = telemetry::start_metrics()?;
     let log = telemetry::start_logs(&settings)?;
     let beginning = beginning(&settings, join);
+    configuration.log_warnings();
     let clients = runtime("fleet-client")?;
     let peers = runtime("fleet-peer")?;
     let ended = clients.block_on(async {
-        let (sender, stop) = daemon::watch_signals()?;
+        let (sender, stop, reloads) = daemon::watch_signals()?;
         if settings.stop_on_stdin_close {
             daemon::watch_stdin(sender);
         }
-        let process = daemon::Process::new(daemon::with_tools(settings).await, metrics, log.outputs());
+        let process = daemon::Process::new(daemon::with_tools(settings).await, configuration, metrics, log.outputs());
+        daemon::watch_reloads(reloads, process.clone());
         let node = Box::pin(daemon::keep(process.clone(), beginning, peers.handle().clone(), stop));
         log.accompany(&process, node).await
     });
@@ -92,34 +94,6 @@ fn run_node(settings: Settings, join: JoinWords) -> Result<ExitCode, Error> {
     peers.shutdown_background();
     clients.shutdown_background();
     ended.map(|()| ExitCode::SUCCESS)
-}
-
-fn read_file(flags: &NodeFlags) -> Result<FileConfig, Error> {
-    let default = std::path::Path::new(CONFIG_DEFAULT);
-    let path = match &flags.config {
-        Some(path) => path.as_path(),
-        None if default.exists() => default,
-        None => return Ok(FileConfig::default()),
-    };
-    let failed = |source: std::io::Error| {
-        Error::new(ErrorKind::InvalidInput, format!("read configuration {}", path.display())).with_source(source)
-    };
-    let bytes = source::portable(std::fs::read(path).map_err(failed)?);
-    let text = text::decode(&bytes).map_err(|source| failed(source.into()))?;
-    let config = parse_file(path, &text);
-    // An invisible character explains problems that the reader cannot see.
-    let suspect = || source::suspect(&text).map(|(position, cause)| format!("line {}: {cause}", position.line));
-    match config {
-        Ok(mut config) if !config.problems.is_empty() => {
-            config.problems.extend(suspect().map(|cause| format!("{}: {cause}", path.display())));
-            Ok(config)
-        }
-        Err(error) => Err(match suspect() {
-            Some(cause) => error.with_next_step(format!("Check {cause}.")),
-            None => error,
-        }),
-        config => config,
-    }
 }
 
 /// Flags and variables for joining: seeds, token, token file.
@@ -159,6 +133,7 @@ fn explain(error: &Error) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::{FileConfig, HostFacts};
 
     fn settings(file: FileConfig) -> Settings {
         Settings::resolve(&NodeFlags::default(), file, &HostFacts::read()).unwrap()

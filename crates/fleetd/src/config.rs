@@ -5,11 +5,15 @@
 
 mod file;
 mod host;
+mod lint;
+mod loader;
 mod places;
+mod running;
 mod settings;
-mod variables;
 
 pub use file::health::HealthSettings;
 pub use file::{FileConfig, parse_file};
 pub use host::HostFacts;
+pub(crate) use lint::lint;
+pub use running::Configuration;
 pub use settings::{LogFormat, NodeFlags, RobotAllow, Settings, ViewerSettings};

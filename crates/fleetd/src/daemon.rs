@@ -50,7 +50,7 @@ pub use enroll::{Beginning, Token};
 pub use keep::keep;
 pub use process::Process;
 pub use restoring::restore;
-pub use signals::{watch_signals, watch_stdin};
+pub use signals::{watch_reloads, watch_signals, watch_stdin};
 pub use tools::with_tools;
 
 use std::sync::Arc;
@@ -218,7 +218,7 @@ async fn serve(
     let runtimes = Runtimes { client: Handle::current(), peer: around.peer.clone() };
     let serving = async {
         let mut operations = operations::start(around, parts)?;
-        let (services, api) = parts.services(&around.settings, operations.services.routes(), &mut operations.tasks)?;
+        let (services, api) = parts.services(around, operations.services.routes(), &mut operations.tasks)?;
         let running = listener.start(services, &runtimes)?;
         founding::found_site(parts, foundation, &around.settings).await?;
         Ok((running, api, operations.tasks))

@@ -17,8 +17,11 @@ pub(crate) fn termination() -> io::Result<impl Future<Output = ()> + Send> {
     })
 }
 
+/// A stream of requests to reload.
+pub(crate) type ReloadRequests = Signal;
+
 /// The requests to reload (SIGHUP). While they are watched, they do not end this process.
-pub(crate) fn reload_requests() -> io::Result<Signal> {
+pub(crate) fn reload_requests() -> io::Result<ReloadRequests> {
     signal(SignalKind::hangup())
 }
 
@@ -36,4 +39,17 @@ pub(crate) fn host_name() -> String {
 /// Whether this process is root.
 pub(crate) fn is_root() -> bool {
     rustix::process::geteuid().is_root()
+}
+
+/// The operating system, its release, and the processor architecture.
+pub(crate) fn system() -> String {
+    let names = rustix::system::uname();
+    [names.sysname(), names.release(), names.machine()].map(|name| name.to_string_lossy()).join(" ")
+}
+
+/// The memory of the machine, where the system reports it.
+pub(crate) fn memory_bytes() -> Option<u64> {
+    let report = std::fs::read_to_string("/proc/meminfo").ok()?;
+    let kibibytes: u64 = report.strip_prefix("MemTotal:")?.split_whitespace().next()?.parse().ok()?;
+    Some(kibibytes.saturating_mul(1024))
 }

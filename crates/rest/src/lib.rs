@@ -6,6 +6,7 @@
 
 mod browser;
 mod calls;
+mod diagnostics;
 mod feed;
 mod files;
 mod functions;
@@ -27,6 +28,7 @@ mod socket;
 
 pub use browser::open_in_browser;
 pub use calls::{Calls, Transport};
+pub use diagnostics::{CHECKLISTS, bundle_archive, checklist, support_bundle};
 pub use feed::{Description, Feed, FeedWriter, Kind, Place, Subject};
 pub use files::IMAGE_TYPES;
 pub use mcp::{Assistant, Reply};

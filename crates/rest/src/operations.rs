@@ -4,6 +4,7 @@ mod approvals;
 mod audit;
 mod backups;
 mod changes;
+mod diagnostics;
 mod events;
 mod filter;
 mod jobs;
@@ -57,6 +58,7 @@ fn collect() -> Vec<Operation> {
         leases::operations(),
         backups::operations(),
         audit::operations(),
+        diagnostics::operations(),
         status::operations(),
         monitor::operations(),
     ];

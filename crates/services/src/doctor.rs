@@ -5,6 +5,7 @@ mod own;
 mod pairs;
 mod sites;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_api::pb::v1;
@@ -19,6 +20,7 @@ use fleet_node::catalog::SiteCatalogSync;
 use fleet_node::links::Links;
 use fleet_sites::SiteLinks;
 use fleet_store::record::NodeRecord;
+use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, stream};
 
 /// The deadline for another node's checks.
@@ -32,6 +34,9 @@ const INTERPRETERS: [(&[&str], &str); 4] = [
     (&["node"], "script:js"),
     (&["docker", "podman"], "container"),
 ];
+
+/// Runs the checks of other crates on this node. The argument is true if another node collects the results.
+pub type FurtherChecks = Arc<dyn Fn(bool) -> BoxFuture<'static, Vec<v1::Check>> + Send + Sync>;
 
 /// The data for a node's own checks.
 pub(super) struct OwnParts<'a> {

@@ -70,6 +70,7 @@ pub(crate) struct FleetService {
     provider: Option<Arc<Provider>>,
     /// The sender of the current request, for methods that can concern playbooks.
     requester: Requester,
+    further_checks: doctor::FurtherChecks,
 }
 
 /// The parts of the service.
@@ -108,6 +109,8 @@ pub struct FleetServiceParts {
     pub restart: tokio_watch::Sender<bool>,
     /// The OpenID provider, if the settings name one.
     pub provider: Option<Arc<Provider>>,
+    /// The checks of other crates for `doctor`.
+    pub further_checks: doctor::FurtherChecks,
 }
 
 impl FleetService {
@@ -131,6 +134,7 @@ impl FleetService {
             catalogs,
             restart,
             provider,
+            further_checks,
         } = parts;
         let jobs = Jobs::new(site.clone(), interpreter.clone());
         let intake = Intake::new(identity.site.clone(), interpreter);
@@ -161,6 +165,7 @@ impl FleetService {
             log_ins: LogIns::default(),
             provider,
             requester: Requester::Unknown,
+            further_checks,
         }
     }
 
@@ -244,13 +249,10 @@ impl FleetService {
             catalogs: &self.catalogs,
             own_address: &self.identity.advertise,
         };
-        if local_only {
-            return doctor::run(own).await;
-        }
         let view = self.membership.current_view();
-        let (mut checks, others) = tokio::join!(doctor::run(own), doctor::ask_others(&self.site, &view));
-        checks.extend(others);
-        checks
+        let others = async { if local_only { Vec::new() } else { doctor::ask_others(&self.site, &view).await } };
+        let (own, further, others) = tokio::join!(doctor::run(own), (self.further_checks)(local_only), others);
+        [own, further, others].concat()
     }
 
     async fn drain_here(self, request: v1::DrainNodeRequest) -> Result<v1::Node, Error> {

@@ -41,6 +41,7 @@ pub use access::credentials;
 pub use access::keys::{end_rotated, note_certificate};
 pub use access::provider::{GroupRole, Provider, ProviderSettings};
 pub use convert::current_profile;
+pub use doctor::FurtherChecks;
 pub use events::{Events, TASK_EVENTS_WAITING_MAX};
 pub use files::{VoterReplicas, delete_old_files};
 pub use fleet::FleetServiceParts;

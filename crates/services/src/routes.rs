@@ -64,8 +64,8 @@ pub struct ServiceParts {
     pub events: Arc<dyn EventDoor>,
     /// Verifies the API keys of callers.
     pub keys: KeyVerifier,
-    /// Requests to the HTTP API per minute for each caller with a credential.
-    pub request_rate: u32,
+    /// Requests to the HTTP API per minute for each caller with a credential. A reload may change it.
+    pub request_rate: Arc<dyn Fn() -> u32 + Send + Sync>,
     /// Whether clients of other sites may make changes here without an API key.
     pub trusts_sites: bool,
     /// Services of other crates. They get the same checks, and calls from other sites.
@@ -178,14 +178,14 @@ fn counted(routes: axum::Router, method: Method, audit: &Arc<dyn AuditLog>) -> a
 }
 
 /// `routes` with a limit of requests for each caller: `per_minute` with a credential.
-fn limited(routes: axum::Router, per_minute: u32) -> axum::Router {
+fn limited(routes: axum::Router, per_minute: Arc<dyn Fn() -> u32 + Send + Sync>) -> axum::Router {
     let rates = Arc::new(Rates::default());
     routes.layer(middleware::from_fn(move |request: axum::extract::Request, next: Next| {
         let origin = Origin::of_request(request.extensions()).address;
         let (caller, limit) = match PeerIdentity::of_request(request.extensions()) {
             PeerIdentity::Anonymous => (format!("{origin:?}"), STRANGERS_PER_MINUTE),
-            PeerIdentity::Key(holder) => (holder.key.grant.serial.clone(), per_minute),
-            known => (known.to_string(), per_minute),
+            PeerIdentity::Key(holder) => (holder.key.grant.serial.clone(), per_minute()),
+            known => (known.to_string(), per_minute()),
         };
         let taken = rates.take(&caller, limit, Instant::now());
         async move {

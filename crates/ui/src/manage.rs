@@ -2,7 +2,9 @@
 
 mod audit;
 mod backups;
+mod configuration;
 mod dead_letters;
+mod diagnostics;
 mod keys;
 mod logs;
 mod monitoring;
@@ -47,6 +49,8 @@ pub(crate) fn routes() -> Routes {
         .route("/logs", show(node_logs::page))
         .route("/logs", show(logs::page))
         .route("/backups", show(backups::page))
+        .route("/configuration", show(configuration::page))
+        .route("/diagnostics", show(diagnostics::page))
         .route("/audit", show(audit::page))
         .route("/settings", show(settings::page))
         .route("/secrets", show(secrets::page))
@@ -58,7 +62,7 @@ pub(crate) fn actions() -> Vec<Action> {
     let work = [queues::ACTIONS, schedules::ACTIONS, triggers::ACTIONS, nodes::ACTIONS, sites::ACTIONS];
     let access =
         [audit::ACTIONS, node_logs::ACTIONS, settings::ACTIONS, keys::ACTIONS, secrets::ACTIONS, users::ACTIONS];
-    [work.concat(), access.concat(), backups::ACTIONS.to_vec()].concat()
+    [work.concat(), access.concat(), backups::ACTIONS.to_vec(), configuration::ACTIONS.to_vec()].concat()
 }
 
 /// A heading such as `2 queues, 1 paused`. `notable` has the numbers that are mentioned unless they are 0.

@@ -45,7 +45,7 @@ struct Inner {
 pub(crate) struct Download {
     pub(crate) name: String,
     pub(crate) media_type: &'static str,
-    pub(crate) content: String,
+    pub(crate) content: Vec<u8>,
 }
 
 impl FromRequestParts<Caller> for Visit {
@@ -193,9 +193,14 @@ impl Visit {
 
     /// Offers a file that is part of this page, and returns its address. If that is the address of this visit, the response is
     /// the file. `name` has only letters, digits, `-` and `.`.
-    pub(crate) fn offer(&self, name: &str, media_type: &'static str, content: impl FnOnce() -> String) -> Address {
+    pub(crate) fn offer<Content: Into<Vec<u8>>>(
+        &self,
+        name: &str,
+        media_type: &'static str,
+        content: impl FnOnce() -> Content,
+    ) -> Address {
         if self.query("export") == name {
-            self.0.download.get_or_init(|| Download { name: name.to_owned(), media_type, content: content() });
+            self.0.download.get_or_init(|| Download { name: name.to_owned(), media_type, content: content().into() });
         }
         self.here().with("export", name)
     }

@@ -1,7 +1,7 @@
 //! `mcp`: serves the Model Context Protocol on standard input and output, one message per line.
 
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
-use fleet_rest::{Assistant, Calls, Transport};
+use fleet_rest::Assistant;
 use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::task::JoinSet;
 
@@ -14,13 +14,7 @@ use crate::session::Session;
 const RUNNING_MAX: usize = 16;
 
 pub(crate) async fn run(session: &Session, flags: &McpFlags) -> Result<(), Failure> {
-    let client = session.patient_client();
-    let transport = Transport::new(tower::service_fn(move |request| {
-        let client = client.clone();
-        async move { Ok(client.forward(request).await) }
-    }));
-    // The nodes know what the caller may do.
-    let assistant = Assistant::new(Calls::new(transport, |_| Ok(())), &flags.allow)?;
+    let assistant = Assistant::new(session.calls(), &flags.allow)?;
     if crate::commands::is_interactive() {
         render::say("Waiting for messages of an assistant. Add this command to its settings; Ctrl-D ends it.");
     }

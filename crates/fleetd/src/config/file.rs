@@ -9,7 +9,8 @@ mod vault;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use fleet_core::{Error, ErrorKind};
+use fleet_core::Error;
+use fleet_diagnostics::config::Document;
 use fleet_effects::{ClientFiles, Proxy, TlsFiles};
 use fleet_runtime::job_files::FileLimits;
 use fleet_services::ProviderSettings;
@@ -17,7 +18,6 @@ use fleet_workflow::dsl::tools::{STANDARD_SERVERS, is_server_name};
 use serde_json::{Map, Value};
 
 use super::settings::{LogFormat, RobotAllow, ViewerSettings};
-use super::variables;
 
 /// Shortest retention of ended jobs, days: idempotency keys are valid for the same time.
 const KEEP_DAYS_MIN: u64 = 30;
@@ -101,23 +101,20 @@ pub struct FileConfig {
     pub problems: Vec<String>,
 }
 
-/// Reads the file at `path` and expands the environment variables in it. Every mistake is in [`FileConfig::problems`].
+/// Reads the `text` of the file at `path` alone. Every mistake is in [`FileConfig::problems`].
 ///
 /// # Errors
-/// `InvalidInput` if it is not YAML at all.
+/// None.
 pub fn parse_file(path: &Path, text: &str) -> Result<FileConfig, Error> {
-    let mut value: Value = serde_saphyr::from_str(text).map_err(|error| {
-        // The lines around the mistake may contain a password.
-        let error = error.without_snippet();
-        Error::new(ErrorKind::InvalidInput, format!("read configuration {}: {error}", path.display())).with_next_step(
-            "Compare the file with config/fleetd.yaml, which lists every key with its unit and default.",
-        )
-    })?;
+    Ok(read(&Document::parse(&path.display().to_string(), text, &|name| std::env::var(name).ok())))
+}
+
+/// Reads the merged files. Every mistake is in [`FileConfig::problems`], with its file and line.
+pub(super) fn read(document: &Document) -> FileConfig {
     let mut problems = Vec::new();
-    variables::expand(&mut value, "", &|name| std::env::var(name).ok(), &mut problems);
-    let config = read_document(value, &mut problems);
-    let problems = problems.into_iter().map(|problem| format!("{}: {problem}", path.display())).collect();
-    Ok(FileConfig { problems, ..config })
+    let config = read_document(document.to_value(), &mut problems);
+    let located = problems.iter().map(|problem| document.explain(problem));
+    FileConfig { problems: document.problems.iter().cloned().chain(located).collect(), ..config }
 }
 
 fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
@@ -465,7 +462,7 @@ mod tests {
         let config = parse("robot: {slots: '4', allow: {shell: 'true'}}").unwrap();
         assert!(config.slots == Some(4) && config.allow.unwrap().shell, "variables can set all types");
         let message = parse("robot: {slots: '${FLEET_TEST_UNKNOWN}'}").unwrap_err();
-        assert!(message.starts_with("fleetd.yaml: robot.slots: the environment variable FLEET_TEST_UNKNOWN"));
+        assert!(message.starts_with("fleetd.yaml:1: robot.slots: the environment variable FLEET_TEST_UNKNOWN"));
         assert!(!message.contains("expected"), "one mistake is reported once: {message}");
     }
 
@@ -481,7 +478,7 @@ mod tests {
 
     #[test]
     fn dotted_key_is_refused_with_its_nested_form() {
-        let nested = "fleetd.yaml: robot.allow.shell: unknown key; nest the keys: `robot: {allow: {shell: true}}`";
+        let nested = "fleetd.yaml:1: robot.allow.shell: unknown key; nest the keys: `robot: {allow: {shell: true}}`";
         assert_eq!(parse("robot.allow.shell: true").unwrap_err(), nested);
         assert_eq!(parse("robot: {allow.shell: true}").unwrap_err(), nested);
         let message = parse("robot.proxy: http://ada:hunter3@squid:3128").unwrap_err();

@@ -26,12 +26,16 @@ impl HostFacts {
         let name = platform::host_name();
         Self {
             name: if name.is_empty() { "node".to_owned() } else { name },
-            cores: std::thread::available_parallelism()
-                .map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(u32::MAX)),
+            cores: Self::cores(),
             is_root: platform::is_root(),
             home: std::env::var_os("HOME").map(PathBuf::from),
             route: default_route_address().unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)),
         }
+    }
+
+    /// The number of logical processors.
+    pub(crate) fn cores() -> u32 {
+        std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(u32::MAX))
     }
 }
 

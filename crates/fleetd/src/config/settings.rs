@@ -62,7 +62,7 @@ pub struct NodeFlags {
     /// Maximum number of concurrent jobs [default: twice the number of cores].
     #[arg(long, env = "FLEET_SLOTS", value_name = "N")]
     pub slots: Option<u32>,
-    /// Configuration file [default: /etc/fleet/fleetd.yaml if present].
+    /// Configuration file, or a directory with such files [default: /etc/fleet/fleetd.yaml if present].
     #[arg(long, env = "FLEET_CONFIG", value_name = "FILE")]
     pub config: Option<PathBuf>,
     /// Log level or filter directives [default: info].
@@ -292,6 +292,11 @@ impl Settings {
     /// # Errors
     /// `InvalidInput` that lists every wrong value.
     pub fn resolve(flags: &NodeFlags, file: FileConfig, host: &HostFacts) -> Result<Self, Error> {
+        Self::checked(flags, file, host).map_err(|problems| invalid(&problems))
+    }
+
+    /// The same with the list of wrong values.
+    pub(super) fn checked(flags: &NodeFlags, file: FileConfig, host: &HostFacts) -> Result<Self, Vec<String>> {
         let mut problems = file.problems.clone();
         let places = Places::of(flags, &file);
         let default_host = if flags.dev { "127.0.0.1" } else { "0.0.0.0" };
@@ -348,12 +353,7 @@ impl Settings {
             stop_on_stdin_close: flags.stop_on_stdin_close,
         };
         settings.check(&places, &mut problems);
-        if problems.is_empty() {
-            Ok(settings)
-        } else {
-            Err(Error::new(ErrorKind::InvalidInput, format!("invalid settings: {}", problems.join("; ")))
-                .with_next_step("See `fleetd start --help` and config/fleetd.yaml."))
-        }
+        if problems.is_empty() { Ok(settings) } else { Err(problems) }
     }
 
     /// Applies the checks that a joining node must pass. A founder has no other node that would check them.
@@ -395,6 +395,13 @@ impl Settings {
             }
         }
     }
+}
+
+/// The error for `problems`. Several have a line each.
+pub(super) fn invalid(problems: &[String]) -> Error {
+    let separator = if problems.len() > 1 { "\n  " } else { " " };
+    Error::new(ErrorKind::InvalidInput, format!("invalid settings:{separator}{}", problems.join(separator)))
+        .with_next_step("See `fleetd start --help` and config/fleetd.yaml.")
 }
 
 fn default_data_dir(host: &HostFacts) -> PathBuf {
@@ -555,7 +562,7 @@ mod tests {
             crate::config::parse_file(std::path::Path::new("f.yaml"), "node: {nmae: a}\nrobot: {tags: [\"a\\tb\"]}\n");
         let flags = NodeFlags { site: Some("No Site".to_owned()), ..NodeFlags::default() };
         let message = Settings::resolve(&flags, file.expect("it is YAML"), &host()).expect_err("all wrong").message;
-        for part in ["f.yaml: node.nmae: unknown key", r"the file's robot.tags: `a\tb`", "--site or FLEET_SITE: "] {
+        for part in ["f.yaml:1: node.nmae: unknown key", r"the file's robot.tags: `a\tb`", "--site or FLEET_SITE: "] {
             assert!(message.contains(part), "{part} is missing in {message}");
         }
     }

@@ -2,7 +2,7 @@
 
 mod alerts;
 mod backup;
-mod diagnostics;
+pub(super) mod diagnostics;
 mod logs;
 mod maintenance;
 mod monitor;

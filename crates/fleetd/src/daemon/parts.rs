@@ -47,7 +47,7 @@ use tonic::service::Routes;
 
 use super::enroll::Enrolled;
 use super::standing::{HttpRoutes, Standing};
-use super::{clock, seeds};
+use super::{Around, clock, seeds};
 use crate::config::Settings;
 
 /// The store's counter that numbers the boots of the data directory.
@@ -107,10 +107,11 @@ impl Parts {
     /// development fleet. The task that serves built-in functions is added to `tasks`.
     pub(super) fn services(
         &self,
-        settings: &Settings,
+        around: &Around,
         further: Routes,
         tasks: &mut JoinSet<()>,
     ) -> Result<(Services, HttpRoutes), Error> {
+        let (settings, current) = (&around.settings, around.process.settings.subscribe());
         let keys = self.keys();
         let services = ServiceParts {
             fleet: FleetServiceParts {
@@ -131,6 +132,7 @@ impl Parts {
                 catalogs: self.catalogs.clone(),
                 restart: self.restart.clone(),
                 provider: provider(settings)?,
+                further_checks: super::operations::diagnostics::checks(&around.process, self),
             },
             trust: self.trust.clone(),
             home: Arc::clone(&self.home),
@@ -138,7 +140,7 @@ impl Parts {
             gossip_keys: self.gossip_keys.subscribe(),
             events: Arc::new(self.standing.clone()),
             keys: keys.clone(),
-            request_rate: settings.http_rate,
+            request_rate: Arc::new(move || current.borrow().http_rate),
             trusts_sites: settings.trusts_sites,
             further,
             pages: super::documents::pages(settings)?,

@@ -7,13 +7,15 @@ use fleet_logs::Logs;
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio::sync::watch;
 
-use crate::config::Settings;
+use crate::config::{Configuration, Settings};
 
 /// The parts. Cheap to clone.
 #[derive(Clone)]
 pub struct Process {
     /// The settings as they were last loaded. Parts that support a reload read them here.
     pub(crate) settings: watch::Sender<Settings>,
+    /// The files and flags from which the settings come.
+    pub(crate) configuration: Arc<Configuration>,
     /// The metrics of this node.
     pub(crate) metrics: PrometheusHandle,
     /// The outputs of the log.
@@ -23,8 +25,14 @@ pub struct Process {
 
 impl Process {
     /// A process that has started with `settings`.
-    pub fn new(settings: Settings, metrics: PrometheusHandle, logs: Logs) -> Self {
-        Self { settings: watch::Sender::new(settings), metrics, logs, client: Arc::default() }
+    pub fn new(settings: Settings, configuration: Configuration, metrics: PrometheusHandle, logs: Logs) -> Self {
+        Self {
+            settings: watch::Sender::new(settings),
+            configuration: Arc::new(configuration),
+            metrics,
+            logs,
+            client: Arc::default(),
+        }
     }
 
     /// The client for the node's own HTTP requests. It reads the trust store, so it is created on first use.

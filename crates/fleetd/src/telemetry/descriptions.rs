@@ -45,6 +45,7 @@ pub(super) const DESCRIPTIONS: &[(&str, &str)] = &[
     ("fleet_catalog_site_syncs_total", "Comparisons of the catalog with other sites, by `result`"),
     ("fleet_catalog_syncs_total", "Comparisons of the catalog with nodes of this site, by `result`"),
     ("fleet_certificate_expiry_seconds", "Time until the certificate of this node expires"),
+    ("fleet_config_reloads_total", "Reloads of the configuration, by `result`"),
     ("fleet_courier_letters_under_way", "Messages to another `site` without a reply"),
     ("fleet_courier_moves_under_way", "Jobs in messages to another `site` without a reply"),
     ("fleet_courier_sent_bytes_total", "Bytes of messages that another `site` acknowledged"),

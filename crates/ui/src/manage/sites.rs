@@ -1,6 +1,6 @@
 //! The cards of all sites, and the page of one. That of a disconnected site calls only the site of this node.
 
-mod health;
+pub(super) mod health;
 mod outbox;
 
 use std::time::Duration;

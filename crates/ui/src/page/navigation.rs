@@ -32,6 +32,8 @@ const MORE: &[Section] = &[
     ("/sites", "Sites", "site list", "i"),
     ("/secrets", "Secrets", "secret list", "x"),
     ("/backups", "Backups", "backup list", "b"),
+    ("/configuration", "Configuration", "config show", "c"),
+    ("/diagnostics", "Diagnostics", "checklist", "y"),
     ("/audit", "Audit log", "audit list", "u"),
     ("/settings", "Settings", "whoami", ","),
 ];

@@ -11,6 +11,7 @@ const SCRATCH: &str = "backup-tasks";
 
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
     let (settings, process) = (around.process.settings.subscribe(), around.process.clone());
+    let configuration = process.configuration.clone();
     let (service, running) = Service::start(Context {
         site: parts.site.clone(),
         trust: parts.trust.clone(),
@@ -19,7 +20,7 @@ pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations)
         scratch: around.directory.path().join(SCRATCH),
         reserve_bytes: parts.reserve_bytes,
         settings: Box::new(move || settings.borrow().backup.clone()),
-        configuration: Box::new(|_| None),
+        configuration: Box::new(move |is_encrypted| configuration.to_yaml(is_encrypted)),
         http_client: Box::new(move || process.http_client()),
     });
     operations.services.add_service(BackupServer::new(service));

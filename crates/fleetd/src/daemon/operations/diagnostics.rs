@@ -1,9 +1,73 @@
 //! Connects `fleet-diagnostics` to the node.
 
-use fleet_core::Error;
+use std::sync::Arc;
+
+use fleet_api::pb::v1;
+use fleet_core::{Error, NodeId};
+use fleet_diagnostics::{DiagnosticsService, LocalNode};
+use fleet_http::FactsSource;
+use fleet_membership::Membership;
+use fleet_services::FurtherChecks;
+use futures_util::FutureExt;
 
 use super::{Around, Operations, Parts};
+use crate::config::HostFacts;
+use crate::daemon::Process;
+use crate::daemon::standing::Standing;
+use crate::platform;
 
-pub(super) fn start(_around: &Around, _parts: &Parts, _operations: &mut Operations) -> Result<(), Error> {
+pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
+    operations.services.add_service(service(&around.process, parts).server());
     Ok(())
+}
+
+/// The checks that `doctor` adds to its own.
+pub(in crate::daemon) fn checks(process: &Process, parts: &Parts) -> FurtherChecks {
+    let service = service(process, parts);
+    Arc::new(move |local_only| service.clone().checks(local_only).boxed())
+}
+
+fn service(process: &Process, parts: &Parts) -> DiagnosticsService {
+    let local =
+        ThisNode { process: process.clone(), standing: parts.standing.clone(), membership: parts.membership.clone() };
+    DiagnosticsService::new(parts.site.clone(), &parts.identity.name, Arc::new(local))
+}
+
+struct ThisNode {
+    process: Process,
+    standing: Standing,
+    membership: Membership,
+}
+
+impl LocalNode for ThisNode {
+    fn config(&self) -> v1::NodeConfig {
+        self.process.configuration.show(&self.process.settings)
+    }
+
+    fn reload(&self) -> v1::ConfigChanges {
+        self.process.configuration.reload(&self.process.settings)
+    }
+
+    fn metrics(&self) -> String {
+        self.standing.refresh_gauges();
+        self.process.metrics.render()
+    }
+
+    fn diagnostics(&self) -> v1::NodeDiagnostics {
+        let data_dir = self.process.settings.borrow().data_dir.clone();
+        v1::NodeDiagnostics {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            system: platform::system(),
+            cores: HostFacts::cores(),
+            memory_bytes: platform::memory_bytes().unwrap_or_default(),
+            disk_free_bytes: platform::free_bytes(&data_dir).unwrap_or_default(),
+            health: serde_json::to_vec(&self.standing.facts().document()).unwrap_or_default(),
+            metrics: self.metrics(),
+            config: Some(self.config()),
+        }
+    }
+
+    fn is_active(&self, node: NodeId) -> bool {
+        self.membership.current_view().is_active(node)
+    }
 }

@@ -12,16 +12,21 @@ use crate::visit::Visit;
 const CHECKS_MAX: usize = 300;
 
 /// Runs the checks on all nodes, which takes seconds.
-pub(super) async fn checks(visit: &Visit) -> Markup {
+pub(crate) async fn checks(visit: &Visit) -> Markup {
     // Not `read`, which gives up early without a leader. The checks matter most then.
-    let found = match visit.call("doctor", json!({})).await {
-        Ok(found) => found,
-        Err(error) => return notice::error(&error, html! {}),
-    };
-    let mut checks: Vec<&Value> = found.items("checks").iter().collect();
-    checks.sort_by_key(|check| (check["result"] != "fail", check["result"] == "ok"));
+    match visit.call("doctor", json!({})).await {
+        Ok(found) => list(visit, found.items("checks")),
+        Err(error) => notice::error(&error, html! {}),
+    }
+}
+
+/// A card with the results of `checks`.
+pub(crate) fn list(visit: &Visit, checks: &[Value]) -> Markup {
+    let mut checks: Vec<&Value> = checks.iter().collect();
+    checks.sort_by_key(|check| (check["result"] != "fail", check["result"] != "warn", check["result"] == "ok"));
     let count = |result: &str| checks.iter().filter(|check| check["result"] == result).count();
-    let title = answer(checks.len(), "check", &[(count("fail"), "failed"), (count("warn"), "with a warning")]);
+    let notable = [(count("fail"), "failed"), (count("warn"), "with a warning"), (count("manual"), "manual")];
+    let title = answer(checks.len(), "check", &notable);
     let list = html! {
         ul.list {
             @for check in checks.iter().take(CHECKS_MAX) {

@@ -72,7 +72,7 @@ pub(super) fn logs(shown: &Shown<'_>, output: &Result<Value, Error>) -> Markup {
         chunks
             .iter()
             .map(|chunk| format!("== {} {}\n{}\n", chunk.text("task"), chunk.text("stream"), chunk.text("text")))
-            .collect()
+            .collect::<String>()
     };
     html! {
         (filter::bar(visit, &[Filter::Text("find", "Search the output"), Filter::Choice("stream", "Stream", &STREAMS)]))

@@ -1,0 +1,175 @@
+//! The configuration of nodes, checklists and support bundles.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{Check, all, document, text};
+use crate::pb::v1;
+
+/// The settings with which a node runs. Secrets are hidden.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct Config {
+    #[serde(flatten)]
+    pending: ConfigChanges,
+    environment: Option<String>,
+    files: Vec<String>,
+    settings: Vec<ConfigEntry>,
+    warnings: Vec<String>,
+}
+
+impl From<&v1::NodeConfig> for Config {
+    fn from(config: &v1::NodeConfig) -> Self {
+        Self {
+            pending: ConfigChanges::from(&config.pending.clone().unwrap_or_default()),
+            environment: text(&config.environment),
+            files: config.files.clone(),
+            settings: all(&config.settings),
+            warnings: config.warnings.clone(),
+        }
+    }
+}
+
+/// A setting.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+struct ConfigEntry {
+    key: String,
+    value: Value,
+    origin: String,
+    reloadable: bool,
+}
+
+impl From<&v1::ConfigEntry> for ConfigEntry {
+    fn from(entry: &v1::ConfigEntry) -> Self {
+        let value = document(entry.value.as_bytes());
+        Self { key: entry.key.clone(), value, origin: entry.origin.clone(), reloadable: entry.reloadable }
+    }
+}
+
+/// The differences between the running settings of a node and its files.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+struct ConfigChanges {
+    node: String,
+    /// Why the node did not respond.
+    error: Option<String>,
+    /// The errors in its files.
+    problems: Vec<String>,
+    changes: Vec<ConfigChange>,
+}
+
+impl From<&v1::ConfigChanges> for ConfigChanges {
+    fn from(node: &v1::ConfigChanges) -> Self {
+        let (error, problems) = (text(&node.error), node.problems.clone());
+        Self { node: node.node.clone(), error, problems, changes: all(&node.changes) }
+    }
+}
+
+/// A setting that has another value in the files.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+struct ConfigChange {
+    key: String,
+    from: Value,
+    to: Value,
+    /// Whether a reload applies it. Otherwise it needs a restart.
+    reloadable: bool,
+}
+
+impl From<&v1::ConfigChange> for ConfigChange {
+    fn from(change: &v1::ConfigChange) -> Self {
+        let (from, to) = (document(change.from.as_bytes()), document(change.to.as_bytes()));
+        Self { key: change.key.clone(), from, to, reloadable: change.reloadable }
+    }
+}
+
+/// The differences among nodes, and between each node and its files.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct ConfigDiff {
+    differences: Vec<ConfigDifference>,
+    nodes: Vec<ConfigChanges>,
+}
+
+impl From<&v1::ConfigDiff> for ConfigDiff {
+    fn from(diff: &v1::ConfigDiff) -> Self {
+        Self { differences: all(&diff.differences), nodes: all(&diff.nodes) }
+    }
+}
+
+/// A setting that differs among nodes.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ConfigDifference {
+    key: String,
+    must_be_equal: bool,
+    variants: Vec<ConfigVariant>,
+}
+
+impl From<&v1::ConfigDifference> for ConfigDifference {
+    fn from(difference: &v1::ConfigDifference) -> Self {
+        let variant = |variant: &v1::ConfigVariant| ConfigVariant {
+            value: document(variant.value.as_bytes()),
+            nodes: variant.nodes.clone(),
+        };
+        let variants = difference.variants.iter().map(variant).collect();
+        Self { key: difference.key.clone(), must_be_equal: difference.must_be_equal, variants }
+    }
+}
+
+/// A value and the nodes that run with it.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+struct ConfigVariant {
+    value: Value,
+    nodes: Vec<String>,
+}
+
+/// The result of a reload. The reloadable changes were applied.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct ReloadedConfig {
+    nodes: Vec<ConfigChanges>,
+}
+
+impl From<&v1::ReloadConfigResponse> for ReloadedConfig {
+    fn from(response: &v1::ReloadConfigResponse) -> Self {
+        Self { nodes: all(&response.nodes) }
+    }
+}
+
+/// A checklist. The result of an item is `ok`, `warn`, `fail` or `manual`.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct Checklist {
+    name: String,
+    checks: Vec<Check>,
+}
+
+impl Checklist {
+    /// The checklist called `name`.
+    pub fn new(name: &str, checks: &[v1::Check]) -> Self {
+        Self { name: name.to_owned(), checks: all(checks) }
+    }
+}
+
+/// The state of a site for support, without secrets and job data.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema, Serialize)]
+pub struct SupportBundle {
+    /// The files.
+    pub files: Vec<BundleFile>,
+    /// The parts that could not be collected.
+    pub missing: Vec<MissingPart>,
+}
+
+/// A file of a support bundle.
+#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+pub struct BundleFile {
+    /// Its path in the archive.
+    pub name: String,
+    /// Its text.
+    pub content: String,
+}
+
+/// A part that a support bundle lacks.
+#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+pub struct MissingPart {
+    /// The path of the file or directory.
+    pub name: String,
+    /// The reason.
+    pub reason: String,
+}
