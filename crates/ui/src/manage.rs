@@ -47,7 +47,6 @@ pub(crate) fn routes() -> Routes {
         .route("/sites", show(sites::list))
         .route("/sites/{name}", show(sites::one))
         .route("/logs", show(node_logs::page))
-        .route("/logs", show(logs::page))
         .route("/backups", show(backups::page))
         .route("/configuration", show(configuration::page))
         .route("/diagnostics", show(diagnostics::page))
