@@ -14,7 +14,7 @@ with their first value. [Monitoring](monitoring.md) has a dashboard and alert ru
 ";
 
 /// Titles, and the beginnings of the names below them. A metric belongs to the first section that fits.
-const SECTIONS: [(&str, &[&str]); 6] = [
+const SECTIONS: [(&str, &[&str]); 7] = [
     ("Machine", &["cpu_", "memory_", "casare_cpu_", "casare_memory_", "casare_disk_", "fleet_disk_"]),
     (
         "Jobs and robots",
@@ -37,7 +37,8 @@ const SECTIONS: [(&str, &[&str]); 6] = [
             "fleet_dropped_",
         ],
     ),
-    ("Between sites", &["fleet_outbox_", "fleet_reports_", "fleet_courier_", "fleet_site_"]),
+    ("Jobs between sites", &["fleet_outbox_", "fleet_reports_", "fleet_courier_"]),
+    ("Links between sites", &["fleet_site_"]),
     ("Catalog", &["fleet_catalog_"]),
     ("Internals", &["fleet_membership_", "fleet_group_", "fleet_store_", "fleet_listener_"]),
     ("Operations", &[""]),
