@@ -185,6 +185,21 @@ backup:
   passphrase-file: null
   # Without encryption, a backup has no keys, credentials, triggers or secrets.
   encrypt: true
+# Alerts and notifications; see docs/operations/alerts.md. Give all nodes of a site the same values: those of the leader apply.
+alerts:
+  # Files with further rules in the format of Prometheus. A rule replaces the built-in one with its name.
+  rules: []
+  # Names of rules to turn off.
+  disabled: []
+  # Time between two evaluations of the rules, in milliseconds.
+  interval-ms: 15000
+  # Time without a leader after which a node notifies the receivers, in milliseconds.
+  no-leader-ms: 60000
+  # Address of the web UI for links in notifications, such as https://fleet.example.com:8000.
+  link: null
+  # Each has a `type` (webhook, slack, email or pagerduty) and its keys, such as
+  # { name: team, type: slack, url: "https://hooks.slack.com/services/...", severity: warning }.
+  receivers: []
 
 actors:
   # Connections between the nodes of a site for live status. Without them, the status of other nodes may lag. Turn them off in

@@ -1,5 +1,6 @@
 //! Operations with real processes: logs, alerts, secrets, backups, maintenance, upgrades and packages.
 
+mod alerts;
 mod backup;
 mod diagnostics;
 mod logs;

@@ -137,7 +137,11 @@ async fn callers_with_too_many_requests_must_wait() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn output_and_alerts_are_sent_until_the_key_is_revoked() {
     let mut cluster = Cluster::new_secured("op-log-sockets", 4);
-    let config = cluster.write_config("robot: {allow: {shell: true}}");
+    let rules = cluster.root().join("rules.yaml");
+    let rule = r#"{alert: Done, expr: 'casare_workflows_total{status="success"} > 0'}"#;
+    std::fs::write(&rules, format!("groups: [{{rules: [{rule}]}}]")).expect("it is written");
+    let alerts = format!("alerts: {{interval-ms: 200, rules: [{}]}}", rules.display());
+    let config = cluster.write_config(&format!("robot: {{allow: {{shell: true}}}}\n{alerts}"));
     cluster.add_node(&["--config", &config]).await;
     let port = cluster.nodes[0].http_port;
     let admin = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
@@ -166,9 +170,7 @@ async fn output_and_alerts_are_sent_until_the_key_is_revoked() {
             live.received
         );
     }
-    for kind in ["shop.order", "fleet.alert.firing"] {
-        admin.must(&["event", "publish", kind]).await;
-    }
+    admin.must(&["event", "publish", "shop.order"]).await;
     alerts.until("fleet.alert.firing").await;
     assert!(!alerts.received.contains("shop.order"), "{}", alerts.received);
 

@@ -34,6 +34,19 @@ fn submit() -> v1::SubmitRequest {
     }
 }
 
+fn silence() -> Vec<u8> {
+    let matchers = vec!["node=~a.*".to_owned()];
+    v1::SilenceAlertsRequest { silence_id: "noise".to_owned(), matchers, ..Default::default() }.encode_to_vec()
+}
+
+fn message() -> Vec<u8> {
+    v1::NotifyRequest { request_id: "noise".to_owned(), text: "low".to_owned(), ..Default::default() }.encode_to_vec()
+}
+
+fn incident_step() -> Vec<u8> {
+    v1::ChangeIncidentRequest { incident: "1".to_owned(), step: "ack".to_owned(), ..Default::default() }.encode_to_vec()
+}
+
 fn join() -> v1::JoinRequest {
     v1::JoinRequest {
         token: "fleet1.AAAA".to_owned(),
@@ -120,6 +133,11 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         | Method::DiagnosticsGetNodeDiagnostics => v1::GetConfigRequest { node }.encode_to_vec(),
         Method::FleetRunDoctor => v1::RunDoctorRequest { local_only: true }.encode_to_vec(),
         Method::FleetPublishEvent => v1::PublishEventRequest { event }.encode_to_vec(),
+        Method::AlertsListAlerts | Method::AlertsListAlertRules | Method::AlertsGetAnnouncement => Vec::new(),
+        Method::AlertsGetAlertSamples => v1::GetAlertSamplesRequest { metrics: vec![text("up")] }.encode_to_vec(),
+        Method::AlertsSilenceAlerts | Method::AlertsUnsilenceAlerts | Method::AlertsTestAlertReceivers => silence(),
+        Method::AlertsNotify | Method::AlertsAnnounce | Method::AlertsOpenIncident => message(),
+        Method::AlertsListIncidents | Method::AlertsChangeIncident => incident_step(),
         Method::FleetPublishEvents => v1::PublishEventsRequest { events: vec![event; 2] }.encode_to_vec(),
         Method::FleetListEvents => {
             v1::ListEventsRequest { types: vec![text("noise")], after: 3, limit: 7, own: true }.encode_to_vec()

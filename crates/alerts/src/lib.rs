@@ -1,1 +1,28 @@
-//! Alerts: rules, silences, notifications and incidents.
+//! Alerts, notifications, announcements and incidents.
+//!
+//! The public modules are pure decisions. [`Alerting`] drives them on a node, and [`service`] serves them to clients.
+//!
+//! Invariant: an alert, its event and its notifications change in one command of the log. So an alert fires once, whichever
+//! nodes lead.
+
+pub mod alert;
+mod alerting;
+mod announcement;
+mod delivery;
+pub mod evaluator;
+pub mod incident;
+pub mod labels;
+mod limits;
+pub mod local;
+pub mod notice;
+pub mod query;
+pub mod rule;
+pub mod series;
+mod service;
+pub mod settings;
+pub mod silence;
+mod template;
+mod text;
+
+pub use alerting::{Alerting, Host};
+pub use service::service;

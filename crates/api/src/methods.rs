@@ -158,6 +158,18 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::OutboxRecall, change("outbox.recall").by_nodes().mutating()),
 
     // Alerts
+    (Method::AlertsListAlerts, read("alert.list").by_nodes().remote()),
+    (Method::AlertsListAlertRules, read("alert.list").by_nodes().remote()),
+    (Method::AlertsGetAlertSamples, read("alert.list").by_nodes()),
+    (Method::AlertsSilenceAlerts, change("alert.silence").by_nodes().remote().mutating()),
+    (Method::AlertsUnsilenceAlerts, change("alert.silence").by_nodes().remote().mutating()),
+    (Method::AlertsTestAlertReceivers, change("alert.test").by_nodes().remote().mutating()),
+    (Method::AlertsNotify, change("alert.notify").by_nodes().remote().mutating()),
+    (Method::AlertsAnnounce, change("announcement.set").by_nodes().remote().mutating()),
+    (Method::AlertsGetAnnouncement, read("announcement.get").by_nodes().remote().shared()),
+    (Method::AlertsOpenIncident, change("incident.open").by_nodes().remote().mutating()),
+    (Method::AlertsListIncidents, read("incident.list").by_nodes().remote()),
+    (Method::AlertsChangeIncident, change("incident.change").by_nodes().remote().mutating()),
 
     // Backup
     (Method::BackupCreateBackup, admin("backup.create").by_nodes().decides_membership().mutating()),

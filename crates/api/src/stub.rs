@@ -29,6 +29,7 @@ macro_rules! stub {
 
 stub!(admission_client::AdmissionClient);
 stub!(backup_client::BackupClient);
+stub!(alerts_client::AlertsClient);
 stub!(catalog_client::CatalogClient);
 stub!(diagnostics_client::DiagnosticsClient);
 stub!(fleet_client::FleetClient);

@@ -7,6 +7,7 @@ pub const SIGN_OUT: &str = "/ui/do/logout";
 
 /// The first segments of all other pages.
 pub const SECTIONS: &[&str] = &[
+    "alerts",
     "approvals",
     "audit",
     "backups",
@@ -14,6 +15,7 @@ pub const SECTIONS: &[&str] = &[
     "dead-letters",
     "designer",
     "diagnostics",
+    "incidents",
     "jobs",
     "keys",
     "logs",

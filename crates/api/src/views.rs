@@ -6,12 +6,14 @@
 //! Invariant: keys, their order and their nulls are a contract. `tests/expected.txt` has
 //! every object, and a test compares them.
 
+mod alert;
 mod approval;
 mod audit;
 mod backup;
 mod diagnostics;
 mod event;
 mod file;
+mod incident;
 mod job;
 mod key;
 mod lease;
@@ -39,12 +41,14 @@ use std::collections::{BTreeMap, HashMap};
 use fleet_core::{Digest, JobId, Timestamp};
 use serde_json::Value;
 
+pub use alert::{AlertRules, Alerts, Announcement, NotifiedReceivers, Silence, TestedReceivers};
 pub use approval::{Approval, Approvals, DecidedApproval};
 pub use audit::{AuditCopies, AuditCopy, AuditEntries, AuditEntry};
 pub use backup::{Archive, Archives, Backup, BackupReport, Backups, CreatedBackups, Restore};
 pub use diagnostics::{BundleFile, Checklist, Config, ConfigDiff, MissingPart, ReloadedConfig, SupportBundle};
 pub use event::{Event, Events, PublishedEvent, Subscription, Subscriptions};
 pub use file::{JobFile, JobFiles, size};
+pub use incident::{Incident, Incidents};
 pub use job::{Job, JobDefinition, JobJournal, JobLogs, Jobs, JournalRecord, LogChunk, SubmittedJob, Task};
 pub use key::{Caller, ChangedUser, CreatedKey, DeletedRole, Key, Keys, RevokedKey, Role, Roles, Session, User, Users};
 pub use lease::{Claim, Lease};

@@ -208,6 +208,11 @@ impl Effects {
             Effect::Process(request) => self.inner.processes.run(context, request, mask).await,
             Effect::Workflow(request) => EffectReport::of(Outcome::Err(no_catalog(request))),
             Effect::Approval(question) => EffectReport::of(Outcome::Err(no_approver(question))),
+            // Playbooks act on these events.
+            Effect::Emit(event) if event.type_name().starts_with("fleet.alert.") => {
+                let detail = "types that begin with `fleet.alert.` belong to alerts";
+                EffectReport::of(Outcome::Err(ErrorObject::standard("authorization", 403, "event not allowed", detail)))
+            }
             // Nothing is sent from here: the record of the result publishes the event.
             Effect::Emit(event) => EffectReport::of(Outcome::Ok(event.to_json())),
             Effect::Secret(_) => {

@@ -114,6 +114,14 @@ pub(crate) enum Command {
     /// Publish, list and subscribe to events
     #[command(subcommand)]
     Event(event::Command),
+    /// List and silence alerts, and test their receivers
+    Alert(crate::commands::alert::Flags),
+    /// Open incidents and record their steps
+    Incident(crate::commands::incident::Flags),
+    /// Show a text on every page of the web UI, and send it to the receivers of alerts
+    Announce(crate::commands::announce::Flags),
+    /// Send a message to the receivers of alerts
+    Notify(crate::commands::announce::NotifyFlags),
     /// List and abandon jobs that were sent to other sites
     #[command(subcommand)]
     Outbox(outbox::Command),

@@ -1,5 +1,7 @@
 //! One file per command, and the dispatch to them.
 
+pub(crate) mod alert;
+pub(crate) mod announce;
 pub(crate) mod approval;
 pub(crate) mod audit;
 pub(crate) mod backup;
@@ -13,6 +15,7 @@ pub(crate) mod event;
 mod explain;
 mod follow;
 pub(crate) mod health;
+pub(crate) mod incident;
 pub(crate) mod job;
 pub(crate) mod key;
 mod logs;
@@ -76,6 +79,10 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
                 Command::Trigger(command) => trigger::run(&session, command).await,
                 Command::Approval(command) => approval::run(&session, command).await,
                 Command::Event(command) => event::run(&session, command).await,
+                Command::Alert(flags) => alert::run(&session, flags).await,
+                Command::Incident(flags) => incident::run(&session, flags).await,
+                Command::Announce(flags) => announce::run(&session, flags).await,
+                Command::Notify(flags) => announce::notify(&session, flags).await,
                 Command::Outbox(command) => outbox::run(&session, command).await,
                 Command::Node(command) => node::run(&session, command).await,
                 Command::Logs(flags) => Box::pin(node_logs::run(&session, flags)).await,

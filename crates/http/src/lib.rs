@@ -27,4 +27,4 @@ pub use nearby::{has_proxy, is_loopback};
 pub use problem::{PROBLEM_JSON, problem, with_status};
 pub use response::{failed, json};
 pub use routes::{Client, PlainRoutes, refusing, service};
-pub use server::{Bounds, FactsSource, Security, Server, ServerParts, connection};
+pub use server::{Bounds, FactsSource, Security, Server, ServerParts, connection, metrics_text};

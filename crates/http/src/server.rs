@@ -268,12 +268,17 @@ async fn ready(State(shared): State<Shared>) -> Response {
     json(code, &serde_json::json!({ "ready": reasons.is_empty(), "reasons": reasons }))
 }
 
-async fn render_metrics(State(shared): State<Shared>) -> Response {
-    shared.facts.refresh_gauges();
+/// The current metrics of a node in the text format of Prometheus.
+pub fn metrics_text(facts: &dyn FactsSource, metrics: &PrometheusHandle) -> String {
+    facts.refresh_gauges();
     // The process's recorder never forgets a label, but sites can be removed.
     let of_sites = PrometheusBuilder::new().build_recorder();
-    metrics::with_local_recorder(&of_sites, shared.facts.site_metrics());
-    let text = shared.metrics.render() + &of_sites.handle().render();
+    metrics::with_local_recorder(&of_sites, facts.site_metrics());
+    metrics.render() + &of_sites.handle().render()
+}
+
+async fn render_metrics(State(shared): State<Shared>) -> Response {
+    let text = metrics_text(&*shared.facts, &shared.metrics);
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text).into_response()
 }
 

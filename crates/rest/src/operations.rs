@@ -1,5 +1,6 @@
 //! All operations of the HTTP API. Each does what a command of `fleetctl` does, and returns the same JSON object.
 
+mod alerts;
 mod approvals;
 mod audit;
 mod backups;
@@ -7,6 +8,7 @@ mod changes;
 mod diagnostics;
 mod events;
 mod filter;
+mod incidents;
 mod jobs;
 mod keys;
 mod leases;
@@ -47,6 +49,8 @@ fn collect() -> Vec<Operation> {
         triggers::operations(),
         approvals::operations(),
         events::operations(),
+        alerts::operations(),
+        incidents::operations(),
         nodes::operations(),
         node_logs::operations(),
         sites::operations(),
@@ -80,12 +84,13 @@ mod tests {
     use crate::openapi::{document, is_required, parameters};
 
     /// Methods without an operation.
-    const WITHOUT: [(Method, &str); 6] = [
+    const WITHOUT: &[(Method, &str)] = &[
         (Method::FleetGetProvider, "the page `/auth/oidc` calls it"),
         (Method::FleetGetLogs, "`GetLiveLogs` returns more"),
         (Method::FleetGetJobFile, "its route returns bytes instead of JSON"),
         (Method::FleetPublishEvents, "`/events` outside the API takes batches"),
         (Method::FleetFireTrigger, "nodes call it for webhooks"),
+        (Method::AlertsGetAlertSamples, "the leader calls it for its rules"),
         (Method::AdmissionJoin, "nodes call it to join"),
     ];
 

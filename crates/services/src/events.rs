@@ -18,6 +18,7 @@ use tonic::{Request, Response, Status};
 
 pub use telling::TASK_EVENTS_WAITING_MAX;
 
+use super::feed::ALERT;
 use super::fleet::check_reserve;
 use super::hooks::Hooks;
 
@@ -116,7 +117,11 @@ fn read(json: &[u8]) -> Result<CloudEvent, Error> {
         return Err(refused(format!("it has {length} bytes, but may have at most {bound}")));
     }
     let members = serde_json::from_slice(json).map_err(|error| refused(format!("it is not a JSON object: {error}")))?;
-    CloudEvent::new(members).map_err(refused)
+    let event = CloudEvent::new(members).map_err(refused)?;
+    if event.type_name().starts_with(ALERT) {
+        return Err(refused(format!("types that begin with `{ALERT}` belong to alerts")));
+    }
+    Ok(event)
 }
 
 /// The events of a batch.

@@ -20,8 +20,8 @@ use crate::fleet::FleetService;
 
 /// The start of the types of events about approvals.
 const APPROVAL: &str = "io.fleet.approval.";
-/// The same for alerts.
-const ALERT: &str = "fleet.alert.";
+/// The same for alerts. Clients cannot publish them, because playbooks act on them.
+pub(crate) const ALERT: &str = "fleet.alert.";
 
 /// Starts to follow the site of `fleet`. The task ends with the feed or the group.
 pub(crate) fn start(site: &Site, fleet: FleetService, nodes: watch::Receiver<Arc<View>>) -> Feed {

@@ -1,10 +1,12 @@
 //! The pages for queues, schedules, triggers, nodes, sites and access.
 
+pub(crate) mod alerts;
 mod audit;
 mod backups;
 mod configuration;
 mod dead_letters;
 mod diagnostics;
+mod incidents;
 mod keys;
 mod logs;
 mod monitoring;
@@ -41,6 +43,9 @@ pub(crate) fn routes() -> Routes {
         .route("/schedules/{name}", show(schedules::one))
         .route("/triggers", show(triggers::list))
         .route("/triggers/{name}", show(triggers::one))
+        .route("/alerts", show(alerts::page))
+        .route("/incidents", show(incidents::list))
+        .route("/incidents/{incident}", show(incidents::one))
         .route("/nodes", show(nodes::list))
         .route("/nodes/{name}", show(nodes::one))
         .route("/monitoring", show(monitoring::page))
@@ -61,7 +66,8 @@ pub(crate) fn actions() -> Vec<Action> {
     let work = [queues::ACTIONS, schedules::ACTIONS, triggers::ACTIONS, nodes::ACTIONS, sites::ACTIONS];
     let access =
         [audit::ACTIONS, node_logs::ACTIONS, settings::ACTIONS, keys::ACTIONS, secrets::ACTIONS, users::ACTIONS];
-    [work.concat(), access.concat(), backups::ACTIONS.to_vec(), configuration::ACTIONS.to_vec()].concat()
+    let operations = [alerts::ACTIONS, backups::ACTIONS, configuration::ACTIONS, incidents::ACTIONS];
+    [work.concat(), access.concat(), operations.concat()].concat()
 }
 
 /// A heading such as `2 queues, 1 paused`. `notable` has the numbers that are mentioned unless they are 0.

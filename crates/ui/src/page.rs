@@ -81,7 +81,7 @@ impl Page {
         if error.kind.is_retryable() { page.following(None, 3_000) } else { page }
     }
 
-    fn document(&self, visit: &Visit, navigation: Markup) -> Markup {
+    fn document(&self, visit: &Visit, navigation: Markup, banner: Markup) -> Markup {
         html! {
             (DOCTYPE)
             html lang="en" {
@@ -100,6 +100,7 @@ impl Page {
                     a.skip href="#content" { "Skip to the content" }
                     (navigation)
                     main #content tabindex="-1" data-stream=[&self.stream] data-refresh=[self.refresh_ms] {
+                        (banner)
                         (self.content)
                     }
                     p.notice.waiting #offline role="alert" hidden {}
@@ -133,6 +134,7 @@ pub(crate) async fn respond(visit: &Visit, page: Result<Page, Error>) -> Respons
         return (protection, kind, file.content.clone()).into_response();
     }
     let page = page.unwrap_or_else(|error| Page::of_error(visit, &error));
-    let document = page.document(visit, navigation::rail(visit).await).into_string();
+    let banner = Box::pin(crate::manage::alerts::banner(visit)).await;
+    let document = page.document(visit, navigation::rail(visit).await, banner).into_string();
     (page.status, protection, [(header::CONTENT_TYPE, "text/html; charset=utf-8")], document).into_response()
 }

@@ -1,5 +1,6 @@
 //! The configuration file. Every key is read by name, all mistakes are collected, and remaining keys are unknown.
 
+mod alerts;
 mod backup;
 pub(super) mod health;
 mod log;
@@ -55,6 +56,8 @@ pub struct FileConfig {
     pub provider: Option<ProviderSettings>,
     /// `health`
     pub health: health::HealthSettings,
+    /// `alerts`
+    pub alerts: fleet_alerts::settings::AlertSettings,
     /// `viewer`
     pub viewer: ViewerSettings,
     /// `robot.tags`
@@ -139,6 +142,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     node.finish();
     config.provider = oidc::read(top.section("oidc"));
     config.health = health::read(top.section("health"));
+    config.alerts = alerts::read(top.section("alerts"));
     config.viewer = read_viewer(top.section("viewer"));
     read_robot(top.section("robot"), &mut config);
     config.vault = vault::read(top.section("vault"));

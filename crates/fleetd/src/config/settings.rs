@@ -234,6 +234,8 @@ pub struct Settings {
     pub trusts_sites: bool,
     /// The OpenID provider.
     pub provider: Option<ProviderSettings>,
+    /// Alert rules and receivers.
+    pub alerts: fleet_alerts::settings::AlertSettings,
     /// The sources of the workflow viewer and the form renderer.
     pub viewer: ViewerSettings,
     /// The thresholds of `/health`, and its second port.
@@ -325,6 +327,7 @@ impl Settings {
             trusts_sites: file.trusts_sites.unwrap_or(true),
             provider: file.provider.clone(),
             health: HealthSettings { listen: flags.robot_http.or(file.health.listen), ..file.health },
+            alerts: file.alerts.clone(),
             viewer: file.viewer.clone(),
             tags,
             slots: slots.unwrap_or(host.cores.saturating_mul(2).min(limits::SLOTS_MAX)),

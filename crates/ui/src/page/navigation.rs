@@ -21,6 +21,8 @@ const MAIN: [Section; 4] = [
     ("/approvals", "Approvals", "approval list", "a"),
 ];
 const MORE: &[Section] = &[
+    ("/alerts", "Alerts", "alert list", "e"),
+    ("/incidents", "Incidents", "incident list", "c"),
     ("/designer", "Designer", "workflow get", "d"),
     ("/schedules", "Schedules", "schedule list", "s"),
     ("/triggers", "Triggers", "trigger list", "t"),

@@ -41,6 +41,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         )),
         Box::pin(visit.glance("schedule list", json!({}))),
     );
+    let alerts = Box::pin(crate::manage::alerts::firing(&visit)).await;
     let buttons = html! {
         (first_run::ADD_MACHINE.button(&visit, &[], crate::action::Look::Plain))
         @if visit.may("submit") { a.button.main href=(visit.to("/workflows")) { "Run a workflow" } }
@@ -48,6 +49,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&answer(&sites::all(&visit)), unfinished(&visit), buttons))
         (problems(&visit))
+        (alerts)
         section.sites aria-label="Sites" { (cards) }
         @if latest["jobs"] == json!([]) { (first_run::welcome(&visit)) }
         @else if visit.trouble().is_none() {
@@ -60,7 +62,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
             }
         }
     };
-    Ok(Page::new("Overview", content).live(&["job", "node", "approval"]))
+    Ok(Page::new("Overview", content).live(&["job", "node", "approval", "alert"]))
 }
 
 /// The state of all `sites` in one line.

@@ -5,12 +5,13 @@ use maud::{Markup, html};
 /// The class with the color and shape of a state of a job, task, approval, node, site, check or other object.
 pub(crate) fn tone(state: &str) -> &'static str {
     match state {
-        "running" | "assigned" | "stopping" | "transferring" => "running",
+        "running" | "assigned" | "stopping" | "transferring" | "acknowledged" | "mitigated" => "running",
         "waiting" | "awaiting_approval" | "suspended" | "paused" | "open" | "draining" | "suspect" | "silent"
         | "unheard" | "degraded" | "warn" | "held" | "skipped" | "missed" | "late" => "waiting",
-        "completed" | "granted" | "alive" | "healthy" | "ok" | "pass" | "active" | "started" | "valid" => "completed",
+        "completed" | "granted" | "alive" | "healthy" | "ok" | "pass" | "active" | "started" | "valid" | "resolved"
+        | "reviewed" => "completed",
         "failed" | "faulted" | "timed_out" | "dead_lettered" | "denied" | "expired" | "down" | "leaderless"
-        | "unhealthy" | "fail" => "faulted",
+        | "unhealthy" | "fail" | "firing" => "faulted",
         _ => "pending",
     }
 }

@@ -17,7 +17,7 @@ const STABLE_MS: u64 = 2_000;
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 /// The types of the site's own events begin with these.
-const RESERVED_TYPES: [&str; 2] = ["io.serverlessworkflow.", "io.fleet.approval."];
+const RESERVED_TYPES: [&str; 3] = ["io.serverlessworkflow.", "io.fleet.approval.", crate::feed::ALERT];
 
 fn refused(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidInput, message)
@@ -172,7 +172,7 @@ fn event_type(name: &str, given: Option<String>) -> Result<String, Error> {
         return Err(refused(message));
     }
     if let Some(reserved) = RESERVED_TYPES.iter().find(|reserved| event_type.starts_with(**reserved)) {
-        return Err(refused(format!("event types that begin with `{reserved}` belong to jobs and approvals")));
+        return Err(refused(format!("event types that begin with `{reserved}` belong to jobs, approvals and alerts")));
     }
     Ok(event_type)
 }

@@ -1,0 +1,87 @@
+//! Splits an expression into words and signs.
+
+use std::fmt;
+use std::time::Duration;
+
+use crate::limits::TOKENS_MAX;
+use crate::series::unquote;
+
+/// The signs, the longer ones first.
+const SIGNS: [&str; 21] =
+    ["==", "!=", "<=", ">=", "=~", "!~", "<", ">", "=", "+", "-", "*", "/", "%", "(", ")", "{", "}", "[", "]", ","];
+/// The units of durations, milliseconds.
+const UNITS: [(&str, u64); 6] =
+    [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000), ("w", 604_800_000)];
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Token {
+    /// A name, a number or a duration.
+    Word(String),
+    Text(String),
+    Sign(&'static str),
+    End,
+}
+
+impl fmt::Display for Token {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Word(word) => write!(f, "`{word}`"),
+            Self::Text(text) => write!(f, "{text:?}"),
+            Self::Sign(sign) => write!(f, "`{sign}`"),
+            Self::End => f.write_str("the end"),
+        }
+    }
+}
+
+pub(super) fn split(text: &str) -> Result<Vec<Token>, String> {
+    let (mut tokens, mut rest) = (Vec::new(), text.trim_start());
+    while let Some(first) = rest.chars().next() {
+        if first == '#' {
+            rest = rest.split_once('\n').map_or("", |(_, rest)| rest);
+        } else if matches!(first, '"' | '\'' | '`') {
+            let (value, after) = unquote(&rest[1..], first).ok_or("a text has no closing quote")?;
+            tokens.push(Token::Text(value));
+            rest = after;
+        } else if let Some(sign) = SIGNS.into_iter().find(|sign| rest.starts_with(sign)) {
+            tokens.push(Token::Sign(sign));
+            rest = &rest[sign.len()..];
+        } else {
+            let (word, after) = rest.split_at(word_length(rest));
+            if word.is_empty() {
+                return Err(format!("`{first}` is not supported"));
+            }
+            tokens.push(Token::Word(word.to_owned()));
+            rest = after;
+        }
+        if tokens.len() > TOKENS_MAX {
+            return Err(format!("the expression has more than {TOKENS_MAX} words and signs"));
+        }
+        rest = rest.trim_start();
+    }
+    Ok(tokens)
+}
+
+fn word_length(text: &str) -> usize {
+    let is_number = text.starts_with(|sign: char| sign.is_ascii_digit());
+    let is_part = |(at, sign): &(usize, char)| {
+        let is_in_exponent = is_number && matches!(sign, '+' | '-') && text[..*at].ends_with(['e', 'E']);
+        sign.is_ascii_alphanumeric() || matches!(sign, '_' | ':' | '.') || is_in_exponent
+    };
+    text.char_indices().take_while(is_part).count()
+}
+
+/// Reads a duration such as `5m` or `1h30m`.
+pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
+    let read = || {
+        let (mut rest, mut total) = (text.trim(), 0_u64);
+        while !matches!(rest, "" | "0") {
+            let (digits, after) = rest.split_at(rest.find(|sign: char| !sign.is_ascii_digit())?);
+            let (after, length) =
+                UNITS.into_iter().find_map(|(unit, length)| Some((after.strip_prefix(unit)?, length)))?;
+            total = total.checked_add(digits.parse::<u64>().ok()?.checked_mul(length)?)?;
+            rest = after.trim_start();
+        }
+        Some(Duration::from_millis(total))
+    };
+    read().ok_or_else(|| format!("`{text}` is not a duration such as 30s, 5m or 1h30m"))
+}
