@@ -191,6 +191,27 @@ async fn people_announce_and_handle_incidents() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reload_applies_changed_rules_and_receivers() {
+    let (mut cluster, receivers) = (Cluster::new("alerts-reload", 1), Receivers::start().await);
+    cluster.add_node(&["--config", &configure(&cluster, &json!([]), &json!([]))]).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    configure(&cluster, &json!([{ "alert": "New", "expr": "up == 1" }]), &json!([]));
+    operator.must(&["config", "reload"]).await;
+    until_alert(&operator, "New", "firing").await;
+
+    let wrong = json!([{ "type": "slack", "url": format!("hooks.example/{SECRET}") }]);
+    configure(&cluster, &json!([{ "alert": "New", "expr": "up offset 1m" }]), &wrong);
+    let refused = format!("{:?}", operator.run(&["config", "reload"]).await);
+    let parts = ["(New): expr: `offset` is not supported", "alerts.receivers[0].url: expected an address"];
+    assert!(parts.iter().all(|part| refused.contains(part)) && !refused.contains(SECRET), "{refused}");
+
+    configure(&cluster, &json!([]), &json!([webhook(&receivers)]));
+    let shown = operator.must(&["config", "reload"]).await + &operator.must(&["config", "show"]).await;
+    assert!(!shown.contains(SECRET), "{shown}");
+    receivers.until("webhook", &["New", "resolved"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn jobs_continue_with_a_warning_when_the_clock_jumps() {
     let (mut cluster, recorder) = (Cluster::new_secured("alerts-clock", 2), Recorder::start().await);
     let (library, jump) = (cluster.root().join("clock.so"), cluster.root().join("jump"));

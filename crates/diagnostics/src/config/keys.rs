@@ -2,6 +2,7 @@
 
 /// The keys that a reload applies. The part that uses such a key must read it from the current settings of the process.
 pub const RELOADABLE: &[&str] = &[
+    "alerts",
     "backup",
     "log.backups",
     "log.console",

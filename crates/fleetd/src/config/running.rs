@@ -91,11 +91,17 @@ impl Configuration {
         let mut running = self.running();
         let old = settings.borrow().clone();
         let (files, effective) = self.read_again(&running)?;
-        let changes = self.effective(&running, &old).changes_to(&effective);
+        let mut changes = self.effective(&running, &old).changes_to(&effective);
         let reloaded = running.reloaded(&files);
+        let new = self.loader.resolve(&reloaded)?;
+        // The files of rules can change without their names.
+        if new.alerts.rules != old.alerts.rules && changes.iter().all(|change| !change.key.starts_with("alerts.")) {
+            let (from, to) = (format!("{} rules", old.alerts.rules.len()), format!("{} rules", new.alerts.rules.len()));
+            changes.push(v1::ConfigChange { key: "alerts.rules".to_owned(), from, to, reloadable: true });
+        }
         if changes.iter().any(|change| change.reloadable) {
             // These two include the tool servers that the start has found.
-            settings.send_replace(Settings { tags: old.tags, allow: old.allow, ..self.loader.resolve(&reloaded)? });
+            settings.send_replace(Settings { tags: old.tags, allow: old.allow, ..new });
         }
         *running = reloaded;
         Ok(changes)

@@ -22,7 +22,7 @@ const MAIN: [Section; 4] = [
 ];
 const MORE: &[Section] = &[
     ("/alerts", "Alerts", "alert list", "e"),
-    ("/incidents", "Incidents", "incident list", "c"),
+    ("/incidents", "Incidents", "incident list", "r"),
     ("/designer", "Designer", "workflow get", "d"),
     ("/schedules", "Schedules", "schedule list", "s"),
     ("/triggers", "Triggers", "trigger list", "t"),
