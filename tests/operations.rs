@@ -4,5 +4,6 @@ mod alerts;
 mod backup;
 mod diagnostics;
 mod logs;
+mod maintenance;
 mod monitor;
 mod packages;

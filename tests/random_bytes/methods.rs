@@ -190,6 +190,14 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         }
         Method::SecretsListSecrets => Vec::new(),
         Method::SecretValuesOpenSecret => peer::OpenSecretRequest { name: text("noise"), job: id() }.encode_to_vec(),
+        Method::MaintenanceGetPause | Method::MaintenanceEndPause | Method::MaintenanceGetCommandVersions => Vec::new(),
+        // Without an end, so that no damaged request pauses the site for long.
+        Method::MaintenanceStartPause => v1::StartPauseRequest { reason: job, ..Default::default() }.encode_to_vec(),
+        Method::MaintenanceGetNodeProcess
+        | Method::MaintenanceGetNodeLoad
+        | Method::MaintenanceGetNodeChecks
+        | Method::MaintenanceRestartNode
+        | Method::MaintenanceIsolateNode => v1::NamedNode { node }.encode_to_vec(),
         Method::AdmissionJoin => join().encode_to_vec(),
         Method::OutboxList => v1::ListOutboxRequest { site, limit: 7, after: id() }.encode_to_vec(),
         Method::OutboxAbandon => v1::AbandonRequest { job }.encode_to_vec(),

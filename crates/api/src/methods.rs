@@ -195,6 +195,15 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::LogsArchiveLogs, change("log.archive").by_nodes().remote().mutating()),
 
     // Maintenance
+    (Method::MaintenanceGetPause, read("maintenance.status").remote().shared()),
+    (Method::MaintenanceStartPause, change("maintenance.enable").by_nodes().remote().mutating()),
+    (Method::MaintenanceEndPause, change("maintenance.disable").by_nodes().remote().mutating()),
+    (Method::MaintenanceGetNodeProcess, read("node.status").by_nodes().remote().shared()),
+    (Method::MaintenanceGetNodeLoad, read("node.status").by_nodes().remote().shared()),
+    (Method::MaintenanceGetNodeChecks, read("node.status").by_nodes().remote().shared()),
+    (Method::MaintenanceRestartNode, change("node.restart").by_nodes().remote().mutating()),
+    (Method::MaintenanceIsolateNode, change("node.isolate").by_nodes().remote().mutating()),
+    (Method::MaintenanceGetCommandVersions, read("node.list").remote().shared()),
 
     // Monitor
     (Method::MonitorGetHealth, read("fleet.health").by_nodes().remote().shared()),

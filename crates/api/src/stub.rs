@@ -35,5 +35,6 @@ stub!(diagnostics_client::DiagnosticsClient);
 stub!(fleet_client::FleetClient);
 stub!(logs_client::LogsClient);
 stub!(monitor_client::MonitorClient);
+stub!(maintenance_client::MaintenanceClient);
 stub!(outbox_client::OutboxClient);
 stub!(secrets_client::SecretsClient);

@@ -20,6 +20,7 @@ pub const SECTIONS: &[&str] = &[
     "keys",
     "logs",
     "monitoring",
+    "maintenance",
     "nodes",
     "queues",
     "schedules",

@@ -17,6 +17,7 @@ mod incident;
 mod job;
 mod key;
 mod lease;
+pub mod maintenance;
 mod monitor;
 mod node;
 mod node_log;

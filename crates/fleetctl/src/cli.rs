@@ -11,6 +11,7 @@ use crate::commands::{
     approval, audit, backup, deadletter, event, job, key, node, open, outbox, policy, queue, role, schedule, site,
     token, trigger, user, workflow,
 };
+use crate::commands::{maintenance, store};
 use crate::input::{parse_duration, parse_moment, parse_priority};
 use crate::render::Format;
 
@@ -125,11 +126,17 @@ pub(crate) enum Command {
     /// List and abandon jobs that were sent to other sites
     #[command(subcommand)]
     Outbox(outbox::Command),
-    /// List, drain and remove nodes
+    /// List, drain, restart, isolate and remove nodes
     #[command(subcommand)]
     Node(node::Command),
     /// Search and follow the logs of all nodes, and archive old files
     Logs(crate::commands::node_logs::Flags),
+    /// Pause the fleet, or take a node through its maintenance
+    #[command(subcommand)]
+    Maintenance(maintenance::Command),
+    /// Show and shrink the database files of nodes
+    #[command(subcommand)]
+    Store(store::Command),
     /// List, remove and recover sites
     #[command(subcommand)]
     Site(site::Command),
@@ -188,8 +195,12 @@ pub(crate) enum Command {
     Bootstrap(crate::commands::bootstrap::Flags),
     /// Let an assistant use the fleet: serves the Model Context Protocol on standard input and output
     Mcp(McpFlags),
-    /// Print the version of this program
-    Version,
+    /// Print the version of this program, or of all nodes
+    Version {
+        /// List the versions of the nodes of all sites
+        #[arg(long)]
+        all: bool,
+    },
     /// Print a completion script for a shell
     Completion {
         /// Name of the shell

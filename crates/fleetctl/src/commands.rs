@@ -19,6 +19,7 @@ pub(crate) mod incident;
 pub(crate) mod job;
 pub(crate) mod key;
 mod logs;
+pub(crate) mod maintenance;
 mod mcp;
 pub(crate) mod node;
 pub(crate) mod node_logs;
@@ -36,6 +37,7 @@ pub(crate) mod secret;
 mod selection;
 pub(crate) mod site;
 mod status;
+pub(crate) mod store;
 pub(crate) mod streams;
 mod submit;
 pub(crate) mod support_bundle;
@@ -66,7 +68,7 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Explain(flags) => explain::run(&flags, format),
         Command::Workflow(workflow::Command::Convert(flags)) => workflow::converting::run(&flags, format),
         Command::Config(config::Command::Lint { file }) => config::lint(file.as_deref(), format),
-        Command::Version => version::run(format),
+        Command::Version { all: false } => version::run(format),
         Command::Completion { shell } => completion::run(shell),
         online => {
             let session = Session::new(&cli.global)?;
@@ -86,6 +88,9 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
                 Command::Outbox(command) => outbox::run(&session, command).await,
                 Command::Node(command) => node::run(&session, command).await,
                 Command::Logs(flags) => Box::pin(node_logs::run(&session, flags)).await,
+                Command::Maintenance(command) => maintenance::run(&session, command).await,
+                Command::Store(command) => store::run(&session, command).await,
+                Command::Version { .. } => version::of_all_nodes(&session).await,
                 Command::Site(command) => site::run(&session, command).await,
                 Command::Workflow(command) => workflow::run(&session, command).await,
                 Command::Backup(command) => Box::pin(backup::run(&session, command)).await,

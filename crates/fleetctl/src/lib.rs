@@ -10,6 +10,7 @@ mod commands;
 mod error;
 mod history;
 mod input;
+mod operation;
 mod progress;
 mod render;
 mod runner;

@@ -107,6 +107,8 @@ fn help_lists_every_command() {
         "approval",
         "node",
         "logs",
+        "maintenance",
+        "store",
         "site",
         "token",
         "status",

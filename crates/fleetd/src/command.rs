@@ -9,7 +9,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_trust::identity;
 use tokio::runtime::{Builder, Runtime};
 
-use crate::cli::{Cli, Command, ConfigCommand, Secret};
+use crate::cli::{Cli, Command, ConfigCommand, JoinFlags, Secret, StartFlags};
 use crate::config::{Configuration, NodeFlags, Settings, lint};
 use crate::daemon::{Beginning, Token};
 use crate::demo::{run_demo, run_dev};
@@ -33,6 +33,9 @@ pub fn run() -> ExitCode {
 
 fn execute(command: Command) -> Result<ExitCode, Error> {
     match command {
+        Command::Start(StartFlags { node, .. }) | Command::Join(JoinFlags { node, .. }) if node.check => {
+            daemon::check_files(&resolve(&node)?).map(|()| ExitCode::SUCCESS)
+        }
         Command::Start(flags) => {
             let (configuration, settings) = Configuration::load(&flags.node)?;
             let seeds = if flags.seeds.is_empty() { seeds_for_join(&settings) } else { flags.seeds };
@@ -87,13 +90,17 @@ fn run_node((configuration, settings): (Configuration, Settings), join: JoinWord
         }
         let process = daemon::Process::new(daemon::with_tools(settings).await, configuration, metrics, log.outputs());
         daemon::watch_reloads(reloads, process.clone());
-        let node = Box::pin(daemon::keep(process.clone(), beginning, peers.handle().clone(), stop));
-        log.accompany(&process, node).await
+        let node = Box::pin(daemon::keep(process.clone(), beginning, peers.handle().clone(), stop.clone()));
+        log.accompany(&process, node).await?;
+        // A signal to stop overrides a restart.
+        Ok::<_, Error>((process.program.is_restarting() && !*stop.borrow()).then_some(process.program))
     });
     // Dropping a runtime would wait for unfinished name lookups.
     peers.shutdown_background();
     clients.shutdown_background();
-    ended.map(|()| ExitCode::SUCCESS)
+    // Writes the last lines.
+    drop(log);
+    ended?.map_or(Ok(ExitCode::SUCCESS), |program| Err(program.execute()))
 }
 
 /// Flags and variables for joining: seeds, token, token file.

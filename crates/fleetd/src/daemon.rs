@@ -48,6 +48,7 @@ mod welcome;
 
 pub use enroll::{Beginning, Token};
 pub use keep::keep;
+pub(crate) use parts::check_files;
 pub use process::Process;
 pub use restoring::restore;
 pub use signals::{watch_reloads, watch_signals, watch_stdin};
@@ -107,7 +108,11 @@ async fn run(
     let ended = Box::pin(run_on(&around, &beginning, stop)).await;
     around.standing.down("the node stopped");
     store.close();
-    ended
+    match ended {
+        // The caller executes the program file again.
+        Ok(End::Restart) if around.process.program.is_restarting() => Ok(End::Stopped),
+        ended => ended,
+    }
 }
 
 /// Inputs of one run of the node.

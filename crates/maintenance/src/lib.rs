@@ -1,1 +1,17 @@
-//! Maintenance: pauses, and the restart and isolation of nodes.
+//! Maintenance of a site: its pause, and the restart, isolation and verification of its nodes.
+//!
+//! The state machine enforces a pause, and the group takes leadership and vote from an isolated node. This crate checks the
+//! requests and stores their intent.
+
+mod checks;
+mod nodes;
+mod pause;
+mod platform;
+mod program;
+mod restart;
+mod service;
+
+pub use pause::watch_pause;
+pub use program::Program;
+pub use restart::restart_on_request;
+pub use service::MaintenanceService;

@@ -27,6 +27,13 @@ pub const INTERPRETER_CAPABILITY: &str = "interpreter:";
 /// Prefix of a capability that names a host: `http:api.example` for a job, `http:*.example` for a robot.
 pub const HOST_CAPABILITY: &str = "http:";
 
+/// The sorted `tags` of the robot of the node `name`, with the tag `node:NAME` that selects only this node.
+pub fn tags_of_node(name: &str, tags: &[String]) -> Arc<[String]> {
+    let mut tags = [tags, &[format!("node:{name}")]].concat();
+    tags.sort_unstable();
+    tags.into()
+}
+
 /// Requirements of a job. Both lists are sorted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct Needs {

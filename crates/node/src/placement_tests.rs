@@ -32,7 +32,7 @@ fn job(number: u64) -> JobId {
 fn class(priority: u8, workflow: &str, tags: &[&str]) -> ClassKey {
     let needs = Needs { tags: words(tags), capabilities: words(&["http"]) };
     let (queue, workflow) = (Arc::from(DEFAULT_QUEUE), Arc::from(workflow));
-    ClassKey { priority, queue, workflow, needs: Arc::new(needs), is_start: true, is_first: true }
+    ClassKey { priority, queue, workflow, needs: Arc::new(needs), is_start: true, is_first: true, is_exempt: false }
 }
 
 fn queued(number: u64) -> QueuedJob {

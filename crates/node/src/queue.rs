@@ -26,6 +26,8 @@ pub struct ClassKey {
     pub is_start: bool,
     /// Whether they start for the first time. Policies apply only then.
     pub is_first: bool,
+    /// Whether they start during a pause of the site.
+    pub is_exempt: bool,
 }
 
 impl Ord for ClassKey {
@@ -36,6 +38,7 @@ impl Ord for ClassKey {
             .then_with(|| names.cmp(&(&other.queue, &other.workflow)))
             .then_with(|| self.needs.cmp(&other.needs))
             .then_with(|| (self.is_start, self.is_first).cmp(&(other.is_start, other.is_first)))
+            .then_with(|| self.is_exempt.cmp(&other.is_exempt))
     }
 }
 

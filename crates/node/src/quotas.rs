@@ -15,7 +15,7 @@ use serde::Serialize;
 
 use fleet_core::limits::PRIORITY_MAX;
 use fleet_core::{JobId, Timestamp};
-use fleet_store::record::{Queue, Rate};
+use fleet_store::record::{Pause, Queue, Rate};
 
 use crate::policies::{Delay, Policies};
 use crate::queue::{ClassKey, QueuedJob};
@@ -38,6 +38,8 @@ pub enum StartRule {
     PerKey(u32),
     /// A policy of the site.
     Policy(Delay),
+    /// The site is paused until this time.
+    Maintenance(Timestamp),
 }
 
 impl StartRule {
@@ -48,6 +50,12 @@ impl StartRule {
                 return write!(f, "queue {queue} is paused; resume it with `fleetctl queue resume {queue}`");
             }
             Self::Policy(delay) => return write!(f, "{delay}"),
+            Self::Maintenance(until) => {
+                return write!(
+                    f,
+                    "the site is paused for maintenance until {until}; see `fleetctl maintenance status`"
+                );
+            }
             Self::Running(max) => (max, "at the same time".to_owned(), "--concurrency N"),
             Self::PerWorkflow(max) => (max, "of a workflow at the same time".to_owned(), "--per-workflow N"),
             Self::PerKey(max) => (max, "with the same key at the same time".to_owned(), "--per-key N"),
@@ -72,6 +80,8 @@ pub struct Quotas {
     jobs: HashMap<JobId, CountedJob>,
     /// The rules of the site for namespaces.
     pub policies: Policies,
+    /// The pause of the site, which may have ended.
+    pub pause: Option<Pause>,
 }
 
 /// A queue's rules and numbers.
@@ -123,8 +133,16 @@ impl Quotas {
         self.jobs.contains_key(&job)
     }
 
+    /// The end of the pause that lasts at `now`.
+    pub fn paused_until(&self, now: Timestamp) -> Option<Timestamp> {
+        self.pause.as_ref().filter(|pause| pause.lasts_at(now)).map(|pause| pause.until)
+    }
+
     /// The rule that keeps `job` from starting at `now`; `None` if it may start.
     pub fn rule_against(&self, class: &ClassKey, job: &QueuedJob, now: Timestamp) -> Option<StartRule> {
+        if let Some(until) = self.paused_until(now).filter(|_| class.is_start && !class.is_exempt) {
+            return Some(StartRule::Maintenance(until));
+        }
         if class.is_first && !self.policies.is_empty() {
             let namespace = class.workflow.split('/').next().unwrap_or_default();
             if let Some(delay) = self.policies.delay(namespace, &class.needs.capabilities, now) {

@@ -24,6 +24,7 @@ fn class(workflow: u8) -> ClassKey {
         needs: Arc::new(Needs::default()),
         is_start: true,
         is_first: true,
+        is_exempt: false,
     }
 }
 

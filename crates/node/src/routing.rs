@@ -12,7 +12,7 @@ use fleet_store::record::{JobSpec, NodeStanding, PeerSite};
 use fleet_store::state::members;
 use fleet_workflow::machine::INTERPRETER_VERSION;
 
-use crate::placement::{Needs, RobotView, unplaced};
+use crate::placement::{Needs, RobotView, tags_of_node, unplaced};
 use crate::ports::{KnownSites, RobotOffer};
 
 /// The target site of a job, and the reason.
@@ -58,7 +58,7 @@ pub fn own_robots(state: &StateReader) -> Result<Vec<RobotView>, fleet_store::Er
     let nodes = members::nodes(state)?;
     let views = nodes.into_iter().filter(|node| node.standing != NodeStanding::Removed).map(|node| RobotView {
         session: SessionId { node: node.id, boot: 0, number: 0 },
-        tags: Arc::from(node.profile.tags),
+        tags: tags_of_node(&node.profile.name, &node.profile.tags),
         capabilities: Arc::from(node.profile.capabilities),
         slots_free: node.profile.slots,
         is_draining: false,

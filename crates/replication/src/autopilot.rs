@@ -3,10 +3,10 @@
 //!
 //! Rules: a joint configuration is completed first. A site grows from one voter to three, and from three to five, by
 //! two live learners that have caught up. A voter that was down for long is replaced by one learner; without a
-//! replacement it keeps its seat. The number of voters is always odd.
+//! replacement it keeps its seat. The same holds for an isolated voter. The number of voters is always odd.
 //!
-//! Invariant: a live voter loses its vote only if it was removed, or if the number would be even otherwise and no other
-//! node can take the seat.
+//! Invariant: a live voter loses its vote only if it was removed or isolated, or if the number would be even otherwise and
+//! no other node can take the seat.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -34,6 +34,8 @@ pub struct Candidate {
     pub is_caught_up: bool,
     /// Whether an operator removed it from the fleet.
     pub is_removed: bool,
+    /// Whether an operator isolated it.
+    pub is_isolated: bool,
 }
 
 /// The committed membership of the group, and the nodes of the site.
@@ -83,6 +85,21 @@ pub fn has_quorum_without(voters: &[BTreeSet<NodeId>], live: &BTreeSet<NodeId>, 
     })
 }
 
+/// Whether the leader is isolated, and the other voters can elect one that is not.
+pub fn should_step_down(picture: &Picture) -> bool {
+    let ready = || picture.candidates.iter().filter(|candidate| candidate.is_alive && candidate.is_caught_up);
+    let is_voter = |node: &NodeId| picture.voters.iter().all(|set| set.contains(node));
+    picture.candidate(&picture.leader).is_some_and(|leader| leader.is_isolated)
+        && ready().any(|candidate| candidate.may_vote() && is_voter(&candidate.node))
+        && has_quorum_without(&picture.voters, &ready().map(|candidate| candidate.node).collect(), picture.leader)
+}
+
+impl Candidate {
+    fn may_vote(&self) -> bool {
+        !self.is_removed && !self.is_isolated
+    }
+}
+
 impl Picture {
     fn candidate(&self, node: &NodeId) -> Option<&Candidate> {
         self.candidates.iter().find(|candidate| candidate.node == *node)
@@ -91,7 +108,7 @@ impl Picture {
     /// Whether a node without a vote is alive, or may be starting, so that it can take a seat after it has caught up.
     fn has_prospect(&self, current: &BTreeSet<NodeId>) -> bool {
         let is_prospect = |candidate: &Candidate| {
-            !candidate.is_removed && (candidate.is_alive || candidate.down_for < PROSPECT_SILENT_MAX)
+            candidate.may_vote() && (candidate.is_alive || candidate.down_for < PROSPECT_SILENT_MAX)
         };
         self.candidates.iter().any(|candidate| is_prospect(candidate) && !current.contains(&candidate.node))
     }
@@ -100,7 +117,7 @@ impl Picture {
     fn ready_learners(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.candidates
             .iter()
-            .filter(|candidate| candidate.is_alive && candidate.is_caught_up && !candidate.is_removed)
+            .filter(|candidate| candidate.is_alive && candidate.is_caught_up && candidate.may_vote())
             .map(|candidate| candidate.node)
             .filter(|node| self.learners.contains(node))
     }
@@ -131,14 +148,14 @@ fn retire(picture: &Picture, current: &BTreeSet<NodeId>) -> Option<Change> {
     Some(Change::SetVoters(voters))
 }
 
-/// Gives the seat of a voter that was down for long to a ready learner.
+/// Gives the seat of a voter that was down for long, or else of an isolated one, to a ready learner.
 fn replace(picture: &Picture, current: &BTreeSet<NodeId>) -> Option<Change> {
-    let dead = current.iter().find(|node| {
-        picture.candidate(node).is_some_and(|candidate| !candidate.is_alive && candidate.down_for >= DEAD_VOTER_AFTER)
-    })?;
+    let seated = || current.iter().filter_map(|node| picture.candidate(node));
+    let dead = seated().find(|voter| !voter.is_alive && voter.down_for >= DEAD_VOTER_AFTER);
+    let leaving = dead.or_else(|| seated().find(|voter| voter.is_isolated && voter.node != picture.leader))?;
     let successor = picture.ready_learners().next()?;
     let mut voters = current.clone();
-    voters.remove(dead);
+    voters.remove(&leaving.node);
     voters.insert(successor);
     Some(Change::SetVoters(voters))
 }
@@ -196,6 +213,7 @@ mod tests {
             down_for: Duration::ZERO,
             is_caught_up: true,
             is_removed: false,
+            is_isolated: false,
         }
     }
 
@@ -283,6 +301,19 @@ mod tests {
         assert_eq!(decide(&after), Some(Change::RemoveLearner(node(3))));
     }
 
+    #[test]
+    fn isolated_node_gives_up_what_the_site_can_spare() {
+        let isolated = |number| Candidate { is_isolated: true, ..alive(number) };
+        let four = || vec![alive(1), alive(2), isolated(3), alive(4)];
+        assert_eq!(decide(&picture(&[1, 2, 3], &[4], four())), Some(Change::SetVoters(set(&[1, 2, 4]))));
+        assert_eq!(decide(&picture(&[1, 2, 3], &[], four()[..3].to_vec())), None, "no node can take the seat");
+        let steps_down = |nodes: [Candidate; 3]| should_step_down(&picture(&[1, 2, 3], &[], nodes.to_vec()));
+        assert!(steps_down([isolated(1), alive(2), isolated(3)]));
+        assert!(!steps_down([alive(1), alive(2), isolated(3)]));
+        assert!(!steps_down([isolated(1), isolated(2), isolated(3)]), "every successor would step down too");
+        assert!(!steps_down([isolated(1), alive(2), Candidate { is_alive: false, ..alive(3) }]));
+    }
+
     fn candidates() -> impl Strategy<Value = Vec<Candidate>> {
         let flags = (any::<bool>(), any::<bool>(), any::<bool>(), 0_u64..1_200);
         prop::collection::vec(flags, 1..8).prop_map(|rows| {
@@ -294,6 +325,7 @@ mod tests {
                     down_for: if is_alive || number == 0 { Duration::ZERO } else { Duration::from_secs(down_s) },
                     is_caught_up: is_caught_up || number == 0,
                     is_removed: is_removed && number != 0,
+                    is_isolated: down_s % 4 == 0,
                 })
                 .collect()
         })

@@ -60,6 +60,7 @@ impl Elections {
         let now = self.member.clock.boot_now();
         terms.see(status.term, now);
         let alive = self.site.borrow().as_ref().map(SiteView::alive);
+        let isolated = self.site.borrow().as_ref().map(SiteView::isolated).unwrap_or_default();
         let contact = self.member.contact();
         Outlook {
             group: self.member.group,
@@ -68,6 +69,7 @@ impl Elections {
             leads: status.role == Role::Leader,
             voters: status.voter_sets,
             alive,
+            isolated,
             heard: contact.last_heard(),
             started_at: contact.started_at(),
             tried_at,

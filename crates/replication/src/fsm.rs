@@ -30,6 +30,7 @@ mod lifecycle;
 mod mirrors;
 mod moves;
 mod node;
+mod pause;
 mod policies;
 mod queues;
 mod registry;

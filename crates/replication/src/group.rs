@@ -17,7 +17,7 @@ use tokio::task::JoinHandle;
 use crate::autopilot::{self, Change};
 use crate::blob_keeper::BlobKeeper;
 use crate::blobs;
-use crate::command::{BASELINE_VERSION, Command, Outcome};
+use crate::command::{BASELINE_VERSION, COMMAND_VERSION, Command, Outcome};
 use crate::consensus::{CodecError, Raft, VoterId, applied_index};
 use crate::election::Elections;
 use crate::error::Error;
@@ -286,6 +286,19 @@ impl Group {
     pub async fn survey(&self) -> Survey {
         let status = self.inner.status.borrow().clone();
         survey::ask(&self.inner.member, &status).await
+    }
+
+    /// Lets the other voters elect a successor, if this node leads. Returns whether it started to; the status shows the result.
+    pub fn step_down(&self) -> bool {
+        self.serving_term().is_some_and(|term| self.inner.member.step_down(term))
+    }
+
+    /// The newest version of commands that `node` reports by gossip; `None` if it is down.
+    pub fn command_version_of(&self, node: NodeId) -> Option<u32> {
+        if node == self.node() {
+            return Some(COMMAND_VERSION);
+        }
+        self.inner.site.borrow().as_ref()?.nodes.iter().find(|known| known.node == node)?.commands
     }
 
     /// Changes the membership through the log. Normally the autopilot does it.

@@ -131,7 +131,8 @@ fn describe(member: &Member, metrics: &Metrics, led_term: Option<u64>, now: Boot
     let superseded_by = member.superseded_by();
     let pledged_away = member.contact().forbids(Reign { term, node: member.node, run: member.run }).is_some();
     let is_followed = followed_at.is_some_and(|at| now.saturating_since(at) <= member.timing.group_lease);
-    let serves = leads && is_followed && led_term == Some(term) && superseded_by.is_none() && !pledged_away;
+    let is_leaving = superseded_by.is_some() || pledged_away || member.is_stepping_down(term);
+    let serves = leads && is_followed && led_term == Some(term) && !is_leaving;
     Status {
         role: match metrics.state {
             ServerState::Learner => Role::Learner,

@@ -14,6 +14,7 @@ mod error;
 pub mod fsm;
 mod gate;
 mod group;
+mod handover;
 mod leadership;
 mod log_storage;
 mod member;

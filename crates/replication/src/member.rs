@@ -11,6 +11,7 @@ use tokio::sync::watch;
 
 use crate::blobs::Ledger;
 use crate::contact::{Acknowledgements, Contact, Reign};
+use crate::handover::Handover;
 use crate::network::GroupNetwork;
 use crate::status::Status;
 
@@ -27,6 +28,7 @@ pub(crate) struct Member {
     contact: Mutex<Contact>,
     acknowledgements: Mutex<Acknowledgements>,
     blobs: Mutex<Ledger>,
+    handover: Mutex<Handover>,
     transfers: AtomicU64,
     highest_epoch: AtomicU64,
 }
@@ -59,6 +61,7 @@ impl Member {
             contact,
             acknowledgements: Mutex::new(Acknowledgements::default()),
             blobs: Mutex::new(Ledger::default()),
+            handover: Mutex::default(),
             transfers: AtomicU64::new(0),
             highest_epoch: AtomicU64::new(epoch),
         }
@@ -74,6 +77,20 @@ impl Member {
 
     pub(crate) fn blobs(&self) -> MutexGuard<'_, Ledger> {
         self.blobs.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Lets the other voters elect a successor of this leader of `term`. Returns false if it has tried that recently.
+    pub(crate) fn step_down(&self, term: u64) -> bool {
+        let begins = self.handover.lock().unwrap_or_else(PoisonError::into_inner).begin(term, self.clock.boot_now());
+        if begins {
+            tracing::info!(term, "handing over the leadership");
+        }
+        begins
+    }
+
+    /// Whether this leader of `term` waits for the election of a successor.
+    pub(crate) fn is_stepping_down(&self, term: u64) -> bool {
+        self.handover.lock().unwrap_or_else(PoisonError::into_inner).is_silent(term, self.clock.boot_now())
     }
 
     /// Records that `voter` acknowledged a message that this node sent at `sent_at` as the leader of `term`.

@@ -136,6 +136,9 @@ impl RaftNetwork<TypeConfig> for Client {
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<VoterId>, RPCError<VoterId, EmptyNode, RaftError<VoterId>>> {
         let (sent_at, term) = (self.member.clock.boot_now(), rpc.vote.leader_id.term);
+        if self.member.is_stepping_down(term) {
+            return Err(rpc_error(&CallError::Unreachable("this leader steps down".to_owned()).into()));
+        }
         let response = exchange(&self.member, self.target, Request::Append(rpc), option.hard_ttl()).await;
         match response.map_err(|error| rpc_error(&error))? {
             Response::Append(answer) => {

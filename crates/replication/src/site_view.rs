@@ -15,6 +15,8 @@ pub struct SiteNode {
     pub down_since: Option<BootInstant>,
     /// Whether an operator removed it from the fleet.
     pub is_removed: bool,
+    /// Whether an operator isolated it.
+    pub is_isolated: bool,
     /// The newest version of commands that it reports to know; `None` if unknown.
     pub commands: Option<u32>,
 }
@@ -30,6 +32,11 @@ impl SiteView {
     /// The nodes that gossip lists as alive.
     pub fn alive(&self) -> BTreeSet<NodeId> {
         self.nodes.iter().filter(|node| node.down_since.is_none()).map(|node| node.node).collect()
+    }
+
+    /// The isolated nodes.
+    pub fn isolated(&self) -> BTreeSet<NodeId> {
+        self.nodes.iter().filter(|node| node.is_isolated).map(|node| node.node).collect()
     }
 }
 

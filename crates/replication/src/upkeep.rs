@@ -97,7 +97,12 @@ impl Upkeep {
 
     /// The tasks of a leader.
     async fn lead(&self, promotion: &mut Option<Promotion>, stated: &mut Remembered<Stated>) {
-        if let Some(change) = self.next_change(promotion).await {
+        let picture = self.picture();
+        let term = self.status.borrow().term;
+        if picture.as_ref().is_some_and(autopilot::should_step_down) && self.member.step_down(term) {
+            return;
+        }
+        if let Some(change) = self.next_change(picture, promotion).await {
             tracing::info!(?change, "the autopilot changes the membership");
             if let Err(error) = change_membership(&self.raft, change).await {
                 tracing::warn!(%error, "the autopilot's change failed");
@@ -122,8 +127,7 @@ impl Upkeep {
     }
 
     /// The next change of the membership. A node gets a vote only after it has all blobs that a command may reference.
-    async fn next_change(&self, promotion: &mut Option<Promotion>) -> Option<Change> {
-        let picture = self.picture();
+    async fn next_change(&self, picture: Option<Picture>, promotion: &mut Option<Promotion>) -> Option<Change> {
         let change = picture.as_ref().and_then(autopilot::decide);
         let voters: BTreeSet<NodeId> = self.status.borrow().voters();
         let Some(mut picture) = picture.filter(|_| promoted(change.as_ref(), &voters).is_some()) else {
@@ -245,6 +249,7 @@ impl Upkeep {
                 is_caught_up: node.node == self.member.node
                     || matched.is_some_and(|index| index + CAUGHT_UP_ENTRIES_MAX >= last_log),
                 is_removed: node.is_removed,
+                is_isolated: node.is_isolated,
             }
         });
         Some(Picture {

@@ -56,6 +56,8 @@ pub struct Outlook {
     pub voters: Vec<BTreeSet<NodeId>>,
     /// The nodes that gossip lists as alive; `None` without data from gossip.
     pub alive: Option<BTreeSet<NodeId>>,
+    /// The isolated nodes. They try last.
+    pub isolated: BTreeSet<NodeId>,
     /// The last leader, and the time of the last contact.
     pub heard: Option<(NodeId, BootInstant)>,
     /// Start of this process.
@@ -122,7 +124,7 @@ fn rank(outlook: &Outlook, all: &BTreeSet<NodeId>) -> u32 {
         return place(candidates.into_iter().collect());
     }
     let mut order: Vec<NodeId> = alive.into_iter().collect();
-    order.sort_by_key(|voter| weight(outlook.group, outlook.term, *voter));
+    order.sort_by_key(|voter| (outlook.isolated.contains(voter), weight(outlook.group, outlook.term, *voter)));
     place(order)
 }
 

@@ -26,6 +26,7 @@ fn outlook(now_ms: u64) -> Outlook {
         group: GroupId::from_bytes([9; 16]),
         node: node(2),
         term: 1,
+        isolated: BTreeSet::new(),
         leads: false,
         voters: vec![set(&[1, 2, 3])],
         alive: None,

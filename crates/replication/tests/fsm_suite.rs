@@ -28,6 +28,7 @@ mod model;
 mod moves;
 mod moves_random;
 mod moves_world;
+mod pause;
 mod properties;
 mod queue_retries;
 mod queues;

@@ -6,6 +6,7 @@
 mod casare;
 mod demon;
 mod job;
+mod maintenance;
 mod request;
 mod route;
 mod table;

@@ -12,6 +12,7 @@ mod incidents;
 mod jobs;
 mod keys;
 mod leases;
+mod maintenance;
 mod monitor;
 mod node_logs;
 mod nodes;
@@ -53,6 +54,7 @@ fn collect() -> Vec<Operation> {
         incidents::operations(),
         nodes::operations(),
         node_logs::operations(),
+        maintenance::operations(),
         sites::operations(),
         tokens::operations(),
         keys::operations(),

@@ -76,8 +76,11 @@ pub fn current_profile(noted: &NodeProfile, metadata: Option<&Metadata>) -> Node
 /// The name of a node's state. A node that the group drains is shown as draining while gossip sees it.
 fn node_state(record: &NodeRecord, member: Option<&Member>) -> &'static str {
     let state = member.map_or(MemberState::Down, |member| member.state);
-    let is_drained = matches!(record.standing, NodeStanding::Draining { .. });
-    if is_drained && state == MemberState::Alive { MemberState::Draining.as_str() } else { state.as_str() }
+    match (record.standing, state) {
+        (NodeStanding::ISOLATED, MemberState::Alive | MemberState::Draining) => "isolated",
+        (NodeStanding::Draining { .. }, MemberState::Alive) => MemberState::Draining.as_str(),
+        _ => state.as_str(),
+    }
 }
 
 /// The checks of `/health` of `node`.

@@ -4,6 +4,7 @@ mod approvals;
 pub(crate) mod bulk;
 mod jobs;
 mod leases;
+mod pause;
 mod playbooks;
 mod queue_reasons;
 mod queues;
@@ -29,7 +30,7 @@ use fleet_replication::command::Action;
 use fleet_runtime::{Intake, InterpreterPort, JobFiles, JobLogs};
 use fleet_sites::SiteLinks;
 use fleet_store::StateReader;
-use fleet_store::record::{JobState, NodeRecord};
+use fleet_store::record::{JobState, NodeRecord, NodeStanding};
 use fleet_store::state::{jobs as state, sites};
 use fleet_trust::identity::Identity;
 use fleet_trust::principal::Requester;
@@ -252,17 +253,18 @@ impl FleetService {
         let view = self.membership.current_view();
         let others = async { if local_only { Vec::new() } else { doctor::ask_others(&self.site, &view).await } };
         let (own, further, others) = tokio::join!(doctor::run(own), (self.further_checks)(local_only), others);
-        [own, further, others].concat()
+        let pause = pause::check(&self.site, &self.identity.name).filter(|_| !local_only);
+        [own, further, others, Vec::from_iter(pause)].concat()
     }
 
     async fn drain_here(self, request: v1::DrainNodeRequest) -> Result<v1::Node, Error> {
         let record = self.record(&request.node)?;
-        if request.drain {
+        if !request.drain {
+            self.node.undrain(record.id).await.map_err(|error| self.site.node_failed(error))?;
+        } else if record.standing != NodeStanding::ISOLATED {
             let at = |ms| SystemClock.now().saturating_add(std::time::Duration::from_millis(ms));
             let deadline = request.deadline_ms.map(at);
             self.node.drain(record.id, deadline).await.map_err(|error| self.site.node_failed(error))?;
-        } else {
-            self.node.undrain(record.id).await.map_err(|error| self.site.node_failed(error))?;
         }
         let (view, status) = (self.membership.current_view(), self.site.group().status().borrow().clone());
         Ok(convert::node(&self.record(&request.node)?, &view, &status))
@@ -326,6 +328,7 @@ impl FleetService {
         };
         let mut checks = convert::health_checks(&self.identity.name, health);
         checks.push(voters);
+        checks.extend(pause::check(&self.site, &self.identity.name));
         let mut nodes = std::collections::HashMap::new();
         for node in known {
             *nodes.entry(node.state).or_default() += 1;

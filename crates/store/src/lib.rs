@@ -7,6 +7,7 @@
 mod blob;
 mod catalog;
 pub mod codec;
+mod compaction;
 mod database;
 mod error;
 mod facts;

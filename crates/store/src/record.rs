@@ -17,6 +17,7 @@ pub mod known_site;
 pub mod lifecycle;
 pub mod moving;
 pub mod node;
+pub mod pause;
 pub mod policy;
 pub mod queue;
 pub mod reason;
@@ -41,6 +42,7 @@ pub use known_site::{FoundingToken, RemovedSite, SiteRecord, Sweep};
 pub use lifecycle::{About, Audience, Milestone};
 pub use moving::{Arrival, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSite, Serial, Standing, Verdict};
 pub use node::{NodeCertificate, NodeProfile, NodeRecord, NodeStanding};
+pub use pause::Pause;
 pub use policy::{Policy, PolicyKey};
 pub use queue::{
     DEFAULT_QUEUE, FailedAttempt, Queue, QueueCounters, QueueRules, Rate, Resolution, ResolutionKind, Retries,

@@ -13,6 +13,7 @@ pub mod jobs;
 pub mod listing;
 pub mod members;
 pub mod moves;
+pub mod pause;
 pub mod queue;
 pub mod queues;
 pub mod schedules;

@@ -69,8 +69,9 @@ impl Store {
         Self::start(database, None)
     }
 
-    fn start(database: Database, path: Option<PathBuf>) -> Result<Self, Error> {
+    fn start(mut database: Database, path: Option<PathBuf>) -> Result<Self, Error> {
         let node = database::prepare(&database)?;
+        crate::compaction::run_if_requested(&mut database)?;
         writer::check_readable(&database)?;
         let database = Arc::new(database);
         let poisoned = Arc::new(AtomicBool::new(false));

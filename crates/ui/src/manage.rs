@@ -9,6 +9,7 @@ mod diagnostics;
 mod incidents;
 mod keys;
 mod logs;
+pub(crate) mod maintenance;
 mod monitoring;
 mod node_logs;
 mod nodes;
@@ -46,6 +47,7 @@ pub(crate) fn routes() -> Routes {
         .route("/alerts", show(alerts::page))
         .route("/incidents", show(incidents::list))
         .route("/incidents/{incident}", show(incidents::one))
+        .route("/maintenance", show(maintenance::page))
         .route("/nodes", show(nodes::list))
         .route("/nodes/{name}", show(nodes::one))
         .route("/monitoring", show(monitoring::page))
@@ -66,7 +68,8 @@ pub(crate) fn actions() -> Vec<Action> {
     let work = [queues::ACTIONS, schedules::ACTIONS, triggers::ACTIONS, nodes::ACTIONS, sites::ACTIONS];
     let access =
         [audit::ACTIONS, node_logs::ACTIONS, settings::ACTIONS, keys::ACTIONS, secrets::ACTIONS, users::ACTIONS];
-    let operations = [alerts::ACTIONS, backups::ACTIONS, configuration::ACTIONS, incidents::ACTIONS];
+    let operations =
+        [alerts::ACTIONS, backups::ACTIONS, configuration::ACTIONS, incidents::ACTIONS, maintenance::ACTIONS];
     [work.concat(), access.concat(), operations.concat()].concat()
 }
 

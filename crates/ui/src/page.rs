@@ -101,6 +101,7 @@ impl Page {
                     (navigation)
                     main #content tabindex="-1" data-stream=[&self.stream] data-refresh=[self.refresh_ms] {
                         (banner)
+                        (crate::manage::maintenance::banner(visit))
                         (self.content)
                     }
                     p.notice.waiting #offline role="alert" hidden {}

@@ -1,18 +1,24 @@
-//! `node`: lists, drains and removes nodes.
+//! `node`: lists, drains, restarts, isolates and removes nodes.
+
+pub(super) mod restart;
+pub(super) mod verify;
 
 use std::time::Duration;
 
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use fleet_api::FleetClient;
 use fleet_api::pb::v1;
+use fleet_api::views::maintenance::NamedNode;
 use fleet_api::views::{self, Nodes, RemovedNode};
 use fleet_core::{Error, ErrorKind, NodeId};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};
-use crate::render;
 use crate::session::Session;
 use crate::table::Column;
+use crate::{operation, render};
 
 /// Columns of a list of nodes.
 const COLUMNS: [Column; 7] = [
@@ -53,7 +59,7 @@ pub(crate) enum Command {
         #[arg(long, value_parser = parse_duration, value_name = "DURATION")]
         deadline: Option<Duration>,
     },
-    /// Place jobs on a drained node again
+    /// Place jobs on a drained or isolated node again
     Resume {
         /// Name or id of the node
         node: String,
@@ -61,6 +67,27 @@ pub(crate) enum Command {
         #[arg(long)]
         site: Option<String>,
     },
+    /// Wait until a node runs no jobs; drain it first
+    Wait {
+        #[command(flatten)]
+        target: Target,
+        /// Stop waiting after this time, with exit code 4
+        #[arg(long, value_parser = parse_duration, value_name = "DURATION", default_value = "10m")]
+        timeout: Duration,
+    },
+    /// Restart a node gracefully, and wait until it is back
+    ///
+    /// The node hands over its leadership and its jobs, and executes its program file again. That loads an upgraded
+    /// file and changed settings.
+    #[command(after_help = restart::EXAMPLES)]
+    Restart(restart::Flags),
+    /// Check that a node is up, healthy, caught up with the log and connected; exit code 1 if not
+    Verify(verify::Flags),
+    /// Move the jobs of a node at once, and take leadership and vote from it; `node resume` ends that
+    ///
+    /// The node keeps its certificate and its copy of the data, and still responds. Use `node remove` for a machine that
+    /// you no longer trust.
+    Isolate(Target),
     /// Remove a node from the fleet permanently and revoke its certificate
     Remove {
         /// Name or id of the node
@@ -69,6 +96,29 @@ pub(crate) enum Command {
         #[arg(long, short)]
         yes: bool,
     },
+}
+
+/// The node of a command.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct Target {
+    /// Name or id of the node
+    pub(super) node: String,
+    /// Site of the node [default: the site of the endpoint]
+    #[arg(long)]
+    pub(super) site: Option<String>,
+}
+
+impl Target {
+    /// Runs the operation `name` for the node, with the further members of `input`.
+    pub(super) async fn run<Output: DeserializeOwned>(
+        &self,
+        session: &Session,
+        name: &str,
+        mut input: Value,
+    ) -> Result<Output, Error> {
+        (input["node"], input["site"]) = (json!(self.node), json!(self.site));
+        operation::run(session, name, input).await
+    }
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
@@ -91,6 +141,19 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Resume { node, site } => {
             let client = session.client_at(site.as_deref())?;
             drain(session, &client, v1::DrainNodeRequest { node, drain: false, deadline_ms: None }).await
+        }
+        Command::Wait { target, timeout } => {
+            let idle: NamedNode =
+                target.run(session, "node wait", json!({ "timeoutMs": milliseconds(timeout) })).await?;
+            Ok(render::data(session.format, &idle, || format!("Node {} runs no jobs.", idle.node))?)
+        }
+        Command::Restart(flags) => restart::run(session, "node restart", &flags).await,
+        Command::Verify(flags) => verify::run(session, &flags).await,
+        Command::Isolate(target) => {
+            let isolated: NamedNode = target.run(session, "node isolate", json!({})).await?;
+            let node = &isolated.node;
+            let text = || format!("Node {node} is isolated.\nTo end that, run `fleetctl node resume {node}`.");
+            Ok(render::data(session.format, &isolated, text)?)
         }
         Command::Remove { node, yes } => {
             if !yes {

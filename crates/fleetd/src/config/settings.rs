@@ -71,6 +71,9 @@ pub struct NodeFlags {
     /// Log format: text or json [default: text].
     #[arg(long, env = "FLEET_LOG_FORMAT", value_name = "FORMAT")]
     pub log_format: Option<String>,
+    /// Check the settings and exit, without starting the node.
+    #[arg(long)]
+    pub check: bool,
     /// Stop when standard input closes: for a parent process that owns this one.
     #[arg(long, hide = true)]
     pub stop_on_stdin_close: bool,

@@ -225,6 +225,7 @@ fn site_view(
                 node: node.id,
                 down_since: down_since.get(&node.id).copied(),
                 is_removed: node.standing == NodeStanding::Removed,
+                is_isolated: node.standing == NodeStanding::ISOLATED,
                 commands: commands_of(view, node.id),
             }
         })

@@ -192,9 +192,8 @@ async fn identify(caller: Result<PeerIdentity, Error>, mut request: Request, nex
     }
 }
 
-/// Refuses unusable TLS files and an address in use before anything is founded or joined, so a refused start leaves no
-/// fleet behind.
-pub(super) fn check_start(settings: &Settings) -> Result<(), Error> {
+/// Refuses unusable TLS files.
+pub(crate) fn check_files(settings: &Settings) -> Result<(), Error> {
     if let Some((certificate, key)) = &settings.http_tls {
         ServerFiles::new(certificate.clone(), key.clone())
             .check()
@@ -204,7 +203,13 @@ pub(super) fn check_start(settings: &Settings) -> Result<(), Error> {
         Error::new(source.kind(), "use the files in `robot.tls`")
             .with_next_step("Correct the file or `robot.tls` in fleetd.yaml.")
             .with_source(source)
-    })?;
+    })
+}
+
+/// Refuses unusable TLS files and an address in use before anything is founded or joined, so a refused start leaves no
+/// fleet behind.
+pub(super) fn check_start(settings: &Settings) -> Result<(), Error> {
+    check_files(settings)?;
     let refused = |source: std::io::Error| {
         Error::new(ErrorKind::Conflict, format!("listen for gRPC and gossip on {}", settings.listen))
             .with_next_step("Stop the process that uses this address, or choose another with --listen.")

@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use fleet_core::{Error, ErrorKind};
 use fleet_logs::Logs;
+use fleet_maintenance::Program;
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio::sync::watch;
 
@@ -20,6 +21,8 @@ pub struct Process {
     pub(crate) metrics: PrometheusHandle,
     /// The outputs of the log.
     pub(crate) logs: Logs,
+    /// The program file, which a requested restart executes again.
+    pub(crate) program: Program,
     client: Arc<OnceLock<reqwest::Client>>,
 }
 
@@ -31,6 +34,7 @@ impl Process {
             configuration: Arc::new(configuration),
             metrics,
             logs,
+            program: Program::current(),
             client: Arc::default(),
         }
     }

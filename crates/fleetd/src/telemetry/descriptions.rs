@@ -72,6 +72,7 @@ pub(super) const DESCRIPTIONS: &[(&str, &str)] = &[
     ("fleet_log_output_dropped_total", "Log lines or spans that an output has lost"),
     ("fleet_log_output_failing", "Whether a log output fails: 0 or 1"),
     ("fleet_log_output_waiting_bytes", "Memory of the log lines or spans that wait for a server"),
+    ("fleet_maintenance_paused", "1 while the site is paused for maintenance"),
     ("fleet_membership_decrypt_fail_total", "Gossip packets that could not be decrypted, by `reason`"),
     ("fleet_membership_dropped_total", "Dropped gossip packets by `reason`"),
     ("fleet_membership_late_seconds", "Delay of the gossip loop"),

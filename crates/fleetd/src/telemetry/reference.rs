@@ -33,6 +33,7 @@ const SECTIONS: [(&str, &[&str]); 7] = [
             "fleet_task_",
             "fleet_webhook_",
             "fleet_kept_",
+            "fleet_maintenance_",
             "fleet_refused_",
             "fleet_dropped_",
         ],

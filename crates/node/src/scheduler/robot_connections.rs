@@ -9,7 +9,7 @@ use fleet_core::{NodeId, SessionId};
 use fleet_store::record::StopCause;
 
 use crate::link::RobotReport;
-use crate::placement::INTERPRETER_CAPABILITY;
+use crate::placement::{INTERPRETER_CAPABILITY, tags_of_node};
 use crate::session::{HeartbeatResponse, HeldJob, LeaderTerm};
 
 /// An order for a robot's work stream.
@@ -92,7 +92,8 @@ impl RobotConnections {
         let connection = self.connections.entry(node).or_default();
         let is_new = connection.report != report;
         if is_new {
-            (connection.tags, connection.capabilities) = (report.tags.as_slice().into(), capabilities_of(&report));
+            (connection.tags, connection.capabilities) =
+                (tags_of_node(&report.node_name, &report.tags), capabilities_of(&report));
             connection.report = report;
         }
         is_new

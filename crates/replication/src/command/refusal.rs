@@ -300,6 +300,9 @@ pub enum Refusal {
     /// A policy lets no further job of the namespace start in this period.
     #[error("job {0} cannot start: the quota of its namespace is used up")]
     QuotaUsed(JobId),
+    /// The site is paused.
+    #[error("job {0} cannot start: the site is paused for maintenance")]
+    InMaintenance(JobId),
 }
 
 /// A kind of object that a site manages by name.
@@ -380,6 +383,7 @@ impl Refusal {
             | Self::StaleFence { .. }
             | Self::HolderMoved(_)
             | Self::QuotaUsed(_)
+            | Self::InMaintenance(_)
             | Self::JournalGap { .. }
             | Self::DefinitionMissing(_)
             | Self::NodeDraining(_)

@@ -5,9 +5,9 @@ use fleet_store::record::{Absence, Assignment, JobSpec, JobState, NodeStanding};
 use fleet_store::state::tables::JOB_SPECS;
 use fleet_store::state::{jobs, members};
 
-use super::policies;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
+use super::{pause, policies};
 use crate::command::{Outcome, Refusal, interpreter_of};
 
 /// Assigns `job`, after `attempt` earlier assignments, to the robot of `session`.
@@ -39,6 +39,7 @@ pub(super) fn assign(scope: &mut Scope<'_, '_>, job: JobId, attempt: u32, sessio
         NodeStanding::Draining { .. } => return Err(Refusal::NodeDraining(session.node).into()),
         NodeStanding::Removed => return Err(Refusal::NodeRemoved(session.node).into()),
     }
+    pause::check_assignment(scope, &transition)?;
     policies::count_start(scope, &transition)?;
     // A job that continues an ended one has its records, so it keeps their version.
     if transition.job.attempt == 0 && transition.job.journal_length == 0 {

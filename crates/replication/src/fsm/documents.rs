@@ -6,11 +6,12 @@
 use fleet_core::Digest;
 use fleet_core::limits::DOCUMENTS_MAX;
 use fleet_store::StateRead;
+use fleet_store::record::pause::PAUSE_KEY;
 use fleet_store::record::{DocumentCount, DocumentRow};
 use fleet_store::state::tables::{DOCUMENT_COUNTS, DOCUMENTS};
 
-use super::events;
 use super::scope::{Halt, Scope};
+use super::{Event, events};
 use crate::command::{DocumentChange, DocumentCommand, ManagedObject, Outcome, Refusal};
 
 /// Applies a command about documents.
@@ -49,6 +50,9 @@ fn write(scope: &mut Scope<'_, '_>, change: &DocumentChange) -> Result<(), Halt>
     let existed = scope.transaction.remove(&DOCUMENTS, &change.key)?;
     if let Some(value) = &change.value {
         scope.transaction.put(&DOCUMENTS, &change.key, &DocumentRow { value: value.clone(), changed_at: scope.now })?;
+    }
+    if change.key.0 == PAUSE_KEY.0 {
+        scope.emit(Event::PoliciesChanged);
     }
     if existed != change.value.is_some() {
         let before = count(scope, &change.key.0)?;

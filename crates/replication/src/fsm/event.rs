@@ -99,7 +99,7 @@ pub enum Event {
     SchedulesChanged,
     /// A trigger was created, changed, enabled, disabled or deleted.
     TriggersChanged,
-    /// A policy was changed, or its quota is used up.
+    /// A policy or the pause of the site was changed, or a quota is used up.
     PoliciesChanged,
     /// A snapshot replaced the whole state. Everything may have changed, without further events.
     StateReplaced,

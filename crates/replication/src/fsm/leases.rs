@@ -9,7 +9,7 @@ use fleet_store::state::jobs;
 
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
-use super::{policies, retries};
+use super::{pause, policies, retries};
 use crate::command::{LeaseChange, LeaseCommand, Outcome, Refusal};
 
 pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &LeaseCommand) -> Result<Outcome, Halt> {
@@ -45,6 +45,7 @@ fn claim(scope: &mut Scope<'_, '_>, job: JobId, attempt: u32, worker: &str, leas
     if !is_external || !current.is_claimable() || current.attempt != attempt {
         return Err(Refusal::AttemptPassed { job, attempt: current.attempt }.into());
     }
+    pause::check_claim(scope, &transition)?;
     policies::count_start(scope, &transition)?;
     let lease = WorkerLease { worker: worker.to_owned(), fence: scope.fence, progress: String::new() };
     transition.rest(JobState::Waiting, Some(Reason::Leased(lease)));

@@ -285,7 +285,13 @@ impl Site {
         let nodes: Vec<SiteNode> = self
             .nodes
             .iter()
-            .map(|node| SiteNode { node: node.id, down_since: None, is_removed: false, commands: None })
+            .map(|node| SiteNode {
+                node: node.id,
+                down_since: None,
+                is_removed: false,
+                is_isolated: false,
+                commands: None,
+            })
             .collect();
         for node in &self.nodes {
             node.group.observe(SiteView { nodes: nodes.clone() });

@@ -27,6 +27,8 @@ pub(super) enum Mount {
     Demon,
     /// The runtime API of Demon.
     Ritual,
+    /// The routes that runbooks call at a load balancer.
+    Runbook,
 }
 
 impl Mount {
@@ -36,6 +38,7 @@ impl Mount {
             Self::Shadowed | Self::ByBody(_) => &[CASARE_PREFIX],
             Self::Demon => &["/api", "/api/tenants/{tenant}"],
             Self::Ritual => &["/api/v1/rituals/{ritual}"],
+            Self::Runbook => &["/api"],
         }
     }
 

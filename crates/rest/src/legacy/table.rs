@@ -6,7 +6,8 @@ use fleet_api::methods::Method;
 
 use super::casare::{auth, dead_letters, jobs, keys, metrics, robots, schedules, workflows};
 use super::demon::{approvals, rituals, runs, streams};
-use super::route::Mount::{ByBody, Casare, Demon, Ritual, Shadowed};
+use super::maintenance;
+use super::route::Mount::{ByBody, Casare, Demon, Ritual, Runbook, Shadowed};
 use super::route::Route;
 use crate::operation::Verb::{Delete, Get, Post, Put};
 
@@ -79,6 +80,8 @@ fn collect() -> Vec<Route> {
         Route::new(Ritual, Get, "/runs/{job}/envelope", Method::FleetGetJob, rituals::result),
         Route::new(Ritual, Get, "/runs/{job}/events/stream", Method::FleetWatchJob, streams::statuses),
         Route::new(Ritual, Post, "/runs/{job}/cancel", Method::FleetControlJob, rituals::cancel),
+        Route::new(Runbook, Post, "/maintenance/enable", Method::MaintenanceStartPause, maintenance::enable),
+        Route::new(Runbook, Post, "/maintenance/disable", Method::MaintenanceEndPause, maintenance::disable),
         Route::missing(Post, "/auth/refresh", REFRESH),
         Route::missing(Post, "/workflows/upload", UPLOAD),
         Route::missing(Post, "/robots/register", REGISTRY),

@@ -19,7 +19,7 @@ pub(super) fn operations() -> Vec<Operation> {
         Operation::new("node list", Method::FleetListNodes, (Get, "/nodes"), "List the nodes of a site", list),
         Operation::new("node get", Method::FleetListNodes, (Get, "/nodes/{node}"), "Show a node", get),
         Operation::new("node drain", Method::FleetDrainNode, (Post, "/nodes/{node}/drain"), "Stop placing jobs on a node", drain),
-        Operation::new("node resume", Method::FleetDrainNode, (Post, "/nodes/{node}/resume"), "Place jobs on a drained node again", resume),
+        Operation::new("node resume", Method::FleetDrainNode, (Post, "/nodes/{node}/resume"), "Place jobs on a drained or isolated node again", resume),
         Operation::new("node remove", Method::FleetRemoveNode, (Delete, "/nodes/{node}"), "Remove a node from the fleet permanently and revoke its certificate", remove),
     ]
 }

@@ -13,7 +13,7 @@ use fleet_replication::command::{Action, LeaseChange, LeaseCommand, Outcome};
 use fleet_store::record::{DEFAULT_QUEUE, EXTERNAL_TAG, JobState, Payload};
 use fleet_store::state::listing::ROWS_PER_PAGE_MAX;
 use fleet_store::state::tables::JOBS_BY_QUEUE;
-use fleet_store::state::{access, jobs, queue, queues};
+use fleet_store::state::{access, jobs, pause, queue, queues};
 use fleet_store::{StateRead, StateReader};
 use fleet_workflow::machine::event::ErrorObject;
 use serde::de::IgnoredAny;
@@ -148,6 +148,7 @@ fn claimable(reader: &StateReader, request: &v1::ClaimJobRequest) -> Result<Vec<
         )
     };
     let (policies, now) = (Policies::new(access::policies(reader)?), SystemClock.now());
+    let is_paused = pause::at(reader, now)?.is_some();
     let mut found = Vec::new();
     for job in waiting {
         let Some(spec) = jobs::spec(reader, job)? else { continue };
@@ -155,7 +156,7 @@ fn claimable(reader: &StateReader, request: &v1::ClaimJobRequest) -> Result<Vec<
         let fits = spec.tags.iter().any(|tag| tag == EXTERNAL_TAG)
             && spec.tags.iter().all(|tag| tag == EXTERNAL_TAG || request.tags.contains(tag))
             && (request.namespaces.is_empty() || request.namespaces.contains(namespace));
-        if !fits {
+        if !fits || (is_paused && !pause::is_exempt(reader, job, &spec)?) {
             continue;
         }
         let Some(row) = jobs::job(reader, job)?.filter(|row| row.is_claimable()) else { continue };

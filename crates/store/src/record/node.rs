@@ -47,6 +47,13 @@ pub enum NodeStanding {
     Removed,
 }
 
+impl NodeStanding {
+    /// The deadline of a drain that isolates its node. Older releases see an ordinary drain.
+    pub const ISOLATION_DEADLINE: Timestamp = Timestamp(0);
+    /// An isolated node: its jobs move at once, and it gives up leadership and vote.
+    pub const ISOLATED: Self = Self::Draining { deadline: Some(Self::ISOLATION_DEADLINE) };
+}
+
 /// A node of the site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeRecord {

@@ -1,6 +1,7 @@
 //! Queries about one job: specification, state, journal and result.
 
 use fleet_core::{Digest, JobId};
+use fleet_workflow::machine::retrying;
 
 use super::tables::{
     BLOB_USES, DEFINITION_USES, DEFINITIONS, INBOX, JOB_ENDINGS, JOB_INPUTS, JOB_SPECS, JOBS, JOURNAL, SITE,
@@ -60,4 +61,11 @@ pub fn definition_uses(state: &impl StateRead, digest: Digest) -> Result<u64, Er
 /// Number of rows that reference this blob. An old blob without references may be deleted.
 pub fn blob_uses(state: &impl StateRead, digest: Digest) -> Result<u64, Error> {
     Ok(state.get(&BLOB_USES, &digest)?.unwrap_or_default().rows)
+}
+
+/// Whether the job with this `row` failed, and its next attempt has not started yet.
+pub fn is_retried(state: &impl StateRead, job: JobId, row: &Job) -> Result<bool, Error> {
+    let Some(last) = row.journal_length.checked_sub(1) else { return Ok(false) };
+    let event = journal(state, job, last, 1)?.pop().map(|record| record.event);
+    Ok(matches!(event, Some(Content::Inline(event)) if retrying::is_retried(event.as_slice())))
 }

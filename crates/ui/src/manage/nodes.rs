@@ -4,6 +4,7 @@ use fleet_core::Error;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
+use super::maintenance::{ISOLATE, RESTART, VERIFY};
 use super::{answer, count_in, extended};
 use crate::action::{self, Action, Look, Reversal, Then};
 use crate::address::Address;
@@ -65,7 +66,7 @@ fn load(node: &Value) -> String {
 fn switch(visit: &Visit, node: &Value, look: Look) -> Markup {
     let fixed = [("node", node.text("name"))];
     match node.text("state") {
-        "draining" => RESUME.button(visit, &fixed, look),
+        "draining" | "isolated" => RESUME.button(visit, &fixed, look),
         "alive" | "suspect" => DRAIN.button(visit, &fixed, look),
         _ => html! {},
     }
@@ -94,7 +95,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let table = Table::new(&visit, "nodes", columns)
         .link(|node| visit.to("/nodes").below(node.text("name")))
         .empty(notice::empty("No node is known", "Check the site with `fleetctl doctor`.", html! {}));
-    let notable = [("down", "down"), ("suspect", "not responding"), ("draining", "draining")];
+    let notable = [("down", "down"), ("suspect", "not responding"), ("draining", "draining"), ("isolated", "isolated")];
     let notable = notable.map(|(state, words)| (count_in(&rows, &[state]), words));
     let title = answer(rows.len() - count_in(&rows, &["left"]), "node", &notable);
     let site =
@@ -116,6 +117,10 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let table = jobs::table(&visit).empty(html! { p.quiet { "No job runs on this node." } });
     let buttons = html! {
         (switch(&visit, &node, Look::Main))
+        @if !matches!(node.text("state"), "down" | "left") {
+            @for action in [VERIFY, RESTART] { (action.button(&visit, &[("node", name)], Look::Plain)) }
+        }
+        @if node["state"] != "isolated" { (ISOLATE.button(&visit, &[("node", name)], Look::Plain)) }
         // The operation has no site, and would remove a node of that name here.
         @if node["state"] != "left" { (REMOVE.button(&visit, &[("node", name)], Look::Plain)) }
     };
@@ -163,6 +168,11 @@ fn situation(visit: &Visit, node: &Value) -> Markup {
                 progress value=(slots.saturating_sub(busy)) max=(slots.max(1)) aria-label="Free slots" {}
             },
             MOVE_JOBS.button(visit, &[("node", node.text("name"))], Look::Plain),
+        ),
+        "isolated" => notice::warning(
+            html! { "The node is isolated" },
+            html! { "It gets no jobs until it is resumed. It leads and votes only if the site cannot spare it." },
+            html! {},
         ),
         "suspect" => notice::warning(html! { "The node does not respond" }, html! { "Check its network." }, html! {}),
         "down" => notice::fault(

@@ -31,6 +31,7 @@ const MORE: &[Section] = &[
     ("/logs", "Logs", "job logs", "p"),
     ("/monitoring", "Monitoring", "health", "h"),
     ("/nodes", "Nodes", "node list", "n"),
+    ("/maintenance", "Maintenance", "maintenance status", "m"),
     ("/sites", "Sites", "site list", "i"),
     ("/secrets", "Secrets", "secret list", "x"),
     ("/backups", "Backups", "backup list", "b"),

@@ -6,9 +6,8 @@ use std::sync::Arc;
 use fleet_core::{Fence, JobId, NodeId, SessionId, Timestamp};
 use fleet_replication::command::Submission;
 use fleet_store::StateReader;
-use fleet_store::record::{Content, DEFAULT_QUEUE, Job, JobSpec, JobState, NodeStanding, Reason};
-use fleet_store::state::{access, jobs, queue, queues};
-use fleet_workflow::machine::retrying;
+use fleet_store::record::{DEFAULT_QUEUE, Job, JobSpec, JobState, NodeStanding, Reason};
+use fleet_store::state::{access, jobs, pause, queue, queues};
 
 use super::{LOAD_PAGE, LeaderState};
 use crate::Error;
@@ -26,6 +25,7 @@ const ASSIGNMENTS_MAX: usize = 512;
 impl LeaderState {
     pub(super) fn read_policies(&mut self, reader: &StateReader) -> Result<(), Error> {
         self.quotas.policies = Policies::new(access::policies(reader).map_err(Error::store("read the policies"))?);
+        self.quotas.pause = pause::stored(reader).map_err(Error::store("read the pause"))?;
         Ok(())
     }
 
@@ -128,6 +128,7 @@ impl LeaderState {
         if !is_loaded
             || is_known
             || !self.quotas.policies.is_empty()
+            || self.quotas.paused_until(now).is_some()
             || self.quotas.has_rules(DEFAULT_QUEUE)
             || has_ready_job(&self.queue, &self.quotas, now)
         {
@@ -170,7 +171,9 @@ impl LeaderState {
         // A limit ends by itself, but a missing robot does not.
         let is_busy = matches!(reason, UnplacedReason::Full | UnplacedReason::Next);
         Ok(Some(match rule {
-            Some(rule) if is_busy || matches!(rule, StartRule::Paused | StartRule::Policy(_)) => {
+            Some(rule)
+                if is_busy || matches!(rule, StartRule::Paused | StartRule::Policy(_) | StartRule::Maintenance(_)) =>
+            {
                 UnplacedReason::QueueRule { queue: class.queue.to_string(), rule }
             }
             _ => reason,
@@ -189,7 +192,9 @@ fn describe(reader: &StateReader, job: JobId, row: &Job) -> Result<Option<(Class
     let Some(spec) = jobs::spec(reader, job).map_err(Error::store("read a job"))? else { return Ok(None) };
     let terms = queues::terms(reader, job).map_err(Error::store("read a job"))?;
     let is_first = row.attempt == u32::from(row.assignment.is_some());
-    let is_start = is_first || (terms.is_some() && is_retried(reader, job, row)?);
+    let is_start =
+        is_first || (terms.is_some() && jobs::is_retried(reader, job, row).map_err(Error::store("read a job"))?);
+    let is_exempt = pause::is_exempt(reader, job, &spec).map_err(Error::store("read a job"))?;
     let (queue, key) = match terms {
         Some(terms) => (Arc::from(terms.queue), terms.key.map(Arc::from)),
         None => (Arc::from(DEFAULT_QUEUE), None),
@@ -198,21 +203,21 @@ fn describe(reader: &StateReader, job: JobId, row: &Job) -> Result<Option<(Class
     let was_lost = matches!(row.reason, Some(Reason::RobotLost { .. }));
     let last = row.node.filter(|_| !was_lost);
     let queued = QueuedJob { job, attempt: row.attempt, last, created_at: row.created_at, key };
-    Ok(Some((ClassKey { is_start, is_first, ..class_of(row.priority, queue, spec) }, queued)))
-}
-
-/// Whether the job failed, and its next attempt has not started yet.
-fn is_retried(reader: &StateReader, job: JobId, row: &Job) -> Result<bool, Error> {
-    let Some(last) = row.journal_length.checked_sub(1) else { return Ok(false) };
-    let record = jobs::journal(reader, job, last, 1).map_err(Error::store("read a job"))?.pop();
-    let event = record.map(|record| record.event);
-    Ok(matches!(event, Some(Content::Inline(event)) if retrying::is_retried(event.as_slice())))
+    Ok(Some((ClassKey { is_start, is_first, is_exempt, ..class_of(row.priority, queue, spec) }, queued)))
 }
 
 /// The class of a new job.
 fn class_of(priority: u8, queue: Arc<str>, spec: JobSpec) -> ClassKey {
     let workflow = Arc::from(format!("{}/{}", spec.workflow.namespace, spec.workflow.name));
-    ClassKey { priority, queue, workflow, needs: Arc::new(needs_of(spec)), is_start: true, is_first: true }
+    ClassKey {
+        priority,
+        queue,
+        workflow,
+        needs: Arc::new(needs_of(spec)),
+        is_start: true,
+        is_first: true,
+        is_exempt: false,
+    }
 }
 
 /// The requirements of a job.

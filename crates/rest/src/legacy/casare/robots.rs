@@ -51,7 +51,7 @@ pub(super) fn status(node: &Value) -> &'static str {
     match text(&node["state"]) {
         "alive" if node["slotsBusy"] == 0 => "idle",
         "alive" => "busy",
-        "draining" => "maintenance",
+        "draining" | "isolated" => "maintenance",
         _ => "offline",
     }
 }

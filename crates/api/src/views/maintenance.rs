@@ -1,0 +1,157 @@
+//! Pauses, versions, and the results of work on nodes. `fleetctl` reads these objects from the operations of the HTTP API.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{text, time};
+use crate::pb::v1;
+
+/// The pauses of sites.
+#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+pub struct Pauses {
+    /// By name.
+    pub sites: Vec<Pause>,
+}
+
+/// The pause of a site.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema, Serialize)]
+pub struct Pause {
+    /// Name of the site.
+    pub site: String,
+    /// One of `paused`, `active` and `unknown`.
+    pub state: String,
+    /// The start of the pause.
+    pub since: Option<String>,
+    /// The end of the pause.
+    pub until: Option<String>,
+    /// The reason for the pause.
+    pub reason: Option<String>,
+    /// Why the state is unknown.
+    pub error: Option<String>,
+}
+
+impl Pause {
+    /// A site whose request failed with `error`.
+    pub fn unknown(site: String, error: String) -> Self {
+        Self { site, state: "unknown".to_owned(), error: Some(error), ..Self::default() }
+    }
+}
+
+impl From<v1::SitePause> for Pause {
+    fn from(pause: v1::SitePause) -> Self {
+        Self {
+            site: pause.site,
+            state: if pause.until_ms > 0 { "paused" } else { "active" }.to_owned(),
+            since: time(pause.since_ms),
+            until: time(pause.until_ms),
+            reason: text(&pause.reason),
+            error: None,
+        }
+    }
+}
+
+/// A node that was restarted, isolated or waited for.
+#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+pub struct NamedNode {
+    /// Its name.
+    pub node: String,
+}
+
+/// A node that has passed all checks.
+#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+pub struct VerifiedNode {
+    /// The node, as the request named it.
+    pub node: String,
+    /// The checks.
+    pub checks: Vec<Finding>,
+}
+
+/// The result of a check of a node.
+#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+pub struct Finding {
+    /// Name of the check.
+    pub name: String,
+    /// `ok` or `warn`.
+    pub result: String,
+    /// The finding.
+    pub detail: String,
+}
+
+impl From<v1::Check> for Finding {
+    fn from(check: v1::Check) -> Self {
+        Self { name: check.name, result: check.result, detail: check.detail }
+    }
+}
+
+/// The stores of a site's nodes.
+#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+pub struct Stores {
+    /// By name.
+    pub nodes: Vec<Store>,
+}
+
+/// The store of a node.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Store {
+    /// Name of the node.
+    pub node: String,
+    /// Size of the store's file.
+    pub store_bytes: Option<u64>,
+    /// Free space on its disk.
+    pub free_bytes: Option<u64>,
+    /// When the node started.
+    pub started: Option<String>,
+    /// Why the node did not report.
+    pub error: Option<String>,
+}
+
+impl From<v1::NodeProcess> for Store {
+    fn from(process: v1::NodeProcess) -> Self {
+        Self {
+            node: process.node,
+            store_bytes: Some(process.store_bytes),
+            free_bytes: Some(process.free_bytes),
+            started: time(process.started_ms),
+            error: None,
+        }
+    }
+}
+
+/// The versions of nodes.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema, Serialize)]
+pub struct Versions {
+    /// By site and name.
+    pub nodes: Vec<NodeVersion>,
+    /// Whether the nodes run different versions.
+    pub mixed: bool,
+    /// The sites that did not report, by name.
+    pub unreached: Vec<UnreachedSite>,
+}
+
+/// The versions of a node.
+#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct NodeVersion {
+    /// Name of its site.
+    pub site: String,
+    /// Its name.
+    pub node: String,
+    /// Its state.
+    pub state: String,
+    /// Version of its program; the last known one if it is down.
+    pub version: String,
+    /// The newest version of commands that it knows.
+    pub command_version: Option<u32>,
+    /// The newest version of commands that its site uses.
+    pub gate: Option<u32>,
+}
+
+/// A site that did not report.
+#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+pub struct UnreachedSite {
+    /// Its name.
+    pub site: String,
+    /// The reason.
+    pub error: String,
+}
