@@ -125,11 +125,11 @@ async fn search_covers_all_sites_and_names_silent_ones() {
     }
     until("the copy of the audit log", START_BOUND, || async {
         let copy = fs::read_to_string(cluster.nodes[0].data_dir.join("logs/audit.log")).unwrap_or_default();
-        if copy.contains("key.create") && copy.contains("object=shop outcome=ok") { Ok(()) } else { Err(copy) }
+        if copy.contains("key.create") && copy.contains("shop: role operator") { Ok(()) } else { Err(copy) }
     })
     .await;
     assert!(
-        !admin.must(&words("logs --tail 5000")).await.contains("object=shop"),
+        !admin.must(&words("logs --tail 5000")).await.contains("key.create"),
         "viewers may not read the audit log"
     );
     assert!(!cluster.nodes[0].log().contains("fleet_audit"));
@@ -194,7 +194,7 @@ async fn jobs_complete_with_a_warning_while_outputs_fail() {
     assert!(raw::metric(port, "fleet_log_output_dropped_total{output=\"file\"}").await.unwrap() > 0.0);
     until_api(port).await;
     let page = text(&send(port, "GET", "/logs", &[], "").await.1);
-    assert_eq!(page.matches("may lose log lines").count(), 2, "{page}");
+    assert!(page.contains("<code>file</code> fails") && page.contains("<code>http</code> fails"), "{page}");
 
     fs::remove_file(&obstacle).unwrap();
     collector.is_down.store(false, Ordering::Relaxed);

@@ -56,7 +56,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let nodes: Vec<&str> = sources.iter().filter_map(|source| source["node"].as_str()).collect();
     let responded = sources.iter().filter(|source| source["problem"].is_null()).count();
     let filters = [
-        Filter::Text("grep", "Search (regular expression)"),
+        Filter::Text("grep", "Text or pattern"),
         Filter::Suggesting("node", "Node", &nodes),
         Filter::Text("job", "Job"),
         Filter::Choice("level", "Level", &LEVELS),
@@ -122,7 +122,7 @@ fn trouble(source: &Value) -> Markup {
             (notice::warning(html! { (name) " did not respond" }, reason(problem), html! {}))
         }
         @for warning in source.items("warnings").iter().filter_map(Value::as_str) {
-            (notice::warning(html! { (name) " may lose log lines" }, reason(warning), html! {}))
+            (notice::warning(html! { (name) " may lack log lines" }, reason(warning), html! {}))
         }
     }
 }
