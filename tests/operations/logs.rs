@@ -128,10 +128,7 @@ async fn search_covers_all_sites_and_names_silent_ones() {
         if copy.contains("key.create") && copy.contains("shop: role operator") { Ok(()) } else { Err(copy) }
     })
     .await;
-    assert!(
-        !admin.must(&words("logs --tail 5000")).await.contains("key.create"),
-        "viewers may not read the audit log"
-    );
+    assert!(!admin.must(&words("logs --tail 5000")).await.contains("key.create"), "viewers may not read the audit log");
     assert!(!cluster.nodes[0].log().contains("fleet_audit"));
 
     // The site has no leader without its only voter.
@@ -204,6 +201,31 @@ async fn jobs_complete_with_a_warning_while_outputs_fail() {
     let notes = until_printed(&operator, "logs --level warning", &["again output=file", "again output=http"]).await;
     assert!(!notes.contains("Warning of node"), "{notes}");
     assert_eq!(raw::metric(port, "fleet_log_output_failing").await, Ok(0.0));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn level_and_outputs_follow_a_reload() {
+    let (mut cluster, (collector, url)) = (Cluster::new("logs-reload", 2), Collector::start().await);
+    let config = cluster.write_config("log: {level: WARNING}");
+    // An empty flag overrides the variable of the harness, and leaves the level to the file.
+    cluster.add_node(&["--config", &config, "--log-level", ""]).await;
+    let (operator, client) = (Operator::at(cluster.nodes[0].endpoint()), cluster.client());
+    let quiet = jobs::submit(&client, workflows::set_only()).await;
+    until_printed(&operator, &format!("logs --job {quiet}"), &["job left its robot"]).await;
+
+    let (moved, otlp) =
+        (cluster.root().join("moved"), json!({ "endpoint": url, "headers": { "X-Key": "hunter2" }, "traces": true }));
+    let log = json!({ "level": "warn,fleet_node::robot::jobs=debug", "dir": moved, "otlp": otlp });
+    cluster.write_config(&json!({ "log": log }).to_string());
+    operator.must(&words("config reload")).await;
+    let loud = jobs::submit(&client, workflows::set_only()).await;
+    collector.until_items("/v1/logs", "/resourceLogs/0/scopeLogs/0/logRecords", &loud).await;
+    let spans = collector.until_items("/v1/traces", "/resourceSpans/0/scopeSpans/0/spans", &loud).await;
+    assert!(!json!(spans).to_string().contains(&quiet));
+    until_printed(&operator, "logs", &[&loud]).await;
+    assert!(fs::read_to_string(moved.join("application.log")).unwrap().contains(&loud));
+    let console = cluster.nodes[0].log();
+    assert!(console.contains(&loud) && !console.contains(&quiet), "{console}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

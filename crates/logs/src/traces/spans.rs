@@ -93,14 +93,19 @@ pub struct Trace {
     queued_ms: Option<u64>,
     /// Time of the last record.
     last_ms: u64,
+    /// When the job first ran.
+    started_ms: Option<u64>,
+    /// The ended job whose copied records are being read. They belong to its own trace.
+    continued: Option<String>,
 }
 
 impl Trace {
     /// The trace of the job `id`, without its journal.
     pub fn new(id: JobId, job: &Job, workflow: &WorkflowName) -> Self {
         let (start_ms, end_ms) = (job.created_at.0, job.ended_at.unwrap_or(job.created_at).0);
-        let (spans, tasks, begun) = Default::default();
-        let mut trace = Self { job: id, spans, tasks, begun, queued_ms: Some(start_ms), last_ms: start_ms };
+        let (spans, tasks, begun, continued) = Default::default();
+        let (queued_ms, started_ms) = (Some(start_ms), job.started_at.map(|at| at.0));
+        let mut trace = Self { job: id, spans, tasks, begun, queued_ms, last_ms: start_ms, started_ms, continued };
         let root = trace.push(None, format!("{}/{}", workflow.namespace, workflow.name), start_ms, end_ms);
         root.error = (!matches!(job.state, JobState::Completed | JobState::Cancelled)).then(|| job.state.to_string());
         root.attributes = vec![
@@ -115,12 +120,19 @@ impl Trace {
     /// Adds the next record of the journal, which `node` wrote.
     pub fn add(&mut self, event: &Event, node: Option<&str>) {
         match event {
+            Event::Continued { job, .. } if self.continued.as_ref() == Some(job) => {
+                self.continued = None;
+                if let Some(at_ms) = self.started_ms {
+                    self.leave_queue(at_ms);
+                }
+            }
+            _ if self.continued.is_some() => {}
+            Event::Continued { job, .. } => self.continued = Some(job.clone()),
             Event::Started { at_ms } => self.leave_queue(*at_ms),
             Event::Retried { at_ms, .. } => {
                 self.tasks.clear();
                 self.queued_ms = Some(*at_ms);
             }
-            Event::Continued { at_ms, .. } => self.last_ms = self.last_ms.max(*at_ms),
             Event::EffectStarted { path, at_ms } => drop(self.begun.insert(path.0.clone(), (*at_ms, None))),
             Event::ChildBegun { path, at_ms, job, version } => {
                 // An approval has no version.

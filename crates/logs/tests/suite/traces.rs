@@ -14,7 +14,8 @@ const CHILD: JobId = JobId::from_bytes([0xcd; 16]);
 
 /// The spans of a job from 100 to 900 ms. Each record has the node that wrote it.
 fn spans(state: JobState, records: &[(&str, Value)]) -> Vec<Span> {
-    let job = Job { state, ended_at: Some(Timestamp(900)), ..Job::queued(1, 10, Timestamp(100)) };
+    let (started_at, ended_at) = (records.first().map(|_| Timestamp(150)), Some(Timestamp(900)));
+    let job = Job { state, started_at, ended_at, ..Job::queued(1, 10, Timestamp(100)) };
     let workflow = WorkflowName { namespace: "shop".to_owned(), name: "order".to_owned(), version: "1.0.0".to_owned() };
     let mut trace = Trace::new(JOB, &job, &workflow);
     for (node, event) in records {
@@ -66,6 +67,20 @@ fn one_trace_covers_queue_retries_and_two_robots() {
     assert_eq!([4, 7].map(|call| spans[call].attributes[0].1.clone()), ["a", "b"]);
     assert_eq!((spans[4].error.as_deref(), spans[10].child), (Some("503 communication"), Some(CHILD)));
     assert!(!format!("{spans:?}").contains("private"));
+}
+
+#[test]
+fn continued_job_has_no_spans_of_the_ended_one() {
+    let continued = |at_ms: u64| json!({ "event": "continued", "job": CHILD.to_string(), "atMs": at_ms });
+    let records = [
+        ("a", continued(0)),
+        ("a", json!({ "event": "started", "atMs": 10 })),
+        ("a", call("/do/0/old", 20, json!({ "ok": 1 }))),
+        ("a", continued(100)),
+        ("a", call("/do/1/new", 200, json!({ "ok": 1 }))),
+    ];
+    let expected = ["shop/order > queued 100-150", "shop/order > new 200-250", "new > call 200-250"];
+    assert_eq!(outline(&spans(JobState::Completed, &records))[1..], expected);
 }
 
 #[test]
