@@ -218,6 +218,12 @@ async fn level_and_outputs_follow_a_reload() {
     let log = json!({ "level": "warn,fleet_node::robot::jobs=debug", "dir": moved, "otlp": otlp });
     cluster.write_config(&json!({ "log": log }).to_string());
     operator.must(&words("config reload")).await;
+    // The log applies the settings just after the response.
+    until("the new level", START_BOUND, || async {
+        jobs::output_of(&client, jobs::submit(&client, workflows::set_only()).await).await;
+        Some(cluster.nodes[0].log()).filter(|console| !console.contains("job started")).map_or(Ok(()), Err)
+    })
+    .await;
     let loud = jobs::submit(&client, workflows::set_only()).await;
     collector.until_items("/v1/logs", "/resourceLogs/0/scopeLogs/0/logRecords", &loud).await;
     let spans = collector.until_items("/v1/traces", "/resourceSpans/0/scopeSpans/0/spans", &loud).await;
