@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read};
 use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
 
 use fleet_core::{JobId, Timestamp};
 use fleet_logs::Level;
@@ -117,7 +118,7 @@ fn archive_has_the_old_files_and_only_they_are_deleted() {
     assert_eq!(disk.names("application.log."), rotated[1..]);
     assert!(archive(&disk.setup, DAY * 30, now()).unwrap().is_none());
 
-    let second = archive(&disk.setup, DAY * 0, now()).unwrap().expect("a rotated file is left");
+    let second = archive(&disk.setup, Duration::ZERO, now()).unwrap().expect("a rotated file is left");
     assert!(second.path != first.path && first.path.exists(), "an archive is never replaced");
     assert_eq!(disk.names("app"), ["application.log"]);
 }
