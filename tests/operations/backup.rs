@@ -60,7 +60,7 @@ async fn restore(cluster: &mut Cluster, arguments: &[&str], start: &[&str]) -> (
 fn large() -> Vec<u8> {
     let fill = |number: u32| {
         json!({ format!("fill{number}"): { "emit": { "event": { "with": {
-        "source": "urn:test", "type": "fill", "data": { "text": "${ \"y\" * 25000 }" },
+        "source": "https://example.com/test", "type": "fill", "data": { "text": "${ \"y\" * 25000 }" },
     } } } } })
     };
     let last = json!({ "large": { "set": { "text": "${ \"x\" * 100000 }" } } });
@@ -94,7 +94,7 @@ async fn unencrypted_backup_has_history_but_no_keys() {
     let (operator, client, folder) = (admin(&cluster, 0), cluster.client(), path(&cluster, "backups"));
     let hook = ["trigger", "create", "hook", "--webhook", "--auth", "hmac", "--secret", "webhook-canary-0123456789"];
     operator.until_accepted(&hook).await;
-    operator.must(&["user", "create", "user-canary", "--role", "viewer"]).await;
+    operator.create_key("reader", &["--role", "viewer", "--namespaces", "access-canary"]).await;
     let job = submit(&client, large()).await;
     let output = output_of(&client, &job).await;
     let waiting = submit(&client, document("waits", &json!([{ "pause": { "wait": { "hours": 1 } } }]))).await;
@@ -107,7 +107,7 @@ async fn unencrypted_backup_has_history_but_no_keys() {
             .expect("JSON");
     let gossip_key: Vec<u8> = serde_json::from_value(identity["gossipKeys"][0]["key"].clone()).expect("bytes");
     assert!(contains(&content, &[b'x'; 1_000]) && contains(&content, b"127.0.0.1:9"));
-    for secret in [b"webhook-canary".as_slice(), b"proxy-canary", b"\"salt\"", b"root/", &gossip_key] {
+    for secret in [b"webhook-canary".as_slice(), b"proxy-canary", b"access-canary", b"root/", &gossip_key] {
         assert!(!contains(&content, secret), "{}", String::from_utf8_lossy(secret));
     }
 

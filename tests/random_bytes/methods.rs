@@ -258,7 +258,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         | Method::BackupVerifyBackup
         | Method::BackupImportBackup
         | Method::BackupGetBackupTask => v1::GetBackupTaskRequest { id: job }.encode_to_vec(),
-        Method::BackupListBackups | Method::BackupReleaseRestore => Vec::new(),
+        Method::BackupListBackups | Method::BackupListBackupFiles | Method::BackupReleaseRestore => Vec::new(),
         // These requests have no fields.
         Method::FleetListNodes
         | Method::FleetListSites

@@ -182,6 +182,7 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::BackupImportBackup, admin("backup.restore").by_nodes().proven().decides_membership().mutating()),
     (Method::BackupGetBackupTask, read("backup.list").by_nodes()),
     (Method::BackupListBackups, read("backup.list").by_nodes().remote()),
+    (Method::BackupListBackupFiles, admin("backup.export").by_nodes().decides_membership()),
     (Method::BackupReleaseRestore, admin("backup.release").by_nodes().decides_membership().mutating()),
 
     // Diagnostics

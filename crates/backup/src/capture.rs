@@ -19,9 +19,9 @@ use fleet_store::state::tables::{
 use fleet_store::{StateRead, StateReader, codec};
 use tokio::runtime::Handle;
 
-use crate::Context;
 use crate::archive::{Entry, Keys, Manifest, Writer, unwritten};
 use crate::context::{blocking, check_reserve};
+use crate::{Context, files};
 
 /// Approximate bytes of the rows in one entry.
 const ROWS_BYTES: usize = 256 * 1024;
@@ -65,7 +65,7 @@ pub(crate) async fn capture(
         capture.rows(&state)?;
         drop(state);
         capture.catalog()?;
-        capture.files()?;
+        files::collect(&context, &runtime, |file| capture.add(file))?;
         Ok((capture.writer.finish()?.metadata().map_err(unwritten)?.len(), jobs))
     })
     .await
@@ -138,15 +138,5 @@ impl Capture<'_> {
             }
         });
         read.map_err(read_failed).and(result)
-    }
-
-    fn files(&mut self) -> Result<(), Error> {
-        let files = &self.context.files;
-        for file in files.jobs().into_iter().flat_map(|job| files.contents(job)) {
-            let (file, at) = file.map_err(unwritten)?;
-            let content = Arc::unwrap_or_clone(file.content).into();
-            self.add(&Entry::File { job: file.job, at, keep_ms: file.keep_ms, content })?;
-        }
-        Ok(())
     }
 }

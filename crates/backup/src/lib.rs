@@ -9,6 +9,7 @@
 pub mod archive;
 mod capture;
 mod context;
+mod files;
 mod import;
 mod integrity;
 pub mod plan;

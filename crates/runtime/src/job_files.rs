@@ -16,8 +16,8 @@ use fleet_core::limits::JOB_FILE_PART_BYTES_MAX;
 use fleet_core::{Digest, Error, ErrorKind, JobId, Timestamp};
 use metrics::gauge;
 
-pub use index::FileLimits;
-use index::{Index, Stored};
+use index::Index;
+pub use index::{FileLimits, Stored};
 pub use keeper::{FileKeeper, Replicas};
 
 /// Held while a whole file is read.
@@ -138,19 +138,9 @@ impl JobFiles {
         }
     }
 
-    /// The intact files of `job`, read one at a time, each with the start of its retention.
-    pub fn contents(&self, job: JobId) -> impl Iterator<Item = io::Result<(NewFile, Timestamp)>> {
-        let files: Vec<(JobId, Digest)> = self.index().files_of(job).collect();
-        files.into_iter().filter_map(|(job, digest)| {
-            let stored = self.index().get(job, digest)?;
-            match disk::read(&self.path(job, digest, stored), 0, stored.size) {
-                Ok(content) if Digest::of(&content) == digest => {
-                    Some(Ok((NewFile { job, digest, keep_ms: stored.keep_ms, content: Arc::new(content) }, stored.at)))
-                }
-                Err(error) if error.kind() != io::ErrorKind::NotFound => Some(Err(error)),
-                Ok(_) | Err(_) => None,
-            }
-        })
+    /// At most `limit` files by job and digest, after the file `after`. It does not use the disk.
+    pub fn list(&self, after: Option<(JobId, Digest)>, limit: usize) -> Vec<(JobId, Digest, Stored)> {
+        self.index().after(after).take(limit).collect()
     }
 
     /// The jobs that have files here.

@@ -15,6 +15,7 @@ use fleet_core::{Digest, Error, ErrorKind, JobId, NodeId};
 use fleet_gateway::{Purpose, Site};
 use fleet_membership::Membership;
 use fleet_store::StateReader;
+use fleet_store::record::{NodeRecord, NodeStanding};
 use futures_util::{StreamExt, stream};
 
 use self::journal::Recorded;
@@ -103,8 +104,14 @@ impl Files {
     /// The nodes that may have the content, this one first. The robot is last, because copies exist for its loss.
     fn holders(&self, file: &Recorded) -> Vec<NodeId> {
         let own = self.site.group().node();
-        let mut nodes =
-            if file.is_replicated() { self.site.group().status().borrow().voters() } else { BTreeSet::new() };
+        // After a restore, the robot is removed and the restored node has its files.
+        let is_robot = |node: &NodeRecord| Some(node.id) == file.node && node.standing == NodeStanding::Removed;
+        let is_removed = || self.site.roster().is_ok_and(|roster| roster.nodes.iter().any(is_robot));
+        let mut nodes = if file.is_replicated() || is_removed() {
+            self.site.group().status().borrow().voters()
+        } else {
+            BTreeSet::new()
+        };
         nodes.extend(file.node);
         let mut nodes: Vec<NodeId> = nodes.into_iter().collect();
         nodes.sort_by_key(|node| (*node != own, Some(*node) == file.node));

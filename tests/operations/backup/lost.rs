@@ -9,6 +9,7 @@ use fleet_api::tls::{ALPN_PEER, ClientTls, Trust};
 use serde_json::{Value, json};
 
 use super::{admin, large, passphrase, path, restore};
+use crate::cluster::transfers::submit_to;
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, output_of, read, submit, until_state};
 use crate::harness::raw;
@@ -24,11 +25,13 @@ async fn furnish(cluster: &Cluster, operator: &Operator) -> (String, String) {
     operator.until_accepted(&["schedule", "create", "each-second", EXAMPLE, "--every", "1s"]).await;
     operator.must(&["schedule", "create", "paused", EXAMPLE, "--every", "1h"]).await;
     operator.must(&["schedule", "pause", "paused"]).await;
-    operator.must(&["trigger", "create", "hook", "--webhook"]).await;
+    operator.must(&["trigger", "create", "hook", "--webhook", "--auth", "none"]).await;
     operator.must(&["workflow", "deploy", EXAMPLE]).await;
     assert_eq!(operator.run_with(&["secret", "set", "pin"], b"4711").await.code, Some(0));
     let keep = json!([{ "keep": { "call": "files.keep", "with": { "name": "a.txt", "content": "kept" } } }]);
-    let job = submit(&cluster.client(), document("file", &keep)).await;
+    // On a robot that is not the leader.
+    let tag = &cluster.nodes[(cluster.leader(&[0, 1, 2]).await + 1) % 3].name;
+    let job = submit_to(&cluster.client(), document("file", &keep), "", &[tag]).await;
     until_state(&cluster.client(), &job, "completed").await;
     (job, operator.create_key("reader", &["--role", "viewer"]).await)
 }
@@ -70,8 +73,8 @@ async fn activity(operator: &Operator) -> [Value; 3] {
 async fn restore_recovers_every_acknowledged_job() {
     let (mut cluster, recorder) = (Cluster::new_secured("backup-lost", 4), Recorder::start().await);
     let config = cluster.write_config("robot: {allow: {tools: [files], secrets: [pin]}}\n");
-    for _ in 0..3 {
-        cluster.add_node(&["--config", &config]).await;
+    for tag in ["node-1", "node-2", "node-3"] {
+        cluster.add_node(&["--config", &config, "--tag", tag]).await;
     }
     cluster.wait_for_voters(3).await;
     let (with_file, key) = furnish(&cluster, &admin(&cluster, 0)).await;
@@ -99,6 +102,7 @@ async fn restore_recovers_every_acknowledged_job() {
         let state = read(&client, job).await.expect("it was acknowledged").state;
         assert!(state == "queued" || state == "completed", "{job} is {state}");
     }
+    assert!(read(&client, &running).await.expect("it exists").reason.contains("fleetctl backup release"));
     assert_eq!(recorder.requests().len(), requests, "a held site runs nothing");
     assert_eq!(activity(&operator).await, [true, true, false]);
     assert_eq!(output_of(&client, &with_blob).await, blob);

@@ -1,4 +1,4 @@
-//! Brings each call to the leader.
+//! Brings calls to the leader.
 
 use std::future::ready;
 
@@ -62,6 +62,13 @@ impl Backup for Service {
             return self.list().map(Response::new).map_err(|error| status_of(&error));
         }
         answer(self.site(), request, |_| ready(self.list()), BackupClient::list_backups).await
+    }
+
+    async fn list_backup_files(
+        &self,
+        request: Request<v1::ListBackupFilesRequest>,
+    ) -> Reply<v1::ListBackupFilesResponse> {
+        Ok(Response::new(crate::files::page(&self.0.context.files, request.get_ref())))
     }
 
     async fn release_restore(&self, request: Request<v1::ReleaseRestoreRequest>) -> Reply<v1::SiteRestore> {

@@ -1,6 +1,7 @@
 //! The files that a node stores: whether one more fits, and when each expires. Pure.
 
 use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::time::Duration;
 
 use fleet_core::limits::{
@@ -40,12 +41,13 @@ impl Default for FileLimits {
 
 /// A stored file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Stored {
-    pub(super) size: u64,
+pub struct Stored {
+    /// Its size, bytes.
+    pub size: u64,
     /// When it was last stored.
-    pub(super) at: Timestamp,
+    pub at: Timestamp,
     /// How long the workflow wants to keep it, milliseconds.
-    pub(super) keep_ms: Option<u64>,
+    pub keep_ms: Option<u64>,
 }
 
 /// All stored files.
@@ -107,6 +109,11 @@ impl Index {
 
     pub(super) fn files_of(&self, job: JobId) -> impl Iterator<Item = (JobId, Digest)> {
         self.of_job(job).map(|(key, _)| *key)
+    }
+
+    pub(super) fn after(&self, key: Option<(JobId, Digest)>) -> impl Iterator<Item = (JobId, Digest, Stored)> {
+        let files = self.files.range((key.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded));
+        files.map(|((job, digest), stored)| (*job, *digest, *stored))
     }
 
     pub(super) fn jobs(&self) -> Vec<JobId> {
