@@ -15,6 +15,7 @@ use fleet_runtime::job_files::{FileLimits, NewFile};
 use fleet_store::record::{CatalogContent, CatalogEntry, Counters};
 use fleet_store::{CatalogChange, SnapshotSource, StateChunk, StateReader, Store, codec};
 use fleet_trust::identity::DataDir;
+use fleet_trust::platform::make_secret;
 
 use crate::archive::{Entry, Keys, Manifest, Reader, damaged};
 use crate::context::{blocking, check_reserve};
@@ -74,7 +75,9 @@ impl Unpacked {
             let message = format!("the backup is of a later release, {}", manifest.release.escape_debug());
             return Err(Error::new(ErrorKind::Unsupported, message).with_next_step("Use that release or a later one."));
         }
-        let store = Store::open_with_cache(&DataDir::open(directory)?.store_file(), CACHE_BYTES).map_err(unstored)?;
+        let file = DataDir::open(directory)?.store_file();
+        make_secret(&file).map_err(unstored)?;
+        let store = Store::open_with_cache(&file, CACHE_BYTES).map_err(unstored)?;
         // The site has accepted these files, whatever the limits of this node are.
         let limits =
             FileLimits { job_count: u64::MAX, job_bytes: u64::MAX, node_bytes: u64::MAX, ..FileLimits::default() };
