@@ -7,3 +7,4 @@ mod logs;
 mod maintenance;
 mod monitor;
 mod packages;
+mod functions;
