@@ -7,6 +7,7 @@ mod gallery;
 pub(crate) mod job;
 pub(crate) mod jobs;
 pub(crate) mod overview;
+mod playbooks;
 pub(crate) mod sites;
 pub(crate) mod workflow;
 mod workflows;
@@ -33,5 +34,13 @@ pub(crate) fn routes() -> Routes {
 }
 
 pub(crate) fn actions() -> Vec<Action> {
-    [&job::ACTIONS[..], &jobs::ACTIONS, &workflow::ACTIONS, &approvals::ACTIONS, &first_run::ACTIONS].concat()
+    [
+        &job::ACTIONS[..],
+        &jobs::ACTIONS,
+        &workflow::ACTIONS,
+        &approvals::ACTIONS,
+        &first_run::ACTIONS,
+        &playbooks::ACTIONS,
+    ]
+    .concat()
 }

@@ -15,6 +15,7 @@ mod journals;
 mod lifecycle;
 mod messages;
 mod page;
+mod playbooks;
 mod replay;
 mod retry_after;
 mod retrying;

@@ -7,7 +7,7 @@ use maud::html;
 use serde_json::{Value, json};
 
 use super::jobs::workflow_of;
-use super::{first_run, workflow};
+use super::{first_run, playbooks, workflow};
 use crate::fields::Fields;
 use crate::page::Page;
 use crate::parts::table::{Column, Table};
@@ -58,6 +58,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         (parts::heading(&if rows.is_empty() { "Workflows".to_owned() } else { text::count(rows.len(), "workflow") }, html! {}, new))
         section.sheet { (table.render(&rows)) }
         @if rows.is_empty() && visit.may("submit") { (parts::sheet("Try an example", first_run::examples(&visit))) }
+        (playbooks::sheet(&visit, &rows))
     };
     Ok(Page::new("Workflows", content).live(&[]))
 }

@@ -186,5 +186,6 @@ pub(crate) fn all() -> Vec<Fixture<'static>> {
         .chain(versions::fixtures())
         .chain(approvals::fixtures())
         .chain(super::tools::fixtures())
+        .chain(super::playbooks::fixtures())
         .collect()
 }

@@ -1,0 +1,56 @@
+# Archives the logs of nodes whose disk is almost full. It deletes no jobs, results or backups.
+#   fleetctl workflow deploy config/playbooks/free-disk.yaml
+document:
+  dsl: 1.0.3
+  namespace: fleet
+  name: free-disk
+  version: 1.0.0
+  title: Free disk space
+  metadata:
+    fleet:
+      priority: critical
+      # Only one job runs. It also handles the alerts that fire during its pause.
+      schedule: { overlap: skip }
+schedule:
+  on:
+    one:
+      with: { type: fleet.alert.firing, data: '${ .name == "DiskSpaceLow" }' }
+do:
+  - settings:
+      set:
+        alert: DiskSpaceLow
+        # The time between two nodes.
+        pause: PT1M
+        handled: []
+      export: { as: '${ . }' }
+  # Any job can publish an event. So the playbook asks which alerts fire, and ignores the data of the event.
+  - find:
+      call: fleet/alert-list
+      export:
+        as: >-
+          ${ [.alerts[] | select(.name == $context.alert and .state == "firing") | .labels.node // empty] as $nodes
+          | $context + {node: ($nodes - $context.handled)[0]} }
+  - decide:
+      switch:
+        - done: { when: '${ $context.node == null }', then: end }
+      output: { as: '${ {handled: $context.handled} }' }
+  - act:
+      try:
+        - archive:
+            call: fleet/logs-archive
+            with: { node: '${ $context.node }' }
+        # `fleet/store-compact` frees more, but it restarts the node. So a person decides.
+        - report:
+            call: fleet/notify
+            with:
+              text: >-
+                The logs of node ${ $context.node } are archived. If its disk stays full, run `fleetctl store compact`.
+      catch:
+        do:
+          - warn:
+              call: fleet/notify
+              with: { severity: warning, text: 'No space was freed on node ${ $context.node }. ${ $error.detail }' }
+  - pause:
+      wait: ${ $context.pause }
+      export: { as: '${ $context | .handled += [.node] }' }
+      then: find
