@@ -1,5 +1,5 @@
 # Backs up the site each night to the place in the setting `backup.to`, and reports a failure. Use it instead of the setting
-# `backup.schedule` to add steps of your own.
+# `backup.schedule` to add steps of your own. Only admins may deploy it.
 #   fleetctl workflow deploy config/playbooks/backup.yaml
 document:
   dsl: 1.0.3

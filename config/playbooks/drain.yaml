@@ -22,7 +22,7 @@ use:
     firing:
       call: fleet/alert-list
       output:
-        as: '${ [.alerts[] | select(.name == $context.alert and .state == "firing") | .labels.node // empty] }'
+        as: '${ [.alerts[] | select(.name == $context.alert and .state == "firing") | .node // empty] }'
     # The nodes that take jobs.
     working:
       call: fleet/node-list

@@ -21,7 +21,7 @@ input:
           enum: [restart, manual]
           default: restart
           description: Restart the node, or wait for an approval while a person works on it
-        backup: { type: boolean, default: true, description: Back up the site first }
+        backup: { type: boolean, default: true, description: Back up the site first; only for admins }
         drainSeconds: { type: integer, minimum: 0, maximum: 3000, default: 600, description: Time for running jobs to end }
         monitorSeconds: { type: integer, minimum: 0, default: 300, description: Time before the last check }
   # The result is also the first `$context`.
@@ -117,8 +117,7 @@ do:
       set: { node: '${ $context.node }', error: '${ .error }' }
       export: { as: '${ $context + . }' }
   - endAnnouncement:
-      call: fleet/announce
-      with: { text: '' }
+      call: fleet/announcement-clear
   - fail:
       if: ${ $context.error != null }
       do:

@@ -28,7 +28,7 @@ do:
       call: fleet/alert-list
       export:
         as: >-
-          ${ [.alerts[] | select(.name == $context.alert and .state == "firing") | .labels.node // empty] as $nodes
+          ${ [.alerts[] | select(.name == $context.alert and .state == "firing") | .node // empty] as $nodes
           | $context + {node: ($nodes - $context.handled)[0]} }
   - decide:
       switch:

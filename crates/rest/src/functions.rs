@@ -1,5 +1,6 @@
 //! The operations that playbooks may call as built-in functions: `node drain` is `fleet/node-drain`.
 
+use fleet_api::methods::Access;
 use fleet_api::roles::is_for_jobs;
 use fleet_core::{Error, ErrorKind};
 use serde_json::Value;
@@ -40,6 +41,11 @@ impl Operation {
                 .with_next_step("Add it to `with`.")),
             None => Ok(()),
         }
+    }
+
+    /// Whether the role `operator` lacks it.
+    pub fn is_for_admins(&self) -> bool {
+        self.method.rules().access == Access::Admin
     }
 
     fn function(&self) -> String {

@@ -73,7 +73,10 @@ impl CatalogService {
             let file = self.intake.standard(fleet_workflow::source::portable(file)).await;
             let file = file.map_err(|error| at_file(error, position, count))?;
             let name = self.intake.check(&file).await.map_err(|error| at_file(error, position, count))?;
-            self.fleet.check_playbook(&name.namespace, &file).await.map_err(|error| at_file(error, position, count))?;
+            self.fleet
+                .check_deployment(&name.namespace, &file)
+                .await
+                .map_err(|error| at_file(error, position, count))?;
             schedules.push(scheduling::read(&file).await.map_err(|error| at_file(error, position, count))?);
             files.push((name, file));
         }

@@ -10,10 +10,11 @@ use fleet_core::{Error, ErrorKind, JobId};
 use fleet_gateway::forward::until_led;
 use fleet_gateway::{Site, read_failed};
 use fleet_rest::{Caller, Operation};
+use fleet_store::record::JobSpec;
 use fleet_store::state::jobs;
 use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::caller::PeerIdentity;
-use fleet_trust::principal::{ActingJob, Principal};
+use fleet_trust::principal::{ActingJob, Mandate};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::Value;
 use tonic::codegen::http::Extensions;
@@ -40,12 +41,13 @@ impl BuiltInFunctions {
 
     async fn run(&self, job: JobId, name: &str, arguments: Value) -> Result<Value, Error> {
         let operation = Operation::of_function(name)?;
-        let principal = until_led(ARRIVES_WITHIN, || std::future::ready(self.principal(job))).await?;
-        let rights = self.keys.rights_of(&principal).map_err(|error| {
+        let mandate = until_led(ARRIVES_WITHIN, || std::future::ready(self.mandate(job))).await?;
+        let rights = self.keys.rights_of(&mandate.principal).map_err(|error| {
             error.with_next_step("Submit the job again, or deploy or set its schedule again, with a valid credential.")
         })?;
+        let acting = ActingJob { job, rights: mandate.limit(rights), principal: mandate.principal };
         let mut extensions = Extensions::new();
-        extensions.insert(PeerIdentity::Job(Arc::new(ActingJob { job, principal, rights })));
+        extensions.insert(PeerIdentity::Job(Arc::new(acting)));
         let Value::Object(mut arguments) = arguments else {
             return Err(Error::new(ErrorKind::InvalidInput, "`with` must be an object"));
         };
@@ -54,18 +56,23 @@ impl BuiltInFunctions {
         operation.call((self.caller)(&extensions), arguments).await
     }
 
-    fn principal(&self, job: JobId) -> Result<Principal, Error> {
+    fn mandate(&self, job: JobId) -> Result<Mandate, Error> {
         let state = self.site.reader()?;
         let (row, spec) = (jobs::job(&state, job).map_err(read_failed)?, jobs::spec(&state, job).map_err(read_failed)?);
         let behind = || Error::new(ErrorKind::Unavailable, "this node has not received the job from the leader");
         let (row, spec) = row.zip(spec).ok_or_else(behind)?;
         // Another site could name any principal.
-        let stored = spec.principal().filter(|_| row.generation == 0);
-        stored.and_then(|json| serde_json::from_str(json).ok()).ok_or_else(|| {
+        mandate_of(&spec)?.filter(|_| row.generation == 0).ok_or_else(|| {
             Error::new(ErrorKind::PermissionDenied, "the job has no principal: it is a child job or from another site")
                 .with_next_step("Submit the playbook at this site as an operator. A playbook can use `fleet/submit`.")
         })
     }
+}
+
+/// The mandate of the job or schedule with `spec`, if it has one.
+pub(crate) fn mandate_of(spec: &JobSpec) -> Result<Option<Mandate>, Error> {
+    let read = spec.principal().map(serde_json::from_str).transpose();
+    read.map_err(|source| Error::new(ErrorKind::Internal, "read the principal of a playbook").with_source(source))
 }
 
 /// `error` as a standard error of the language. Its title is the kind.

@@ -15,7 +15,27 @@ use crate::caller::{Origin, PeerIdentity};
 /// The header in which a node names the requester of a call that it forwards.
 const HEADER: &str = "fleet-requester-bin";
 
-/// The owner of a playbook's job or schedule. It is stored as JSON: later releases may only add optional fields.
+/// For whom a playbook's job or schedule acts. It is stored as JSON: later releases may only add optional fields.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Mandate {
+    /// The owner.
+    pub principal: Principal,
+    /// Whether the playbook calls a function for admins, and an admin has created the job or schedule.
+    pub as_admin: bool,
+}
+
+impl Mandate {
+    /// The part of the principal's `rights` that the job has. An admin may run a playbook that an operator wrote.
+    pub fn limit(&self, rights: Rights) -> Rights {
+        match Role::from_name(&rights.role) {
+            Some(Role::Admin) if !self.as_admin => Rights { role: Role::Operator.as_str().to_owned(), ..rights },
+            _ => rights,
+        }
+    }
+}
+
+/// The owner of a playbook's job or schedule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "camelCase")]
 pub enum Principal {
@@ -74,8 +94,9 @@ pub struct ActingJob {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Requester {
-    /// An operator or administrator without a scope. All of them may call the same built-in functions, so none gains a
-    /// right when another one runs their playbook.
+    /// An administrator.
+    Admin(Principal),
+    /// An operator without a scope. All of them have the same rights, so none gains one when another runs their playbook.
     Operator(Principal),
     /// Any other client.
     Other,
@@ -100,10 +121,10 @@ impl Requester {
             }
             Some(PeerIdentity::Job(acting)) => Self::with(&acting.rights, acting.principal.clone()),
             Some(PeerIdentity::Admin(id)) => match Origin::of_request(extensions).certificate {
-                Some((serial, until)) => Self::Operator(Principal::Certificate { name: id.to_string(), serial, until }),
+                Some((serial, until)) => Self::Admin(Principal::Certificate { name: id.to_string(), serial, until }),
                 None => Self::Unknown,
             },
-            Some(PeerIdentity::Development) => Self::Operator(Principal::Development),
+            Some(PeerIdentity::Development) => Self::Admin(Principal::Development),
             Some(PeerIdentity::Node(_)) => {
                 let named = request.metadata().get_bin(HEADER).and_then(|value| value.to_bytes().ok());
                 named.and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default()
@@ -113,8 +134,11 @@ impl Requester {
     }
 
     fn with(rights: &Rights, principal: Principal) -> Self {
-        let operates = matches!(Role::from_name(&rights.role), Some(Role::Operator | Role::Admin));
-        if operates && rights.scope.is_unlimited() { Self::Operator(principal) } else { Self::Other }
+        match Role::from_name(&rights.role).filter(|_| rights.scope.is_unlimited()) {
+            Some(Role::Admin) => Self::Admin(principal),
+            Some(Role::Operator) => Self::Operator(principal),
+            _ => Self::Other,
+        }
     }
 
     /// Names the requester in the `metadata` of a call to another node of this site.

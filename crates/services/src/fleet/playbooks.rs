@@ -9,11 +9,12 @@ use fleet_node::JobRequest;
 use fleet_replication::command::OPERATIONS_VERSION;
 use fleet_rest::Operation;
 use fleet_store::record::JobSpec;
-use fleet_trust::principal::Requester;
+use fleet_trust::principal::{Mandate, Requester};
 use fleet_workflow::dsl::call::playbook::PLAYBOOKS_NAMESPACE;
 use tonic::Request;
 
 use super::FleetService;
+use crate::functions::mandate_of;
 
 impl FleetService {
     /// The service for the sender of `request`. If the request is forwarded, the leader learns who that is.
@@ -34,25 +35,18 @@ impl FleetService {
             .with_next_step("Use a credential with the role `operator`, or another namespace."))
     }
 
-    /// Checks a workflow `file` of `namespace`. Returns whether it calls built-in functions.
-    pub(crate) async fn check_playbook(&self, namespace: &str, file: &[u8]) -> Result<bool, Error> {
-        if namespace != PLAYBOOKS_NAMESPACE {
-            return Ok(false);
-        }
-        self.check_namespace(namespace)?;
-        let functions = self.intake.targets(file.to_vec()).await?.functions;
-        for (name, arguments) in &functions {
-            Operation::of_function(name)?.check_arguments(arguments).map_err(|mut error| {
-                error.message = format!("`fleet/{name}`: {}", error.message);
-                error
-            })?;
-        }
-        Ok(!functions.is_empty())
+    /// Checks a workflow `file` of `namespace` for the catalog. An admin may run it later, so only admins deploy calls of
+    /// functions for admins.
+    pub(crate) async fn check_deployment(&self, namespace: &str, file: &[u8]) -> Result<(), Error> {
+        let functions = self.checked_functions(namespace, file).await?;
+        let as_admin = functions.iter().any(|function| function.is_for_admins());
+        if as_admin { self.mandate(as_admin).map(drop) } else { Ok(()) }
     }
 
     /// Checks a new job. One with built-in functions gets the requester as its principal, and stays at this site.
     pub(super) async fn admit(&self, job: &mut JobRequest) -> Result<(), Error> {
-        if !self.check_playbook(&job.spec.workflow.namespace, job.definition.as_slice()).await? {
+        let functions = self.checked_functions(&job.spec.workflow.namespace, job.definition.as_slice()).await?;
+        if functions.is_empty() {
             return Ok(());
         }
         let site = job.site.get_or_insert_with(|| self.identity.site.clone());
@@ -62,35 +56,61 @@ impl FleetService {
                 .with_next_step("Call a node of that site with `--endpoint`, or pass `site` to the functions."));
         }
         check_gate(&self.site.reader()?, OPERATIONS_VERSION, "has built-in functions", "accept a playbook")?;
-        job.spec.set_principal(Some(&self.principal()?));
-        Ok(())
+        let is_admin = matches!(self.requester, Requester::Admin(_));
+        self.assign(&mut job.spec, is_admin && functions.iter().any(|function| function.is_for_admins()))
     }
 
-    /// Refuses a change of the existing job or schedule with `spec`, if it is a playbook and the requester no operator.
+    /// Refuses a change of the existing job or schedule with `spec`, if it has rights that the requester lacks.
     pub(super) fn check_change(&self, spec: &JobSpec) -> Result<(), Error> {
         self.check_namespace(&spec.workflow.namespace)?;
-        spec.principal().map_or(Ok(()), |_| self.principal().map(drop))
+        mandate_of(spec)?.map_or(Ok(()), |known| self.mandate(known.as_admin).map(drop))
     }
 
     /// Makes the requester the principal of `spec`, if it has one. One without stays without: its input may come from anybody.
     pub(super) fn take_over(&self, spec: &mut JobSpec) -> Result<(), Error> {
-        if spec.principal().is_some() {
-            spec.set_principal(Some(&self.principal()?));
+        mandate_of(spec)?.map_or(Ok(()), |known| self.assign(spec, known.as_admin))
+    }
+
+    /// The built-in functions that a workflow `file` of `namespace` calls, if the requester may use it and the calls are valid.
+    async fn checked_functions(&self, namespace: &str, file: &[u8]) -> Result<Vec<&'static Operation>, Error> {
+        if namespace != PLAYBOOKS_NAMESPACE {
+            return Ok(Vec::new());
         }
+        self.check_namespace(namespace)?;
+        let check = |(name, arguments): &(String, Vec<String>)| {
+            let function = Operation::of_function(name)?;
+            function.check_arguments(arguments).map(|()| function).map_err(|mut error| {
+                error.message = format!("`fleet/{name}`: {}", error.message);
+                error
+            })
+        };
+        self.intake.targets(file.to_vec()).await?.functions.iter().map(check).collect()
+    }
+
+    /// Stores the requester's mandate in `spec`.
+    fn assign(&self, spec: &mut JobSpec, as_admin: bool) -> Result<(), Error> {
+        let json = serde_json::to_string(&self.mandate(as_admin)?)
+            .map_err(|source| Error::new(ErrorKind::Internal, "store a principal").with_source(source))?;
+        spec.set_principal(Some(&json));
         Ok(())
     }
 
-    /// The requester as it is stored.
-    fn principal(&self) -> Result<String, Error> {
-        // After this kind of error, another site repeats the call with its client's API key.
-        let Requester::Operator(principal) = &self.requester else {
-            return Err(Error::new(
-                ErrorKind::Unauthenticated,
-                "a playbook needs an operator whom this site can verify",
-            )
-            .with_next_step("Call a node of the playbook's site with `--endpoint`, or use `--site` with an API key."));
-        };
-        serde_json::to_string(principal)
-            .map_err(|source| Error::new(ErrorKind::Internal, "store a principal").with_source(source))
+    /// The mandate of the requester, who must be able to give it.
+    fn mandate(&self, as_admin: bool) -> Result<Mandate, Error> {
+        match &self.requester {
+            Requester::Operator(_) if as_admin => {
+                Err(Error::new(ErrorKind::PermissionDenied, "the playbook calls a function that only admins may call")
+                    .with_next_step("Use a credential with the role `admin`."))
+            }
+            Requester::Admin(principal) | Requester::Operator(principal) => {
+                Ok(Mandate { principal: principal.clone(), as_admin })
+            }
+            // After this kind of error, another site repeats the call with its client's API key.
+            Requester::Other | Requester::Unknown => {
+                let error =
+                    Error::new(ErrorKind::Unauthenticated, "a playbook needs an operator whom this site can verify");
+                Err(error.with_next_step("Call a node of its site with `--endpoint`, or use `--site` with an API key."))
+            }
+        }
     }
 }

@@ -274,7 +274,7 @@ fn fixtures_have_the_expected_results() {
         ("results of version 6", Ok(serde_json::json!("echo 0.1.0 "))),
         ("approvals", Ok(serde_json::json!({"caught": "Approval denied"}))),
         ("tools", Ok(serde_json::json!({"tool": "repo.status", "got": {}}))),
-        ("built-in functions", Ok(json!({"tool": "node-drain", "got": {"node": "n"}}))),
+        ("built-in functions", Ok(serde_json::json!({"tool": "node-drain", "got": {"node": "n"}}))),
     ];
     assert_eq!(results, expected);
 }
