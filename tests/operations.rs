@@ -3,8 +3,9 @@
 mod alerts;
 mod backup;
 mod diagnostics;
+mod functions;
 mod logs;
 mod maintenance;
 mod monitor;
 mod packages;
-mod functions;
+mod playbooks;

@@ -18,7 +18,7 @@ schedule:
       with: { type: fleet.alert.firing, data: '${ .name == "ServiceDown" }' }
 use:
   functions:
-    # The nodes for which the alert fires. Any job can publish an event, so the playbook ignores the data of the event.
+    # The nodes for which the alert fires now. The event may be old or from another site.
     firing:
       call: fleet/alert-list
       output:

@@ -1,4 +1,4 @@
-# Archives the logs of nodes whose disk is almost full. It deletes no jobs, results or backups.
+# Compresses the old logs of nodes whose disk is almost full. It deletes no jobs, results or backups.
 #   fleetctl workflow deploy config/playbooks/free-disk.yaml
 document:
   dsl: 1.0.3
@@ -19,11 +19,13 @@ do:
   - settings:
       set:
         alert: DiskSpaceLow
+        # Logs of the last day remain searchable.
+        olderThanMs: 86400000
         # The time between two nodes.
         pause: PT1M
         handled: []
       export: { as: '${ . }' }
-  # Any job can publish an event. So the playbook asks which alerts fire, and ignores the data of the event.
+  # The event may be old or from another site. So the playbook asks which alerts fire now.
   - find:
       call: fleet/alert-list
       export:
@@ -38,7 +40,7 @@ do:
       try:
         - archive:
             call: fleet/logs-archive
-            with: { node: '${ $context.node }' }
+            with: { node: '${ $context.node }', olderThanMs: '${ $context.olderThanMs }' }
         # `fleet/store-compact` frees more, but it restarts the node. So a person decides.
         - report:
             call: fleet/notify

@@ -23,7 +23,7 @@ do:
         pause: PT30M
         handled: []
       export: { as: '${ . }' }
-  # Any job can publish an event. So the playbook asks which alerts fire, and ignores the data of the event.
+  # The event may be old or from another site. So the playbook asks which alerts fire now.
   - find:
       call: fleet/alert-list
       export:

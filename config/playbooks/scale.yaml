@@ -26,7 +26,7 @@ do:
         # The time in which the queue can shrink before the next step.
         pause: PT10M
       export: { as: '${ . }' }
-  # Any job can publish an event. So the playbook asks which alerts fire, and ignores the data of the event.
+  # The event may be old or from another site. So the playbook asks which alerts fire now.
   - find:
       call: fleet/alert-list
       output: { as: '${ {firing: any(.alerts[]; .name == $context.alert and .state == "firing")} }' }

@@ -8,7 +8,7 @@ use crate::harness::tool::{Operator, send, text, until_api};
 use crate::harness::wait::until;
 
 /// Writes the workflow `namespace/name` with `members` beside its document, and returns its path.
-fn file(cluster: &Cluster, workflow: &str, mut members: Value) -> String {
+pub(super) fn file(cluster: &Cluster, workflow: &str, mut members: Value) -> String {
     let (namespace, name) = workflow.split_once('/').expect("it has a namespace");
     members["document"] = json!({ "dsl": "1.0.3", "namespace": namespace, "name": name, "version": "1.0.0" });
     let path = cluster.root().join(format!("{namespace}-{name}.json"));
@@ -17,49 +17,55 @@ fn file(cluster: &Cluster, workflow: &str, mut members: Value) -> String {
 }
 
 /// The members of a workflow with one call.
-fn calling(function: &str, arguments: &Value) -> Value {
+pub(super) fn calling(function: &str, arguments: &Value) -> Value {
     json!({ "do": [{ "step": { "call": function, "with": arguments } }] })
 }
 
-fn words(line: &str) -> Vec<&str> {
+pub(super) fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
 }
 
-fn admin(cluster: &Cluster, node: usize) -> Operator {
+pub(super) fn admin(cluster: &Cluster, node: usize) -> Operator {
     Operator::at(cluster.nodes[node].endpoint()).with_credential(cluster.credential_file())
 }
 
 /// `admin` with a new API key.
-async fn with_key(admin: &Operator, name: &str, flags: &str) -> Operator {
+pub(super) async fn with_key(admin: &Operator, name: &str, flags: &str) -> Operator {
     admin.with_key(&admin.create_key(name, &words(flags)).await)
 }
 
-async fn submit(caller: &Operator, line: &str) -> String {
+pub(super) async fn submit(caller: &Operator, line: &str) -> String {
     text(&caller.json(&words(line)).await["jobId"])
 }
 
-async fn refused(caller: &Operator, line: &str, code: i32, reason: &str) {
+pub(super) async fn refused(caller: &Operator, line: &str, code: i32, reason: &str) {
     let output = caller.run(&words(line)).await;
     let messages = format!("{}{}", output.stdout, output.stderr);
     assert!(output.code == Some(code) && messages.contains(reason), "{line}: {output:?}");
 }
 
 /// Waits until `job` has failed for `reason`.
-async fn fails(cluster: &Cluster, job: &str, reason: &str) {
+pub(super) async fn fails(cluster: &Cluster, job: &str, reason: &str) {
     let error = until_state(&cluster.client(), job, "failed").await.error;
     assert!(String::from_utf8_lossy(&error).contains(reason), "{reason}: {}", String::from_utf8_lossy(&error));
 }
 
+/// The entries of the audit log about `action`, oldest first.
+pub(super) async fn audited(admin: &Operator, action: &str) -> Vec<Value> {
+    let log = admin.json(&words("audit list --limit 1000")).await;
+    let mut entries = log["entries"].as_array().cloned().unwrap_or_default();
+    entries.retain(|entry| entry["action"] == action);
+    entries.sort_by_key(|entry| entry["number"].as_u64());
+    entries
+}
+
 /// Waits until the audit log has `count` drains, and returns the job of the last one, which `principal` must have made.
 async fn drained_by(admin: &Operator, count: usize, principal: &str) -> String {
-    let mut drains = until(&format!("{count} drains"), JOB_BOUND, || async {
-        let log = admin.json(&words("audit list --limit 1000")).await;
-        let entries = log["entries"].as_array().cloned().unwrap_or_default().into_iter();
-        let drains: Vec<Value> = entries.filter(|entry| entry["action"] == "node.drain").collect();
+    let drains = until(&format!("{count} drains"), JOB_BOUND, || async {
+        let drains = audited(admin, "node.drain").await;
         if drains.len() == count { Ok(drains) } else { Err(format!("{drains:?}")) }
     })
     .await;
-    drains.sort_by_key(|entry| entry["number"].as_u64());
     let last = &drains[count - 1];
     assert_eq!((&last["object"], &last["outcome"]), (&json!("node-2"), &json!("ok")), "{last}");
     text(&last["caller"]).strip_prefix(&format!("{principal} in job ")).unwrap_or_else(|| panic!("{last}")).to_owned()
