@@ -69,11 +69,16 @@ do:
   - stay:
       switch:
         - unhealthy: { when: '${ any(. == $context.node) }', then: pause }
+  # An operator may have isolated the node in the meantime.
+  - lookUp:
+      call: fleet/node-get
+      with: { node: '${ $context.node }' }
   - resume:
+      if: ${ .state != "isolated" }
       call: fleet/node-resume
       with: { node: '${ $context.node }' }
   - reportEnd:
       call: fleet/notify
-      with: { text: 'Node ${ $context.node } takes jobs again.' }
+      with: { text: '${ $context.alert } has ended. Node ${ $context.node } is ${ .state }.' }
       export: { as: '${ $context | .handled += [.node] }' }
       then: alerts

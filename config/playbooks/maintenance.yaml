@@ -45,7 +45,7 @@ do:
   - lookUp:
       call: fleet/node-get
       with: { node: '${ .node }' }
-      export: { as: '${ $context + {node: .name, wasDrained: (.state == "draining")} }' }
+      export: { as: '${ $context + {node: .name, wasDrained: (.state == "draining" or .state == "isolated")} }' }
   - check:
       call: keepOneNode
   - announce:
