@@ -4,6 +4,9 @@
 pub const RELOADABLE: &[&str] = &[
     "alerts",
     "backup",
+    "health.cpu",
+    "health.disk",
+    "health.memory",
     "log.backups",
     "log.console",
     "log.dir",
