@@ -190,7 +190,7 @@ async fn nodes_are_compared_and_bundled_without_secrets() {
     }
     let (names, contents, report) = bundle(&cluster, &operator).await;
     assert_eq!(report["missing"], json!([]));
-    for name in ["manifest.json", "doctor.json", "node-3/config.json", "node-2/metrics.txt", "node-1/log.jsonl"] {
+    for name in ["alerts.json", "doctor.json", "node-3/config.json", "node-2/metrics.txt", "node-1/log.jsonl"] {
         assert!(names.contains(name), "{name} is missing in {names}");
     }
     assert!(contents.contains("robot.proxy") && !contents.contains(CANARY));
@@ -222,7 +222,7 @@ async fn bootstrap_completes_the_smoke_test_of_a_checklist() {
         ("post-deploy", "smoke test", "ok"),
         ("pre-deploy", "certificates", "ok"),
         ("deploy", "monitoring", "manual"),
-        ("production", "backups", "warn"),
+        ("production", "log aggregation", "warn"),
     ] {
         assert_eq!(result(list, item).await, expected, "{item}");
     }

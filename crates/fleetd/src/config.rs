@@ -11,8 +11,8 @@ mod places;
 mod running;
 mod settings;
 
+pub use file::FileConfig;
 pub use file::health::HealthSettings;
-pub use file::{FileConfig, parse_file};
 pub use host::HostFacts;
 pub(crate) use lint::lint;
 pub use running::Configuration;

@@ -7,10 +7,9 @@ mod log;
 mod oidc;
 mod vault;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
-use fleet_core::Error;
 use fleet_diagnostics::config::Document;
 use fleet_effects::{ClientFiles, Proxy, TlsFiles};
 use fleet_runtime::job_files::FileLimits;
@@ -102,14 +101,6 @@ pub struct FileConfig {
     pub grace: Option<Duration>,
     /// Mistakes in the file; reported together with those in flags.
     pub problems: Vec<String>,
-}
-
-/// Reads the `text` of the file at `path` alone. Every mistake is in [`FileConfig::problems`].
-///
-/// # Errors
-/// None.
-pub fn parse_file(path: &Path, text: &str) -> Result<FileConfig, Error> {
-    Ok(read(&Document::parse(&path.display().to_string(), text, &|name| std::env::var(name).ok())))
 }
 
 /// Reads the merged files. Every mistake is in [`FileConfig::problems`], with its file and line.
@@ -413,10 +404,12 @@ fn kind_of(value: &Value) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
 
     fn parse(text: &str) -> Result<FileConfig, String> {
-        let config = parse_file(Path::new("fleetd.yaml"), text).map_err(|error| error.message)?;
+        let config = read(&Document::parse("fleetd.yaml", text, &|name| std::env::var(name).ok()));
         if config.problems.is_empty() { Ok(config) } else { Err(config.problems.join("; ")) }
     }
 

@@ -69,14 +69,6 @@ impl Configuration {
         metrics::counter!("fleet_config_reloads_total", "result" => result).increment(1);
         match applied {
             Ok(changes) => {
-                for v1::ConfigChange { key, from, to, reloadable } in &changes {
-                    if *reloadable {
-                        tracing::info!(key, from, to, "setting changed");
-                    } else {
-                        tracing::warn!(key, from, to, "changed setting needs a restart");
-                    }
-                }
-                tracing::info!(changes = changes.len(), "configuration reloaded");
                 self.log_warnings();
                 v1::ConfigChanges { changes, ..v1::ConfigChanges::default() }
             }
@@ -99,6 +91,15 @@ impl Configuration {
             let (from, to) = (format!("{} rules", old.alerts.rules.len()), format!("{} rules", new.alerts.rules.len()));
             changes.push(v1::ConfigChange { key: "alerts.rules".to_owned(), from, to, reloadable: true });
         }
+        // Logged first, because a new log level may hide these lines.
+        for v1::ConfigChange { key, from, to, reloadable } in &changes {
+            if *reloadable {
+                tracing::info!(key, %from, %to, "setting changed");
+            } else {
+                tracing::warn!(key, %from, %to, "changed setting needs a restart");
+            }
+        }
+        tracing::info!(changes = changes.len(), "configuration reloaded");
         if changes.iter().any(|change| change.reloadable) {
             // These two include the tool servers that the start has found.
             settings.send_replace(Settings { tags: old.tags, allow: old.allow, ..new });

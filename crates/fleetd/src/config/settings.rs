@@ -564,10 +564,10 @@ mod tests {
 
     #[test]
     fn file_and_flag_mistakes_are_reported_together() {
-        let file =
-            crate::config::parse_file(std::path::Path::new("f.yaml"), "node: {nmae: a}\nrobot: {tags: [\"a\\tb\"]}\n");
+        let text = "node: {nmae: a}\nrobot: {tags: [\"a\\tb\"]}\n";
+        let file = crate::config::file::read(&fleet_diagnostics::config::Document::parse("f.yaml", text, &|_| None));
         let flags = NodeFlags { site: Some("No Site".to_owned()), ..NodeFlags::default() };
-        let message = Settings::resolve(&flags, file.expect("it is YAML"), &host()).expect_err("all wrong").message;
+        let message = Settings::resolve(&flags, file, &host()).expect_err("all wrong").message;
         for part in ["f.yaml:1: node.nmae: unknown key", r"the file's robot.tags: `a\tb`", "--site or FLEET_SITE: "] {
             assert!(message.contains(part), "{part} is missing in {message}");
         }

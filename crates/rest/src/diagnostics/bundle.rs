@@ -25,6 +25,7 @@ const PARTS: &[(&str, &str)] = &[
     ("nodes.json", "node list"),
     ("sites.json", "site list"),
     ("config-diff.json", "config diff"),
+    ("alerts.json", "alert list"),
 ];
 
 /// Collects the bundle of `site`, or of the called node's site.

@@ -72,10 +72,10 @@ impl Facts {
         let is_set = |entry: &v1::ConfigEntry| {
             keys.iter().any(|key| entry.key.starts_with(key)) && !["null", "[]", "{}"].contains(&entry.value.as_str())
         };
-        let keys = keys.join(" or ");
+        let verb = if keys.len() > 1 { "are" } else { "is" };
         match self.nodes_without(|node| node.config.iter().flat_map(|config| &config.settings).any(is_set)) {
-            Some(nodes) => ("warn", format!("{keys} is not set on {nodes}")),
-            None => ("ok", format!("{keys} is set")),
+            Some(nodes) => ("warn", format!("{} {verb} not set on {nodes}", keys.join(" and "))),
+            None => ("ok", format!("{} is set", keys.join(" or "))),
         }
     }
 

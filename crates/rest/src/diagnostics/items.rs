@@ -94,7 +94,7 @@ const PRODUCTION: &[Item] = &[
     item("API keys", KEYS, "Give each program its own key: `fleetctl key create`."),
     item("health monitoring", Test::Manual, "Let a system outside the fleet check `/health` of every node."),
     item("backups", Test::Setting(&["backup.schedule"]), "Schedule backups, and test one with `fleetctl backup verify`."),
-    item("log aggregation", Test::Setting(&["log.http", "log.otlp"]), "Set one, unless an agent collects the log files."),
+    item("log aggregation", Test::Setting(&["log.http.url", "log.otlp.endpoint"]), "Set one, unless an agent collects the log files."),
     item("metrics", Test::Manual, SCRAPE),
     item("rate limit", Test::Setting(&["node.http-rate"]), "Set it in fleetd.yaml."),
     item("resource limits", Test::Manual, "Limit memory and processors in the service or container, and set `robot.slots`."),
