@@ -9,3 +9,4 @@ mod maintenance;
 mod monitor;
 mod packages;
 mod playbooks;
+mod secrets;

@@ -8,7 +8,7 @@ use fleet_api::client::Repeat;
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::secrets_client::SecretsClient;
 use fleet_api::views::Secrets;
-use fleet_core::{Error, ErrorKind};
+use fleet_core::Error;
 
 use self::value::ValueFlags;
 use super::confirm;
@@ -136,14 +136,12 @@ async fn at_each(
     kind.map_or(Ok(()), |kind| Err(Failure::Printed(kind)))
 }
 
+/// `error` with the name of its site.
 fn at_site(site: &str, mut error: Error) -> Error {
-    error.message = format!("site {site}: {}", error.message);
-    if error.kind != ErrorKind::Unauthenticated {
-        return error;
+    if !error.message.contains(&format!("site {site}")) {
+        error.message = format!("site {site}: {}", error.message);
     }
-    error.with_next_step(
-        "Set `FLEET_API_KEY` to a key of the first site, or call a node of that site with `--endpoint`.",
-    )
+    error
 }
 
 fn print(session: &Session, secrets: &[v1::SecretInfo]) -> Result<(), Error> {
