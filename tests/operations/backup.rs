@@ -75,7 +75,7 @@ fn archives(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// The content of an unencrypted archive: its frames without their lengths and tags, inflated.
-fn plain_content(archive: &str) -> Vec<u8> {
+pub(super) fn plain_content(archive: &str) -> Vec<u8> {
     let bytes = fs::read(archive).expect("it exists");
     let deflated: Vec<u8> =
         bytes[86..].chunks(4 + 65_536 + 16).flat_map(|frame| &frame[4..frame.len() - 16]).copied().collect();

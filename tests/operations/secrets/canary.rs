@@ -3,6 +3,7 @@
 //! A harmless marker takes the same ways. It must be in each place, which proves that the search reads that place.
 
 use std::path::Path;
+use std::process::Command;
 
 use axum::http::{HeaderMap, StatusCode, Uri};
 use base64::Engine;
@@ -16,6 +17,7 @@ use crate::harness::jobs::until_state;
 use crate::harness::raw::{http_response, local_request, tcp};
 use crate::harness::tool::{Operator, send, text, until_api};
 use crate::harness::wait::until;
+use crate::operations::backup::plain_content;
 
 const MARKER: &str = "marker-5be0c7d1a9";
 /// Each secret, and the start of its value. No encoding for URLs or JSON changes that part.
@@ -127,7 +129,7 @@ fn shell(name: &str, code: u8) -> Value {
     json!({ "run": { "shell": shell } })
 }
 
-/// Runs a job that completes and two that fail on the second node. Returns their ids.
+/// Runs a job that completes and two that fail, on both nodes. Returns their ids.
 async fn run_jobs(cluster: &Cluster, operator: &Operator) -> Vec<String> {
     let (echo, names) = (start_echo().await, CANARIES.map(|(name, _)| name));
     let failing = |name: &str| [call(&format!("{echo}/fail"), name, "content"), shell(name, 3)];
@@ -140,11 +142,11 @@ async fn run_jobs(cluster: &Cluster, operator: &Operator) -> Vec<String> {
     tasks.push(json!({ "emit": { "event": { "with": { "source": "https://canary.example", "type": "echo", "data": "${ . }" } } } }));
     let ([http, _], [_, process]) = (failing("stored"), failing("vaulted"));
     let mut jobs = Vec::new();
-    for (tasks, state) in [(tasks, "completed"), (vec![http], "failed"), (vec![process], "failed")] {
+    let runs = [(tasks, "robot", "completed"), (vec![http], "leader", "failed"), (vec![process], "robot", "failed")];
+    for (tasks, tag, state) in runs {
         let named = tasks.into_iter().enumerate().map(|(number, task)| json!({ format!("task{number}"): task }));
         let file = workflow(MARKER, &names, &named.collect());
-        let job =
-            text(&operator.run_with(&["submit", "-", "--tag", "robot", "-o", "json"], &file).await.json(0)["jobId"]);
+        let job = text(&operator.run_with(&["submit", "-", "--tag", tag, "-o", "json"], &file).await.json(0)["jobId"]);
         let ended = until_state(&cluster.client(), &job, state).await;
         let result = String::from_utf8_lossy(&[ended.output, ended.error].concat()).into_owned();
         assert!(result.contains(MARKER) && result.contains("***"), "the secret came back and was masked: {result}");
@@ -167,6 +169,16 @@ async fn store(operator: &Operator, port: u16, places: &mut Places) {
     places.add_response(port, &local_request("POST", "/ui/do/secret_set", &headers, &form)).await;
 }
 
+/// Adds the content of an unencrypted backup and of a support bundle, which are written to `folder`.
+async fn add_archives(operator: &Operator, folder: &Path, places: &mut Places) {
+    let [backups, bundle] = ["backups", "support.tar.gz"].map(|name| folder.join(name).display().to_string());
+    let created = operator.json(&["backup", "create", "--to", &backups, "--no-encrypt"]).await;
+    places.add("the backup", plain_content(&text(&created["backups"][0]["place"])));
+    let written = operator.run(&["support-bundle", "-f", &bundle]).await;
+    let unpacked = Command::new("tar").args(["-xzOf", &bundle]).output().expect("it is installed");
+    places.add(format!("the support bundle ({written:?})"), unpacked.stdout);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn secrets_appear_nowhere() {
     let mut cluster = Cluster::new(MARKER, 4);
@@ -184,7 +196,8 @@ async fn secrets_appear_nowhere() {
     until_api(port).await;
     store(&operator, port, &mut places).await;
 
-    let mut pages = ["/", "/jobs", "/secrets", "/audit", "/api/v1/secrets"].map(str::to_owned).to_vec();
+    let mut pages =
+        ["/", "/jobs", "/secrets", "/audit", "/logs?grep=secrets:1.0.0", "/api/v1/secrets"].map(str::to_owned).to_vec();
     let jobs = run_jobs(&cluster, &operator).await;
     for job in &jobs {
         for verb in ["get", "journal"] {
@@ -193,15 +206,19 @@ async fn secrets_appear_nowhere() {
         pages.push(format!("/jobs/{job}"));
     }
     places.add_command(&operator, &["job", "logs", &jobs[0]]).await;
+    places.add_command(&operator, &["logs", "--job", &jobs[0]]).await;
+    places.add_command(&operator, &["logs", "--level", "trace", "--grep", "secret|vault", "-n", "5000"]).await;
     for object in ["secret", "event", "audit", "job"] {
         places.add_command(&operator, &[object, "list", "-o", "json"]).await;
     }
     for page in pages {
         places.add_response(port, &local_request("GET", &page, &[], "")).await;
     }
+    add_archives(&operator, cluster.root(), &mut places).await;
     for node in cluster.nodes.iter_mut().rev() {
         node.terminate(START_BOUND).await;
         places.add(format!("the output of {}", node.name), node.all_logs());
+        places.add(format!("the log files of {}", node.name), files(&node.data_dir.join("logs")));
         places.add(format!("the data directory of {}", node.name), files(&node.data_dir));
     }
     places.assert_only_marker();
