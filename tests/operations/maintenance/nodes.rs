@@ -23,7 +23,7 @@ async fn rolling_restart_under_load_loses_no_job() {
     let (operator, client, recorder) = (operator_of(&cluster), cluster.client(), Recorder::start().await);
     let leader = cluster.leader(&[0, 1, 2]).await;
     let (before, mut jobs) = (operator.json(&words("store status")).await, Vec::new());
-    let all = words("node restart --all");
+    let all = words("node restart --all --timeout 1m");
     let mut rolling = Box::pin(operator.json(&all));
     let restarted = loop {
         let workflow = calls(&recorder.url(), &format!("job{}-", jobs.len()), 3, 100);

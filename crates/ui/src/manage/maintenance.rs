@@ -31,21 +31,21 @@ const DISABLE: Action = Action {
 };
 pub(super) const RESTART: Action = Action {
     fields: &["force"],
-    reversal: Reversal::Final("Jobs that do not end within a few seconds continue on other nodes."),
     ..Action::new("node_restart", "node restart", ["Restart", "Restart the node", "The node is restarting"])
 };
 pub(super) const ISOLATE: Action = Action {
-    reversal: Reversal::Final(
-        "Its jobs move at once. It gets no work and gives up leadership and vote until it is resumed.",
-    ),
+    reversal: Reversal::Undo("node_resume"),
     ..Action::new("node_isolate", "node isolate", ["Isolate", "Isolate the node", "The node is isolated"])
 };
 pub(super) const VERIFY: Action =
     Action::new("node_verify", "node verify", ["Verify", "Verify the node", "The node has passed all checks"]);
 const COMPACT: Action = Action {
     fields: &["force"],
-    reversal: Reversal::Final("The node restarts. Jobs that do not end within a few seconds continue on other nodes."),
-    ..Action::new("store_compact", "store compact", ["Compact", "Compact the node's store", "The node is restarting"])
+    ..Action::new(
+        "store_compact",
+        "store compact",
+        ["Compact", "Restart the node and compact its store", "The node is restarting"],
+    )
 };
 pub(super) const ACTIONS: &[Action] = &[ENABLE, DISABLE, RESTART, ISOLATE, VERIFY, COMPACT];
 

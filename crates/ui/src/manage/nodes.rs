@@ -120,7 +120,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         @if !matches!(node.text("state"), "down" | "left") {
             @for action in [VERIFY, RESTART] { (action.button(&visit, &[("node", name)], Look::Plain)) }
         }
-        @if node["state"] != "isolated" { (ISOLATE.button(&visit, &[("node", name)], Look::Plain)) }
+        @if node["state"] != "isolated" { (ISOLATE.asking_button(&visit, &[("node", name)], Look::Plain)) }
         // The operation has no site, and would remove a node of that name here.
         @if node["state"] != "left" { (REMOVE.button(&visit, &[("node", name)], Look::Plain)) }
     };
