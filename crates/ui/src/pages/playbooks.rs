@@ -67,7 +67,7 @@ pub(super) fn sheet(visit: &Visit, deployed: &[Value]) -> Markup {
                     h3 { (name) }
                     p.quiet { (description) }
                     @if deployed.iter().any(|row| row["name"] == name) {
-                        a href=(workflow::address(visit, name)) { "Show the installed playbook" }
+                        a.button href=(workflow::address(visit, name)) { "Show" }
                     } @else {
                         (INSTALL.button(visit, &[("playbook", name)], Look::Plain))
                     }
