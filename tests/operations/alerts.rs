@@ -20,7 +20,7 @@ fn configure(cluster: &Cluster, rules: &Value, receivers: &Value) -> String {
     let file = cluster.root().join("rules.yaml");
     std::fs::write(&file, json!({ "groups": [{ "rules": rules }] }).to_string()).expect("it is written");
     let alerts = json!({
-        "interval-ms": 200, "no-leader-ms": 4_000, "link": "https://fleet.example/", "rules": [file], "receivers": receivers,
+        "interval-ms": 400, "no-leader-ms": 4_000, "link": "https://fleet.example/", "rules": [file], "receivers": receivers,
     });
     cluster.write_config(&json!({ "alerts": alerts }).to_string())
 }
@@ -175,7 +175,7 @@ async fn people_announce_and_handle_incidents() {
 
     let forged = document(
         "forges",
-        &json!([{ "a": { "emit": { "event": { "with": { "source": "/a", "type": "fleet.alert.firing" } } } } }]),
+        &json!([{ "a": { "emit": { "event": { "with": { "source": "https://a.example", "type": "fleet.alert.firing" } } } } }]),
     );
     for (arguments, input) in [
         (&["event", "publish", "fleet.alert.firing"][..], Vec::new()),
