@@ -130,6 +130,10 @@ async fn only_the_jobs_of_operators_drain_a_node() {
     for line in CHANGES {
         refused(&developer, &fill(line, &job), 5, "only operators").await;
     }
+    let ordinary = file(&cluster, "fleet/trucks", json!({ "do": [{ "step": { "set": { "a": 1 } } }] }));
+    for line in [&format!("workflow deploy {ordinary}"), "submit fleet/trucks", "workflow delete fleet/trucks:1.0.0"] {
+        developer.must(&words(line)).await;
+    }
 
     // Another operator takes over what they retry or change.
     other.must(&["job", "retry", &job]).await;

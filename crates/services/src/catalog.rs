@@ -144,7 +144,9 @@ impl CatalogService {
 
     async fn delete_here(&self, request: v1::DeleteWorkflowRequest) -> Result<v1::DeleteWorkflowResponse, Error> {
         let v1::DeleteWorkflowRequest { namespace, name, version } = request;
-        self.fleet.check_namespace(&namespace)?;
+        if let Ok((_, file)) = self.catalog.workflow(&namespace, &name, Some(&version)) {
+            self.fleet.check_deletion(&namespace, &file).await?;
+        }
         self.catalog.delete(WorkflowName { namespace, name, version }).await?;
         Ok(v1::DeleteWorkflowResponse {})
     }

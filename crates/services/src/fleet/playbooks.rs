@@ -1,4 +1,4 @@
-//! Protects the namespace of playbooks, and gives their jobs and schedules a principal.
+//! Protects playbooks, and gives their jobs and schedules a principal.
 //!
 //! Invariants: only operators without a scope create or change a workflow, job or schedule with built-in functions. A job
 //! gets its principal from its own request or from its schedule, never from another job.
@@ -24,15 +24,21 @@ impl FleetService {
         Self { requester, ..self.clone() }
     }
 
-    /// Refuses a change in the namespace of playbooks by a client who is no operator.
-    pub(crate) fn check_namespace(&self, namespace: &str) -> Result<(), Error> {
-        if namespace != PLAYBOOKS_NAMESPACE || self.requester != Requester::Other {
+    /// Refuses a client who is no operator.
+    fn check_operator(&self) -> Result<(), Error> {
+        if self.requester != Requester::Other {
             return Ok(());
         }
-        let message =
-            format!("only operators and admins without a scope may use the namespace `{PLAYBOOKS_NAMESPACE}`");
-        Err(Error::new(ErrorKind::PermissionDenied, message)
-            .with_next_step("Use a credential with the role `operator`, or another namespace."))
+        Err(Error::new(ErrorKind::PermissionDenied, "only operators and admins without a scope may use playbooks")
+            .with_next_step("Use a credential with the role `operator`."))
+    }
+
+    /// Refuses the deletion of a workflow `file` of `namespace` by a client who could not deploy it.
+    pub(crate) async fn check_deletion(&self, namespace: &str, file: &[u8]) -> Result<(), Error> {
+        match self.checked_functions(namespace, file).await {
+            Err(error) if error.kind == ErrorKind::PermissionDenied => Err(error),
+            Ok(_) | Err(_) => Ok(()),
+        }
     }
 
     /// Checks a workflow `file` of `namespace` for the catalog. An admin may run it later, so only admins deploy calls of
@@ -62,8 +68,9 @@ impl FleetService {
 
     /// Refuses a change of the existing job or schedule with `spec`, if it has rights that the requester lacks.
     pub(super) fn check_change(&self, spec: &JobSpec) -> Result<(), Error> {
-        self.check_namespace(&spec.workflow.namespace)?;
-        mandate_of(spec)?.map_or(Ok(()), |known| self.mandate(known.as_admin).map(drop))
+        let Some(known) = mandate_of(spec)? else { return Ok(()) };
+        self.check_operator()?;
+        self.mandate(known.as_admin).map(drop)
     }
 
     /// Makes the requester the principal of `spec`, if it has one. One without stays without: its input may come from anybody.
@@ -76,7 +83,11 @@ impl FleetService {
         if namespace != PLAYBOOKS_NAMESPACE {
             return Ok(Vec::new());
         }
-        self.check_namespace(namespace)?;
+        let calls = self.intake.targets(file.to_vec()).await?.functions;
+        // Workflows without calls may use the namespace like any other.
+        if !calls.is_empty() {
+            self.check_operator()?;
+        }
         let check = |(name, arguments): &(String, Vec<String>)| {
             let function = Operation::of_function(name)?;
             function.check_arguments(arguments).map(|()| function).map_err(|mut error| {
@@ -84,7 +95,7 @@ impl FleetService {
                 error
             })
         };
-        self.intake.targets(file.to_vec()).await?.functions.iter().map(check).collect()
+        calls.iter().map(check).collect()
     }
 
     /// Stores the requester's mandate in `spec`.
