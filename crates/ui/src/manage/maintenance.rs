@@ -49,6 +49,13 @@ const COMPACT: Action = Action {
 };
 pub(super) const ACTIONS: &[Action] = &[ENABLE, DISABLE, RESTART, ISOLATE, VERIFY, COMPACT];
 
+/// The buttons of `actions` for `node`. Visitors who may not restart it see none, although they may verify it.
+pub(super) fn node_buttons(visit: &Visit, node: &str, actions: &[Action], look: Look) -> Markup {
+    html! {
+        @if visit.may(RESTART.operation) { @for action in actions { (action.button(visit, &[("node", node)], look)) } }
+    }
+}
+
 /// The notice above other pages while the site of this node is paused.
 pub(crate) fn banner(visit: &Visit) -> Markup {
     let check = visit.status().items("checks").iter().find(|check| check["name"] == "maintenance");
@@ -116,10 +123,7 @@ fn node_table(visit: &Visit, stores: &[Value]) -> Markup {
         Column::number(label, key)
             .cell(move |store| html! { @if let Some(bytes) = store[key].as_u64() { (size(bytes)) } })
     };
-    let buttons = |store: &Value| {
-        let fixed = [("node", store.text("node"))];
-        html! { @for action in [VERIFY, RESTART, COMPACT] { (action.button(visit, &fixed, Look::Small)) } }
-    };
+    let buttons = |store: &Value| node_buttons(visit, store.text("node"), &[VERIFY, RESTART, COMPACT], Look::Small);
     let columns = vec![
         Column::new("Node", "node"),
         Column::state("Process", "state").wide(),

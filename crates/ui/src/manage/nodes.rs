@@ -4,7 +4,7 @@ use fleet_core::Error;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use super::maintenance::{ISOLATE, RESTART, VERIFY};
+use super::maintenance::{ISOLATE, RESTART, VERIFY, node_buttons};
 use super::{answer, count_in, extended};
 use crate::action::{self, Action, Look, Reversal, Then};
 use crate::address::Address;
@@ -118,7 +118,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let buttons = html! {
         (switch(&visit, &node, Look::Main))
         @if !matches!(node.text("state"), "down" | "left") {
-            @for action in [VERIFY, RESTART] { (action.button(&visit, &[("node", name)], Look::Plain)) }
+            (node_buttons(&visit, name, &[VERIFY, RESTART], Look::Plain))
         }
         @if node["state"] != "isolated" { (ISOLATE.asking_button(&visit, &[("node", name)], Look::Plain)) }
         // The operation has no site, and would remove a node of that name here.
