@@ -194,11 +194,11 @@ async fn stored_history_survives_a_restart() {
     }
     let mut cluster = Cluster::start("monitor-history", 1, 16).await;
     let (port, operator) = (cluster.nodes[0].http_port, Operator::at(cluster.nodes[0].endpoint()));
-    operator.until_accepted(&["queue", "create", "many"]).await;
-    operator.run_with(&["workflow", "deploy", "-"], &failing()).await;
-    let added = operator
-        .run_with(&["queue", "add", "many", "test/broken", "--data", "-"], "{}\n".repeat(1_100).as_bytes())
-        .await;
+    let file = cluster.root().join("broken.json");
+    std::fs::write(&file, failing()).expect("the directory is writable");
+    operator.until_accepted(&["workflow", "deploy", &file.display().to_string()]).await;
+    operator.until_accepted(&["queue", "create", "many", "--workflow", "test/broken"]).await;
+    let added = operator.run_with(&["queue", "add", "many", "--data", "-"], "{}\n".repeat(1_100).as_bytes()).await;
     assert_eq!(added.code, Some(0), "{added:#?}");
     until("the leader to store jobs", BOUND * 4, || async {
         (metric(port, "fleet_history_writes_total ").await? > 0.0).then_some(()).ok_or("no write".to_owned())

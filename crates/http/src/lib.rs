@@ -26,5 +26,5 @@ pub use hooks::HookDoor;
 pub use nearby::{has_proxy, is_loopback};
 pub use problem::{PROBLEM_JSON, problem, with_status};
 pub use response::{failed, json};
-pub use routes::{Client, PlainRoutes, refusing, service};
+pub use routes::{Client, PlainRoutes, refusing, report_route, service};
 pub use server::{Bounds, FactsSource, Security, Server, ServerParts, connection, metrics_text};

@@ -66,10 +66,27 @@ pub fn refusing(refusal: &Error) -> Router {
     routes.fallback(refuse).layer(middleware::from_fn(count))
 }
 
+/// The route of an inner router that has handled a request.
+#[derive(Clone)]
+struct InnerRoute(MatchedPath);
+
+/// A layer for routers behind a wildcard route. Their requests are counted under their own routes.
+pub async fn report_route(request: Request, next: Next) -> Response {
+    let route = request.extensions().get::<MatchedPath>().cloned();
+    let mut response = next.run(request).await;
+    if let Some(route) = route {
+        response.extensions_mut().insert(InnerRoute(route));
+    }
+    response
+}
+
 /// Counts each request under its route. The path that the caller sent is no label, so the number of labels stays small.
 async fn count(request: Request, next: Next) -> Response {
-    let endpoint = request.extensions().get::<MatchedPath>().map_or("other", MatchedPath::as_str).to_owned();
+    let own = request.extensions().get::<MatchedPath>().cloned();
     let method = METHODS.into_iter().find(|method| request.method().as_str() == *method).unwrap_or("other");
+    let response = next.run(request).await;
+    let route = response.extensions().get::<InnerRoute>().map(|inner| &inner.0).or(own.as_ref());
+    let endpoint = route.map_or("other", MatchedPath::as_str).to_owned();
     metrics::counter!("casare_api_requests_total", "method" => method, "endpoint" => endpoint).increment(1);
-    next.run(request).await
+    response
 }

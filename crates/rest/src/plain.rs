@@ -1,7 +1,7 @@
 //! The API and the web UI on the plain port: only for callers on this machine, because nothing encrypts the requests.
 
 use axum::Router;
-use axum::extract::Request;
+use axum::extract::{MatchedPath, Request};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use fleet_api::ui;
@@ -17,7 +17,9 @@ const PATHS: [&str; 4] = ["/api/{*path}", "/auth/{*path}", "/ws/{*path}", mcp::P
 
 /// The routes on the plain port. `api` returns the API of the running node for callers on this machine, or the reason why there is none.
 pub fn plain_routes(api: impl Fn() -> Result<Router, Error> + Clone + Send + Sync + 'static) -> PlainRoutes {
-    let answer = move |request: Request| {
+    let answer = move |mut request: Request| {
+        // The API has its own routes. They would be appended to this one.
+        request.extensions_mut().remove::<MatchedPath>();
         let api = api.clone();
         async move {
             if let Some(reason) = other_machine(request.headers()) {

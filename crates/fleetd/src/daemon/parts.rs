@@ -152,6 +152,7 @@ impl Parts {
         // The task ends with the listener.
         tokio::spawn(super::links::take_over(self.links.clone(), links));
         let (stranger, verifier) = (self.stranger(), keys.clone());
+        let api = api.layer(middleware::from_fn(fleet_http::report_route));
         let local = api.layer(middleware::from_fn(move |request: Request, next: Next| {
             let caller = verifier.caller(&stranger, request.headers());
             identify(caller, request, next)

@@ -82,8 +82,8 @@ fn space(space: Space, threshold: Threshold, free_key: &'static str) -> Found {
 }
 
 fn cpu(usage: CpuUse, threshold: Threshold) -> Found {
-    let detail = format!("{} % used in the last {}", usage.percent, fleet_core::time::age(usage.over));
     let is_known = usage.over >= CPU_WINDOW;
+    let detail = format!("{} % used {}", usage.percent, if is_known { "in the last 5 min" } else { "since the start" });
     let check = if is_known { threshold.check(usage.percent, detail) } else { HealthCheck { status: "ok", detail } };
     (check, vec![("percent_used", json!(usage.percent)), ("cpu_count", json!(usage.count.ceil() as u64))])
 }
