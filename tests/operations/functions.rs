@@ -164,7 +164,7 @@ async fn each_call_has_the_current_rights_of_the_principal() {
     until_api(port).await;
     let key = admin.json(&words("key create ops --role operator")).await;
     let mut callers = vec![admin.with_key(&text(&key["key"]))];
-    for name in ["ann", "bob", "cy", "di"] {
+    for name in ["ann", "bob", "cy", "eve", "di"] {
         let password = admin.json(&["user", "create", name, "--role", "operator"]).await["password"].clone();
         let login = json!({ "username": name, "password": password }).to_string();
         let (_, session) = send(port, "POST", "/api/v1/auth/login", &[], &login).await;
@@ -175,6 +175,7 @@ async fn each_call_has_the_current_rights_of_the_principal() {
         ("user set ann --role developer".to_owned(), Some("does not include node.drain")),
         ("user set bob --namespaces shop".to_owned(), Some("outside your scope")),
         ("user disable cy".to_owned(), Some("user cy is disabled")),
+        ("user set eve --sites plant".to_owned(), Some("limited to other sites")),
         // The end of a session is no loss of rights.
         ("user reset di".to_owned(), None),
     ];

@@ -108,8 +108,21 @@ impl Alerting {
             let work = async { tokio::join!(self.lead(&settings), self.watch(&settings), join_all(senders)) };
             tokio::select! {
                 _ = Box::pin(work) => return,
-                _ = changes.changed() => {}
+                _ = changes.changed() => self.forget_receivers(&settings),
             }
+        }
+    }
+
+    /// Resets the receivers of the `earlier` settings that are gone. Otherwise an alert about one would never end.
+    fn forget_receivers(&self, earlier: &AlertSettings) {
+        let current = self.settings();
+        for gone in earlier.receivers.iter().filter(|old| current.receivers.iter().all(|new| new.name != old.name)) {
+            for name in ["fleet_notification_failing", "fleet_notifications_waiting"] {
+                metrics::gauge!(name, "receiver" => gone.name.clone()).set(0.0);
+            }
+            let mut memory = self.memory();
+            memory.errors.remove(&gone.name);
+            memory.unlogged.remove(&gone.name);
         }
     }
 

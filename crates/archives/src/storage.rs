@@ -118,7 +118,9 @@ impl Storage {
                 Ok(path.join(name))
             }
             Backend::S3(folder) => {
-                let file = scratch.join("download");
+                // Only its owner can read a temporary file.
+                let private = tempfile::NamedTempFile::new_in(scratch).and_then(|file| Ok(file.keep()?.1));
+                let file = private.map_err(failed("read", &place))?;
                 folder.download(name, &file).await.map_err(refused("read", &place))?;
                 Ok(file)
             }

@@ -50,8 +50,13 @@ pub(crate) fn collect(
         };
         for file in files.map_err(skip).unwrap_or_default() {
             let Some((job, digest)) = key_of(&file).filter(|key| !added.contains(key)) else { continue };
-            let Ok(content) = runtime.block_on(read(context, node.id, (job, digest), file.size)).map_err(skip) else {
-                break;
+            let content = match runtime.block_on(read(context, node.id, (job, digest), file.size)) {
+                Ok(content) => content,
+                Err(error) => {
+                    let is_down = error.kind.is_retryable();
+                    skip(error);
+                    if is_down { break } else { continue }
+                }
             };
             // Otherwise it has expired or is damaged. Another node may have a copy.
             if Digest::of(&content) == digest {

@@ -8,10 +8,10 @@ use fleet_gateway::documents::{self, Document};
 use fleet_replication::command::{
     Action, Command, DocumentChange, DocumentCommand, ReleaseCause, ScheduleCommand, TriggerCommand,
 };
-use fleet_store::StateReader;
 use fleet_store::record::{CommandId, Founding};
-use fleet_store::state::tables::{KEYRING, SITE};
+use fleet_store::state::tables::{JOB_SPECS, KEYRING, SCHEDULES, SITE};
 use fleet_store::state::{self, jobs, members, schedules, triggers};
+use fleet_store::{StateRead, StateReader, StateTransaction};
 use uuid::Uuid;
 
 use crate::Unpacked;
@@ -42,7 +42,11 @@ impl Unpacked {
     pub async fn refound(&self, fleet: FleetId) -> Result<Refounded, Error> {
         let (actions, restore) = self.actions(&self.state()?)?;
         let founding = Founding { fleet, ..self.manifest.founding.clone() };
+        let is_new_fleet = fleet != self.manifest.founding.fleet;
         let changed = self.store.apply(self.group(), move |state| {
+            if is_new_fleet {
+                remove_principals(state)?;
+            }
             // The node writes new gossip keys at its first start, which old nodes do not have.
             state.remove(&KEYRING, &())?;
             let site = fleet_store::record::Site { founding: Some(founding), ..jobs::site(state)? };
@@ -88,6 +92,25 @@ impl Unpacked {
         actions.push(Action::Documents(Box::new(DocumentCommand { changes: vec![change], events: Vec::new() })));
         Ok((actions, restore))
     }
+}
+
+/// A new fleet does not know which keys and users of the old one were revoked. So no playbook keeps their rights.
+fn remove_principals(state: &mut StateTransaction<'_>) -> Result<(), fleet_store::Error> {
+    let mut after = None;
+    while let Some((job, mut spec)) = state.scan(&JOB_SPECS, &(), after.as_ref(), 1)?.pop() {
+        if spec.principal().is_some() {
+            spec.set_principal(None);
+            state.put(&JOB_SPECS, &job, &spec)?;
+        }
+        after = Some(job);
+    }
+    let mut after = None;
+    while let Some((name, mut schedule)) = state.scan(&SCHEDULES, &(), after.as_ref(), 1)?.pop() {
+        schedule.plan.spec.set_principal(None);
+        state.put(&SCHEDULES, &name, &schedule)?;
+        after = Some(name);
+    }
+    Ok(())
 }
 
 pub(crate) fn command(action: Action) -> Command {

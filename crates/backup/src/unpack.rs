@@ -98,6 +98,7 @@ impl Unpacked {
     fn add(&mut self, entry: Entry, files: &JobFiles) -> Result<(), Error> {
         match entry {
             Entry::Manifest(_) => return Err(damaged("it has two manifests")),
+            Entry::Keys(_) if !self.contents.is_encrypted => return Err(damaged("it has keys but is not encrypted")),
             Entry::Keys(keys) => self.contents.keys = Some(keys),
             Entry::Configuration(text) => self.contents.configuration = Some(text),
             Entry::Blob(content) => self.store.put_blob(content.0).wait().map(drop).map_err(unstored)?,

@@ -46,7 +46,8 @@ fn execute(command: Command) -> Result<ExitCode, Error> {
             run_node(Configuration::load(&flags.node)?, (flags.seeds, flags.token, flags.token_file))
         }
         Command::Ready(flags) => crate::probe::check_ready(resolve(&flags)?.http).map(|()| ExitCode::SUCCESS),
-        Command::Restore(flags) => {
+        Command::Restore(mut flags) => {
+            flags.dry_run |= flags.node.check;
             let settings = resolve(&flags.node)?;
             runtime("fleet-restore")?.block_on(Box::pin(daemon::restore(&flags, &settings))).map(|()| ExitCode::SUCCESS)
         }

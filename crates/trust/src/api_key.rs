@@ -138,7 +138,11 @@ impl KeyVerifier {
         let (role, serial, until) = match principal {
             Principal::Key { role, serial, until, .. } => (role.as_str(), serial, until),
             Principal::Certificate { serial, until, .. } => (Role::Admin.as_str(), serial, until),
-            Principal::User { name } => return self.users.rights(name, None)?.ok_or_else(|| ended("is disabled")),
+            Principal::User { name } => {
+                let rights = self.users.rights(name, None)?.ok_or_else(|| ended("is disabled"))?;
+                let is_here = rights.scope.has_site(self.trust.own_site.as_str());
+                return if is_here { Ok(rights) } else { Err(ended("is limited to other sites")) };
+            }
             Principal::Development if self.policy == Policy::Development => return Ok(of_role(Role::Admin.as_str())),
             Principal::Development => return Err(ended("has no rights outside a development fleet")),
         };

@@ -1,7 +1,8 @@
 //! Creates backups, and applies the retention.
 //!
-//! Invariant: archives are deleted only after a new one was read back from the same place and restored in a trial.
+//! Invariant: good archives are deleted only after a new one was read back from the same place and restored in a trial.
 
+use std::cmp::Reverse;
 use std::sync::{Arc, PoisonError};
 
 use fleet_archives::{ArchiveName, Passphrase, Place, Storage};
@@ -63,12 +64,34 @@ impl Worker {
         self.tasks.clean(id).await;
         let stored = storage.place_of(&record.name);
         record.place = stored.to_string();
+        self.delete_failed(&storage, record).await?;
         let source = Source { location: Location::Stored(stored), passphrase };
         if self.try_out(id, source, &mut String::new()).await?.backup != record.id {
             return Err(damaged("the place returned another archive"));
         }
         record.verified_at = Some(SystemClock.now());
         Ok(storage)
+    }
+
+    /// Deletes all but the newest archives that failed their trial. Otherwise each further attempt would leave one.
+    async fn delete_failed(&self, storage: &Storage, newest: &Record) -> Result<(), Error> {
+        let mut failed = records::all(&self.context.site)?;
+        failed.retain(|record| {
+            let is_here = record.place == storage.place_of(&record.name).to_string();
+            is_here && record.error.is_some() && record.origin() == newest.origin()
+        });
+        failed.sort_by_key(|record| Reverse(record.started_at));
+        let old: Vec<&str> =
+            failed.iter().skip((self.context.settings)().keep).map(|record| record.name.as_str()).collect();
+        if old.is_empty() {
+            return Ok(());
+        }
+        for (name, _) in storage.list().await? {
+            if old.contains(&name.to_string().as_str()) {
+                storage.delete(&name).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Adds the places of deleted archives to `deleted`.

@@ -204,6 +204,22 @@ pub(crate) fn check_files(settings: &Settings) -> Result<(), Error> {
         Error::new(source.kind(), "use the files in `robot.tls`")
             .with_next_step("Correct the file or `robot.tls` in fleetd.yaml.")
             .with_source(source)
+    })?;
+    if let Some(file) = settings.vault.as_ref().and_then(|vault| vault.ca_file.clone()) {
+        let mut tls = settings.tls.clone();
+        tls.authorities.push(file);
+        tls.check().map_err(|source| {
+            Error::new(source.kind(), "use the certificate authority of Vault")
+                .with_next_step("Correct the file, `vault.ca-file` in fleetd.yaml, or VAULT_CACERT.")
+                .with_source(source)
+        })?;
+    }
+    // Only the address is checked, because the running process may have the port.
+    let Some(address) = settings.health.listen else { return Ok(()) };
+    std::net::TcpListener::bind((address.ip(), 0)).map(drop).map_err(|source| {
+        Error::new(ErrorKind::Conflict, format!("listen for health checks on {address}"))
+            .with_next_step("Choose another address with --robot-http or `health.listen`.")
+            .with_source(source)
     })
 }
 

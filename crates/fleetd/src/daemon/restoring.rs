@@ -34,6 +34,7 @@ const CONFIGURATION: &str = "fleetd.restored.yaml";
 pub async fn restore(flags: &RestoreFlags, settings: &Settings) -> Result<(), Error> {
     if flags.dry_run {
         let scratch = tempfile::tempdir().map_err(failed)?;
+        fleet_trust::platform::make_private(scratch.path()).map_err(failed)?;
         unpack(flags, settings, scratch.path()).await?.try_out().await?;
         say("The backup can be restored, and a test job completed on a temporary copy. Nothing was changed.");
         return Ok(());
@@ -62,7 +63,13 @@ async fn unpack(flags: &RestoreFlags, settings: &Settings, scratch: &Path) -> Re
     let (storage, name) = Storage::find(&flags.place, &client, is_wanted).await?;
     say(format_args!("Reading {}", storage.place_of(&name)));
     let archive = storage.fetch(&name, scratch).await?;
+    let wants_encrypted = passphrase.is_some() && (settings.backup.encrypt || flags.passphrase_file.is_some());
     let backup = Unpacked::new(archive, passphrase, scratch.join("node"), settings.reserve_bytes).await?;
+    if wants_encrypted && !backup.contents.is_encrypted {
+        let message = format!("{name} is not encrypted, so anybody could have written it");
+        return Err(Error::new(ErrorKind::FailedPrecondition, message)
+            .with_next_step("Name an encrypted archive. If you trust this one, give no passphrase."));
+    }
     let Unpacked { manifest, contents, .. } = &backup;
     say(format_args!(
         "It is the backup of site {} at {}, {} ago. Jobs: {}, of which unfinished: {}. Workflows: {}.",

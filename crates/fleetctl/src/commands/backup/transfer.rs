@@ -1,7 +1,9 @@
 //! Moves archives between the leader and a place, in parts.
 
+use std::convert::Infallible;
 use std::io;
 use std::path::Path;
+use std::time::Duration;
 
 use fleet_api::FleetClient;
 use fleet_api::backup::{PART_BYTES_MAX, POLL_EVERY};
@@ -16,6 +18,8 @@ use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::error::internal;
+
+const KEEP_EVERY: Duration = Duration::from_secs(60);
 
 /// The client for S3.
 pub(super) fn http_client() -> Result<HttpClient, Error> {
@@ -45,10 +49,13 @@ pub(super) async fn export(
         // The node must not choose a path on this machine.
         ArchiveName::parse(&record.name)
             .ok_or_else(|| Error::new(ErrorKind::Internal, "the archive has no valid name"))?;
-        let scratch = tempfile::tempdir().map_err(local)?;
-        let file = scratch.path().join("archive");
-        download(client, &record, &file).await?;
-        storage.store(&record.name, &file).await
+        // Only its owner can read a temporary file.
+        let file = tempfile::NamedTempFile::new().map_err(local)?;
+        download(client, &record, file.path()).await?;
+        tokio::select! {
+            stored = storage.store(&record.name, file.path()) => stored,
+            never = keep_task(client, &record.id) => match never {},
+        }
     };
     let stored: Result<(), Error> = Box::pin(storing).await;
     let (place, error) = match &stored {
@@ -57,6 +64,15 @@ pub(super) async fn export(
     };
     let request = v1::EndBackupExportRequest { id: record.id, place, error };
     stored.and(client.ask(Repeat::AtLeader, BackupClient::end_backup_export, request).await)
+}
+
+/// The leader forgets a task that nobody asks for.
+async fn keep_task(client: &FleetClient, id: &str) -> Infallible {
+    loop {
+        tokio::time::sleep(KEEP_EVERY).await;
+        let request = v1::GetBackupTaskRequest { id: id.to_owned() };
+        let _known = client.ask(Repeat::Safe, BackupClient::get_backup_task, request).await;
+    }
 }
 
 async fn download(client: &FleetClient, record: &v1::BackupRecord, file: &Path) -> Result<(), Error> {
