@@ -14,6 +14,16 @@ use crate::operator::needs::folder_with;
 
 pub(super) const ROOT_TOKEN: &str = "root-7c1e55d0a3b94f62";
 
+/// The first of two consecutive free ports. Vault also listens on the port after its own.
+fn free_port_pair() -> u16 {
+    loop {
+        let port = free_port();
+        if free_port() == port + 1 {
+            return port;
+        }
+    }
+}
+
 /// A development server with TLS on loopback. Dropping it ends the process.
 pub(super) struct Vault {
     program: PathBuf,
@@ -30,7 +40,7 @@ impl Vault {
             println!("skipped: `{}` is not installed", program.display());
             return None;
         }
-        let (home, listen) = (cluster.root().join("vault"), format!("127.0.0.1:{}", free_port()));
+        let (home, listen) = (cluster.root().join("vault"), format!("127.0.0.1:{}", free_port_pair()));
         std::fs::create_dir(&home).expect("the directory is writable");
         let mut command = Command::new(&program);
         command.args(["server", "-dev-tls", "-dev-no-store-token", "-dev-root-token-id", ROOT_TOKEN]);
