@@ -133,7 +133,7 @@ fn help_lists_every_command() {
         ("schedule", "create list get set pause resume trigger delete preview"),
         ("trigger", "create list get set enable disable delete"),
         ("approval", "list get grant deny"),
-        ("node", "list get drain resume remove"),
+        ("node", "list get drain resume wait restart verify isolate remove"),
         ("site", "list get remove recover"),
         ("event", "publish list subscribe unsubscribe subscriptions"),
         ("outbox", "list abandon"),

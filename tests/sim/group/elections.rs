@@ -18,6 +18,7 @@ impl GroupPart {
             leads: self.consensus.leads(),
             voters: self.consensus.members.voters.clone(),
             alive: self.alive.clone(),
+            isolated: BTreeSet::new(),
             heard: self.contact.last_heard(),
             started_at: self.contact.started_at(),
             tried_at: self.tried_at,

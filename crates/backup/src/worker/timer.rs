@@ -7,6 +7,7 @@ use fleet_archives::Origin;
 use fleet_core::error::chain;
 use fleet_core::{Clock, Error, SystemClock, Timestamp};
 use fleet_gateway::documents::Stored;
+use fleet_replication::Remembered;
 use metrics::gauge;
 use uuid::Uuid;
 
@@ -21,11 +22,11 @@ const LOOK_EVERY: Duration = Duration::from_secs(2);
 impl Worker {
     /// Checks as long as the node runs.
     pub(super) async fn keep_time(&self) {
-        let mut has_gauges = false;
+        let (mut has_gauges, mut known) = (false, Remembered::default());
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
             self.tasks.expire().await;
-            let health = self.look().unwrap_or_else(|error| {
+            let health = self.look(&mut known).unwrap_or_else(|error| {
                 tracing::debug!(error = chain(&error), "the schedule of backups was not checked");
                 None
             });
@@ -40,12 +41,12 @@ impl Worker {
 
     /// Starts a backup if one is due. Returns the age of the newest good backup and whether the last one failed, if this node
     /// leads a site with backups.
-    fn look(&self) -> Result<Option<(Duration, bool)>, Error> {
+    fn look(&self, known: &mut Remembered<Vec<Stored<Record>>>) -> Result<Option<(Duration, bool)>, Error> {
         if self.context.site.group().serving_term().is_none() {
             return Ok(None);
         }
-        let (settings, records, now) =
-            ((self.context.settings)(), records::all(&self.context.site)?, SystemClock.now());
+        let (site, settings, now) = (&self.context.site, (self.context.settings)(), SystemClock.now());
+        let records = known.get(site.group().applied_index(), || records::all(site))?;
         let is_running = || self.tasks.running().iter().any(|record| record.origin() == Some(Origin::Scheduled));
         if !is_running() && self.due(&settings, &records)?.is_some_and(|due| due <= now) {
             let id = Uuid::now_v7();
