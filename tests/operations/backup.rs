@@ -128,6 +128,9 @@ async fn unencrypted_backup_has_history_but_no_keys() {
     assert!(read(&there, &waiting).await.is_err() && read(&there, &own).await.is_ok());
 
     cluster.nodes[0].kill();
+    let with_passphrase = [&folder, "--check", "--passphrase-file", &passphrase(&cluster, "expected")];
+    let refusal = run(restore_command(&cluster.nodes[0], &with_passphrase)).await;
+    assert!(refusal.stderr.contains("is not encrypted"), "{refusal:?}");
     let (node, said) = restore(&mut cluster, &[&folder], &[]).await;
     assert!(said.contains("new fleet"), "{said}");
     let new =

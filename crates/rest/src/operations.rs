@@ -93,6 +93,13 @@ mod tests {
         (Method::FleetPublishEvents, "`/events` outside the API takes batches"),
         (Method::FleetFireTrigger, "nodes call it for webhooks"),
         (Method::AlertsGetAlertSamples, "the leader calls it for its rules"),
+        (Method::BackupExportBackup, "`fleetctl` transfers the archive itself"),
+        (Method::BackupGetBackupPart, "`fleetctl` transfers the archive itself"),
+        (Method::BackupEndBackupExport, "`fleetctl` transfers the archive itself"),
+        (Method::BackupPutBackupPart, "`fleetctl` transfers the archive itself"),
+        (Method::BackupImportBackup, "only `fleetctl` imports, after a confirmation"),
+        (Method::BackupGetBackupTask, "the other operations wait with it"),
+        (Method::BackupListBackupFiles, "the leader calls it for a backup"),
         (Method::AdmissionJoin, "nodes call it to join"),
     ];
 

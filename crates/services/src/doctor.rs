@@ -75,6 +75,7 @@ pub(super) async fn run(parts: OwnParts<'_>) -> Vec<v1::Check> {
         own::certificate(certificate),
     ];
     checks.extend(own::addresses(site, &view, parts.own_address));
+    checks.extend(hold(site));
     checks.push(clock_rate);
     checks.extend(pairs);
     checks.push(own::actor_links(links, links_wanted, &view, site.name()));
@@ -88,6 +89,14 @@ pub(super) async fn run(parts: OwnParts<'_>) -> Vec<v1::Check> {
         name.clone_into(&mut check.node);
     }
     checks
+}
+
+/// The leader's warning while the site starts no jobs after a restore or a recovery.
+fn hold(site: &Site) -> Option<v1::Check> {
+    site.group().serving_term()?;
+    fleet_store::state::jobs::site(&site.reader().ok()?).ok()?.hold?;
+    let next_step = "After a restore, run `fleetctl backup release`. After `site recover`, see `fleetctl status`.";
+    Some(check("hold", "warn", "the site starts no jobs".to_owned(), next_step))
 }
 
 /// The checks of every other node of the site, in the order of their names.

@@ -112,6 +112,7 @@ async fn restore_recovers_every_acknowledged_job() {
         fs::read_to_string(cluster.nodes[first].data_dir.join("fleetd.restored.yaml")).expect("read").contains("pin")
     );
 
+    assert!(operator.run(&["doctor"]).await.stdout.contains("fleetctl backup release"), "doctor shows the hold");
     assert_eq!(operator.json(&["backup", "release"]).await["schedules"], 1);
     assert_eq!(activity(&operator).await, [false, true, true]);
     for job in &jobs {

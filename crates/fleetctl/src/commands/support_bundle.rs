@@ -15,7 +15,7 @@ use crate::session::Session;
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  fleetctl support-bundle -f support.tar.gz")]
 pub(crate) struct Flags {
-    /// The archive to write; an existing file is replaced
+    /// The archive to write; an existing .tar.gz file is replaced
     #[arg(long, short, default_value = "fleet-support.tar.gz")]
     file: PathBuf,
     /// Site to collect [default: the site of the endpoint]
@@ -24,6 +24,10 @@ pub(crate) struct Flags {
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
+    if flags.file.is_file() && flags.file.extension().is_none_or(|ending| ending != "gz" && ending != "tgz") {
+        let error = invalid(format!("{} exists and is no .tar.gz file", flags.file.display()));
+        return Err(error.with_next_step("Choose another name with --file.").into());
+    }
     let bundle = session.call(Box::pin(fleet_rest::support_bundle(session.calls(), flags.site.as_deref()))).await?;
     let (archive, file) = (fleet_rest::bundle_archive(&bundle)?, flags.file.display().to_string());
     save(&flags.file, &archive).map_err(|source| invalid(format!("write {file}")).with_source(source))?;

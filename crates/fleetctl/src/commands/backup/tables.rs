@@ -70,7 +70,10 @@ pub(super) fn report(report: &v1::BackupReport) -> String {
         ("archive", report.place.clone()),
         ("site", report.site.clone()),
         ("created", format!("{} UTC", render::minute(report.created_ms))),
-        ("encrypted", if report.encrypted { "yes" } else { "no: it cannot restore the fleet's identity" }.to_owned()),
+        (
+            "encrypted",
+            if report.encrypted { "yes" } else { "no: it may be forged, and restores a new fleet" }.to_owned(),
+        ),
         ("jobs", format!("{} ({} unfinished)", report.jobs, report.unfinished_jobs)),
         ("workflows", report.workflows.to_string()),
         ("files", report.files.to_string()),
