@@ -4,7 +4,7 @@ use fleet_secrets::vault::{Credential, Login, Mount, Reference};
 use serde_json::json;
 
 fn reference(text: &str) -> Reference {
-    text.parse().unwrap()
+    text.parse().expect("the reference is valid")
 }
 
 #[test]
