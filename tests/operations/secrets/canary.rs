@@ -187,7 +187,8 @@ async fn secrets_appear_nowhere() {
     let config = configure(&cluster, "vault: {secrets: {vaulted: 'secret/canary#key'}}");
     std::fs::write(cluster.root().join("secrets/filed"), format!("{}{ENDING}", CANARIES[2].1)).expect("it is writable");
     for tag in ["leader", "robot"] {
-        let arguments = ["--config", &config, "--tag", tag, "--log-level", "trace"];
+        // The flow control of HTTP/2 would write most lines, and has no content.
+        let arguments = ["--config", &config, "--tag", tag, "--log-level", "trace,h2::proto=debug"];
         cluster.add_node_at(vault.machine(), None, &arguments).await;
     }
     // Requests go to the second node, so that values also travel between the nodes.

@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use fleet_core::{JobId, Timestamp};
+use fleet_core::{Clock, JobId, SystemClock, Timestamp};
 use regex::Regex;
 
 use super::Log;
@@ -16,6 +16,8 @@ use crate::{Entry, Level};
 
 /// Bytes that one search reads. A log with the default limits is smaller.
 const READ_BYTES_MAX: u64 = 128 * 1024 * 1024;
+/// Time that one search reads. A slow node then returns what it has found, before its caller gives up.
+const READ_TIME_MAX: Duration = Duration::from_millis(2_500);
 /// Text in the result of one node.
 const FOUND_BYTES_MAX: usize = 1024 * 1024;
 /// File systems may round the time of a change down by this much.
@@ -75,6 +77,7 @@ impl Query {
 /// If a file exists but cannot be read.
 pub fn search(folder: &Path, query: &Query) -> io::Result<Found> {
     let after = query.after.unwrap_or_default();
+    let began = SystemClock.boot_now();
     let mut reader = Reader::open(folder, query.log())?;
     let (mut found, mut bytes) = (Found { position: after, ..Found::default() }, 0);
     loop {
@@ -89,7 +92,7 @@ pub fn search(folder: &Path, query: &Query) -> io::Result<Found> {
         if entry.position <= after || reader.modified().is_some_and(|at| at.saturating_add(ROUNDED) < query.since) {
             break;
         }
-        if reader.bytes > READ_BYTES_MAX {
+        if reader.bytes > READ_BYTES_MAX || SystemClock.boot_now().saturating_since(began) > READ_TIME_MAX {
             found.warning = Some(format!("the log is too long: lines before {} were not searched", entry.at));
             break;
         }
