@@ -154,10 +154,13 @@ fn local_error(status: &Status) -> Option<Error> {
     None
 }
 
-/// A copy of `error` with the text of its cause. An I/O error also keeps its kind.
+/// A copy of `error` with the text of its cause. An I/O error also keeps its kind, and a TLS error stays one.
 fn with_cause_text(error: &Error) -> Error {
     let copied = copy(error);
     let Some(source) = std::error::Error::source(error) else { return copied };
+    if let Some(tls) = source.downcast_ref::<rustls::Error>() {
+        return copied.with_source(tls.clone());
+    }
     let text = fleet_core::error::chain(source);
     match source.downcast_ref::<io::Error>() {
         Some(cause) => copied.with_source(io::Error::new(cause.kind(), text)),
@@ -180,6 +183,13 @@ fn bounded(message: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn revocation_is_recognized_when_a_channel_reconnects() {
+        let alert = rustls::Error::AlertReceived(rustls::AlertDescription::CertificateRevoked);
+        let status = Status::from_error(Box::new(crate::tls::error_of_tls("a:7000", &alert)));
+        assert!(crate::tls::is_revoked_here(&error_of(&status)));
+    }
 
     fn full(kind: ErrorKind) -> Error {
         Error::new(kind, "submit job ä: naïve \u{1F600}\nsecond line")
