@@ -83,7 +83,7 @@ impl Fleet {
         runs
     }
 
-    /// Runs the scenarios again and kills every node in turn. A scenario with outside requests is held at a random one
+    /// Runs the scenarios again and kills every node twice. A scenario with outside requests is held at a random one
     /// until the node that sent it was killed. The others are submitted right before a kill.
     pub(crate) async fn run_all_with_kills<'a>(&mut self, known: &[Run<'a>], random: &mut Random) -> Vec<Run<'a>> {
         let (mut runs, mut others) = (Vec::new(), Vec::new());
@@ -101,7 +101,18 @@ impl Fleet {
             self.publish(run, 0).await;
         }
         self.wait_until_held(&runs).await;
+        // Held requests time out, so nothing else may delay these kills.
         let mut killed = 0;
+        for node in 0..NODES {
+            killed += self.kill(node, &runs).await;
+        }
+        // A busy machine may move a few jobs by itself.
+        assert!(killed * 10 >= held * 9, "only {killed} of {held} jobs lost their robot during a request");
+        for run in &runs {
+            self.stub.release(run.number);
+        }
+        self.finish(&mut runs).await;
+
         for node in 0..NODES {
             for scenario in others.iter().skip(node).step_by(NODES) {
                 let mut run = self.begin(scenario).await;
@@ -110,15 +121,12 @@ impl Fleet {
                 runs.push(run);
             }
             tokio::time::sleep(Duration::from_millis(random.below(KILL_WITHIN_MS) as u64)).await;
-            killed += self.kill(node, &runs[..held]).await;
+            self.kill(node, &[]).await;
         }
-        // A busy machine may move a few jobs by itself.
-        assert!(killed * 10 >= held * 9, "only {killed} of {held} jobs lost their robot during a request");
-        for run in &mut runs {
-            self.stub.release(run.number);
+        for run in &mut runs[held..] {
             self.publish(run, 0).await;
         }
-        self.finish(&mut runs).await;
+        self.finish(&mut runs[held..]).await;
         runs
     }
 
