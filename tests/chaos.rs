@@ -10,6 +10,7 @@
 mod crossing;
 mod crossing_judge;
 mod disk;
+mod full_disk;
 mod heals;
 mod leftovers;
 mod line;
@@ -94,6 +95,13 @@ fn judge_named(name: &str) {
 fn power_cut_loses_unsynced_data() {
     if let Some(_machine) = lock_machine() {
         disk::check_that_a_power_cut_loses_unsynced_data();
+    }
+}
+
+#[test]
+fn jobs_continue_with_warnings_on_full_disks() {
+    if let Some(_machine) = lock_machine() {
+        block_on(full_disk::check_that_jobs_continue_with_warnings());
     }
 }
 
