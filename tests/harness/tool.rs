@@ -6,7 +6,7 @@ use std::process::{self, Command, Stdio};
 
 use serde_json::Value;
 
-use super::cluster::START_BOUND;
+use super::cluster::{Cluster, START_BOUND};
 use super::node::binary;
 use super::raw::{http_get, http_response, local_request, tcp};
 use super::wait::until;
@@ -162,4 +162,14 @@ pub(crate) async fn get_json(port: u16, path: &str) -> Result<(u16, Value), Stri
     let (status, body) = http_get(port, path).await?;
     let value = serde_json::from_str(&body).map_err(|error| format!("{error} in {body:?}"))?;
     Ok((status, value))
+}
+
+/// An admin of a secured `cluster` at its node `node`.
+pub(crate) fn admin(cluster: &Cluster, node: usize) -> Operator {
+    Operator::at(cluster.nodes[node].endpoint()).with_credential(cluster.credential_file())
+}
+
+/// The arguments in `line`.
+pub(crate) fn words(line: &str) -> Vec<&str> {
+    line.split(' ').collect()
 }

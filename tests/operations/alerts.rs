@@ -119,6 +119,9 @@ async fn each_receiver_gets_its_messages_in_its_format() {
     assert_eq!(json!(errors), json!([null, null, null, null, no_tls, "it refused the connection"]));
 
     operator.until_accepted(&["alert", "silence", "Waits", "--for", "1h"]).await;
+    let misspelled = operator.run(&["alert", "silence", "Wait", "Waits", "-o", "json"]).await;
+    assert!(misspelled.stderr.contains("no rule is named `Wait`") && !misspelled.stderr.contains("`Waits`"));
+    operator.must(&["alert", "unsilence", misspelled.json(0)["silenceId"].as_str().expect("an id")]).await;
     let job = operator.json(&["submit", "docs/examples/hello.yaml", "--tag", "nobody"]).await["jobId"].take();
     let silence = until_alert(&operator, "Waits", "silenced").await["silences"][0]["silenceId"].take();
     operator

@@ -14,7 +14,7 @@ use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::jobs::{JOB_BOUND, output_of, read, submit, until_state};
 use crate::harness::node::{TestNode, binary};
 use crate::harness::raw::metric;
-use crate::harness::tool::{Operator, Output, send, text, until_api};
+use crate::harness::tool::{Operator, Output, admin, send, text, until_api};
 use crate::harness::wait::until;
 use crate::harness::workflows::{document, set_only};
 
@@ -28,10 +28,6 @@ fn passphrase(cluster: &Cluster, name: &str) -> String {
     let file = path(cluster, name);
     fs::write(&file, format!("the passphrase {name}\r\n")).expect("the directory is writable");
     file
-}
-
-fn admin(cluster: &Cluster, node: usize) -> Operator {
-    Operator::at(cluster.nodes[node].endpoint()).with_credential(cluster.credential_file())
 }
 
 /// `fleetd restore` into the data directory of `node`.
@@ -115,6 +111,9 @@ async fn unencrypted_backup_has_history_but_no_keys() {
     let (importer, there) = (Operator::at(other.nodes[0].endpoint()), other.client());
     let own = submit(&there, set_only()).await;
     assert!(importer.run(&["backup", "restore", &folder]).await.stderr.contains("confirm with `--yes`"));
+    let expected = passphrase(&cluster, "expected");
+    let refusal = importer.run(&["backup", "restore", &folder, "--yes", "--passphrase-file", &expected]).await;
+    assert!(refusal.stderr.contains("is not encrypted"), "{refusal:?}");
     for imported in [1, 0] {
         assert_eq!(importer.json(&["backup", "restore", &folder, "--yes"]).await["importedJobs"], imported);
     }
@@ -128,7 +127,7 @@ async fn unencrypted_backup_has_history_but_no_keys() {
     assert!(read(&there, &waiting).await.is_err() && read(&there, &own).await.is_ok());
 
     cluster.nodes[0].kill();
-    let with_passphrase = [&folder, "--check", "--passphrase-file", &passphrase(&cluster, "expected")];
+    let with_passphrase = [&folder, "--check", "--passphrase-file", &expected];
     let refusal = run(restore_command(&cluster.nodes[0], &with_passphrase)).await;
     assert!(refusal.stderr.contains("is not encrypted"), "{refusal:?}");
     let (node, said) = restore(&mut cluster, &[&folder], &[]).await;

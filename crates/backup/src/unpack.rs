@@ -68,6 +68,19 @@ impl Unpacked {
         blocking(move || Self::read(&archive, passphrase.as_ref(), &directory, reserve_bytes)).await
     }
 
+    /// Refuses an archive that anybody could have written. `name` is for the error.
+    ///
+    /// # Errors
+    /// `FailedPrecondition` if it is not encrypted.
+    pub fn require_encryption(&self, name: &str) -> Result<(), Error> {
+        if self.contents.is_encrypted {
+            return Ok(());
+        }
+        let message = format!("{name} is not encrypted, so anybody could have written it");
+        Err(Error::new(ErrorKind::FailedPrecondition, message)
+            .with_next_step("Name an encrypted archive. If you trust this one, give no passphrase."))
+    }
+
     fn read(archive: &Path, passphrase: Option<&Passphrase>, directory: &Path, reserve: u64) -> Result<Self, Error> {
         let mut reader = Reader::new(BufReader::new(File::open(archive).map_err(unstored)?), passphrase)?;
         let Some(Entry::Manifest(manifest)) = reader.entry()? else { return Err(damaged("it has no manifest")) };

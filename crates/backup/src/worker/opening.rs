@@ -32,7 +32,11 @@ impl Worker {
 
     pub(super) async fn import(&self, id: Uuid, source: Source) -> Result<v1::BackupReport, Error> {
         let mut place = String::new();
+        let wants_encrypted = source.passphrase.is_some() && (self.context.settings)().encrypt;
         let backup = Box::pin(self.unpack(id, source, &mut place)).await?;
+        if wants_encrypted {
+            backup.require_encryption(&place)?;
+        }
         let report = self.report(&backup, place)?;
         Ok(v1::BackupReport { imported_jobs: Some(import::import(&self.context, &backup).await?), ..report })
     }

@@ -18,6 +18,8 @@ use crate::table::Column;
 
 /// Digits in the id of a silence.
 const SILENCE_ID_DIGITS: usize = 12;
+/// The only alert without a rule.
+const NO_LEADER: &str = "NoLeader";
 
 const SILENCE_EXAMPLES: &str = "Examples:
   fleetctl alert silence DiskSpaceLow --for 2h --comment 'A new disk is ordered'
@@ -123,6 +125,11 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
             };
             let silence = session.call(client.ask(Repeat::Safe, AlertsClient::silence_alerts, request)).await?;
             render::data(session.format, &Silence::from(&silence), || silences(std::slice::from_ref(&silence)))?;
+            let request = v1::ListAlertRulesRequest {};
+            // The silence exists, so a failure here is none of the command.
+            if let Ok(known) = session.call(client.ask(Repeat::Safe, AlertsClient::list_alert_rules, request)).await {
+                warn_of_unknown_names(&silence.matchers, &known.rules);
+            }
         }
         Command::Unsilence { silence } => {
             let request = v1::UnsilenceAlertsRequest { silence_id: silence };
@@ -145,6 +152,14 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
         }
     }
     Ok(())
+}
+
+/// A misspelled name would silence nothing. It is no error, because its rule may be added later.
+fn warn_of_unknown_names(matchers: &[String], rules: &[v1::AlertRule]) {
+    let is_known = |name: &str| name == NO_LEADER || rules.iter().any(|rule| rule.name == name);
+    for name in matchers.iter().filter(|matcher| !matcher.contains(['=', '!']) && !is_known(matcher)) {
+        render::say(&format!("warning: no rule is named `{name}`. `fleetctl alert rules` lists the names."));
+    }
 }
 
 fn overview(response: &v1::ListAlertsResponse) -> String {

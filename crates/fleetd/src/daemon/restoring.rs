@@ -65,10 +65,8 @@ async fn unpack(flags: &RestoreFlags, settings: &Settings, scratch: &Path) -> Re
     let archive = storage.fetch(&name, scratch).await?;
     let wants_encrypted = passphrase.is_some() && (settings.backup.encrypt || flags.passphrase_file.is_some());
     let backup = Unpacked::new(archive, passphrase, scratch.join("node"), settings.reserve_bytes).await?;
-    if wants_encrypted && !backup.contents.is_encrypted {
-        let message = format!("{name} is not encrypted, so anybody could have written it");
-        return Err(Error::new(ErrorKind::FailedPrecondition, message)
-            .with_next_step("Name an encrypted archive. If you trust this one, give no passphrase."));
+    if wants_encrypted {
+        backup.require_encryption(&name.to_string())?;
     }
     let Unpacked { manifest, contents, .. } = &backup;
     say(format_args!(
