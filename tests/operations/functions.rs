@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::jobs::{JOB_BOUND, output_of, until_state};
-use crate::harness::tool::{Operator, send, text, until_api};
+use crate::harness::tool::{Operator, admin, send, text, until_api, words};
 use crate::harness::wait::until;
 
 /// Writes the workflow `namespace/name` with `members` beside its document, and returns its path.
@@ -19,14 +19,6 @@ pub(super) fn file(cluster: &Cluster, workflow: &str, mut members: Value) -> Str
 /// The members of a workflow with one call.
 pub(super) fn calling(function: &str, arguments: &Value) -> Value {
     json!({ "do": [{ "step": { "call": function, "with": arguments } }] })
-}
-
-pub(super) fn words(line: &str) -> Vec<&str> {
-    line.split(' ').collect()
-}
-
-pub(super) fn admin(cluster: &Cluster, node: usize) -> Operator {
-    Operator::at(cluster.nodes[node].endpoint()).with_credential(cluster.credential_file())
 }
 
 /// `admin` with a new API key.

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::node::Machine;
 use crate::harness::recorder::Recorder;
-use crate::harness::tool::{Operator, send, text, until_api};
+use crate::harness::tool::{Operator, send, text, until_api, words};
 use crate::harness::wait::until;
 use crate::harness::{jobs, raw, workflows};
 
@@ -67,10 +67,6 @@ impl Drop for Background {
 
 fn list(value: &Value) -> Vec<Value> {
     value.as_array().expect("it is a list").clone()
-}
-
-fn words(line: &str) -> Vec<&str> {
-    line.split(' ').collect()
 }
 
 /// Runs `fleetctl line` until its output and messages contain all of `wanted`, and returns them.

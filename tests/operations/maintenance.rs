@@ -6,15 +6,11 @@ mod pause;
 use serde_json::Value;
 
 use crate::harness::cluster::{Cluster, START_BOUND};
-use crate::harness::tool::Operator;
+use crate::harness::tool::{Operator, words};
 use crate::harness::wait::until;
 
 fn operator_of(cluster: &Cluster) -> Operator {
     Operator::at(cluster.nodes.iter().map(|node| node.endpoint()).collect::<Vec<_>>().join(","))
-}
-
-fn words(line: &str) -> Vec<&str> {
-    line.split(' ').collect()
 }
 
 /// Waits until the JSON output of the command `line` meets a condition, and returns it.

@@ -4,10 +4,10 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::functions::{admin, audited, calling, fails, file, refused, submit, with_key, words};
+use super::functions::{audited, calling, fails, file, refused, submit, with_key};
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, output_of};
-use crate::harness::tool::{Operator, text};
+use crate::harness::tool::{Operator, admin, text, words};
 use crate::harness::wait::until;
 
 /// Deploys all playbooks, with a shorter interval for the one that polls.
@@ -161,7 +161,7 @@ async fn maintenance_survives_the_restart_of_its_own_node() {
     for node in ["node-2", "node-3"] {
         admin.must(&["node", "drain", node]).await;
     }
-    until_node(&super::functions::admin(&cluster, 0), "node-3", "draining").await;
+    until_node(&crate::harness::tool::admin(&cluster, 0), "node-3", "draining").await;
     let job = submit(&admin, maintain).await;
     fails(&cluster, &job, "No other node takes jobs").await;
     until_node(&admin, "node-1", "alive").await;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::live::Live;
 use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::jobs::until_state;
-use crate::harness::tool::{Operator, send, text, until_api};
+use crate::harness::tool::{Operator, send, text, until_api, words};
 use crate::harness::wait::until;
 
 /// Writes the workflow `namespace/name` with one task, and returns its path.
@@ -15,10 +15,6 @@ fn file(cluster: &Cluster, namespace: &str, name: &str, task: &Value) -> String 
     std::fs::write(&path, json!({ "document": document, "do": [{ "step": task }] }).to_string())
         .expect("it is written");
     path.display().to_string()
-}
-
-fn words(line: &str) -> Vec<&str> {
-    line.split(' ').collect()
 }
 
 async fn refused(caller: &Operator, line: &str) {

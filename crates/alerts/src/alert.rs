@@ -2,6 +2,7 @@
 
 use fleet_core::{Digest, Timestamp};
 use fleet_gateway::documents::Document;
+use fleet_workflow::cloud_event::ALERT_TYPES;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -81,7 +82,7 @@ impl Transition {
             "specversion": "1.0",
             "id": self.id(),
             "source": format!("/fleet/{site}/alerts"),
-            "type": format!("fleet.alert.{}", self.status.as_str()),
+            "type": format!("{ALERT_TYPES}{}", self.status.as_str()),
             "subject": alert.name(),
             "time": now.to_string(),
             "data": {

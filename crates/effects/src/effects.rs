@@ -13,6 +13,7 @@ use std::time::Duration;
 use fleet_core::limits::EFFECT_RESULT_BYTES_MAX;
 use fleet_core::{Clock, JobId, SystemClock, Timestamp};
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
+use fleet_workflow::cloud_event::ALERT_TYPES;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
 use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
@@ -208,9 +209,8 @@ impl Effects {
             Effect::Process(request) => self.inner.processes.run(context, request, mask).await,
             Effect::Workflow(request) => EffectReport::of(Outcome::Err(no_catalog(request))),
             Effect::Approval(question) => EffectReport::of(Outcome::Err(no_approver(question))),
-            // Playbooks act on these events.
-            Effect::Emit(event) if event.type_name().starts_with("fleet.alert.") => {
-                let detail = "types that begin with `fleet.alert.` belong to alerts";
+            Effect::Emit(event) if event.type_name().starts_with(ALERT_TYPES) => {
+                let detail = format!("types that begin with `{ALERT_TYPES}` belong to alerts");
                 EffectReport::of(Outcome::Err(ErrorObject::standard("authorization", 403, "event not allowed", detail)))
             }
             // Nothing is sent from here: the record of the result publishes the event.

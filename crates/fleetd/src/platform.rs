@@ -1,7 +1,6 @@
 //! Functions that depend on the operating system (Unix).
 
 use std::io;
-use std::path::Path;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -23,12 +22,6 @@ pub(crate) type ReloadRequests = Signal;
 /// The requests to reload (SIGHUP). While they are watched, they do not end this process.
 pub(crate) fn reload_requests() -> io::Result<ReloadRequests> {
     signal(SignalKind::hangup())
-}
-
-/// Free bytes for an unprivileged process on the file system of `path`.
-pub(crate) fn free_bytes(path: &Path) -> io::Result<u64> {
-    let status = rustix::fs::statvfs(path)?;
-    Ok(status.f_bavail.saturating_mul(status.f_frsize))
 }
 
 /// The host's name; empty if it has none.

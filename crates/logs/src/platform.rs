@@ -17,12 +17,6 @@ pub(crate) fn open_private(path: &Path) -> io::Result<File> {
     }
 }
 
-/// Free bytes for an unprivileged process on the file system of `path`.
-pub(crate) fn free_bytes(path: &Path) -> io::Result<u64> {
-    let status = rustix::fs::statvfs(path)?;
-    Ok(status.f_bavail.saturating_mul(status.f_frsize))
-}
-
 /// Whether both paths exist and are on different file systems.
 pub(crate) fn are_on_different_disks(one: &Path, other: &Path) -> bool {
     matches!((fs::metadata(one), fs::metadata(other)), (Ok(one), Ok(other)) if one.dev() != other.dev())

@@ -13,12 +13,11 @@ use fleet_core::{Error, ErrorKind, limits};
 use fleet_gateway::Site;
 use fleet_gateway::forward::{answer, until_led};
 use fleet_node::Node;
-use fleet_workflow::cloud_event::{self, CloudEvent};
+use fleet_workflow::cloud_event::{self, ALERT_TYPES, CloudEvent};
 use tonic::{Request, Response, Status};
 
 pub use telling::TASK_EVENTS_WAITING_MAX;
 
-use super::feed::ALERT;
 use super::fleet::check_reserve;
 use super::hooks::Hooks;
 
@@ -118,8 +117,8 @@ fn read(json: &[u8]) -> Result<CloudEvent, Error> {
     }
     let members = serde_json::from_slice(json).map_err(|error| refused(format!("it is not a JSON object: {error}")))?;
     let event = CloudEvent::new(members).map_err(refused)?;
-    if event.type_name().starts_with(ALERT) {
-        return Err(refused(format!("types that begin with `{ALERT}` belong to alerts")));
+    if event.type_name().starts_with(ALERT_TYPES) {
+        return Err(refused(format!("types that begin with `{ALERT_TYPES}` belong to alerts")));
     }
     Ok(event)
 }

@@ -12,6 +12,7 @@ use fleet_replication::fsm::Event;
 use fleet_rest::{Description, Feed, FeedWriter, Kind, Place, Subject};
 use fleet_store::record::Content;
 use fleet_store::state::events;
+use fleet_workflow::cloud_event::ALERT_TYPES;
 use serde::Serialize;
 use serde_json::Value;
 use tokio::sync::{broadcast, watch};
@@ -20,8 +21,6 @@ use crate::fleet::FleetService;
 
 /// The start of the types of events about approvals.
 const APPROVAL: &str = "io.fleet.approval.";
-/// The same for alerts. Clients cannot publish them, because playbooks act on them.
-pub(crate) const ALERT: &str = "fleet.alert.";
 
 /// Starts to follow the site of `fleet`. The task ends with the feed or the group.
 pub(crate) fn start(site: &Site, fleet: FleetService, nodes: watch::Receiver<Arc<View>>) -> Feed {
@@ -53,7 +52,7 @@ fn render(site: &Site, fleet: &FleetService, subject: Subject) -> Result<Option<
             let Some((_, event)) = kept.into_iter().find(|(found, _)| *found == place) else { return Ok(None) };
             let of_type =
                 |start: &str| event.type_name.starts_with(start).then(|| cloud_event(&event.content)).flatten();
-            if let Some(alert) = of_type(ALERT) {
+            if let Some(alert) = of_type(ALERT_TYPES) {
                 return Ok(described(Kind::Alert, &alert, None));
             }
             // Anybody can publish such an event, so only the approval itself is shown.

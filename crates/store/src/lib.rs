@@ -35,6 +35,7 @@ pub use log::{LogExtent, LogFact, Refounding};
 pub use memory_disk::MemoryDisk;
 pub use own_journal::{Evidence, OwnJournal, REFUSED_JOURNALS_BYTES_MAX, REFUSED_JOURNALS_MAX};
 pub use pending::Pending;
+pub use platform::free_bytes;
 pub use snapshot::{SnapshotSource, StateChunk};
 pub use store::{CACHE_BYTES_DEFAULT, Store};
 pub use transaction::{RawRow, StateRead, StateReader, StateTable, StateTransaction};

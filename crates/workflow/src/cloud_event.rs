@@ -14,6 +14,9 @@ pub const EVENT_BYTES_MAX: usize = 64 * 1024;
 /// Maximum length of `type` in bytes. Events are looked up by their type.
 pub const EVENT_TYPE_BYTES_MAX: usize = 512;
 
+/// The start of the types of alerts' events. Clients and jobs cannot publish them, because playbooks act on them.
+pub const ALERT_TYPES: &str = "fleet.alert.";
+
 /// The supported version of the specification.
 const SPEC_VERSION: &str = "1.0";
 

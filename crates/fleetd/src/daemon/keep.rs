@@ -20,7 +20,6 @@ use super::probes::Probes;
 use super::standing::Standing;
 use super::{Beginning, End, Process, run};
 use crate::config::Settings;
-use crate::platform;
 
 /// Shortest pause before a restart within the process, so that a failing disk is not overloaded.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
@@ -67,7 +66,7 @@ pub async fn keep(
             metrics.run_upkeep();
         }
     });
-    let free_bytes = || platform::free_bytes(&settings.data_dir).ok();
+    let free_bytes = || fleet_store::free_bytes(&settings.data_dir).ok();
     let has_run = AtomicBool::new(false);
     let kept = keep_running(stop.clone(), &standing, (free_bytes, settings.reserve_bytes), || {
         let is_restart = has_run.swap(true, Ordering::Relaxed);

@@ -409,7 +409,7 @@ pub(super) async fn open_effects(
 fn open_files(settings: &Settings, directory: &DataDir) -> Result<JobFiles, Error> {
     let limits = FileLimits { reserve_bytes: settings.reserve_bytes, ..settings.files };
     let disk = directory.path().to_owned();
-    JobFiles::open(directory.path(), limits, move || crate::platform::free_bytes(&disk).ok())
+    JobFiles::open(directory.path(), limits, move || fleet_store::free_bytes(&disk).ok())
         .map_err(|source| Error::new(ErrorKind::Internal, "open the files of jobs").with_source(source))
 }
 

@@ -145,7 +145,7 @@ impl Folder {
 pub(super) fn check_room(setup: &Setup, bytes: u64) -> io::Result<()> {
     let folder = setup.folder();
     let reserve = if platform::are_on_different_disks(&folder, &setup.data_dir) { 0 } else { setup.reserve_bytes };
-    let (free, needed) = (platform::free_bytes(&folder)?, reserve.saturating_add(MARGIN_BYTES + bytes));
+    let (free, needed) = (fleet_store::free_bytes(&folder)?, reserve.saturating_add(MARGIN_BYTES + bytes));
     if free < needed {
         let message = format!("the disk has {} MiB free, and logs need {} MiB", free >> 20, needed >> 20);
         return Err(io::Error::new(io::ErrorKind::StorageFull, message));

@@ -49,8 +49,7 @@ impl LocalNode for ThisNode {
     }
 
     fn metrics(&self) -> String {
-        self.standing.refresh_gauges();
-        self.process.metrics.render()
+        fleet_http::metrics_text(&self.standing, &self.process.metrics)
     }
 
     fn diagnostics(&self) -> v1::NodeDiagnostics {
@@ -60,7 +59,7 @@ impl LocalNode for ThisNode {
             system: platform::system(),
             cores: HostFacts::cores(),
             memory_bytes: platform::memory_bytes().unwrap_or_default(),
-            disk_free_bytes: platform::free_bytes(&data_dir).unwrap_or_default(),
+            disk_free_bytes: fleet_store::free_bytes(&data_dir).unwrap_or_default(),
             health: serde_json::to_vec(&self.standing.facts().document()).unwrap_or_default(),
             metrics: self.metrics(),
             config: Some(self.config()),

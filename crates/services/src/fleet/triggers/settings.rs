@@ -5,7 +5,7 @@ use fleet_api::pb::v1;
 use fleet_core::limits::WEBHOOK_BODY_BYTES_MAX;
 use fleet_core::{Digest, Error, ErrorKind, Timestamp};
 use fleet_store::record::{FileWatch, Payload, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth};
-use fleet_workflow::cloud_event::EVENT_TYPE_BYTES_MAX;
+use fleet_workflow::cloud_event::{ALERT_TYPES, EVENT_TYPE_BYTES_MAX};
 use uuid::Uuid;
 
 use crate::fleet::{NAME_BYTES_MAX, is_name};
@@ -17,7 +17,7 @@ const STABLE_MS: u64 = 2_000;
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 /// The types of the site's own events begin with these.
-const RESERVED_TYPES: [&str; 3] = ["io.serverlessworkflow.", "io.fleet.approval.", crate::feed::ALERT];
+const RESERVED_TYPES: [&str; 3] = ["io.serverlessworkflow.", "io.fleet.approval.", ALERT_TYPES];
 
 fn refused(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidInput, message)
