@@ -173,6 +173,7 @@ pub(crate) async fn run_once(scenario: &Crossing, seed: u64, length: Duration) -
         let found = judge_places(&testbed, history, [&sites[own], &sites[other]], [SITES[own].0, SITES[other].0]).await;
         outcome.violations.extend(found);
     }
+    testbed.cluster.has_failed = !outcome.violations.is_empty();
     outcome.requests = testbed.recorder.requests().len();
     eprintln!("figure {name} seed {seed}: {} steps; {outcome}", steps.len());
     outcome

@@ -96,6 +96,7 @@ pub(crate) async fn run_once(scenario: &OneSite, seed: u64, length: Duration) ->
     history.merge(std::mem::take(&mut testbed.history));
     let all = testbed.cluster.up();
     outcome.violations = finish(&testbed.cluster, &all, &history, &testbed.recorder, FINISH_BOUND).await;
+    testbed.cluster.has_failed = !outcome.violations.is_empty();
     let view = read_site_view(&testbed.cluster.client()).await.expect("a healed fleet answers");
     let jobs = usize::try_from(view.jobs.values().sum::<u64>()).expect("they can be counted");
     assert_eq!(jobs, history.submits.len(), "each key is one job, and there are no others: {view:?}");

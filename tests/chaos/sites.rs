@@ -93,6 +93,7 @@ pub(crate) async fn cut_off_and_reboot(seed: u64, length: Duration) -> Outcome {
         outcome.jobs += history.submits.len();
         outcome.violations.extend(finish(&testbed.cluster, nodes, &history, &testbed.recorder, FINISH_BOUND).await);
     }
+    testbed.cluster.has_failed = !outcome.violations.is_empty();
     outcome.requests = testbed.recorder.requests().len();
     eprintln!("figure cut-off seed {seed}: {outcome}");
     outcome

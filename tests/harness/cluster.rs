@@ -29,6 +29,8 @@ pub(crate) struct Cluster {
     dev: bool,
     /// The operator's credential, once the founder has written it.
     credential: Option<Credential>,
+    /// Whether the test has failed without a panic so far. Data and logs are then kept.
+    pub(crate) has_failed: bool,
 }
 
 impl Cluster {
@@ -36,7 +38,7 @@ impl Cluster {
     pub(crate) fn new(name: &str, slots: u32) -> Self {
         let root = std::env::temp_dir().join(format!("fleet-test-{name}-{}", uuid::Uuid::now_v7().simple()));
         std::fs::create_dir_all(&root).expect("the temporary directory is writable");
-        Self { root, nodes: Vec::new(), slots, ports: None, dev: true, credential: None }
+        Self { root, nodes: Vec::new(), slots, ports: None, dev: true, credential: None, has_failed: false }
     }
 
     /// A development fleet of `count` joined nodes that has all its voters.
@@ -269,7 +271,7 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         self.nodes.iter_mut().for_each(TestNode::end);
-        if std::thread::panicking() {
+        if self.has_failed || std::thread::panicking() {
             eprintln!("data and logs are kept in {}", self.root.display());
         } else {
             let _ = std::fs::remove_dir_all(&self.root);
