@@ -25,7 +25,7 @@ use tonic::transport::{Channel, Endpoint, Uri};
 
 use crate::cut::CutStream;
 use crate::platform;
-use crate::reach::first_to_finish;
+use crate::reach::{first_to_finish, recent};
 use crate::tls::{ALPN_HTTP, ClientTls, Trust, error_of_tls, is_revoked_here};
 
 /// Timeout for a new connection: TCP, TLS and the first byte from the node.
@@ -171,7 +171,10 @@ impl tower::Service<Uri> for Dialling {
 
     fn call(&mut self, _uri: Uri) -> Self::Future {
         let (connector, address) = (self.connector.clone(), Arc::clone(&self.address));
-        Box::pin(async move { connector.dial(&address).await.map(TokioIo::new) })
+        Box::pin(recent(move || {
+            let (connector, address) = (connector.clone(), Arc::clone(&address));
+            async move { connector.dial(&address).await.map(TokioIo::new) }
+        }))
     }
 }
 
@@ -189,8 +192,8 @@ fn endpoint(address: &str) -> Result<Endpoint, Error> {
             .with_source(source)
     };
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(refused)?;
+    // Only the connector has a timeout. One of the endpoint would also end the repetition of an old attempt.
     Ok(endpoint
-        .connect_timeout(CONNECT_TIMEOUT)
         .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
         .keep_alive_timeout(SILENCE_MAX)
         .keep_alive_while_idle(true)
@@ -211,4 +214,31 @@ fn without_revocation(address: &str, error: Error) -> Error {
         return error;
     }
     Error::new(ErrorKind::Unavailable, format!("TLS with {address} failed before the node had authenticated itself"))
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::pb::v1;
+
+    #[tokio::test]
+    async fn call_does_not_receive_the_failure_of_a_dropped_call() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let connector = Connector::new(ClientTls::new(Trust::Shown), ALPN_HTTP, Established::FirstByte).unwrap();
+        let channel = connector.channel_lazy(&listener.local_addr().unwrap().to_string()).unwrap();
+        let mut client = v1::fleet_client::FleetClient::new(channel);
+        let mut drop_call_while_it_connects = async || {
+            tokio::select! {
+                result = client.get_status(v1::GetStatusRequest {}) => panic!("the call did not connect: {result:?}"),
+                accepted = listener.accept() => accepted.unwrap().0,
+            }
+        };
+        let unanswered = drop_call_while_it_connects().await;
+        // The attempt times out while no call waits for it.
+        tokio::time::sleep(CONNECT_TIMEOUT + Duration::from_secs(1)).await;
+        drop(unanswered);
+        drop_call_while_it_connects().await;
+    }
 }

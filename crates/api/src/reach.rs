@@ -1,11 +1,21 @@
-//! Connects quickly while a network recovers. TCP repeats the first packet of a connection after 1, 3 and 7 s, so a
-//! single attempt could miss the recovery by seconds. While the first attempt runs, a second one is therefore restarted
-//! every half second. The first attempt to finish decides.
+//! Connects quickly after a node or the network has recovered.
+//!
+//! TCP repeats the first packet of a connection after 1, 3 and 7 s, so a single attempt could miss the recovery by
+//! seconds. While the first attempt runs, a second one is therefore restarted every half second. The first attempt to
+//! finish decides.
 
 use std::future::Future;
 use std::io;
 use std::time::Duration;
 
+use fleet_core::{Error, ErrorKind};
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+/// How long a failed attempt describes its node.
+const FAILURE_AGE_MAX: Duration = Duration::from_millis(100);
+/// How long an unused connection counts as open. Callers whose deadline is shorter than a handshake need it.
+const SUCCESS_AGE_MAX: Duration = Duration::from_secs(1);
 /// Time until the second attempt starts, and between its restarts.
 const RESTART_EVERY: Duration = Duration::from_millis(500);
 
@@ -27,9 +37,31 @@ where
     }
 }
 
+/// The result of an attempt that has just ended.
+///
+/// A gRPC channel polls this future only while a call waits. If that call is dropped, the next call would receive the old
+/// result, even hours later. So an attempt runs in its own task, and is repeated if nobody took its result in time.
+pub(crate) async fn recent<T, Try>(begin: impl Fn() -> Try) -> Result<T, Error>
+where
+    T: Send + 'static,
+    Try: Future<Output = Result<T, Error>> + Send + 'static,
+{
+    let mut task = JoinSet::new();
+    loop {
+        let attempt = begin();
+        task.spawn(async move { (attempt.await, Instant::now()) });
+        let Some(Ok((result, ended))) = task.join_next().await else {
+            return Err(Error::new(ErrorKind::Unavailable, "the attempt to connect was stopped"));
+        };
+        if ended.elapsed() <= if result.is_ok() { SUCCESS_AGE_MAX } else { FAILURE_AGE_MAX } {
+            return result;
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use tokio::time::Instant;
+    use std::sync::atomic::{AtomicU32, Ordering};
 
     use super::*;
 
@@ -50,6 +82,21 @@ mod tests {
             });
             assert_eq!(outcome.await.unwrap(), "connected");
             assert_eq!(began.elapsed(), Duration::from_millis(found_ms), "recovered after {free_ms} ms");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn attempt_is_repeated_only_if_its_result_is_old() {
+        for (succeeds, unpolled_ms, attempts) in [(false, 50, 1), (false, 500, 2), (true, 500, 1), (true, 5_000, 2)] {
+            let begun = AtomicU32::new(0);
+            let mut result = std::pin::pin!(recent(|| {
+                begun.fetch_add(1, Ordering::Relaxed);
+                async move { succeeds.then_some(()).ok_or_else(|| Error::new(ErrorKind::Unavailable, "refused")) }
+            }));
+            std::future::poll_fn(|context| std::task::Poll::Ready(drop(result.as_mut().poll(context)))).await;
+            tokio::time::sleep(Duration::from_millis(unpolled_ms)).await;
+            assert_eq!(result.await.is_ok(), succeeds);
+            assert_eq!(begun.load(Ordering::Relaxed), attempts, "after {unpolled_ms} ms");
         }
     }
 
