@@ -72,12 +72,15 @@ pub(crate) fn wait_then_call(recorder: &str, step: &str, wait_ms: u64) -> Vec<u8
     document("wait-then-call", &tasks)
 }
 
-/// A command that posts once to the recorder, with the effect's key and the node's name.
+/// A command that posts once to the recorder, with the effect's key and the node's name. It uses Bash, because the start
+/// of another HTTP client would take processor time from the nodes.
 fn post(recorder: &str, step: &str) -> String {
-    format!(
-        "python3 -c 'import os,urllib.request as u; u.urlopen(u.Request(\"{recorder}/{step}?node=\" + os.environ[\"FLEET_NODE\"], data=b\"\", \
-         headers={{\"Idempotency-Key\": os.environ[\"FLEET_EFFECT_KEY\"]}}, method=\"POST\"), timeout=2)'"
-    )
+    let address = recorder.trim_start_matches("http://");
+    let head = format!(
+        "POST /{step}?node=$FLEET_NODE HTTP/1.1\\r\\nHost: {address}\\r\\nIdempotency-Key: %s\\r\\nContent-Length: 0\\r\\n\\r\\n"
+    );
+    let socket = format!("/dev/tcp/{}", address.replace(':', "/"));
+    format!("bash -c 'exec 3<>{socket} && printf \"{head}\" \"$FLEET_EFFECT_KEY\" >&3 && read -r -t 2 <&3'")
 }
 
 /// A shell loop that posts to the recorder every 100 ms, with the effect's key, until its process is ended.
