@@ -20,25 +20,46 @@ const MAIN: [Section; 4] = [
     ("/workflows", "Workflows", "workflow list", "w"),
     ("/approvals", "Approvals", "approval list", "a"),
 ];
-const MORE: &[Section] = &[
-    ("/alerts", "Alerts", "alert list", "e"),
-    ("/incidents", "Incidents", "incident list", "r"),
-    ("/designer", "Designer", "workflow get", "d"),
-    ("/schedules", "Schedules", "schedule list", "s"),
-    ("/triggers", "Triggers", "trigger list", "t"),
-    ("/queues", "Queues", "queue list", "q"),
-    ("/dead-letters", "Dead letters", "job list", "l"),
-    ("/logs", "Logs", "job logs", "p"),
-    ("/monitoring", "Monitoring", "health", "h"),
-    ("/nodes", "Nodes", "node list", "n"),
-    ("/maintenance", "Maintenance", "maintenance status", "m"),
-    ("/sites", "Sites", "site list", "i"),
-    ("/secrets", "Secrets", "secret list", "x"),
-    ("/backups", "Backups", "backup list", "b"),
-    ("/configuration", "Configuration", "config show", "c"),
-    ("/diagnostics", "Diagnostics", "checklist", "y"),
-    ("/audit", "Audit log", "audit list", "u"),
-    ("/settings", "Settings", "whoami", ","),
+/// The other sections, in groups with a title.
+const MORE: [(&str, &[Section]); 4] = [
+    (
+        "Automation",
+        &[
+            ("/designer", "Designer", "workflow get", "d"),
+            ("/schedules", "Schedules", "schedule list", "s"),
+            ("/triggers", "Triggers", "trigger list", "t"),
+            ("/queues", "Queues", "queue list", "q"),
+            ("/dead-letters", "Dead letters", "job list", "l"),
+        ],
+    ),
+    (
+        "Health",
+        &[
+            ("/alerts", "Alerts", "alert list", "e"),
+            ("/incidents", "Incidents", "incident list", "r"),
+            ("/logs", "Logs", "job logs", "p"),
+            ("/monitoring", "Monitoring", "health", "h"),
+            ("/diagnostics", "Diagnostics", "checklist", "y"),
+        ],
+    ),
+    (
+        "Machines",
+        &[
+            ("/nodes", "Nodes", "node list", "n"),
+            ("/sites", "Sites", "site list", "i"),
+            ("/maintenance", "Maintenance", "maintenance status", "m"),
+            ("/backups", "Backups", "backup list", "b"),
+            ("/configuration", "Configuration", "config show", "c"),
+        ],
+    ),
+    (
+        "Access",
+        &[
+            ("/secrets", "Secrets", "secret list", "x"),
+            ("/audit", "Audit log", "audit list", "u"),
+            ("/settings", "Settings", "whoami", ","),
+        ],
+    ),
 ];
 
 pub(super) async fn rail(visit: &Visit) -> Markup {
@@ -68,7 +89,10 @@ pub(super) async fn rail(visit: &Visit) -> Markup {
             @for section in MAIN { (link(section)) }
             button.more type="button" popovertarget="more" { "More" }
             div #more popover {
-                @for section in MORE { (link(*section)) }
+                @for (title, sections) in MORE {
+                    @if sections.iter().any(|(_, _, operation, _)| visit.may(operation)) { small { (title) } }
+                    @for section in sections { (link(*section)) }
+                }
                 div.end {
                     (sites(visit))
                     button.plain.scripted type="button" data-theme-switch { "Light or dark" }
@@ -100,12 +124,13 @@ fn sites(visit: &Visit) -> Markup {
 
 pub(super) fn help() -> Markup {
     let keys = [("/", "Search on this page"), ("j", "Next row"), ("k", "Previous row"), ("?", "This help")];
+    let sections = MAIN.iter().chain(MORE.iter().flat_map(|(_, sections)| *sections));
     html! {
         dialog #help aria-labelledby="help-title" {
             h2 #help-title { "Keyboard shortcuts" }
             dl.keys {
                 @for (key, label) in keys { dt { kbd { (key) } } dd { (label) } }
-                @for (_, label, _, key) in MAIN.iter().chain(MORE) { dt { kbd { "g" } " " kbd { (key) } } dd { (label) } }
+                @for (_, label, _, key) in sections { dt { kbd { "g" } " " kbd { (key) } } dd { (label) } }
             }
             label.choice { input #keys-on type="checkbox" checked; " Use these shortcuts" }
             form.buttons method="dialog" { button { "Close" } }
