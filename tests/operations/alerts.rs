@@ -10,8 +10,9 @@ use serde_json::{Value, json};
 use self::receivers::{MailServer, Receivers, SECRET};
 use crate::harness::cluster::{Cluster, START_BOUND, free_port};
 use crate::harness::jobs::{submit, until_state};
+use crate::harness::node::Machine;
 use crate::harness::recorder::Recorder;
-use crate::harness::tool::{Operator, send, text};
+use crate::harness::tool::{Operator, admin, send, text};
 use crate::harness::wait::until;
 use crate::harness::workflows::{calls, document, set_only};
 
@@ -97,7 +98,7 @@ async fn dead_node_and_missing_leader_notify_once() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_receiver_gets_its_messages_in_its_format() {
     let (mut cluster, receivers) = (Cluster::new("alerts-formats", 2), Receivers::start().await);
-    let Some(mail) = MailServer::start(cluster.root()).await else { return };
+    let Some(mail) = MailServer::start(cluster.root(), &[]).await else { return };
     let smtp = format!("smtp://127.0.0.1:{}", mail.port);
     let all = json!([
         webhook(&receivers),
@@ -151,6 +152,56 @@ async fn each_receiver_gets_its_messages_in_its_format() {
     for shown in [list.to_string(), page(&cluster, "/alerts").await, cluster.nodes[0].all_logs()] {
         assert!(shown.contains("it refused the connection") && !shown.contains(SECRET), "{shown}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn silent_site_is_reported_by_encrypted_mail() {
+    let mut cluster = Cluster::new_secured("alerts-sites", 1);
+    let issued = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
+    let [certificate, key] =
+        [("mail.pem", issued.cert.pem()), ("mail.key", issued.signing_key.serialize_pem())].map(|(name, pem)| {
+            let file = cluster.root().join(name);
+            std::fs::write(&file, pem).expect("it is written");
+            file.display().to_string()
+        });
+    // With a certificate, the server accepts mail only after STARTTLS.
+    let Some(mail) = MailServer::start(cluster.root(), &["--tlscert", &certificate, "--tlskey", &key]).await else {
+        return;
+    };
+    let email = |name: &str, host: &str| {
+        let url = format!("smtp://{host}:{}", mail.port);
+        json!({ "name": name, "type": "email", "url": url, "from": "fleet@example.com", "to": "ada@example.com" })
+    };
+    // The built-in rule without its delay.
+    let rule = json!({
+        "alert": "SiteSilent", "expr": "max by (site) (fleet_site_link_up) == 0",
+        "annotations": { "summary": "Site {{ $labels.site }} is disconnected" },
+    });
+    let config =
+        configure(&cluster, &json!([rule]), &json!([email("right", "localhost"), email("other-name", "127.0.0.1")]));
+    let mut machine = Machine::LOOPBACK;
+    machine.launcher = vec!["env".to_owned(), format!("SSL_CERT_FILE={certificate}")];
+    cluster.add_node_at(machine, None, &["--config", &config]).await;
+    let operator = admin(&cluster, 0);
+    let tested = operator.run(&["alert", "test", "-o", "json"]).await.json(1);
+    assert!(tested["receivers"][0]["error"].is_null(), "{tested}");
+    assert!(text(&tested["receivers"][1]["error"]).contains("certificate"), "{tested}");
+
+    let token = cluster.token_for("plant", 1).await;
+    let plant = cluster.add_node_at(Machine::LOOPBACK, Some(token), &["--site", "plant"]).await;
+    let until_silent = async |is_wanted| {
+        until("the alert to change", START_BOUND, || async {
+            let list = operator.must(&["alert", "list"]).await;
+            if list.contains("Site plant is disconnected") == is_wanted { Ok(()) } else { Err(list) }
+        })
+        .await;
+    };
+    operator.until_accepted(&["job", "list", "--site", "plant"]).await;
+    cluster.nodes[plant].kill();
+    until_silent(true).await;
+    mail.until("Site plant is disconnected").await;
+    cluster.start_node(plant);
+    until_silent(false).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -222,7 +273,7 @@ async fn jobs_continue_with_a_warning_when_the_clock_jumps() {
     assert!(Command::new("cc").args(["-shared", "-fPIC", source, "-o"]).arg(&library).status().expect("cc").success());
     let slow = json!([{ "alert": "Slow", "expr": "vector(1)", "for": "1h" }]);
     let config = configure(&cluster, &slow, &json!([]));
-    let mut machine = crate::harness::node::Machine::LOOPBACK;
+    let mut machine = Machine::LOOPBACK;
     let variables = [format!("LD_PRELOAD={}", library.display()), format!("FLEET_TEST_CLOCK_JUMP={}", jump.display())];
     machine.launcher = ["env".to_owned()].into_iter().chain(variables).collect();
     cluster.add_node_at(machine, None, &["--config", &config]).await;

@@ -101,8 +101,8 @@ pub(super) struct MailServer {
 }
 
 impl MailServer {
-    /// `None` if it is not installed.
-    pub(super) async fn start(folder: &Path) -> Option<Self> {
+    /// Starts it with further `arguments`. `None` if it is not installed.
+    pub(super) async fn start(folder: &Path, arguments: &[&str]) -> Option<Self> {
         let python = || Command::new("/usr/bin/python3");
         if !python().args(["-c", "import aiosmtpd"]).output().is_ok_and(|output| output.status.success()) {
             println!("skipped: `python3-aiosmtpd` is not installed");
@@ -111,6 +111,7 @@ impl MailServer {
         let (port, output) = (free_port(), folder.join("mails.txt"));
         let process = python()
             .args(["-u", "-m", "aiosmtpd", "-n", "-l", &format!("127.0.0.1:{port}")])
+            .args(arguments)
             .stdin(Stdio::null())
             .stdout(std::fs::File::create(&output).expect("the folder is writable"))
             .spawn()
