@@ -192,7 +192,7 @@ fn endpoint(address: &str) -> Result<Endpoint, Error> {
             .with_source(source)
     };
     let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(refused)?;
-    // Only the connector has a timeout. One of the endpoint would also end the repetition of an old attempt.
+    // Only the connector has a timeout. A timeout of the endpoint would expire while no call waits, and fail the next call.
     Ok(endpoint
         .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
         .keep_alive_timeout(SILENCE_MAX)

@@ -6,15 +6,16 @@
 
 use std::future::Future;
 use std::io;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
+use tokio::sync::oneshot;
 use tokio::task::JoinSet;
-use tokio::time::Instant;
 
-/// How long a failed attempt describes its node.
+/// Maximum age of a failure that is still reported.
 const FAILURE_AGE_MAX: Duration = Duration::from_millis(100);
-/// How long an unused connection counts as open. Callers whose deadline is shorter than a handshake need it.
+/// How long a new connection waits for a call. Without it, calls with a deadline shorter than a handshake would never connect.
 const SUCCESS_AGE_MAX: Duration = Duration::from_secs(1);
 /// Time until the second attempt starts, and between its restarts.
 const RESTART_EVERY: Duration = Duration::from_millis(500);
@@ -46,14 +47,21 @@ where
     T: Send + 'static,
     Try: Future<Output = Result<T, Error>> + Send + 'static,
 {
-    let mut task = JoinSet::new();
     loop {
-        let attempt = begin();
-        task.spawn(async move { (attempt.await, Instant::now()) });
-        let Some(Ok((result, ended))) = task.join_next().await else {
-            return Err(Error::new(ErrorKind::Unavailable, "the attempt to connect was stopped"));
-        };
-        if ended.elapsed() <= if result.is_ok() { SUCCESS_AGE_MAX } else { FAILURE_AGE_MAX } {
+        let (attempt, (ended, has_ended)) = (begin(), oneshot::channel());
+        let offered = Arc::new(Mutex::new(None));
+        let (offer, mut task) = (Arc::clone(&offered), JoinSet::new());
+        task.spawn(async move {
+            let result = attempt.await;
+            let age_max = if result.is_ok() { SUCCESS_AGE_MAX } else { FAILURE_AGE_MAX };
+            *offer.lock().unwrap_or_else(PoisonError::into_inner) = Some(result);
+            let _dropped = ended.send(());
+            tokio::time::sleep(age_max).await;
+            // This also closes an unused connection, which would delay the stop of its node.
+            offer.lock().unwrap_or_else(PoisonError::into_inner).take();
+        });
+        has_ended.await.map_err(|_| Error::new(ErrorKind::Unavailable, "the attempt to connect was stopped"))?;
+        if let Some(result) = offered.lock().unwrap_or_else(PoisonError::into_inner).take() {
             return result;
         }
     }
@@ -62,6 +70,8 @@ where
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};
+
+    use tokio::time::Instant;
 
     use super::*;
 
