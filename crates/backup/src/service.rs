@@ -111,8 +111,9 @@ impl Service {
             let record = stored.find(|record| record.id == request.backup);
             Location::Stored(settings.place_within(&record.ok_or_else(|| not_found("backup", &request.backup))?.place)?)
         };
-        let passphrase = settings.passphrase_or(Passphrase::new(&request.passphrase))?;
-        self.submit(id, work(Source { location, passphrase }))
+        let given = Passphrase::new(&request.passphrase);
+        let wants_encrypted = given.is_some();
+        self.submit(id, work(Source { location, passphrase: settings.passphrase_or(given)?, wants_encrypted }))
     }
 
     fn list(&self) -> Result<v1::ListBackupsResponse, Error> {

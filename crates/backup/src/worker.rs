@@ -32,6 +32,8 @@ pub(crate) enum Work {
 pub(crate) struct Source {
     pub(crate) location: Location,
     pub(crate) passphrase: Option<Passphrase>,
+    /// Whether the client gave the passphrase, and so expects an encrypted archive.
+    pub(crate) wants_encrypted: bool,
 }
 
 /// Where an archive is.

@@ -65,7 +65,7 @@ impl Worker {
         let stored = storage.place_of(&record.name);
         record.place = stored.to_string();
         self.delete_failed(&storage, record).await?;
-        let source = Source { location: Location::Stored(stored), passphrase };
+        let source = Source { location: Location::Stored(stored), passphrase, wants_encrypted: false };
         if self.try_out(id, source, &mut String::new()).await?.backup != record.id {
             return Err(damaged("the place returned another archive"));
         }

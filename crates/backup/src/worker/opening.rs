@@ -32,7 +32,7 @@ impl Worker {
 
     pub(super) async fn import(&self, id: Uuid, source: Source) -> Result<v1::BackupReport, Error> {
         let mut place = String::new();
-        let wants_encrypted = source.passphrase.is_some() && (self.context.settings)().encrypt;
+        let wants_encrypted = source.wants_encrypted;
         let backup = Box::pin(self.unpack(id, source, &mut place)).await?;
         if wants_encrypted {
             backup.require_encryption(&place)?;

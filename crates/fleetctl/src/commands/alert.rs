@@ -126,7 +126,7 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
             let silence = session.call(client.ask(Repeat::Safe, AlertsClient::silence_alerts, request)).await?;
             render::data(session.format, &Silence::from(&silence), || silences(std::slice::from_ref(&silence)))?;
             let request = v1::ListAlertRulesRequest {};
-            // The silence exists, so a failure here is none of the command.
+            // The silence exists, so the command succeeds even if this call fails.
             if let Ok(known) = session.call(client.ask(Repeat::Safe, AlertsClient::list_alert_rules, request)).await {
                 warn_of_unknown_names(&silence.matchers, &known.rules);
             }
