@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use fleet_core::timing::Timing;
 
-use crate::cluster::frozen::python_is_missing;
 use crate::harness::cluster::Cluster;
 use crate::harness::history::History;
 use crate::harness::jobs::{JOB_BOUND, cancel, read, until_assigned};
@@ -84,9 +83,6 @@ async fn restarted_robot_delivers_its_offline_results() {
 /// The deadline of its guard is the job's `finishWithinSeconds`, not the lease of the robot.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn disconnected_process_outlives_the_lease_but_not_its_limit() {
-    if python_is_missing() {
-        return;
-    }
     let cluster = Cluster::start("cut-off-loop", 3, 2).await;
     let recorder = Recorder::start().await;
     let mut history = History::default();

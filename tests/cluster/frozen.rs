@@ -29,20 +29,9 @@ enum Fault {
     Freeze,
 }
 
-pub(crate) fn python_is_missing() -> bool {
-    let is_missing = std::process::Command::new("python3").arg("--version").output().is_err();
-    if is_missing {
-        eprintln!("skipped: python3 is not installed");
-    }
-    is_missing
-}
-
 /// Kills or freezes the node whose job posts in a loop, waits until another node took over, and checks the last post of
 /// the first node.
 async fn process_is_silent_after_the_lease(name: &str, fault: Fault) {
-    if python_is_missing() {
-        return;
-    }
     let mut cluster = Cluster::start(name, 3, 2).await;
     let recorder = Recorder::start().await;
     let mut history = History::default();
