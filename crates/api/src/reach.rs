@@ -70,6 +70,7 @@ where
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicU32, Ordering};
+    use std::task::{Context, Waker};
 
     use tokio::time::Instant;
 
@@ -103,7 +104,7 @@ mod tests {
                 begun.fetch_add(1, Ordering::Relaxed);
                 async move { succeeds.then_some(()).ok_or_else(|| Error::new(ErrorKind::Unavailable, "refused")) }
             }));
-            std::future::poll_fn(|context| std::task::Poll::Ready(drop(result.as_mut().poll(context)))).await;
+            assert!(result.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
             tokio::time::sleep(Duration::from_millis(unpolled_ms)).await;
             assert_eq!(result.await.is_ok(), succeeds);
             assert_eq!(begun.load(Ordering::Relaxed), attempts, "after {unpolled_ms} ms");
