@@ -3,7 +3,7 @@
 //! Invariant: the identity file is written last. After a crash the directory can retry with the same keys, and a
 //! repeated join gets the same response.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, FleetId, GroupId, NodeId, SystemClock};
@@ -17,7 +17,7 @@ use fleet_workflow::text;
 
 use super::foundation::Foundation;
 use super::joining;
-use super::own_address::{self, advertised, source_address};
+use super::own_address::{self, advertised, receives, source_address};
 use super::seeds;
 use crate::cli::Secret;
 use crate::config::{HostFacts, Settings};
@@ -211,9 +211,9 @@ fn found(
 
 /// The local address that the kernel would use towards `seed`, or that of the default route if the seed cannot be
 /// resolved.
-pub(super) async fn address_towards(seed: &str) -> IpAddr {
-    let found = tokio::net::lookup_host(seed).await.ok().and_then(|mut found| found.find_map(source_address));
-    found.unwrap_or_else(|| HostFacts::read().route)
+pub(super) async fn address_towards(seed: &str, listen: SocketAddr) -> IpAddr {
+    let found = tokio::net::lookup_host(seed).await.into_iter().flatten();
+    found.filter_map(source_address).find(|ip| receives(listen, *ip)).unwrap_or_else(|| HostFacts::read().route)
 }
 
 pub(super) fn random_key() -> Result<[u8; 32], Error> {

@@ -140,7 +140,7 @@ impl Joiner<'_> {
         let (mut round, mut sent_on) = (0_usize, 0);
         loop {
             let seed = &seeds[round % seeds.len()];
-            let advertise = advertised(self.settings, address_towards(seed).await);
+            let advertise = advertised(self.settings, address_towards(seed, self.settings.listen).await);
             let request = self.request(&advertise, pending.as_ref())?;
             match join(seed, self.entitlement, request).await {
                 Ok(response) if response.unfounded => {

@@ -89,8 +89,7 @@ fn ip_of(address: &str) -> Option<IpAddr> {
 
 /// The address that this machine sends from towards the first of `places` that has a route, else of the default route.
 async fn outgoing(places: &[String], listen: SocketAddr) -> Option<IpAddr> {
-    // A node that listens on 0.0.0.0 does not receive IPv6.
-    let is_usable = |ip: &IpAddr| !ip.is_loopback() && (ip.is_ipv4() || listen.is_ipv6());
+    let is_usable = |ip: &IpAddr| !ip.is_loopback() && receives(listen, *ip);
     for place in places {
         let Ok(Ok(found)) = tokio::time::timeout(RESOLVE_TIMEOUT, tokio::net::lookup_host(place)).await else {
             continue;
@@ -100,6 +99,11 @@ async fn outgoing(places: &[String], listen: SocketAddr) -> Option<IpAddr> {
         }
     }
     Some(HostFacts::read().route).filter(is_usable)
+}
+
+/// Whether a node that listens on `listen` receives the protocol of `ip`. With 0.0.0.0, it does not receive IPv6.
+pub(super) fn receives(listen: SocketAddr, ip: IpAddr) -> bool {
+    ip.is_ipv4() || listen.is_ipv6()
 }
 
 /// Sets `restart` when the machine has had another address than the advertised one for some time.

@@ -313,7 +313,7 @@ pub(super) async fn start_membership(
     let config = MembershipConfig {
         node: identity.node_id,
         listen: settings.listen,
-        advertise: Some(seeds::own_address(&identity.advertise).await),
+        advertise: Some(seeds::own_address(&identity.advertise, settings.listen).await),
         seeds: identity.contacts.iter().filter_map(|contact| contact.parse().ok()).collect(),
         keyring: super::keyring::ring(identity)?,
         wan_keyring: super::keyring::wan_ring(identity),

@@ -12,6 +12,7 @@ use fleet_store::record::{NodeRecord, NodeStanding};
 use fleet_trust::identity::Identity;
 
 use super::enroll::Beginning;
+use super::own_address::receives;
 use crate::config::{HostFacts, Settings};
 
 /// Pause between two searches.
@@ -23,12 +24,12 @@ const ADDRESSES_PER_NAME_MAX: usize = 4;
 
 /// This node's gossip address for others: `advertise`, or the address of the default route while that name does not
 /// resolve.
-pub(super) async fn own_address(advertise: &str) -> SocketAddr {
+pub(super) async fn own_address(advertise: &str, listen: SocketAddr) -> SocketAddr {
     if let Ok(address) = advertise.parse() {
         return address;
     }
-    if let Some(address) = resolve(advertise).await.first() {
-        return *address;
+    if let Some(address) = resolve(advertise).await.into_iter().find(|address| receives(listen, address.ip())) {
+        return address;
     }
     let port = advertise.rsplit_once(':').and_then(|(_, port)| port.parse().ok()).unwrap_or_default();
     let address = SocketAddr::new(HostFacts::read().route, port);
@@ -67,7 +68,7 @@ pub(super) async fn search(site: Site, membership: Membership, contacts: Vec<Str
             if !addresses.is_empty() {
                 uncalled.remove(&target);
             }
-            for address in addresses {
+            for address in addresses.into_iter().take(ADDRESSES_PER_NAME_MAX) {
                 // A full queue is equivalent to a lost packet: the next search sends again.
                 let _called = membership.announce(address);
             }
@@ -91,7 +92,7 @@ fn known_places(own: NodeId, nodes: &[NodeRecord]) -> Vec<String> {
 
 async fn resolve(place: &str) -> Vec<SocketAddr> {
     match tokio::time::timeout(NAME_TIMEOUT, tokio::net::lookup_host(place)).await {
-        Ok(Ok(addresses)) => addresses.take(ADDRESSES_PER_NAME_MAX).collect(),
+        Ok(Ok(addresses)) => addresses.collect(),
         Ok(Err(error)) => {
             tracing::debug!(place, %error, "the name of a node does not resolve");
             Vec::new()
@@ -127,8 +128,17 @@ mod tests {
 
     #[tokio::test]
     async fn node_starts_with_an_unresolvable_name() {
-        assert_eq!(own_address("10.1.2.3:7000").await, SocketAddr::from(([10, 1, 2, 3], 7000)));
-        let fallback = own_address("no-such-host.invalid:7000").await;
+        let listen = SocketAddr::from(([0, 0, 0, 0], 7000));
+        assert_eq!(own_address("10.1.2.3:7000", listen).await, SocketAddr::from(([10, 1, 2, 3], 7000)));
+        let fallback = own_address("no-such-host.invalid:7000", listen).await;
         assert_eq!((fallback.port(), fallback.ip().is_unspecified()), (7000, false));
+    }
+
+    #[tokio::test]
+    async fn ipv6_address_of_a_name_is_used_only_if_the_node_listens_there() {
+        // Unlike a literal, this form goes through the resolver, and every resolver returns `::1` for it.
+        let name = "::1:7000";
+        assert!(own_address(name, "[::]:7000".parse().unwrap()).await.is_ipv6());
+        assert!(own_address(name, "0.0.0.0:7000".parse().unwrap()).await.is_ipv4());
     }
 }
