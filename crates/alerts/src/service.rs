@@ -23,7 +23,7 @@ use crate::text::line;
 type Reply<T> = Result<Response<T>, Status>;
 
 /// The service for the alerts of a node.
-pub fn service(alerting: Arc<Alerting>) -> AlertsServer<impl Alerts> {
+pub fn service(alerting: Arc<Alerting>) -> AlertsServer {
     let server = AlertsServer::from_arc(alerting);
     server.max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX).max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX)
 }

@@ -6,6 +6,7 @@
 //! Invariants: without a credential, it connects only to loopback. It repeats a call only if that is safe.
 
 mod access;
+mod attempts;
 mod catalog;
 mod forward;
 mod managing;
@@ -14,26 +15,22 @@ mod retry;
 mod watch;
 
 use std::collections::HashMap;
-use std::future::Future;
-use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, SiteName};
-use tokio::time::Instant;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
-use tonic::{Request, Response, Status, Streaming};
+use tonic::{Request, Status, Streaming};
 
 use crate::api_key::ApiKey;
-use crate::client::retry::{Failure, Next, Reach, Retries};
-use crate::connect::{Connector, Established, needs_credential};
+use crate::client::attempts::Attempts;
+use crate::connect::{Connector, Established};
 use crate::credential::Credential;
 use crate::pb::v1;
-use crate::pb::v1::fleet_client::FleetClient as Stub;
-use crate::status::{error_of, is_from_fleet};
+use crate::pb::v1::fleet_client::FleetClient as Fleet;
+use crate::rpc::{Reply, Stub};
 use crate::tls::{ALPN_CLIENT, ClientTls, Trust};
 
 pub use retry::Repeat;
@@ -175,120 +172,117 @@ impl FleetClient {
 
     /// Submits a workflow as a job. Safe to repeat: the request has the job's id.
     pub async fn submit(&self, request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.submit(request).await }).await
+        self.ask(Repeat::Safe, Fleet::submit, request).await
     }
 
     /// Returns one job, by id or unique prefix.
     pub async fn get_job(&self, request: v1::GetJobRequest) -> Result<v1::Job, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.get_job(request).await }).await
+        self.ask(Repeat::Safe, Fleet::get_job, request).await
     }
 
     /// Returns jobs in pages, newest first.
     pub async fn list_jobs(&self, request: v1::ListJobsRequest) -> Result<v1::ListJobsResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.list_jobs(request).await }).await
+        self.ask(Repeat::Safe, Fleet::list_jobs, request).await
     }
 
     /// Returns records of a job's journal.
     pub async fn get_journal(&self, request: v1::GetJournalRequest) -> Result<v1::GetJournalResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.get_journal(request).await }).await
+        self.ask(Repeat::Safe, Fleet::get_journal, request).await
     }
 
     /// Returns the output of a job's processes.
     pub async fn get_logs(&self, request: v1::GetLogsRequest) -> Result<v1::GetLogsResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.get_logs(request).await }).await
+        self.ask(Repeat::Safe, Fleet::get_logs, request).await
     }
 
     /// Returns the output of a job's processes, including running ones.
     pub async fn get_live_logs(&self, request: v1::GetLiveLogsRequest) -> Result<v1::GetLiveLogsResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.get_live_logs(request).await }).await
+        self.ask(Repeat::Safe, Fleet::get_live_logs, request).await
     }
 
     /// Returns a page of a job's files.
     pub async fn list_job_files(&self, request: v1::ListJobFilesRequest) -> Result<v1::ListJobFilesResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.list_job_files(request).await }).await
+        self.ask(Repeat::Safe, Fleet::list_job_files, request).await
     }
 
     /// Returns a part of a job's file.
     pub async fn get_job_file(&self, request: v1::GetJobFileRequest) -> Result<v1::GetJobFileResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.get_job_file(request).await }).await
+        self.ask(Repeat::Safe, Fleet::get_job_file, request).await
     }
 
     /// Cancels, pauses or resumes a job. Safe to repeat: the request has an id.
     pub async fn control_job(&self, request: v1::ControlJobRequest) -> Result<v1::Job, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.control_job(request).await }).await
+        self.ask(Repeat::Safe, Fleet::control_job, request).await
     }
 
     /// Submits an ended job again as a new job. Safe to repeat: the request has the new job's id.
     pub async fn retry_job(&self, request: v1::RetryJobRequest) -> Result<v1::SubmitResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.retry_job(request).await }).await
+        self.ask(Repeat::Safe, Fleet::retry_job, request).await
     }
 
     /// Returns the nodes of the site.
     pub async fn list_nodes(&self, request: v1::ListNodesRequest) -> Result<v1::ListNodesResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.list_nodes(request).await }).await
+        self.ask(Repeat::Safe, Fleet::list_nodes, request).await
     }
 
     /// Stops or resumes the placement of jobs on a node.
     pub async fn drain_node(&self, request: v1::DrainNodeRequest) -> Result<v1::Node, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.drain_node(request).await }).await
+        self.ask(Repeat::Safe, Fleet::drain_node, request).await
     }
 
     /// Removes a node from the fleet permanently.
     pub async fn remove_node(&self, request: v1::RemoveNodeRequest) -> Result<v1::RemoveNodeResponse, Error> {
-        self.call(Repeat::OnlyIfRefused, request, |mut stub, request| async move { stub.remove_node(request).await })
-            .await
+        self.ask(Repeat::OnlyIfRefused, Fleet::remove_node, request).await
     }
 
     /// Removes a site from the fleet permanently.
     pub async fn remove_site(&self, request: v1::RemoveSiteRequest) -> Result<v1::RemoveSiteResponse, Error> {
-        self.call(Repeat::AtLeader, request, |mut stub, request| async move { stub.remove_site(request).await }).await
+        self.ask(Repeat::AtLeader, Fleet::remove_site, request).await
     }
 
     /// Returns the sites of the fleet.
     pub async fn list_sites(&self, request: v1::ListSitesRequest) -> Result<v1::ListSitesResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.list_sites(request).await }).await
+        self.ask(Repeat::Safe, Fleet::list_sites, request).await
     }
 
     /// Founds a new group after a majority of the voters was lost permanently.
     pub async fn recover_site(&self, request: v1::RecoverSiteRequest) -> Result<v1::RecoverSiteResponse, Error> {
-        self.call(Repeat::OnlyIfRefused, request, |mut stub, request| async move { stub.recover_site(request).await })
-            .await
+        self.ask(Repeat::OnlyIfRefused, Fleet::recover_site, request).await
     }
 
     /// Creates a join token. A repeat would create a second token, so an unknown result is an error.
     pub async fn create_token(&self, request: v1::CreateTokenRequest) -> Result<v1::CreateTokenResponse, Error> {
-        self.call(Repeat::OnlyIfRefused, request, |mut stub, request| async move { stub.create_token(request).await })
-            .await
+        self.ask(Repeat::OnlyIfRefused, Fleet::create_token, request).await
     }
 
     /// Returns the join tokens that can still be used.
     pub async fn list_tokens(&self, request: v1::ListTokensRequest) -> Result<v1::ListTokensResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.list_tokens(request).await }).await
+        self.ask(Repeat::Safe, Fleet::list_tokens, request).await
     }
 
     /// Revokes a join token.
     pub async fn revoke_token(&self, request: v1::RevokeTokenRequest) -> Result<v1::RevokeTokenResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.revoke_token(request).await }).await
+        self.ask(Repeat::Safe, Fleet::revoke_token, request).await
     }
 
     /// Returns the status of fleet, site and queue.
     pub async fn get_status(&self, request: v1::GetStatusRequest) -> Result<v1::Status, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.get_status(request).await }).await
+        self.ask(Repeat::Safe, Fleet::get_status, request).await
     }
 
     /// Publishes an event to the jobs of the site. Safe to repeat: the event has an id.
     pub async fn publish_event(&self, request: v1::PublishEventRequest) -> Result<v1::PublishEventResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.publish_event(request).await }).await
+        self.ask(Repeat::Safe, Fleet::publish_event, request).await
     }
 
     /// Returns the events that the site keeps.
     pub async fn list_events(&self, request: v1::ListEventsRequest) -> Result<v1::ListEventsResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.list_events(request).await }).await
+        self.ask(Repeat::Safe, Fleet::list_events, request).await
     }
 
     /// Changes the subscription to events of another site. Returns all subscriptions.
     pub async fn subscribe(&self, request: v1::SubscribeRequest) -> Result<v1::ListSubscriptionsResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.subscribe(request).await }).await
+        self.ask(Repeat::Safe, Fleet::subscribe, request).await
     }
 
     /// Returns the subscriptions to events of other sites.
@@ -296,13 +290,12 @@ impl FleetClient {
         &self,
         request: v1::ListSubscriptionsRequest,
     ) -> Result<v1::ListSubscriptionsResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.list_subscriptions(request).await })
-            .await
+        self.ask(Repeat::Safe, Fleet::list_subscriptions, request).await
     }
 
     /// Runs the health checks.
     pub async fn run_doctor(&self, request: v1::RunDoctorRequest) -> Result<v1::RunDoctorResponse, Error> {
-        self.call(Repeat::Safe, request, |mut stub, request| async move { stub.run_doctor(request).await }).await
+        self.ask(Repeat::Safe, Fleet::run_doctor, request).await
     }
 
     /// Follows a job until it has ended, across broken connections and changes of leader.
@@ -312,158 +305,45 @@ impl FleetClient {
     }
 
     async fn open_watch(&self, request: v1::WatchJobRequest) -> Result<Streaming<v1::JobChange>, Error> {
-        Box::pin(self.run(Repeat::Safe, |channel, timeout| {
-            let (mut stub, request) = (fleet(channel), self.request(request.clone()));
-            async move {
-                // The timeout applies only to the start of the stream, which then lasts as long as the job.
-                match tokio::time::timeout(timeout, stub.watch_job(request)).await {
-                    Ok(outcome) => outcome,
-                    Err(_) => Err(Status::deadline_exceeded("the request timed out")),
-                }
-            }
-        }))
-        .await
+        // The timeout applies only to the start of the stream, which then lasts as long as the job.
+        self.run(Repeat::Safe, &|channel, _| Fleet::over(channel).watch_job(self.request(request.clone()))).await
     }
 
     /// Calls `method` of any service, such as `OutboxClient::list`.
-    pub async fn ask<Client: crate::stub::Stub<Channel>, Req: Clone, Res>(
+    pub async fn ask<Client: Stub, Req: Clone + Sync, Res>(
         &self,
         repeat: Repeat,
-        method: impl AsyncFn(&mut Client, Request<Req>) -> Result<Response<Res>, Status>,
+        method: fn(&mut Client, Request<Req>) -> Reply<Res>,
         request: Req,
     ) -> Result<Res, Error> {
-        let method = &method;
-        let send = |channel, request| async move { method(&mut Client::over(channel), request).await };
-        self.call_with(repeat, request, send).await
-    }
-
-    async fn call<Req, Res, Send, Reply>(&self, repeat: Repeat, request: Req, send: Send) -> Result<Res, Error>
-    where
-        Req: Clone,
-        Send: Fn(Stub<Channel>, Request<Req>) -> Reply,
-        Reply: Future<Output = Result<Response<Res>, Status>>,
-    {
-        self.call_with(repeat, request, |channel, request| send(fleet(channel), request)).await
-    }
-
-    /// One call of any service. `send` sends the request over a channel.
-    async fn call_with<Req, Res, Send, Reply>(&self, repeat: Repeat, request: Req, send: Send) -> Result<Res, Error>
-    where
-        Req: Clone,
-        Send: Fn(Channel, Request<Req>) -> Reply,
-        Reply: Future<Output = Result<Response<Res>, Status>>,
-    {
-        // Boxed once here, so that the futures of all callers stay small.
-        Box::pin(self.run(repeat, |channel, timeout| {
+        let send = |channel: Channel, timeout| {
             let mut request = self.request(request.clone());
             request.set_timeout(timeout);
-            let reply = send(channel, request);
-            async move {
-                match tokio::time::timeout(timeout, reply).await {
-                    Ok(outcome) => outcome,
-                    Err(_) => Err(Status::deadline_exceeded("the request timed out")),
-                }
-            }
-        }))
-        .await
-    }
-
-    /// Runs one call with its retries.
-    async fn run<Res, Send, Reply>(&self, repeat: Repeat, send: Send) -> Result<Res, Error>
-    where
-        Send: Fn(Channel, Duration) -> Reply,
-        Reply: Future<Output = Result<Response<Res>, Status>>,
-    {
-        let deadline = Instant::now() + self.shared.deadline;
-        let position = self.shared.preferred.load(Ordering::Relaxed);
-        let mut retries = Retries::new(self.shared.endpoints.clone(), position, repeat, self.refused_max);
-        let Some(mut address) = retries.first() else {
-            return Err(Error::new(ErrorKind::InvalidInput, "the client has no endpoint"));
+            method(&mut Client::over(channel), request)
         };
-        // The last error from a node. It is more useful than a timeout while connecting to the next one.
-        let mut last_reply = None;
-        loop {
-            let left = deadline.saturating_duration_since(Instant::now());
-            let (reach, error) = match self.try_once(&address, left.min(self.shared.try_timeout), &send).await {
-                Ok(reply) => {
-                    self.shared.preferred.store(retries.position(), Ordering::Relaxed);
-                    return Ok(reply);
-                }
-                Err(failed) => failed,
-            };
-            let failure = Failure {
-                kind: error.kind,
-                reach,
-                retry_after: error.retry_after,
-                leader_hint: error.leader_hint.clone(),
-            };
-            let left = deadline.saturating_duration_since(Instant::now());
-            match retries.after(&failure, left, rand::random()) {
-                Next::Try { address: next, after } if !left.is_zero() => {
-                    tracing::debug!(address, next, ?after, error = %error, "call failed, trying again");
-                    if reach == Reach::Sent {
-                        last_reply = Some(error);
-                    }
-                    tokio::time::sleep(after).await;
-                    address = next;
-                }
-                Next::Try { .. } | Next::GiveUp => {
-                    let was_out_of_reach = reach != Reach::Sent && error.kind.is_retryable();
-                    return Err(self.explained(&address, last_reply.filter(|_| was_out_of_reach).unwrap_or(error)));
-                }
-            }
-        }
+        self.run(repeat, &send).await
     }
 
-    async fn try_once<Res, Send, Reply>(
+    /// Runs one call with its retries. `send` gets the channel and the timeout of an attempt.
+    async fn run<Res>(
         &self,
-        address: &str,
-        timeout: Duration,
-        send: &Send,
-    ) -> Result<Res, (Reach, Error)>
-    where
-        Send: Fn(Channel, Duration) -> Reply,
-        Reply: Future<Output = Result<Response<Res>, Status>>,
-    {
-        let started = Instant::now();
-        let channel = self.shared.channel(address, timeout).await.map_err(|error| (reach_of(&error), error))?;
-        match send(channel, timeout.saturating_sub(started.elapsed())).await {
-            Ok(response) => {
-                self.shared.failures.store(0, Ordering::Relaxed);
-                Ok(response.into_inner())
-            }
-            Err(status) => {
-                let error = error_of(&status);
-                let is_temporary = matches!(error.kind, ErrorKind::Unavailable | ErrorKind::DeadlineExceeded);
-                if is_temporary && (!is_from_fleet(&status) || self.shared.should_reconnect()) {
-                    self.shared.forget(address);
+        repeat: Repeat,
+        send: &(dyn Fn(Channel, Duration) -> Reply<Res> + Sync),
+    ) -> Result<Res, Error> {
+        // Boxed, so that the futures of all callers stay small.
+        let mut attempts = Box::new(Attempts::new(self, repeat)?);
+        loop {
+            let (channel, timeout) = Box::pin(attempts.connect()).await?;
+            match tokio::time::timeout(timeout, send(channel, timeout)).await {
+                Ok(Ok(response)) => {
+                    attempts.succeeded();
+                    return Ok(response.into_inner());
                 }
-                Err((Reach::Sent, error))
+                Ok(Err(status)) => attempts.failed(&status)?,
+                Err(_) => attempts.failed(&Status::deadline_exceeded("the request timed out"))?,
             }
         }
     }
-
-    /// `error`, with a next step if the missing credential is its reason.
-    fn explained(&self, address: &str, error: Error) -> Error {
-        if error.kind == ErrorKind::Unauthenticated && !self.shared.has_credential && error.next_step.is_none() {
-            return needs_credential(address).with_source(error);
-        }
-        error
-    }
-}
-
-/// Whether a failed connection was refused.
-fn reach_of(error: &Error) -> Reach {
-    let cause = std::error::Error::source(error).and_then(|cause| cause.downcast_ref::<io::Error>());
-    let is_refused = cause.is_some_and(|cause| cause.kind() == io::ErrorKind::ConnectionRefused);
-    if is_refused { Reach::Refused } else { Reach::NotSent }
-}
-
-/// The client service at the other end of `channel`.
-fn fleet(channel: Channel) -> Stub<Channel> {
-    Stub::new(channel)
-        .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
-        .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX)
 }
 
 impl Shared {

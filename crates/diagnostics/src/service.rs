@@ -8,12 +8,12 @@ use std::time::Duration;
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::diagnostics_client::DiagnosticsClient;
 use fleet_api::pb::v1::diagnostics_server::{Diagnostics, DiagnosticsServer};
+use fleet_api::rpc::Reply;
 use fleet_api::status::status_of;
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_gateway::{Site, nodes, not_found};
 use fleet_trust::caller::PeerIdentity;
-use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 
 use crate::{checks, comparison};
@@ -56,7 +56,7 @@ impl DiagnosticsService {
     }
 
     /// The gRPC server.
-    pub fn server(self) -> DiagnosticsServer<Self> {
+    pub fn server(self) -> DiagnosticsServer {
         DiagnosticsServer::new(self).max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX)
     }
 
@@ -115,7 +115,7 @@ impl DiagnosticsService {
         &self,
         node: &Target,
         local: fn(&dyn LocalNode) -> Res,
-        method: impl AsyncFnOnce(&mut DiagnosticsClient<Channel>, Request<Req>) -> Result<Response<Res>, Status>,
+        method: fn(&mut DiagnosticsClient, Request<Req>) -> Reply<Res>,
     ) -> Result<Res, Error> {
         if node.id == self.site.group().node() {
             return self.here(local).await;

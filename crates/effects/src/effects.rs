@@ -17,6 +17,7 @@ use fleet_workflow::cloud_event::ALERT_TYPES;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
 use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use futures_util::future::BoxFuture;
 
 use crate::error::Error;
 use crate::functions::Functions;
@@ -157,7 +158,12 @@ impl Effects {
 
     /// Runs `effect` to its end. An effect whose capability is not allowed here fails. Dropping the future cancels the
     /// effect.
-    pub async fn run(&self, context: EffectContext, effect: &Effect) -> EffectReport {
+    pub fn run<'a>(&'a self, context: EffectContext, effect: &'a Effect) -> BoxFuture<'a, EffectReport> {
+        // Boxed, or each caller's crate would compile all effects again.
+        Box::pin(self.open_and_run(context, effect))
+    }
+
+    async fn open_and_run(&self, context: EffectContext, effect: &Effect) -> EffectReport {
         let Effect::Secret(sealed) = effect else {
             return Box::pin(self.run_open(context, effect, &Mask::default())).await;
         };

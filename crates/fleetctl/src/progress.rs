@@ -1,7 +1,10 @@
 //! A progress line on standard error while an operation takes long. Only terminals that can remove it at the end get it.
 
-use std::future::Future;
+use std::convert::Infallible;
+use std::future::{Future, pending, poll_fn};
 use std::io::{self, IsTerminal, Write};
+use std::pin::{Pin, pin};
+use std::task::Poll;
 use std::time::Duration;
 
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
@@ -16,27 +19,39 @@ pub(crate) async fn during<T>(label: &str, work: impl Future<Output = T>) -> T {
 
 /// The same with the seconds since `start`.
 pub(crate) async fn during_since<T>(label: &str, start: Instant, work: impl Future<Output = T>) -> T {
-    if !is_visible() {
-        return work.await;
-    }
-    let mut tick = interval_at(Instant::now() + PATIENCE, PATIENCE);
-    tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut shown = false;
-    tokio::pin!(work);
-    let result = loop {
-        tokio::select! {
-            biased;
-            result = &mut work => break result,
-            _ = tick.tick() => {
-                shown = true;
-                show(&format!("{label} … {} s", start.elapsed().as_secs()));
-            }
+    let (mut work, mut line) = (pin!(work), line(label, start));
+    // The line never completes. Dropping it removes its text.
+    poll_fn(|context| match work.as_mut().poll(context) {
+        Poll::Pending => line.as_mut().poll(context).map(|never| match never {}),
+        ready => ready,
+    })
+    .await
+}
+
+/// Updates the progress line until it is dropped.
+fn line(label: &str, start: Instant) -> Pin<Box<dyn Future<Output = Infallible> + Send + '_>> {
+    Box::pin(async move {
+        if !is_visible() {
+            return pending().await;
         }
-    };
-    if shown {
+        let mut tick = interval_at(Instant::now() + PATIENCE, PATIENCE);
+        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        tick.tick().await;
+        let _shown = Shown;
+        loop {
+            show(&format!("{label} … {} s", start.elapsed().as_secs()));
+            tick.tick().await;
+        }
+    })
+}
+
+/// Removes the progress line when it is dropped.
+struct Shown;
+
+impl Drop for Shown {
+    fn drop(&mut self) {
         show("");
     }
-    result
 }
 
 /// Replaces the progress line with `text`. An empty text removes the line.

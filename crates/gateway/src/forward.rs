@@ -4,16 +4,17 @@
 use std::time::Duration;
 
 use fleet_api::methods::Method;
+use fleet_api::rpc::{Reply, Stub};
 use fleet_api::status::status_of;
-use fleet_api::stub::Stub;
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_replication::Status;
 use fleet_trust::caller::PeerIdentity;
 use fleet_trust::principal::Requester;
+use futures_util::future::{Either, select};
 use tokio::time::Instant;
-use tonic::metadata::MetadataValue;
+use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::transport::Channel;
-use tonic::{Request, Response};
+use tonic::{Extensions, Request, Response};
 
 use crate::{Purpose, Site};
 
@@ -35,13 +36,13 @@ pub enum Place {
 }
 
 /// Whether another node forwarded this request. A client that pretends this only loses the help of this node.
-fn is_forwarded<T>(request: &Request<T>) -> bool {
-    request.metadata().contains_key(FORWARDED)
+fn is_forwarded(metadata: &MetadataMap) -> bool {
+    metadata.contains_key(FORWARDED)
 }
 
-/// Whether the leader must verify the caller of `request` itself.
-fn is_proven<T>(request: &Request<T>) -> bool {
-    request.extensions().get::<Method>().is_some_and(|method| method.rules().is_proven)
+/// Whether the leader must verify the caller of the request itself.
+fn is_proven(extensions: &Extensions) -> bool {
+    extensions.get::<Method>().is_some_and(|method| method.rules().is_proven)
 }
 
 /// The node that answers `request`.
@@ -50,7 +51,11 @@ fn is_proven<T>(request: &Request<T>) -> bool {
 /// `Unavailable` if no leader is known, `NotLeader` if the request was forwarded already, `Internal` if nodes may not call the
 /// method.
 pub fn place<T>(site: &Site, request: &Request<T>) -> Result<Place, Error> {
-    check_method(request.extensions().get())?;
+    place_of(site, request.metadata(), request.extensions())
+}
+
+fn place_of(site: &Site, metadata: &MetadataMap, extensions: &Extensions) -> Result<Place, Error> {
+    check_method(extensions.get())?;
     if site.group().serving_term().is_some() {
         return Ok(Place::Here);
     }
@@ -67,10 +72,10 @@ pub fn place<T>(site: &Site, request: &Request<T>) -> Result<Place, Error> {
         let error = Error::new(ErrorKind::NotLeader, format!("{why}: this node is not the leader"));
         Err(error.with_retry_after(Duration::from_millis(100)).with_leader_hint(address))
     };
-    if is_forwarded(request) {
+    if is_forwarded(metadata) {
         return only_there("cannot answer a forwarded request");
     }
-    if is_proven(request) && matches!(PeerIdentity::of_request(request.extensions()), PeerIdentity::Admin(_)) {
+    if is_proven(extensions) && matches!(PeerIdentity::of_request(extensions), PeerIdentity::Admin(_)) {
         return only_there("cannot prove to the leader who owns the certificate");
     }
     Ok(Place::There(leader, site.peers().channel(leader, Purpose::Forward)?))
@@ -91,10 +96,14 @@ fn check_method(method: Option<&Method>) -> Result<(), Error> {
 /// The forwarded form of `request`: its message, with a deadline that is not later than the client's. If the leader must verify
 /// the caller itself, it includes the caller's API key. It names the [`Requester`] in the extensions of `request`.
 pub fn passed_on<T>(request: Request<T>) -> Request<T> {
-    let caller = is_proven(&request).then(|| PeerIdentity::of_request(request.extensions()));
-    let left = request.metadata().get(TIMEOUT_HEADER).and_then(|value| parse_timeout(value.to_str().ok()?));
-    let (_, extensions, message) = request.into_parts();
-    let mut onward = Request::new(message);
+    let (metadata, extensions, message) = request.into_parts();
+    Request::from_parts(onward_headers(&metadata, &extensions), Extensions::new(), message)
+}
+
+fn onward_headers(metadata: &MetadataMap, extensions: &Extensions) -> MetadataMap {
+    let caller = is_proven(extensions).then(|| PeerIdentity::of_request(extensions));
+    let left = metadata.get(TIMEOUT_HEADER).and_then(|value| parse_timeout(value.to_str().ok()?));
+    let mut onward = Request::new(());
     if let Some(requester) = extensions.get::<Requester>() {
         requester.pass_on(onward.metadata_mut());
     }
@@ -105,7 +114,7 @@ pub fn passed_on<T>(request: Request<T>) -> Request<T> {
         onward.metadata_mut().insert("authorization", key);
     }
     onward.set_timeout(left.map_or(FORWARD_TIMEOUT, |left| left.min(FORWARD_TIMEOUT)));
-    onward
+    onward.into_parts().0
 }
 
 /// Parses a timeout in the format of gRPC: at most eight digits and a unit.
@@ -134,24 +143,28 @@ pub async fn answer<Req, Res, Client, Local>(
     site: &Site,
     request: Request<Req>,
     local: impl FnOnce(Req) -> Local,
-    remote: impl AsyncFnOnce(&mut Client, Request<Req>) -> Result<Response<Res>, tonic::Status>,
+    remote: fn(&mut Client, Request<Req>) -> Reply<Res>,
 ) -> Result<Response<Res>, tonic::Status>
 where
-    Client: Stub<Channel>,
+    Client: Stub,
     Local: Future<Output = Result<Res, Error>>,
 {
     match place(site, &request).map_err(|error| status_of(&error))? {
         Place::Here => local(request.into_inner()).await.map(Response::new).map_err(|error| status_of(&error)),
         Place::There(leader, channel) => {
-            let mut client = Client::over(channel);
-            let answer = tokio::select! {
-                biased;
-                answer = remote(&mut client, passed_on(request)) => answer,
-                () = leads_no_more(site, leader) => Err(status_of(&unknown_outcome(site))),
-            };
-            answer.inspect_err(|status| tracing::debug!(%leader, %status, "forwarded request failed"))
+            let reply = remote(&mut Client::over(channel), passed_on(request));
+            match select(reply, Box::pin(leads_no_more(site, leader))).await {
+                Either::Left((Ok(response), _)) => Ok(response),
+                Either::Left((Err(status), _)) => Err(logged(leader, status)),
+                Either::Right(_) => Err(logged(leader, status_of(&unknown_outcome(site)))),
+            }
         }
     }
+}
+
+fn logged(leader: NodeId, status: tonic::Status) -> tonic::Status {
+    tracing::debug!(%leader, %status, "forwarded request failed");
+    status
 }
 
 /// Repeats `attempt` while the site has no leader, for at most `patience`. Only for requests that are safe to repeat.
@@ -201,7 +214,7 @@ fn unknown_outcome(site: &Site) -> Error {
 ///
 /// # Errors
 /// `Unavailable` if the node's address is not known.
-pub fn client_of<Client: Stub<Channel>>(site: &Site, node: NodeId) -> Result<Client, Error> {
+pub fn client_of<Client: Stub>(site: &Site, node: NodeId) -> Result<Client, Error> {
     Ok(Client::over(site.peers().channel(node, Purpose::Forward)?))
 }
 

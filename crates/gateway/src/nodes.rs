@@ -4,13 +4,12 @@
 
 use std::time::Duration;
 
+use fleet_api::rpc::{Reply, Stub};
 use fleet_api::status::error_of;
-use fleet_api::stub::Stub;
 use fleet_core::{Error, ErrorKind, NodeId};
 use futures_util::{StreamExt, stream};
 use tonic::metadata::MetadataValue;
-use tonic::transport::Channel;
-use tonic::{Request, Response, Status};
+use tonic::{Request, Response};
 
 use crate::{Purpose, Site};
 
@@ -28,11 +27,11 @@ pub fn is_for_this_node<T>(request: &Request<T>) -> bool {
 ///
 /// # Errors
 /// The node's error; `Unsupported` if its program is too old; `DeadlineExceeded` after `patience`.
-pub async fn ask<Client: Stub<Channel>, Req, Res>(
+pub async fn ask<Client: Stub, Req, Res>(
     site: &Site,
     node: NodeId,
     patience: Duration,
-    method: impl AsyncFnOnce(&mut Client, Request<Req>) -> Result<Response<Res>, Status>,
+    method: fn(&mut Client, Request<Req>) -> Reply<Res>,
     message: Req,
 ) -> Result<Res, Error> {
     let mut client = Client::over(site.peers().channel(node, Purpose::Forward)?);

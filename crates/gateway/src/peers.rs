@@ -113,7 +113,7 @@ impl Peers {
     ///
     /// # Errors
     /// `Unavailable` if the node's address is not known.
-    pub fn client(&self, node: NodeId, purpose: Purpose) -> Result<PeerClient<Channel>, Error> {
+    pub fn client(&self, node: NodeId, purpose: Purpose) -> Result<PeerClient, Error> {
         Ok(client(self.channel(node, purpose)?))
     }
 
@@ -121,7 +121,7 @@ impl Peers {
     ///
     /// # Errors
     /// `InvalidInput` if `address` is malformed.
-    pub fn client_at(&self, address: &str) -> Result<PeerClient<Channel>, Error> {
+    pub fn client_at(&self, address: &str) -> Result<PeerClient, Error> {
         Ok(client(self.shared.dialer.channel_to_any(&self.shared.runtime, address)?))
     }
 
@@ -136,7 +136,7 @@ impl Peers {
     }
 }
 
-fn client(channel: Channel) -> PeerClient<Channel> {
+fn client(channel: Channel) -> PeerClient {
     PeerClient::new(channel)
         .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX)

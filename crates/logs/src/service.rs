@@ -39,7 +39,7 @@ pub struct LogsService {
 
 impl LogsService {
     /// The service of the node called `node`.
-    pub fn server(site: Site, node: String, logs: Logs) -> LogsServer<Self> {
+    pub fn server(site: Site, node: String, logs: Logs) -> LogsServer {
         let (searches, archiving) = (Arc::new(Semaphore::new(SEARCHES_MAX)), Arc::new(Semaphore::new(1)));
         LogsServer::new(Self { site, node, logs, searches, archiving })
             .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX)

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use fleet_workflow::cloud_event::CloudEvent;
+use futures_util::future::BoxFuture;
 use ractor::{Actor, ActorRef, RpcReplyPort};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
@@ -151,7 +152,12 @@ impl Drop for Shared {
 
 impl Node {
     /// Starts the actors of a node.
-    pub async fn start(config: NodeConfig, ports: NodePorts) -> Result<Self, Error> {
+    pub fn start(config: NodeConfig, ports: NodePorts) -> BoxFuture<'static, Result<Self, Error>> {
+        // Boxed, or each caller's crate would compile the actors again.
+        Box::pin(Self::start_actors(config, ports))
+    }
+
+    async fn start_actors(config: NodeConfig, ports: NodePorts) -> Result<Self, Error> {
         let interpreter_pool = InterpreterPool::start(config.interpreter_threads, INTERPRETER_TIMEOUT)
             .map_err(|error| Error::Actor(format!("start the interpreter's threads: {error}")))?;
         let scheduler = Slot::default();

@@ -1,6 +1,7 @@
 //! The group's interface for the rest of the node: propose, read, confirm, watch, change members.
 
 use std::fmt;
+use std::pin::Pin;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -110,7 +111,12 @@ fn check_timing(timing: &Timing) -> Result<(), Error> {
 
 impl Group {
     /// Opens the group on this node. It resumes from the store, or waits to become a member.
-    pub async fn open(config: GroupConfig) -> Result<Self, Error> {
+    pub fn open(config: GroupConfig) -> Pin<Box<dyn Future<Output = Result<Self, Error>> + Send>> {
+        // Boxed, or each caller's crate would compile all of openraft again.
+        Box::pin(Self::resume(config))
+    }
+
+    async fn resume(config: GroupConfig) -> Result<Self, Error> {
         let operation = "open the group";
         check_timing(&config.timing)?;
         let settings = raft_config(&config)?;

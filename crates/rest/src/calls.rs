@@ -7,9 +7,9 @@ use std::time::Duration;
 use axum::http::{Request as HttpRequest, Response as HttpResponse};
 use fleet_api::client::SITE_HEADER;
 use fleet_api::methods::Method;
+use fleet_api::rpc::{Reply, Stub};
 use fleet_api::scope::Scope;
 use fleet_api::status::error_of;
-use fleet_api::stub::Stub;
 use fleet_core::{Error, ErrorKind, SiteName};
 use tokio::time::Instant;
 use tonic::body::Body;
@@ -111,14 +111,14 @@ impl Calls {
 
     /// Calls a method of any service. Repeats the call for a few seconds while the site has no leader, so it must be safe to
     /// repeat: messages that create something have its id.
-    pub(crate) async fn fleet<Client: Stub<Transport>, Req: Clone, Res>(
+    pub(crate) async fn fleet<Client: Stub, Req: Clone, Res>(
         &self,
-        method: impl AsyncFn(&mut Client, Request<Req>) -> Result<Response<Res>, Status>,
+        method: fn(&mut Client, Request<Req>) -> Reply<Res>,
         message: Req,
     ) -> Result<Res, Error> {
         let until = Instant::now() + PATIENCE;
         loop {
-            let error = match self.fleet_once(&method, message.clone()).await {
+            let error = match self.fleet_once(method, message.clone()).await {
                 Err(error) if matches!(error.kind, ErrorKind::Unavailable | ErrorKind::NotLeader) => error,
                 result => return result,
             };
@@ -131,9 +131,9 @@ impl Calls {
     }
 
     /// Calls a method once.
-    pub(crate) async fn fleet_once<Client: Stub<Transport>, Req, Res>(
+    pub(crate) async fn fleet_once<Client: Stub, Req, Res>(
         &self,
-        method: impl AsyncFnOnce(&mut Client, Request<Req>) -> Result<Response<Res>, Status>,
+        method: fn(&mut Client, Request<Req>) -> Reply<Res>,
         message: Req,
     ) -> Result<Res, Error> {
         received(method(&mut Client::over(self.transport.clone()), self.request(message)).await)

@@ -136,7 +136,7 @@ async fn ask(site: &Site, node: NodeRecord, view: &View) -> Vec<v1::Check> {
 }
 
 async fn ask_active(site: &Site, node: NodeId) -> Result<Vec<v1::Check>, Error> {
-    let mut client: FleetClient<_> = client_of(site, node)?;
+    let mut client: FleetClient = client_of(site, node)?;
     let mut request = tonic::Request::new(v1::RunDoctorRequest { local_only: true });
     request.set_timeout(OTHER_PATIENCE);
     let answer = client.run_doctor(request).await.map_err(|status| error_of(&status))?;

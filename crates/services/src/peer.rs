@@ -179,21 +179,14 @@ impl Peer for PeerService {
         }
     }
 
-    type HeartbeatsStream = Frames;
-
-    async fn heartbeats(
-        &self,
-        request: Request<Streaming<peer::LinkFrame>>,
-    ) -> Result<Response<Self::HeartbeatsStream>, Status> {
+    async fn heartbeats(&self, request: Request<Streaming<peer::LinkFrame>>) -> Result<Response<Frames>, Status> {
         let robot = PeerIdentity::of_request(request.extensions()).require_node().map_err(|error| status_of(&error))?;
         let (duplex, answers) = pump(request.into_inner());
         self.node.link_server().accept_heartbeats(robot, duplex);
         Ok(Response::new(Box::pin(answers)))
     }
 
-    type WorkStream = Frames;
-
-    async fn work(&self, request: Request<Streaming<peer::LinkFrame>>) -> Result<Response<Self::WorkStream>, Status> {
+    async fn work(&self, request: Request<Streaming<peer::LinkFrame>>) -> Result<Response<Frames>, Status> {
         let robot = PeerIdentity::of_request(request.extensions()).require_node().map_err(|error| status_of(&error))?;
         let (duplex, answers) = pump(request.into_inner());
         self.node.link_server().accept_work(robot, duplex);

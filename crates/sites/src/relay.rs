@@ -14,7 +14,6 @@ use fleet_store::record::Payload;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tonic::Request;
-use tonic::transport::Channel;
 
 use super::hub::SiteLinks;
 
@@ -93,11 +92,7 @@ enum Way {
     ToLeader,
 }
 
-async fn pass(
-    client: Result<SitesClient<Channel>, Error>,
-    way: Way,
-    request: Request<SiteMessage>,
-) -> Result<Payload, Error> {
+async fn pass(client: Result<SitesClient, Error>, way: Way, request: Request<SiteMessage>) -> Result<Payload, Error> {
     let mut client = client?;
     let answer = match way {
         Way::ToHolder => client.relay(request).await,
@@ -106,7 +101,7 @@ async fn pass(
     answer.map(|answer| Payload::from(answer.into_inner().payload)).map_err(|status| error_of(&status))
 }
 
-fn client(peers: &Peers, node: NodeId) -> Result<SitesClient<Channel>, Error> {
+fn client(peers: &Peers, node: NodeId) -> Result<SitesClient, Error> {
     let channel = peers.channel(node, Purpose::Forward)?;
     Ok(SitesClient::new(channel)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)

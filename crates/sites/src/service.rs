@@ -31,7 +31,7 @@ impl SitesService {
     }
 
     /// The service with its bounds.
-    pub fn server(self) -> SitesServer<Self> {
+    pub fn server(self) -> SitesServer {
         SitesServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX).max_encoding_message_size(MESSAGE_BYTES_MAX)
     }
 
@@ -52,9 +52,10 @@ fn check_own(caller: NodeId, is_member: bool) -> Result<NodeId, Error> {
 
 #[tonic::async_trait]
 impl Sites for SitesService {
-    type LinkStream = crate::OutgoingFrames;
-
-    async fn link(&self, request: Request<Streaming<peer::SiteFrame>>) -> Result<Response<Self::LinkStream>, Status> {
+    async fn link(
+        &self,
+        request: Request<Streaming<peer::SiteFrame>>,
+    ) -> Result<Response<crate::OutgoingFrames>, Status> {
         let identity = PeerIdentity::of_request(request.extensions());
         let answers = accept(&self.links, identity, request.into_inner());
         answers.map(Response::new).map_err(|error| status_of(&error))

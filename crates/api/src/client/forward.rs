@@ -7,12 +7,14 @@ use http_body_util::{BodyExt, Full};
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::{HeaderMap, Request, Response};
+use tonic::transport::Channel;
 use tower::ServiceExt;
 
 use super::FleetClient;
 use super::retry::Repeat;
 use crate::connect::NodeStream;
 use crate::pb::v1::ListNodesRequest;
+use crate::rpc::Reply;
 use crate::status::{failure_in, status_of};
 
 impl FleetClient {
@@ -24,18 +26,15 @@ impl FleetClient {
             Err(status) => return status.into_http(),
         };
         self.add_key(&mut head.headers);
-        let send = |channel: tonic::transport::Channel, timeout| {
+        // The timeout applies only to the start of a stream.
+        let send = |channel: Channel, _| -> Reply<Response<Body>> {
             let request = Request::from_parts(head.clone(), Body::new(Full::new(body.clone())));
-            async move {
-                // The timeout applies only to the start of a stream.
-                let response = match tokio::time::timeout(timeout, channel.oneshot(request)).await {
-                    Ok(response) => response.map_err(|error| Status::from_error(Box::new(error)))?,
-                    Err(_) => return Err(Status::deadline_exceeded("the request timed out")),
-                };
+            Box::pin(async move {
+                let response = channel.oneshot(request).await.map_err(|error| Status::from_error(Box::new(error)))?;
                 failure_in(response.headers()).map_or_else(|| Ok(tonic::Response::new(response)), Err)
-            }
+            })
         };
-        let response = Box::pin(self.run(Repeat::AtLeader, send)).await;
+        let response = self.run(Repeat::AtLeader, &send).await;
         response.unwrap_or_else(|error| status_of(&error).into_http())
     }
 

@@ -22,7 +22,6 @@ use fleet_store::record::{Keyring, NodeStanding, Payload, TrustKind};
 use fleet_store::state::members;
 use fleet_trust::identity::{Identity, StoredGossipKey};
 use tokio::sync::watch;
-use tonic::transport::Channel;
 
 use super::asking::{ANSWER_TIMEOUT, ASKED_MAX, ask_in_turn, candidates};
 use super::parts::Parts;
@@ -151,7 +150,7 @@ async fn fetch(parts: &Parts, own: u64) -> Result<Keyring, Error> {
     fetched
 }
 
-async fn keyring_of(mut client: PeerClient<Channel>) -> Result<GetKeyringResponse, Error> {
+async fn keyring_of(mut client: PeerClient) -> Result<GetKeyringResponse, Error> {
     let answer = client.get_keyring(GetKeyringRequest {}).await.map_err(|status| error_of(&status))?;
     Ok(answer.into_inner())
 }

@@ -9,6 +9,7 @@ use tokio::sync::{Semaphore, watch};
 
 use fleet_core::{Error, ErrorKind, NodeId, SiteName};
 use fleet_membership::View;
+use futures_util::future::BoxFuture;
 
 use super::gateway::{self, GatewayMessage};
 use super::manager::{Linked, Manager, ManagerMessage, TICK};
@@ -43,12 +44,12 @@ pub struct Links {
 
 impl Links {
     /// Starts the actors. The links follow `view` from then on.
-    pub async fn start(
+    pub fn start(
         config: LinksConfig,
         view: watch::Receiver<Arc<View>>,
         dialer: Arc<dyn Dialer>,
         handler: Arc<dyn LinkRequestHandler>,
-    ) -> Result<Self, Error> {
+    ) -> BoxFuture<'static, Result<Self, Error>> {
         let linked = Linked::default();
         let manager = Manager {
             node: config.node,
@@ -58,11 +59,14 @@ impl Links {
             handler: Arc::clone(&handler),
             linked: Arc::clone(&linked),
         };
-        let (manager, _) = Actor::spawn(None, manager, ())
-            .await
-            .map_err(|error| Error::new(ErrorKind::Internal, "start the links to other nodes").with_source(error))?;
-        tokio::spawn(follow(view, manager.clone()));
-        Ok(Self { node: config.node, manager, handler, linked, limit: Arc::new(Semaphore::new(CALLS_MAX)) })
+        // Boxed, or each caller's crate would compile the actors again.
+        Box::pin(async move {
+            let (manager, _) = Actor::spawn(None, manager, ()).await.map_err(|error| {
+                Error::new(ErrorKind::Internal, "start the links to other nodes").with_source(error)
+            })?;
+            tokio::spawn(follow(view, manager.clone()));
+            Ok(Self { node: config.node, manager, handler, linked, limit: Arc::new(Semaphore::new(CALLS_MAX)) })
+        })
     }
 
     /// Uses a stream that the daemon's listener accepted from a node with a valid certificate.

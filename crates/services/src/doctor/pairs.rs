@@ -68,7 +68,7 @@ async fn look(site: &Site, membership: &Membership, node: NodeId, name: String, 
 }
 
 async fn ask(site: &Site, node: NodeId) -> Option<Answer> {
-    let mut client: FleetClient<_> = client_of(site, node).ok()?;
+    let mut client: FleetClient = client_of(site, node).ok()?;
     // The first call may include the connection setup, so only the second one is measured.
     client.get_status(v1::GetStatusRequest {}).await.ok()?;
     let (sent_at, sent) = (SystemClock.now(), Instant::now());

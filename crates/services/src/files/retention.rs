@@ -14,7 +14,6 @@ use fleet_runtime::JobFiles;
 use fleet_runtime::job_files::on_disk;
 use fleet_store::state::listing::listed;
 use tonic::Request;
-use tonic::transport::Channel;
 
 /// The pause between two sweeps.
 const PERIOD: Duration = Duration::from_secs(60);
@@ -58,7 +57,7 @@ async fn is_deleted(site: &Site, job: JobId) -> Result<bool, Error> {
     };
     let mut request = Request::new(v1::GetJobRequest { job: job.to_string(), brief: true, ..Default::default() });
     request.set_timeout(PATIENCE);
-    let mut client: FleetClient<Channel> = client_of(site, leader)?;
+    let mut client: FleetClient = client_of(site, leader)?;
     match client.get_job(request).await.map_err(|status| error_of(&status)) {
         Err(error) if error.kind == ErrorKind::NotFound => Ok(true),
         found => found.map(|_| false),

@@ -7,8 +7,8 @@ use std::pin::Pin;
 
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::fleet_client::FleetClient;
+use fleet_api::rpc::Stub;
 use fleet_api::status::{error_of, status_of};
-use fleet_api::stub::Stub;
 use fleet_core::{Clock, Error, ErrorKind, JobId, SiteName, SystemClock};
 use fleet_gateway::forward::{Place, TIMEOUT_HEADER, passed_on, place};
 use fleet_gateway::{check_gate, read_failed};

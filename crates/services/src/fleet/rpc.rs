@@ -36,9 +36,7 @@ impl Fleet for FleetService {
         answer(&self.site, request, local, FleetClient::list_jobs).await
     }
 
-    type WatchJobStream = jobs::Changes;
-
-    async fn watch_job(&self, request: Request<v1::WatchJobRequest>) -> Result<Response<Self::WatchJobStream>, Status> {
+    async fn watch_job(&self, request: Request<v1::WatchJobRequest>) -> Result<Response<jobs::Changes>, Status> {
         self.watch(request).await
     }
 

@@ -52,7 +52,7 @@ pub(crate) async fn verify(
 }
 
 async fn ask(site: &Site, node: NodeId, last: u64) -> Result<v1::AuditCopy, Error> {
-    let mut client: fleet_api::pb::v1::fleet_client::FleetClient<_> = client_of(site, node)?;
+    let mut client: fleet_api::pb::v1::fleet_client::FleetClient = client_of(site, node)?;
     let mut request = tonic::Request::new(v1::VerifyAuditRequest { local_only: true, last });
     request.set_timeout(VERIFIED_WITHIN);
     let response = client.verify_audit(request).await.map_err(|status| error_of(&status))?.into_inner();

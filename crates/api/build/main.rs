@@ -1,5 +1,7 @@
 //! Compiles the protocol definitions in `proto/` without protoc, and generates the enum of their RPCs for `src/methods.rs`.
 
+mod services;
+
 use std::collections::BTreeSet;
 use std::error::Error;
 use std::path::Path;
@@ -80,7 +82,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         }
     }
     fs::write(Path::new(&env::var("OUT_DIR")?).join("methods.rs"), method_enum(&methods))?;
-    tonic_prost_build::configure().skip_debug(WITH_SECRET.iter().copied()).compile_fds(descriptors)?;
+    let mut config = prost_build::Config::new();
+    config.service_generator(Box::new(services::Generator)).skip_debug(WITH_SECRET).compile_fds(descriptors)?;
     Ok(())
 }
 

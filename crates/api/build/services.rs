@@ -1,0 +1,140 @@
+//! Generates the client and the server of each service, as thin wrappers of `src/rpc.rs`.
+
+use prost_build::{Method, Service, ServiceGenerator};
+
+/// Writes the modules `NAME_client` and `NAME_server`.
+pub(crate) struct Generator;
+
+impl ServiceGenerator for Generator {
+    fn generate(&mut self, service: Service, code: &mut String) {
+        code.push_str(&client(&service));
+        code.push_str(&server(&service));
+    }
+}
+
+fn client(service: &Service) -> String {
+    let (name, module) = (&service.name, snake_case(&service.name));
+    let methods: String = service.methods.iter().map(|method| client_method(service, method)).collect();
+    format!(
+        "pub mod {module}_client {{
+            use crate::rpc;
+
+            #[derive(Clone, Debug)]
+            pub struct {name}Client(rpc::Client);
+
+            impl {name}Client {{
+                pub fn new(transport: impl Into<rpc::Transport>) -> Self {{ Self(rpc::Client::new(transport.into())) }}
+                pub fn max_decoding_message_size(self, bytes: usize) -> Self {{ Self(self.0.receiving_at_most(bytes)) }}
+                pub fn max_encoding_message_size(self, bytes: usize) -> Self {{ Self(self.0.sending_at_most(bytes)) }}
+                {methods}
+            }}
+
+            impl From<rpc::Client> for {name}Client {{
+                fn from(client: rpc::Client) -> Self {{ Self(client) }}
+            }}
+        }}\n"
+    )
+}
+
+fn client_method(service: &Service, method: &Method) -> String {
+    let Method { name, input_type, output_type, .. } = method;
+    let (input, output, path) = (rust_path(input_type), rust_path(output_type), path(service, method));
+    let (docs, kind) = (docs(method), kind(method));
+    let output = if method.server_streaming { format!("tonic::Streaming<{output}>") } else { output };
+    if method.client_streaming {
+        return format!(
+            "{docs} pub fn {name}(&mut self, request: impl tonic::IntoStreamingRequest<Message = {input}>)
+                -> rpc::Reply<{output}> {{ self.0.{kind}({path:?}, request.into_streaming_request()) }}\n"
+        );
+    }
+    // The inner function is not generic, so only this crate compiles the encoding of the messages.
+    format!(
+        "{docs} pub fn {name}(&mut self, request: impl tonic::IntoRequest<{input}>) -> rpc::Reply<{output}> {{
+            fn call(client: &rpc::Client, request: tonic::Request<{input}>) -> rpc::Reply<{output}> {{
+                client.{kind}({path:?}, request)
+            }}
+            call(&self.0, request.into_request())
+        }}\n"
+    )
+}
+
+fn server(service: &Service) -> String {
+    let (name, module, full_name) = (&service.name, snake_case(&service.name), full_name(service));
+    let methods: String = service.methods.iter().map(server_method).collect();
+    let route = |method: &Method| {
+        let (path, kind, name) = (path(service, method), kind(method), &method.name);
+        format!("{path:?} => call.{kind}(self, |service, request| service.{name}(request)),\n")
+    };
+    let routes: String = service.methods.iter().map(route).collect();
+    format!(
+        "pub mod {module}_server {{
+            use std::sync::Arc;
+            use crate::rpc;
+
+            pub const SERVICE_NAME: &str = {full_name:?};
+
+            #[tonic::async_trait]
+            pub trait {name}: Send + Sync + 'static {{ {methods} }}
+
+            pub type {name}Server = rpc::Server<dyn {name}>;
+
+            impl {name}Server {{
+                pub fn new(service: impl {name}) -> Self {{ Self::from_arc(Arc::new(service)) }}
+                pub fn from_arc(service: Arc<dyn {name}>) -> Self {{ Self::of(service) }}
+            }}
+
+            impl rpc::Routes for dyn {name} {{
+                const NAME: &'static str = SERVICE_NAME;
+
+                fn route(self: Arc<Self>, call: rpc::Call) -> rpc::Responding {{
+                    match call.path() {{ {routes} _ => rpc::Call::unknown() }}
+                }}
+            }}
+        }}\n"
+    )
+}
+
+fn server_method(method: &Method) -> String {
+    let (input, output) = (rust_path(&method.input_type), rust_path(&method.output_type));
+    let input = if method.client_streaming { format!("tonic::Streaming<{input}>") } else { input };
+    let output = if method.server_streaming { format!("rpc::Messages<{output}>") } else { output };
+    let (docs, name) = (docs(method), &method.name);
+    format!(
+        "{docs} async fn {name}(&self, request: tonic::Request<{input}>)
+            -> Result<tonic::Response<{output}>, tonic::Status>;\n"
+    )
+}
+
+/// The function of `rpc::Client` and `rpc::Call` for this method.
+fn kind(method: &Method) -> &'static str {
+    match (method.client_streaming, method.server_streaming) {
+        (false, false) => "unary",
+        (false, true) => "server_streaming",
+        (true, false) => "client_streaming",
+        (true, true) => "streaming",
+    }
+}
+
+fn docs(method: &Method) -> String {
+    let mut docs = String::new();
+    method.comments.append_with_indent(0, &mut docs);
+    docs
+}
+
+fn full_name(service: &Service) -> String {
+    format!("{}.{}", service.package, service.proto_name)
+}
+
+fn path(service: &Service, method: &Method) -> String {
+    format!("/{}/{}", full_name(service), method.proto_name)
+}
+
+/// The path of a message from inside a generated module.
+fn rust_path(message: &str) -> String {
+    format!("super::{message}")
+}
+
+fn snake_case(name: &str) -> String {
+    let words = name.chars().flat_map(|letter| [letter.is_uppercase().then_some('_'), Some(letter)]);
+    words.flatten().skip(1).collect::<String>().to_lowercase()
+}

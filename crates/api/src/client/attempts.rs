@@ -1,0 +1,108 @@
+//! The attempts of one call: connects to nodes and waits between attempts, as [`Retries`] decides.
+
+use std::io;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use fleet_core::{Error, ErrorKind};
+use tokio::time::Instant;
+use tonic::Status;
+use tonic::transport::Channel;
+
+use super::retry::{Failure, Next, Reach, Repeat, Retries};
+use super::{FleetClient, Shared};
+use crate::connect::needs_credential;
+use crate::status::{error_of, is_from_fleet};
+
+/// The attempts of one call.
+pub(super) struct Attempts<'a> {
+    shared: &'a Shared,
+    retries: Retries,
+    deadline: Instant,
+    /// The node of the next attempt.
+    address: String,
+    /// The delay before the next attempt.
+    delay: Option<Duration>,
+    /// The last error from a node. It is more useful than a timeout while connecting to the next one.
+    last_reply: Option<Error>,
+}
+
+impl<'a> Attempts<'a> {
+    pub(super) fn new(client: &'a FleetClient, repeat: Repeat) -> Result<Self, Error> {
+        let shared = &*client.shared;
+        let position = shared.preferred.load(Ordering::Relaxed);
+        let retries = Retries::new(shared.endpoints.clone(), position, repeat, client.refused_max);
+        let address =
+            retries.first().ok_or_else(|| Error::new(ErrorKind::InvalidInput, "the client has no endpoint"))?;
+        Ok(Self { shared, retries, deadline: Instant::now() + shared.deadline, address, delay: None, last_reply: None })
+    }
+
+    /// Connects for the next attempt. Returns the channel and the time that the attempt has.
+    pub(super) async fn connect(&mut self) -> Result<(Channel, Duration), Error> {
+        loop {
+            if let Some(delay) = self.delay.take() {
+                tokio::time::sleep(delay).await;
+            }
+            let (started, timeout) = (Instant::now(), self.time_left().min(self.shared.try_timeout));
+            match self.shared.channel(&self.address, timeout).await {
+                Ok(channel) => return Ok((channel, timeout.saturating_sub(started.elapsed()))),
+                Err(error) => self.plan_next(reach_of(&error), error)?,
+            }
+        }
+    }
+
+    pub(super) fn succeeded(&self) {
+        self.shared.failures.store(0, Ordering::Relaxed);
+        self.shared.preferred.store(self.retries.position(), Ordering::Relaxed);
+    }
+
+    /// Notes that the sent attempt failed. Returns the error of the call if no attempt follows.
+    pub(super) fn failed(&mut self, status: &Status) -> Result<(), Error> {
+        let error = error_of(status);
+        let is_temporary = matches!(error.kind, ErrorKind::Unavailable | ErrorKind::DeadlineExceeded);
+        if is_temporary && (!is_from_fleet(status) || self.shared.should_reconnect()) {
+            self.shared.forget(&self.address);
+        }
+        self.plan_next(Reach::Sent, error)
+    }
+
+    fn plan_next(&mut self, reach: Reach, error: Error) -> Result<(), Error> {
+        let failure =
+            Failure { kind: error.kind, reach, retry_after: error.retry_after, leader_hint: error.leader_hint.clone() };
+        let left = self.time_left();
+        match self.retries.after(&failure, left, rand::random()) {
+            Next::Try { address: next, after } if !left.is_zero() => {
+                tracing::debug!(address = self.address, next, ?after, error = %error, "call failed, trying again");
+                if reach == Reach::Sent {
+                    self.last_reply = Some(error);
+                }
+                (self.address, self.delay) = (next, Some(after));
+                Ok(())
+            }
+            Next::Try { .. } | Next::GiveUp => {
+                let was_out_of_reach = reach != Reach::Sent && error.kind.is_retryable();
+                let error = self.last_reply.take().filter(|_| was_out_of_reach).unwrap_or(error);
+                Err(self.explained(error))
+            }
+        }
+    }
+
+    fn time_left(&self) -> Duration {
+        self.deadline.saturating_duration_since(Instant::now())
+    }
+
+    /// `error`, with a next step if the missing credential is its reason.
+    fn explained(&self, error: Error) -> Error {
+        if error.kind == ErrorKind::Unauthenticated && !self.shared.has_credential && error.next_step.is_none() {
+            return needs_credential(&self.address).with_source(error);
+        }
+        error
+    }
+}
+
+/// Whether a failed connection was refused.
+fn reach_of(error: &Error) -> Reach {
+    let cause = std::error::Error::source(error).and_then(|cause| cause.downcast_ref::<io::Error>());
+    let is_refused = cause.is_some_and(|cause| cause.kind() == io::ErrorKind::ConnectionRefused);
+    if is_refused { Reach::Refused } else { Reach::NotSent }
+}
