@@ -1,6 +1,6 @@
 //! The table of RPC methods: who may call each, whether other nodes and other sites may, and whether it changes something.
 //!
-//! `build.rs` generates [`Method`] from `proto/`. So a new RPC does not compile until [`Method::rules`] has a row for it.
+//! `build/main.rs` generates [`Method`] from `proto/`. So a new RPC does not compile until [`Method::rules`] has a row for it.
 
 include!(concat!(env!("OUT_DIR"), "/methods.rs"));
 

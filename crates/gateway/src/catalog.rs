@@ -2,8 +2,8 @@
 
 use fleet_api::pb::peer::CatalogMessage;
 use fleet_api::pb::peer::catalog_sync_client::CatalogSyncClient;
+use fleet_api::rpc::Stub;
 use fleet_api::status::error_of;
-use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, NodeId, SiteName};
 use fleet_membership::Membership;
 use fleet_node::catalog::CatalogPeers;
@@ -37,9 +37,7 @@ impl CatalogPeers for CatalogPort {
     fn ask(&self, node: NodeId, message: Payload) -> BoxFuture<'static, Result<Payload, Error>> {
         let channel = self.site.peers().channel(node, Purpose::Catalog);
         Box::pin(async move {
-            let mut client = CatalogSyncClient::new(channel?)
-                .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
-                .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
+            let mut client = CatalogSyncClient::over(channel?);
             let answer = client.ask(CatalogMessage { payload: message.0.into() }).await;
             answer.map(|answer| answer.into_inner().payload.into()).map_err(|status| error_of(&status))
         })

@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fleet_api::PeerDialer;
 use fleet_api::pb::peer::peer_client::PeerClient;
+use fleet_api::rpc::Stub;
 use fleet_api::tls::CertificateCell;
-use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_trust::node_key::NodeKey;
 use tokio::runtime::Handle;
@@ -114,7 +114,7 @@ impl Peers {
     /// # Errors
     /// `Unavailable` if the node's address is not known.
     pub fn client(&self, node: NodeId, purpose: Purpose) -> Result<PeerClient, Error> {
-        Ok(client(self.channel(node, purpose)?))
+        Ok(PeerClient::over(self.channel(node, purpose)?))
     }
 
     /// A client of the peer service of any node of the fleet at `address`. Its connection is not reused.
@@ -122,7 +122,7 @@ impl Peers {
     /// # Errors
     /// `InvalidInput` if `address` is malformed.
     pub fn client_at(&self, address: &str) -> Result<PeerClient, Error> {
-        Ok(client(self.shared.dialer.channel_to_any(&self.shared.runtime, address)?))
+        Ok(PeerClient::over(self.shared.dialer.channel_to_any(&self.shared.runtime, address)?))
     }
 
     /// The runtime on which the connections run.
@@ -134,12 +134,6 @@ impl Peers {
     pub fn dialer(&self) -> &PeerDialer {
         &self.shared.dialer
     }
-}
-
-fn client(channel: Channel) -> PeerClient {
-    PeerClient::new(channel)
-        .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
-        .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX)
 }
 
 /// Presents `key`'s certificate on new connections, and drops the old ones: peers identify this node by the certificate at

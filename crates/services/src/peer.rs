@@ -1,7 +1,6 @@
 //! The service between nodes: messages of the group, the robot link, renewal of certificates, and the gossip keys.
 
 use std::collections::BTreeSet;
-use std::pin::Pin;
 use std::time::Duration;
 
 use fleet_api::pb::peer;
@@ -19,7 +18,6 @@ use fleet_trust::authority::SigningRequest;
 use fleet_trust::caller::PeerIdentity;
 use fleet_trust::sealing::PUBLIC_KEY_BYTES;
 use tokio::sync::watch;
-use tokio_stream::Stream;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::access::audit;
@@ -31,7 +29,7 @@ use super::output::ProcessOutput;
 /// The deadline for a certificate from the leader. It is shorter than that of the node that requested it.
 const PASS_ON_TIMEOUT: Duration = Duration::from_secs(4);
 
-type Frames = Pin<Box<dyn Stream<Item = Result<peer::LinkFrame, Status>> + Send>>;
+type Frames = fleet_api::rpc::Messages<peer::LinkFrame>;
 
 /// The service.
 #[derive(Clone)]

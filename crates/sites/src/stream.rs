@@ -36,7 +36,7 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(8);
 const NOTE_EVERY: Duration = Duration::from_millis(500);
 
 /// A frame for the transport.
-pub type OutgoingFrames = std::pin::Pin<Box<dyn Stream<Item = Result<SiteFrame, Status>> + Send>>;
+pub type OutgoingFrames = fleet_api::rpc::Messages<SiteFrame>;
 
 /// Accepts a link that another site has dialled. Returns the frames for that site.
 ///

@@ -116,5 +116,5 @@ impl Client {
 
 fn decoded<Res: Message + Default>(response: Result<Response<Bytes>, Status>) -> Result<Response<Res>, Status> {
     let (metadata, bytes, extensions) = response?.into_parts();
-    Ok(Response::from_parts(metadata, decode(&bytes)?, extensions))
+    Ok(Response::from_parts(metadata, decode(bytes)?, extensions))
 }

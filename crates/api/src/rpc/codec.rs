@@ -47,7 +47,7 @@ pub(super) fn encode(message: &impl Message) -> Bytes {
 }
 
 /// gRPC prescribes the status `Internal` for a message that cannot be parsed.
-pub(super) fn decode<M: Message + Default>(bytes: &[u8]) -> Result<M, Status> {
+pub(super) fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {
     M::decode(bytes).map_err(unreadable)
 }
 

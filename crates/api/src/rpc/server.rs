@@ -174,7 +174,7 @@ fn bound<S: ?Sized + Routes, Req: Send + 'static, Res: 'static>(
 
 fn decoded<Req: Message + Default>(request: Request<Bytes>) -> Result<Request<Req>, Status> {
     let (metadata, extensions, bytes) = request.into_parts();
-    Ok(Request::from_parts(metadata, extensions, decode(&bytes)?))
+    Ok(Request::from_parts(metadata, extensions, decode(bytes)?))
 }
 
 fn encoded<Res: Message>(response: Result<Response<Res>, Status>) -> Result<Response<Bytes>, Status> {

@@ -3,11 +3,9 @@
 //!
 //! Requests cannot loop, because a job moves to another site at most once.
 
-use std::pin::Pin;
-
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::fleet_client::FleetClient;
-use fleet_api::rpc::Stub;
+use fleet_api::rpc::{Messages, Stub};
 use fleet_api::status::{error_of, status_of};
 use fleet_core::{Clock, Error, ErrorKind, JobId, SiteName, SystemClock};
 use fleet_gateway::forward::{Place, TIMEOUT_HEADER, passed_on, place};
@@ -19,7 +17,6 @@ use fleet_store::StateReader;
 use fleet_store::record::{CommandId, JobState, Terms};
 use fleet_store::state::{moves, queues};
 use futures_util::TryStreamExt;
-use tokio_stream::Stream;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
@@ -30,7 +27,7 @@ use super::FleetService;
 use super::queue_reasons::with_reasons;
 
 /// The stream of a job's changes.
-pub(super) type Changes = Pin<Box<dyn Stream<Item = Result<v1::JobChange, Status>> + Send>>;
+pub(super) type Changes = Messages<v1::JobChange>;
 
 impl FleetService {
     pub(super) async fn get_here(self, request: v1::GetJobRequest) -> Result<v1::Job, Error> {
