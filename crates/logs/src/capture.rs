@@ -80,7 +80,7 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for Records {
         let mut fields = Fields::default();
         attributes.record(&mut fields);
         let mut extensions = span.extensions_mut();
-        if fields.0.contains_key(JOB) && self.admits_job() {
+        if fields.0.iter().any(|(name, _)| *name == JOB) && self.admits_job() {
             extensions.insert(Detailed);
         }
         extensions.insert(fields);
@@ -112,11 +112,11 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for Records {
 fn line_of<S: Subscriber + for<'a> LookupSpan<'a>>(event: &Event<'_>, context: &Context<'_, S>) -> Line {
     let mut fields = Fields::default();
     event.record(&mut fields);
-    let Fields(mut fields) = fields;
+    let mut fields: Map<_, _> = fields.0.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
     let message = fields.shift_remove("message").as_ref().and_then(Value::as_str).unwrap_or_default().to_owned();
     for span in context.event_scope(event).into_iter().flatten() {
         for (name, value) in span.extensions().get::<Fields>().into_iter().flat_map(|fields| &fields.0) {
-            fields.entry(name).or_insert_with(|| value.clone());
+            fields.entry(*name).or_insert_with(|| value.clone());
         }
     }
     let metadata = event.metadata();
@@ -133,9 +133,18 @@ fn level_of(metadata: &Metadata<'_>) -> Level {
     }
 }
 
-/// The fields of an event or a span.
+/// The fields of an event or a span. Most spans have no event, so only [`line_of`] builds a map.
 #[derive(Default)]
-struct Fields(Map<String, Value>);
+struct Fields(Vec<(&'static str, Value)>);
+
+impl Fields {
+    fn set(&mut self, field: &Field, value: Value) {
+        match self.0.iter_mut().find(|(name, _)| *name == field.name()) {
+            Some((_, earlier)) => *earlier = value,
+            None => self.0.push((field.name(), value)),
+        }
+    }
+}
 
 impl Visit for Fields {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
@@ -143,18 +152,18 @@ impl Visit for Fields {
     }
 
     fn record_str(&mut self, field: &Field, value: &str) {
-        self.0.insert(field.name().to_owned(), cut(value, TEXT_BYTES_MAX).into());
+        self.set(field, cut(value, TEXT_BYTES_MAX).into());
     }
 
     fn record_i64(&mut self, field: &Field, value: i64) {
-        self.0.insert(field.name().to_owned(), value.into());
+        self.set(field, value.into());
     }
 
     fn record_u64(&mut self, field: &Field, value: u64) {
-        self.0.insert(field.name().to_owned(), value.into());
+        self.set(field, value.into());
     }
 
     fn record_bool(&mut self, field: &Field, value: bool) {
-        self.0.insert(field.name().to_owned(), value.into());
+        self.set(field, value.into());
     }
 }

@@ -13,6 +13,7 @@ pub(crate) mod schedules;
 mod triggers;
 mod voters;
 
+use std::ops::Deref;
 use std::sync::Arc;
 
 use fleet_api::pb::v1;
@@ -44,9 +45,24 @@ use super::jobs::Jobs;
 use super::output::ProcessOutput;
 use super::{Events, convert, doctor, live, removal};
 
-/// The service.
+/// The service. Each request gets a clone.
 #[derive(Clone)]
 pub(crate) struct FleetService {
+    shared: Arc<Shared>,
+    /// The sender of the current request, for methods that can concern playbooks.
+    requester: Requester,
+}
+
+impl Deref for FleetService {
+    type Target = Shared;
+
+    fn deref(&self) -> &Shared {
+        &self.shared
+    }
+}
+
+/// What all requests use.
+pub(crate) struct Shared {
     site: Site,
     node: Node,
     identity: Identity,
@@ -69,8 +85,6 @@ pub(crate) struct FleetService {
     restart: tokio_watch::Sender<bool>,
     log_ins: LogIns,
     provider: Option<Arc<Provider>>,
-    /// The sender of the current request, for methods that can concern playbooks.
-    requester: Requester,
     further_checks: doctor::FurtherChecks,
 }
 
@@ -142,7 +156,7 @@ impl FleetService {
         let output = ProcessOutput::new(site.clone(), membership.clone(), logs);
         let files = Files::new(site.clone(), membership.clone(), LocalFiles::new(files));
         let events = Events::new(site.clone(), node.clone(), reserve_bytes);
-        Self {
+        let shared = Shared {
             site,
             node,
             identity,
@@ -165,9 +179,9 @@ impl FleetService {
             restart,
             log_ins: LogIns::default(),
             provider,
-            requester: Requester::Unknown,
             further_checks,
-        }
+        };
+        Self { shared: Arc::new(shared), requester: Requester::Unknown }
     }
 
     async fn submit_here(self, request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {

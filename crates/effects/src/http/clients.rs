@@ -43,8 +43,10 @@ impl Clients {
     ) -> Result<Self, Error> {
         let tls = tls.config(&["h2", "http/1.1"]);
         let builder = |policy: redirect::Policy, proxy: reqwest::Proxy| {
-            Client::builder()
-                .proxy(proxy)
+            // With a proxy setting, reqwest parses each URL again.
+            let has_proxy = proxies.http.is_some() || proxies.https.is_some();
+            let builder = if has_proxy { Client::builder().proxy(proxy) } else { Client::builder().no_proxy() };
+            builder
                 .tls_backend_preconfigured(tls.clone())
                 .redirect(policy)
                 .referer(false)

@@ -129,7 +129,7 @@ impl FleetService {
         for (job, _) in taken.iter_mut().flatten() {
             self.admit(job).await?;
         }
-        let (node, site) = (self.node, self.site);
+        let (node, site) = (&self.node, &self.site);
         let added = futures_util::stream::iter(taken).map(move |job| add(node.clone(), site.clone(), job));
         Ok(v1::AddJobsResponse { jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await? })
     }
