@@ -328,7 +328,7 @@ fn versions_stand_in_the_workspace_only() {
                     && line.trim_start().starts_with(|c: char| c.is_ascii_lowercase())
                     && line.contains('.')
                     && !is_package_field
-                    && !["name =", "path ="].iter().any(|field| line.contains(field)))
+                    && !["build =", "name =", "path ="].iter().any(|field| line.contains(field)))
             {
                 problems.push(format!("crates/{name}/Cargo.toml:{}: {line}", number + 1));
             }

@@ -78,7 +78,7 @@ impl Cluster {
         file.display().to_string()
     }
 
-    /// Starts one more node and waits until it responds.
+    /// Starts one more node and waits until it is a member of its site.
     pub(crate) async fn add_node(&mut self, extra_arguments: &[&str]) -> usize {
         let token = if self.dev || self.nodes.is_empty() { None } else { Some(self.token(1).await) };
         self.add_node_at(Machine::LOOPBACK, token, extra_arguments).await
@@ -96,6 +96,12 @@ impl Cluster {
         self.nodes[index].extra_arguments = extra_arguments.iter().map(|argument| (*argument).to_owned()).collect();
         self.start_node(index);
         self.wait_until_serving(index).await;
+        let (client, name) = (self.client_of(&[index]), &self.nodes[index].name);
+        until(&format!("{name} to be listed"), START_BOUND, || async {
+            let nodes = client.list_nodes(v1::ListNodesRequest {}).await.map_err(|error| error.to_string())?.nodes;
+            if nodes.iter().any(|node| node.name == *name) { Ok(()) } else { Err(format!("{nodes:?}")) }
+        })
+        .await;
         index
     }
 

@@ -145,6 +145,17 @@ async fn only_the_jobs_of_operators_drain_a_node() {
     drained_by(&admin, WAYS.len() + 2, "API key b").await;
 }
 
+/// Waits until a revocation has reached the node, which may take two seconds.
+async fn until_refused(caller: &Operator) {
+    until("the key to be refused", START_BOUND, || async {
+        match caller.try_run(&["job", "list"]).await {
+            Err(messages) if messages.contains("revoked") => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
+    })
+    .await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_call_has_the_current_rights_of_the_principal() {
     let cluster = Cluster::start_secured("functions-rights", 1, 4).await;
@@ -175,6 +186,9 @@ async fn each_call_has_the_current_rights_of_the_principal() {
         let job = submit(caller, &format!("submit {playbook}")).await;
         until_state(&cluster.client(), &job, "awaiting_approval").await;
         admin.must(&words(&change)).await;
+        if change.starts_with("key revoke") {
+            until_refused(caller).await;
+        }
         admin.must(&["approval", "grant", &job]).await;
         match reason {
             Some(reason) => fails(&cluster, &job, reason).await,

@@ -102,10 +102,13 @@ impl DiagnosticsService {
         found.ok_or_else(|| not_found("node", wanted).with_next_step("Run `fleetctl node list`."))
     }
 
-    /// The nodes of the site, sorted by name.
+    /// The nodes of the site, sorted by name. This node is among them, also while its admission is not applied yet.
     fn all(&self) -> Result<Vec<Target>, Error> {
         let nodes = self.site.nodes()?.into_iter().map(|node| Target { id: node.id, name: node.profile.name });
         let mut nodes: Vec<Target> = nodes.collect();
+        if nodes.iter().all(|node| node.id != self.site.group().node()) {
+            nodes.push(self.own());
+        }
         nodes.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(nodes)
     }
