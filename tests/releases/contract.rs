@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::data::{all_releases, releases};
 use super::opening::Opened;
-use super::tool::Tool;
+use super::tool::{Tool, until};
 use crate::harness::node::binary;
 use crate::harness::raw::{http_request, http_response, tcp};
 
@@ -54,7 +54,12 @@ fn names_with_data_of(release: &str, mut names: Names) -> Names {
     let mut opened = Opened::start(release);
     opened.finish_jobs();
     add_settings(opened.folder(), &mut names);
-    add_http(opened.http_port(), &mut names);
+    // Some metrics exist only after the first sync, which begins up to three seconds after the link.
+    until("a sync of the catalog with the other site", || {
+        add_http(opened.http_port(), &mut names);
+        let has_synced = names.contains("metric fleet_catalog_site_syncs_total counter");
+        if has_synced { Ok(()) } else { Err("the metrics show none".to_owned()) }
+    });
     add_answers(&mut opened, &mut names);
     // Only the states in which a node is at this moment.
     names.retain(|name| !name.starts_with("json status: nodes."));

@@ -16,16 +16,21 @@ use fleet_trust::custody::{Custody, decide};
 use crate::keeper::{TrustKeeper, dropped_row, sealed_for, sealed_row, sealing_key_row, sealing_keys};
 use crate::{Site, read_failed};
 
-/// Time between two checks.
+/// Time between two checks while the voters stay the same.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Retry delay after a failure.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
 /// Repeats the check for as long as the node runs.
 pub async fn run(site: Site, trust: TrustKeeper) {
-    let mut looked_at = None;
+    let (mut looked_at, mut status, mut voter_sets) = (None, site.group().status(), Vec::new());
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        // New voters get the key at once: if the leader were lost before, the next one could not open it.
+        tokio::select! {
+            () = tokio::time::sleep(LOOK_EVERY) => {}
+            Ok(changed) = status.wait_for(|status| status.voter_sets != voter_sets) => drop(changed),
+        }
+        voter_sets = status.borrow().voter_sets.clone();
         let Some(term) = site.group().serving_term() else { continue };
         // Everything that the check depends on. The set of voters may change after the applied index.
         let now_at = Some((term, site.group().applied_index(), site.group().status().borrow().voters()));
