@@ -131,7 +131,8 @@ async fn node_serves_while_its_log_cannot_be_written() {
             let (_, metrics) = http_get(http_port, "/metrics").await?;
             let line = metrics.lines().find(|line| line.starts_with("fleet_log_lines_dropped_total "));
             let has_lost = line.is_some_and(|line| !line.ends_with(" 0"));
-            has_lost.then_some(()).ok_or_else(|| metrics.clone())
+            let is_failing = metrics.lines().any(|line| line == r#"fleet_log_output_failing{output="console"} 1"#);
+            (has_lost && is_failing).then_some(()).ok_or_else(|| metrics.clone())
         })
         .await;
         assert!(node.child.try_wait().expect("the process is ours").is_none(), "the node is still running");

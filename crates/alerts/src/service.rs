@@ -24,8 +24,7 @@ type Reply<T> = Result<Response<T>, Status>;
 
 /// The service for the alerts of a node.
 pub fn service(alerting: Arc<Alerting>) -> AlertsServer {
-    let server = AlertsServer::from_arc(alerting);
-    server.max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX).max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX)
+    AlertsServer::from_arc(alerting).messages_up_to(GRPC_MESSAGE_BYTES_MAX)
 }
 
 fn reply<T>(result: Result<T, Error>) -> Reply<T> {

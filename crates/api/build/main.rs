@@ -75,7 +75,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     for file in &descriptors.file {
         for service in &file.service {
             for method in &service.method {
-                let path = format!("/{}.{}/{}", file.package(), service.name(), method.name());
+                let path = method_path(file.package(), service.name(), method.name());
                 let row = (format!("{}{}", service.name(), method.name()), path, inputs.contains(method.input_type()));
                 methods.push(row);
             }
@@ -85,6 +85,11 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut config = prost_build::Config::new();
     config.service_generator(Box::new(services::Generator)).skip_debug(WITH_SECRET).compile_fds(descriptors)?;
     Ok(())
+}
+
+/// The path of a method's gRPC requests.
+fn method_path(package: &str, service: &str, method: &str) -> String {
+    format!("/{package}.{service}/{method}")
 }
 
 /// A variant, its path, and whether its requests begin with the name of an object.

@@ -126,7 +126,7 @@ fn full_name(service: &Service) -> String {
 }
 
 fn path(service: &Service, method: &Method) -> String {
-    format!("/{}/{}", full_name(service), method.proto_name)
+    crate::method_path(&service.package, &service.proto_name, &method.proto_name)
 }
 
 /// The path of a message from inside a generated module.

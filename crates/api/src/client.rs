@@ -334,14 +334,15 @@ impl FleetClient {
         let mut attempts = Box::new(Attempts::new(self, repeat)?);
         loop {
             let (channel, timeout) = Box::pin(attempts.connect()).await?;
-            match tokio::time::timeout(timeout, send(channel, timeout)).await {
+            let status = match tokio::time::timeout(timeout, send(channel, timeout)).await {
                 Ok(Ok(response)) => {
                     attempts.succeeded();
                     return Ok(response.into_inner());
                 }
-                Ok(Err(status)) => attempts.failed(&status)?,
-                Err(_) => attempts.failed(&Status::deadline_exceeded("the request timed out"))?,
-            }
+                Ok(Err(status)) => status,
+                Err(_) => Status::deadline_exceeded("the request timed out"),
+            };
+            Box::pin(attempts.failed(status)).await?;
         }
     }
 }

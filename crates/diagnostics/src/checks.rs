@@ -39,7 +39,8 @@ pub fn equal_settings(differences: &[v1::ConfigDifference]) -> v1::Check {
 /// Whether all log outputs accept lines, from the `metrics` of a node.
 pub fn log_outputs(metrics: &str) -> v1::Check {
     let outputs = failing(metrics, "fleet_log_output_failing");
-    let next_step = "Check the disk or the server of the output. `fleetctl logs` shows the cause.";
+    let next_step =
+        "Check the disk, pipe or server of the output. For files and servers, `fleetctl logs` shows the cause.";
     check("log outputs", "all outputs accept lines", outputs.map(|outputs| (format!("failing: {outputs}"), next_step)))
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use fleet_api::credential::{self, Credential};
 use fleet_api::{ApiKey, ClientOptions, FleetClient};
-use fleet_core::Error;
+use fleet_core::{Error, ErrorKind};
 use fleet_rest::{Calls, Transport};
 
 use crate::cli::Global;
@@ -43,7 +43,7 @@ impl Session {
         // The flag already has the value of the environment variable.
         let path = credential::locate(global.credential.as_deref(), None, home.as_deref());
         let path = path.filter(|_| api_key.is_none());
-        let credential = path.map(|path| Credential::read(&path)).transpose()?;
+        let credential = path.map(|path| Credential::read(&path)).transpose().map_err(explain_missing)?;
         let options = ClientOptions {
             endpoints: global.endpoints.clone(),
             credential,
@@ -92,5 +92,13 @@ impl Session {
             endpoints => format!("waiting for {} endpoints", endpoints.len()),
         };
         progress::during(&label, call).await
+    }
+}
+
+/// `error`, with a next step if the credential's file does not exist.
+fn explain_missing(error: Error) -> Error {
+    match error.kind {
+        ErrorKind::NotFound => error.with_next_step("Pass the path of an existing credential with `--credential`."),
+        _ => error,
     }
 }

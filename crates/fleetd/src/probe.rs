@@ -19,7 +19,9 @@ pub(crate) fn check_ready(mut http: SocketAddr) -> Result<(), Error> {
     match status_of_ready(http) {
         Ok(status) if status == *READY => Ok(()),
         Ok(_) => Err(not_ready.with_next_step(format!("http://{http}/health has the reason."))),
-        Err(source) => Err(not_ready.with_source(source)),
+        Err(source) => {
+            Err(not_ready.with_source(source).with_next_step("Check that fleetd runs with this `--http` address."))
+        }
     }
 }
 

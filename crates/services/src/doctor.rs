@@ -118,13 +118,13 @@ async fn ask(site: &Site, node: NodeRecord, view: &View) -> Vec<v1::Check> {
         vec![check]
     };
     if !view.is_active(node.id) {
-        let state = view.get(node.id).map_or("unknown", |member| member.state.as_str());
+        let (state, remedy) = match view.get(node.id) {
+            Some(member) => (member.state.as_str(), "Restart it or repair its network."),
+            None => ("not seen", "Restart it or repair its network. If it has a new address, set its `fleet.seeds`."),
+        };
         let next_step = match site.group().status().borrow().leader {
-            Some(_) => format!(
-                "Restart it or repair its network. If it is lost permanently: `fleetctl node remove {}`.",
-                node.profile.name
-            ),
-            None => "Restart it or repair its network.".to_owned(),
+            Some(_) => format!("{remedy} If it is lost permanently: `fleetctl node remove {}`.", node.profile.name),
+            None => remedy.to_owned(),
         };
         return unanswered("warn", format!("not responding ({state})"), &next_step);
     }

@@ -187,7 +187,8 @@ impl FleetService {
     async fn submit_here(self, request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
         self.check_reserve()?;
         if queues::has_terms(&request) || self.has_default_rules(&request).await? {
-            return self.submit_with_terms(request).await;
+            // Boxed, because its future is large and most jobs do not need it.
+            return Box::pin(self.submit_with_terms(request)).await;
         }
         let mut request = self.intake.take(request).await?;
         self.admit(&mut request).await?;

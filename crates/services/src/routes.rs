@@ -115,19 +115,12 @@ impl ServiceParts {
         let feed = feed::start(&site, service.clone(), membership.view());
         let catalog =
             CatalogService::new(catalog, site.clone(), membership, interpreter, reserve_bytes, service.clone())?;
-        let catalog_sync = CatalogSyncServer::new(catalog.clone())
-            .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
-        let catalog = CatalogServer::new(catalog)
-            .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
+        let catalog_sync = CatalogSyncServer::new(catalog.clone()).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
+        let catalog = CatalogServer::new(catalog).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
         let hooks = Arc::new(Hooks::new(site.clone(), node.clone(), reserve_bytes));
         let peer = PeerServer::new(PeerService::new(site.clone(), node, gossip_keys, trust, output, files))
-            .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
-        let fleet = FleetServer::new(service.clone())
-            .max_decoding_message_size(GRPC_MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
+            .messages_up_to(GRPC_MESSAGE_BYTES_MAX);
+        let fleet = FleetServer::new(service.clone()).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
         let verifier = keys.clone();
         let verify = Box::new(move |key: Option<&str>| verifier.client(key));
         let further = ToMeantSite::new(own_site.clone(), Arc::clone(&sites), further.prepare());

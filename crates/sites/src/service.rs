@@ -32,7 +32,7 @@ impl SitesService {
 
     /// The service with its bounds.
     pub fn server(self) -> SitesServer {
-        SitesServer::new(self).max_decoding_message_size(MESSAGE_BYTES_MAX).max_encoding_message_size(MESSAGE_BYTES_MAX)
+        SitesServer::new(self).messages_up_to(MESSAGE_BYTES_MAX)
     }
 
     /// The caller, if it is a node of this site. Others are refused.

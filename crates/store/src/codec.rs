@@ -8,6 +8,9 @@ use serde::de::DeserializeOwned;
 
 use crate::Error;
 
+/// Most records fit into this number of bytes.
+const TYPICAL_BYTES: usize = 128;
+
 /// A value that can be stored.
 pub trait Record: Serialize + DeserializeOwned {
     /// Name of the record in errors.
@@ -29,7 +32,9 @@ impl Record for () {
 
 /// `record` as stored bytes.
 pub fn encode<R: Record>(record: &R) -> Result<Vec<u8>, Error> {
-    postcard::to_extend(record, vec![R::VERSION]).map_err(|error| Error::corrupt(R::NAME, error.to_string()))
+    let mut bytes = Vec::with_capacity(TYPICAL_BYTES);
+    bytes.push(R::VERSION);
+    postcard::to_extend(record, bytes).map_err(|error| Error::corrupt(R::NAME, error.to_string()))
 }
 
 /// The record in `bytes`, in any version that this program knows.

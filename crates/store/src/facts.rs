@@ -89,19 +89,6 @@ impl Store {
         let rows = database::read_table(&*self.database("read the remembered members")?, MEMBERS)?;
         rows.iter().map_err(fail)?.map(|row| codec::decode(row.map_err(fail)?.1.value())).collect()
     }
-
-    /// Free bytes on the file system of the store; `None` in memory.
-    pub fn free_bytes(&self) -> Result<Option<u64>, Error> {
-        let Some(path) = self.path() else { return Ok(None) };
-        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-        let free = crate::platform::free_bytes(folder.unwrap_or(std::path::Path::new(".")));
-        free.map(Some).map_err(|error| Error::io("measure the free space of the store", error))
-    }
-
-    /// Whether fewer than `reserve_bytes` are free, so that new work must be refused.
-    pub fn is_below_reserve(&self, reserve_bytes: u64) -> Result<bool, Error> {
-        Ok(self.free_bytes()?.is_some_and(|free| free < reserve_bytes))
-    }
 }
 
 #[cfg(test)]
@@ -123,13 +110,5 @@ mod tests {
         store.update_members(vec![member(1), member(2)], Vec::new()).wait().unwrap();
         store.update_members(Vec::new(), vec![member(1).node]).wait().unwrap();
         assert_eq!(store.members().unwrap(), vec![member(2)]);
-    }
-
-    #[test]
-    fn reserve_is_measured_on_the_file_system_of_the_store() {
-        let folder = tempfile::tempdir().unwrap();
-        let store = Store::open(&folder.path().join("fleet.redb")).unwrap();
-        assert!(!store.is_below_reserve(1).unwrap());
-        assert!(store.is_below_reserve(u64::MAX).unwrap());
     }
 }

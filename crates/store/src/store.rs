@@ -11,9 +11,11 @@ use fleet_core::{GroupId, NodeId};
 use redb::{Database, StorageBackend};
 
 use crate::Error;
-use crate::database::{self, STATE, Tables};
+use crate::database::{self, Tables};
 use crate::log::LogCache;
+use crate::open_file::OpenFile;
 use crate::pending::{self, Pending};
+use crate::reserve::FreeSpace;
 use crate::sweep::UnusedBlobs;
 use crate::transaction::{StateReader, StateTransaction};
 use crate::writer::{self, FileSize, Operation, Queued, Urgency};
@@ -34,8 +36,9 @@ struct Shared {
     path: Option<PathBuf>,
     log_cache: LogCache,
     unused_blobs: UnusedBlobs,
+    free_space: FreeSpace,
     /// Empty after a failure, so that the file can be opened again.
-    database: RwLock<Option<Arc<Database>>>,
+    database: RwLock<Option<Arc<OpenFile>>>,
     queue: Mutex<Option<SyncSender<Queued>>>,
     poisoned: Arc<AtomicBool>,
     thread: Mutex<Option<JoinHandle<()>>>,
@@ -73,7 +76,7 @@ impl Store {
         let node = database::prepare(&database)?;
         crate::compaction::run_if_requested(&mut database)?;
         writer::check_readable(&database)?;
-        let database = Arc::new(database);
+        let database = Arc::new(OpenFile::new(database));
         let poisoned = Arc::new(AtomicBool::new(false));
         let size = FileSize::of(path.clone());
         let (sender, receiver) = sync_channel(QUEUE_OPERATIONS_MAX);
@@ -82,6 +85,7 @@ impl Store {
             path,
             log_cache: LogCache::default(),
             unused_blobs: UnusedBlobs::default(),
+            free_space: FreeSpace::default(),
             database: RwLock::new(Some(Arc::clone(&database))),
             queue: Mutex::new(Some(sender)),
             poisoned: Arc::clone(&poisoned),
@@ -116,7 +120,7 @@ impl Store {
     /// The state of `group` as of the last commit.
     pub fn reader(&self, group: GroupId) -> Result<StateReader, Error> {
         metrics::counter!("fleet_store_reads_total").increment(1);
-        Ok(StateReader::new(group, database::read_table(&*self.database("read the state")?, STATE)?))
+        Ok(StateReader::new(group, self.database("read the state")?.state()?))
     }
 
     /// Runs `work` on the state of `group` in the next commit. The result arrives when that commit is readable; the
@@ -177,7 +181,7 @@ impl Store {
     }
 
     /// The open database, or an error if the store failed or was closed.
-    pub(crate) fn database(&self, operation: &'static str) -> Result<Arc<Database>, Error> {
+    pub(crate) fn database(&self, operation: &'static str) -> Result<Arc<OpenFile>, Error> {
         let database = self.shared.database.read().unwrap_or_else(PoisonError::into_inner);
         database.clone().ok_or(if self.is_poisoned() {
             Error::Poisoned { operation }
@@ -194,6 +198,11 @@ impl Store {
     /// The blobs that were unused at the last sweep.
     pub(crate) fn unused_blobs(&self) -> &UnusedBlobs {
         &self.shared.unused_blobs
+    }
+
+    /// The last measurement of the disk.
+    pub(crate) fn free_space(&self) -> &FreeSpace {
+        &self.shared.free_space
     }
 
     /// Path of the file; `None` in memory.

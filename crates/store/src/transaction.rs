@@ -9,11 +9,12 @@ use std::marker::PhantomData;
 use std::ops::Bound;
 
 use fleet_core::GroupId;
-use redb::{ReadOnlyTable, ReadableTable, Table};
+use redb::{ReadableTable, Table};
 
 use crate::Error;
 use crate::codec::{self, Record};
 use crate::key::StateKey;
+use crate::open_file::StateView;
 
 /// A row as stored: the key without group and table number, and the bytes of the record.
 pub type RawRow = (Vec<u8>, Vec<u8>);
@@ -282,11 +283,11 @@ impl StateRead for StateTransaction<'_> {
 /// The state of one group as of one commit. Drop it soon: the file keeps the pages of that commit until then.
 pub struct StateReader {
     group: GroupId,
-    rows: ReadOnlyTable<&'static [u8], &'static [u8]>,
+    rows: StateView,
 }
 
 impl StateReader {
-    pub(crate) fn new(group: GroupId, rows: ReadOnlyTable<&'static [u8], &'static [u8]>) -> Self {
+    pub(crate) fn new(group: GroupId, rows: StateView) -> Self {
         Self { group, rows }
     }
 }
@@ -297,11 +298,11 @@ impl StateRead for StateReader {
     }
 
     fn raw_get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Error> {
-        read_row(&self.rows, key)
+        read_row(&*self.rows, key)
     }
 
     fn raw_range(&self, from: Bound<&[u8]>, to: &[u8], limit: usize, backwards: bool) -> Result<Vec<RawRow>, Error> {
-        read_range(&self.rows, from, to, limit, backwards)
+        read_range(&*self.rows, from, to, limit, backwards)
     }
 }
 

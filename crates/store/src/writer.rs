@@ -8,7 +8,6 @@
 //!   poisoned. No operation succeeds after a failure.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
@@ -16,6 +15,7 @@ use redb::{Database, Durability, ReadableDatabase};
 
 use crate::Error;
 use crate::database::Tables;
+use crate::open_file::OpenFile;
 
 /// Most operations in one commit.
 pub(crate) const BATCH_OPERATIONS_MAX: usize = 512;
@@ -82,7 +82,7 @@ pub(crate) struct Queued {
 }
 
 /// The body of the thread. Returns the failure that ended it, or `None` when every handle was dropped.
-pub(crate) fn run(database: &Arc<Database>, mut size: FileSize, queue: &Receiver<Queued>, poison: impl FnOnce(&Error)) {
+pub(crate) fn run(database: &OpenFile, mut size: FileSize, queue: &Receiver<Queued>, poison: impl FnOnce(&Error)) {
     let mut unsynced_since: Option<Instant> = None;
     while let Some(batch) = next_batch(queue, &mut unsynced_since) {
         match commit(database, &mut size, batch, &mut unsynced_since) {
@@ -135,7 +135,7 @@ fn next_batch(queue: &Receiver<Queued>, unsynced_since: &mut Option<Instant>) ->
 
 /// Runs `batch` in one transaction. On failure returns the operations, so that they can be failed.
 fn commit(
-    database: &Arc<Database>,
+    database: &OpenFile,
     size: &mut FileSize,
     mut batch: Vec<Queued>,
     unsynced_since: &mut Option<Instant>,
@@ -143,7 +143,11 @@ fn commit(
     let overdue = unsynced_since.is_some_and(|since| since.elapsed() >= SYNC_DELAY_MAX);
     let synced = overdue || batch.is_empty() || batch.iter().any(|queued| queued.urgency == Urgency::Synced);
     let quick_repair = synced && size.is_large();
-    if let Err(error) = write(database, &mut batch, synced, quick_repair) {
+    // Before the commit too: the database cannot reuse the pages that a view needs.
+    database.drop_view();
+    let written = write(database, &mut batch, synced, quick_repair);
+    database.drop_view();
+    if let Err(error) = written {
         return Err((error, batch));
     }
     if synced {

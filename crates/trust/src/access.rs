@@ -140,14 +140,15 @@ fn is_open_to_nodes(method: Option<Method>, service: &str) -> bool {
 #[derive(Clone)]
 pub struct AccessLayer {
     protocol: Protocol,
-    keys: Option<KeyVerifier>,
+    /// Shared, because the server clones this layer for each call.
+    keys: Option<Arc<KeyVerifier>>,
     audit: Option<Arc<dyn AuditLog>>,
 }
 
 impl AccessLayer {
     /// The check for calls over `protocol`. `keys` verifies API keys; without it, the identity of the caller is already complete.
     pub fn new(protocol: Protocol, keys: Option<KeyVerifier>) -> Self {
-        Self { protocol, keys, audit: None }
+        Self { protocol, keys: keys.map(Arc::new), audit: None }
     }
 
     /// The same, with notes about changes in `audit`.

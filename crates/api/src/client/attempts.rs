@@ -21,8 +21,6 @@ pub(super) struct Attempts<'a> {
     deadline: Instant,
     /// The node of the next attempt.
     address: String,
-    /// The delay before the next attempt.
-    delay: Option<Duration>,
     /// The last error from a node. It is more useful than a timeout while connecting to the next one.
     last_reply: Option<Error>,
 }
@@ -34,19 +32,16 @@ impl<'a> Attempts<'a> {
         let retries = Retries::new(shared.endpoints.clone(), position, repeat, client.refused_max);
         let address =
             retries.first().ok_or_else(|| Error::new(ErrorKind::InvalidInput, "the client has no endpoint"))?;
-        Ok(Self { shared, retries, deadline: Instant::now() + shared.deadline, address, delay: None, last_reply: None })
+        Ok(Self { shared, retries, deadline: Instant::now() + shared.deadline, address, last_reply: None })
     }
 
     /// Connects for the next attempt. Returns the channel and the time that the attempt has.
     pub(super) async fn connect(&mut self) -> Result<(Channel, Duration), Error> {
         loop {
-            if let Some(delay) = self.delay.take() {
-                tokio::time::sleep(delay).await;
-            }
             let (started, timeout) = (Instant::now(), self.time_left().min(self.shared.try_timeout));
             match self.shared.channel(&self.address, timeout).await {
                 Ok(channel) => return Ok((channel, timeout.saturating_sub(started.elapsed()))),
-                Err(error) => self.plan_next(reach_of(&error), error)?,
+                Err(error) => self.wait_for_next(reach_of(&error), error).await?,
             }
         }
     }
@@ -56,17 +51,17 @@ impl<'a> Attempts<'a> {
         self.shared.preferred.store(self.retries.position(), Ordering::Relaxed);
     }
 
-    /// Notes that the sent attempt failed. Returns the error of the call if no attempt follows.
-    pub(super) fn failed(&mut self, status: &Status) -> Result<(), Error> {
-        let error = error_of(status);
+    /// Notes that the sent attempt failed, and waits for the next. Returns the error of the call if no attempt follows.
+    pub(super) async fn failed(&mut self, status: Status) -> Result<(), Error> {
+        let error = error_of(&status);
         let is_temporary = matches!(error.kind, ErrorKind::Unavailable | ErrorKind::DeadlineExceeded);
-        if is_temporary && (!is_from_fleet(status) || self.shared.should_reconnect()) {
+        if is_temporary && (!is_from_fleet(&status) || self.shared.should_reconnect()) {
             self.shared.forget(&self.address);
         }
-        self.plan_next(Reach::Sent, error)
+        self.wait_for_next(Reach::Sent, error).await
     }
 
-    fn plan_next(&mut self, reach: Reach, error: Error) -> Result<(), Error> {
+    async fn wait_for_next(&mut self, reach: Reach, error: Error) -> Result<(), Error> {
         let failure =
             Failure { kind: error.kind, reach, retry_after: error.retry_after, leader_hint: error.leader_hint.clone() };
         let left = self.time_left();
@@ -76,7 +71,8 @@ impl<'a> Attempts<'a> {
                 if reach == Reach::Sent {
                     self.last_reply = Some(error);
                 }
-                (self.address, self.delay) = (next, Some(after));
+                self.address = next;
+                tokio::time::sleep(after).await;
                 Ok(())
             }
             Next::Try { .. } | Next::GiveUp => {

@@ -55,6 +55,12 @@ impl<S: ?Sized> Server<S> {
         Self { service, limits: Limits::default() }
     }
 
+    /// Sets the largest request and the largest response.
+    #[must_use]
+    pub fn messages_up_to(self, bytes: usize) -> Self {
+        self.max_decoding_message_size(bytes).max_encoding_message_size(bytes)
+    }
+
     /// Sets the largest request.
     #[must_use]
     pub fn max_decoding_message_size(mut self, bytes: usize) -> Self {

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::time::{Duration, Instant};
 
-use metrics::counter;
+use metrics::{counter, gauge};
 
 /// Log lines waiting to be written. Further lines are dropped.
 const WAITING_LINES_MAX: usize = 4_096;
@@ -78,6 +78,12 @@ impl Write for LogWriter {
 fn count_dropped(dropped: &AtomicU64) {
     dropped.fetch_add(1, Ordering::Relaxed);
     counter!(DROPPED_LINES).increment(1);
+    set_failing(true);
+}
+
+/// Sets the metric from which `fleetctl doctor` and the alert rules learn of a failing output.
+fn set_failing(is_failing: bool) {
+    gauge!("fleet_log_output_failing", "output" => "console").set(u8::from(is_failing));
 }
 
 /// The thread's side.
@@ -117,6 +123,7 @@ impl<Output: Write, Report: Fn(u64) -> String> Writing<Output, Report> {
         let is_written = self.write(report.as_bytes());
         if is_written {
             self.dropped.fetch_sub(dropped, Ordering::Relaxed);
+            set_failing(false);
         }
         is_written
     }

@@ -210,7 +210,8 @@ impl Jobs {
             }
             send_to_robot(&robot, RobotMessage::Ended { held_job, how });
         };
-        tokio::spawn(run.instrument(span));
+        // Boxed, because spawning copies the large future several times.
+        tokio::spawn(Box::pin(run).instrument(span));
     }
 
     /// Stores sent records until they are committed. `false` if the job is not running.

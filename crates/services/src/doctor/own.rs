@@ -164,7 +164,7 @@ fn rate(boot: Duration, raw: Duration) -> v1::Check {
     let ppm = (boot.as_secs_f64() / raw.as_secs_f64().max(f64::MIN_POSITIVE) - 1.0) * 1e6;
     let result = if ppm.abs() > RATE_WARN_PPM { "warn" } else { "ok" };
     let next_step = "The clock is adjusted too fast: let the time service set it once, or correct it more slowly.";
-    check("clock rate", result, format!("the lease clock is off by {ppm:.0} ppm"), next_step)
+    check("clock rate", result, format!("the speed of the clock is off by {:.0} ppm", ppm.abs()), next_step)
 }
 
 /// Both clocks at the same moment, from the closest of a few readings: an interruption between two readings would look like

@@ -1,0 +1,70 @@
+//! The free space on the store's disk, and the check that a reserve of it is left.
+
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use crate::{Error, Store};
+
+/// How long a measurement shows that there is enough space. Every submit asks, and a measurement is a system call.
+const VALID_FOR: Duration = Duration::from_millis(10);
+
+/// The time of the last measurement, and the free bytes.
+#[derive(Debug, Default)]
+pub(crate) struct FreeSpace(Mutex<Option<(Instant, u64)>>);
+
+impl FreeSpace {
+    /// Whether fewer than `reserve` bytes are free. The answer `true` always comes from a new measurement.
+    fn is_below(
+        &self,
+        reserve: u64,
+        now: Instant,
+        measure: impl FnOnce() -> Result<Option<u64>, Error>,
+    ) -> Result<bool, Error> {
+        let last = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if last().is_some_and(|(at, free)| free >= reserve && now < at + VALID_FOR) {
+            return Ok(false);
+        }
+        let free = measure()?;
+        *last() = free.map(|free| (now, free));
+        Ok(free.is_some_and(|free| free < reserve))
+    }
+}
+
+impl Store {
+    /// Free bytes on the file system of the store; `None` in memory.
+    pub fn free_bytes(&self) -> Result<Option<u64>, Error> {
+        let Some(path) = self.path() else { return Ok(None) };
+        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
+        let free = crate::platform::free_bytes(folder.unwrap_or(Path::new(".")));
+        free.map(Some).map_err(|error| Error::io("measure the free space of the store", error))
+    }
+
+    /// Whether fewer than `reserve_bytes` are free, so that new work must be refused.
+    pub fn is_below_reserve(&self, reserve_bytes: u64) -> Result<bool, Error> {
+        self.free_space().is_below(reserve_bytes, Instant::now(), || self.free_bytes())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reserve_is_measured_on_the_file_system_of_the_store() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = Store::open(&folder.path().join("fleet.redb")).unwrap();
+        assert!(!store.is_below_reserve(1).unwrap());
+        assert!(store.is_below_reserve(u64::MAX).unwrap());
+    }
+
+    #[test]
+    fn only_a_recent_measurement_with_enough_space_is_used_again() {
+        let (space, start) = (FreeSpace::default(), Instant::now());
+        let is_below = |after, free| space.is_below(100, start + after, || Ok(Some(free))).unwrap();
+        assert!(!is_below(Duration::ZERO, 100));
+        assert!(!is_below(VALID_FOR / 2, 99), "the disk is not measured again");
+        assert!(is_below(VALID_FOR, 99));
+        assert!(!is_below(VALID_FOR, 100), "freed space counts at once");
+    }
+}
