@@ -1,7 +1,7 @@
 //! Submits while 100,000 approvals expire within a minute, compared with those just before. Uses real `fleetd`
 //! processes.
 //!
-//! `cargo build --release -p fleetd && cargo bench -p fleet --bench approvals -- --json`. Method:
+//! `cargo bench --profile dist -p fleet --bench approvals -- --json`. Method:
 //! `docs/internals/benchmarks.md`.
 
 #[path = "../tests/harness/mod.rs"]

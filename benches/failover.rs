@@ -1,7 +1,7 @@
 //! Failover times on three real `fleetd` processes: how long submits wait after the leader was killed, and how long
 //! jobs wait after their robot was killed.
 //!
-//! `cargo build --release -p fleetd && cargo bench -p fleet --bench failover -- --json`. Method:
+//! `cargo bench --profile dist -p fleet --bench failover -- --json`. Method:
 //! `docs/internals/benchmarks.md`.
 
 #[path = "../tests/harness/mod.rs"]

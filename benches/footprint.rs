@@ -1,7 +1,7 @@
 //! The footprint of a node: size, start time, idle memory and processor time, and how a long queue or many parked jobs
 //! affect memory and submits. Uses real `fleetd` processes.
 //!
-//! `cargo build --release -p fleetd && cargo bench -p fleet --bench footprint -- --json`. Method:
+//! `cargo bench --profile dist -p fleet --bench footprint -- --json`. Method:
 //! `docs/internals/benchmarks.md`.
 
 #[path = "../tests/harness/mod.rs"]

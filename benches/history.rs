@@ -1,7 +1,7 @@
 //! A node with a million ended jobs: its start times, lists of jobs by their indexes, and submits compared with an
 //! empty fleet.
 //!
-//! `cargo build --release -p fleetd && cargo bench -p fleet --bench history -- --json`. Method:
+//! `cargo bench --profile dist -p fleet --bench history -- --json`. Method:
 //! `docs/internals/benchmarks.md`.
 
 #[path = "support/ended_jobs.rs"]

@@ -1,7 +1,7 @@
 //! Durable submits and complete jobs on real `fleetd` processes, with an fdatasync loop in the same minute for
 //! comparison.
 //!
-//! `cargo build --release -p fleetd && cargo bench -p fleet --bench jobs -- --json`. Method:
+//! `cargo bench --profile dist -p fleet --bench jobs -- --json`. Method:
 //! `docs/internals/benchmarks.md`.
 
 #[path = "../tests/harness/mod.rs"]

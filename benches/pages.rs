@@ -1,6 +1,6 @@
 //! Response times of the web UI at a site with 100,000 jobs and 200 nodes.
 //!
-//! `cargo build --release -p fleetd && cargo bench -p fleet --bench pages -- --json`. Method:
+//! `cargo bench --profile dist -p fleet --bench pages -- --json`. Method:
 //! `docs/internals/benchmarks.md`.
 
 #[path = "support/ended_jobs.rs"]

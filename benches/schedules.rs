@@ -1,7 +1,7 @@
 //! The lateness of 1,000 schedules, several hundred of which start their jobs at the same moment. Uses real `fleetd`
 //! processes.
 //!
-//! `cargo build --release -p fleetd && cargo bench -p fleet --bench schedules -- --json`. Method:
+//! `cargo bench --profile dist -p fleet --bench schedules -- --json`. Method:
 //! `docs/internals/benchmarks.md`.
 
 #[path = "../tests/harness/mod.rs"]

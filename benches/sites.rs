@@ -1,6 +1,6 @@
 //! Two sites after a cut of their link: how long waiting jobs and results take, and how well they use a narrow link.
 //!
-//! `cargo build --release -p fleetd && cargo bench -p fleet --bench sites -- --json`. Method:
+//! `cargo bench --profile dist -p fleet --bench sites -- --json`. Method:
 //! `docs/internals/benchmarks.md`.
 
 #[path = "support/chaos.rs"]
