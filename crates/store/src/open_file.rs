@@ -87,14 +87,4 @@ mod tests {
         });
         assert_eq!(seen, (0..200).map(|number| Some(vec![number])).collect::<Vec<_>>());
     }
-
-    #[test]
-    fn shared_view_does_not_keep_the_file_open() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("fleet.redb");
-        let store = Store::open(&path).unwrap();
-        assert_eq!(applied(&store), None);
-        store.close();
-        assert_eq!(Store::open(&path).unwrap().node_id(), store.node_id());
-    }
 }

@@ -65,6 +65,7 @@ mod tests {
         assert!(!is_below(Duration::ZERO, 100));
         assert!(!is_below(VALID_FOR / 2, 99), "the disk is not measured again");
         assert!(is_below(VALID_FOR, 99));
+        assert!(is_below(VALID_FOR, 99), "the disk is still too full");
         assert!(!is_below(VALID_FOR, 100), "freed space counts at once");
     }
 }
