@@ -1,6 +1,6 @@
 //! The response time of the HTTP API at 500 requests per second with an API key, while jobs run. Uses real `fleetd` processes.
 //!
-//! `cargo bench --profile dist -p fleet --bench api -- --json`. Method: `docs/internals/benchmarks.md`.
+//! Commands and method: `docs/internals/benchmarks.md`.
 
 #[path = "../tests/harness/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "the tests use the rest")]

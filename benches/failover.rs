@@ -1,8 +1,7 @@
 //! Failover times on three real `fleetd` processes: how long submits wait after the leader was killed, and how long
 //! jobs wait after their robot was killed.
 //!
-//! `cargo bench --profile dist -p fleet --bench failover -- --json`. Method:
-//! `docs/internals/benchmarks.md`.
+//! Commands and method: `docs/internals/benchmarks.md`.
 
 #[path = "../tests/harness/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "the tests use the rest")]

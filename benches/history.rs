@@ -1,8 +1,7 @@
 //! A node with a million ended jobs: its start times, lists of jobs by their indexes, and submits compared with an
 //! empty fleet.
 //!
-//! `cargo bench --profile dist -p fleet --bench history -- --json`. Method:
-//! `docs/internals/benchmarks.md`.
+//! Commands and method: `docs/internals/benchmarks.md`.
 
 #[path = "support/ended_jobs.rs"]
 mod ended_jobs;

@@ -1,8 +1,7 @@
 //! Durable submits and complete jobs on real `fleetd` processes, with an fdatasync loop in the same minute for
 //! comparison.
 //!
-//! `cargo bench --profile dist -p fleet --bench jobs -- --json`. Method:
-//! `docs/internals/benchmarks.md`.
+//! Commands and method: `docs/internals/benchmarks.md`.
 
 #[path = "../tests/harness/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "the tests use the rest")]

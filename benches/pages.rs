@@ -1,7 +1,6 @@
 //! Response times of the web UI at a site with 100,000 jobs and 200 nodes.
 //!
-//! `cargo bench --profile dist -p fleet --bench pages -- --json`. Method:
-//! `docs/internals/benchmarks.md`.
+//! Commands and method: `docs/internals/benchmarks.md`.
 
 #[path = "support/ended_jobs.rs"]
 mod ended_jobs;

@@ -1,8 +1,7 @@
 //! The lateness of 1,000 schedules, several hundred of which start their jobs at the same moment. Uses real `fleetd`
 //! processes.
 //!
-//! `cargo bench --profile dist -p fleet --bench schedules -- --json`. Method:
-//! `docs/internals/benchmarks.md`.
+//! Commands and method: `docs/internals/benchmarks.md`.
 
 #[path = "../tests/harness/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "the tests use the rest")]

@@ -1,7 +1,6 @@
 //! Two sites after a cut of their link: how long waiting jobs and results take, and how well they use a narrow link.
 //!
-//! `cargo bench --profile dist -p fleet --bench sites -- --json`. Method:
-//! `docs/internals/benchmarks.md`.
+//! Commands and method: `docs/internals/benchmarks.md`.
 
 #[path = "support/chaos.rs"]
 #[allow(dead_code, unused_imports, reason = "the tests use the rest")]

@@ -20,7 +20,7 @@ pub(crate) fn binary(name: &str) -> PathBuf {
     }
     let own = std::env::current_exe().expect("a test has an executable");
     let path = own.ancestors().nth(2).expect("it lies in target/PROFILE/deps").join(name);
-    assert!(path.exists(), "{} is missing: run `cargo build -p {name}` first", path.display());
+    assert!(path.exists(), "{} is missing: build the package {name} in the same profile first", path.display());
     path
 }
 

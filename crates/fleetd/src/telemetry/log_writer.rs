@@ -76,9 +76,10 @@ impl Write for LogWriter {
 }
 
 fn count_dropped(dropped: &AtomicU64) {
-    dropped.fetch_add(1, Ordering::Relaxed);
-    counter!(DROPPED_LINES).increment(1);
+    // Before the count, so that the report of this line always resets the metric.
     set_failing(true);
+    dropped.fetch_add(1, Ordering::Release);
+    counter!(DROPPED_LINES).increment(1);
 }
 
 /// Sets the metric from which `fleetctl doctor` and the alert rules learn of a failing output.
@@ -115,7 +116,7 @@ impl<Output: Write, Report: Fn(u64) -> String> Writing<Output, Report> {
 
     /// Reports the number of lost lines, if any. Returns whether the log is writable.
     fn report_dropped(&mut self) -> bool {
-        let dropped = self.dropped.load(Ordering::Relaxed);
+        let dropped = self.dropped.load(Ordering::Acquire);
         if dropped == 0 {
             return true;
         }
