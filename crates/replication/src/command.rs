@@ -19,8 +19,8 @@ mod refusal;
 pub use access::AccessCommand;
 pub use action::{
     ACCESS_VERSION, Action, BASELINE_VERSION, CONTINUE_VERSION, Next, NodeAdmission, OPERATIONS_VERSION, Records,
-    Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, TOOLS_VERSION, TokenGrant,
-    TrustEntry,
+    Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, TEAMS_VERSION,
+    TOOLS_VERSION, TokenGrant, TrustEntry,
 };
 pub use batch::{Batch, BatchError};
 pub use document::{DocumentChange, DocumentCommand};
@@ -37,12 +37,13 @@ use fleet_store::record::CommandId;
 use serde::{Deserialize, Serialize};
 
 /// The newest version of commands that this program knows.
-pub const COMMAND_VERSION: u32 = OPERATIONS_VERSION;
+pub const COMMAND_VERSION: u32 = TEAMS_VERSION;
 
 /// The interpreter version to which a site with this gate of command versions pins jobs at their first start. All its
 /// nodes have it. Releases before version 6 derive the version from the definition, so 1 changes nothing.
 pub fn interpreter_of(gate: u32) -> u32 {
     match gate {
+        TEAMS_VERSION.. => 9,
         OPERATIONS_VERSION.. => 8,
         TOOLS_VERSION.. => 7,
         CONTINUE_VERSION.. => 6,

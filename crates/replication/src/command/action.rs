@@ -24,6 +24,8 @@ pub const ACCESS_VERSION: u32 = 15;
 pub const TOOLS_VERSION: u32 = 16;
 /// The version that introduced [`Action::Documents`] and [`Action::Import`].
 pub const OPERATIONS_VERSION: u32 = 17;
+/// The version of nodes that have interpreter 9, keep teams apart, and continue any failed job.
+pub const TEAMS_VERSION: u32 = 18;
 
 /// The change that a command requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
