@@ -200,7 +200,7 @@ impl Jobs {
     ) -> Result<(Submission, u32), Error> {
         let refused = |reason: String| {
             Error::new(ErrorKind::FailedPrecondition, format!("cannot continue job {id}: {reason}")).with_next_step(
-                format!("Run `fleetctl job get {id}` for its tasks, or `fleetctl job retry {id}` to repeat all."),
+                format!("Run `fleetctl job get {id}` for its tasks, or repeat all with `fleetctl deadletter retry {id} --from-beginning`."),
             )
         };
         let rows = self.rows(reader, id)?;

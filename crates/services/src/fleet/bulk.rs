@@ -115,7 +115,10 @@ impl FleetService {
             }
             match result {
                 Ok(has_changed) => response.changed += u64::from(has_changed),
-                Err(error) if response.errors.len() < ERRORS_MAX => response.errors.push(format!("{id}: {error}")),
+                Err(error) if response.errors.len() < ERRORS_MAX => {
+                    let next_step = error.next_step.as_ref().map(|step| format!(". {step}")).unwrap_or_default();
+                    response.errors.push(format!("{id}: {error}{next_step}"));
+                }
                 Err(_) => {}
             }
         }
@@ -137,8 +140,8 @@ impl FleetService {
         self.control_here(request).await.map(|_| true)
     }
 
-    /// Retries the ended job `id`, unless that was done before: with the failed task if that is possible, else with the
-    /// first one.
+    /// Retries the ended job `id`, unless that was done before. A job that cannot continue with its failed task stays as
+    /// it is, because a start from the beginning would repeat its effects.
     async fn retry_once(self, id: JobId, from_beginning: bool) -> Result<bool, Error> {
         let new_job = JobId::of_child(id, RETRY);
         // Only the leader changes jobs, so another call for the same job is here too. It counts the retry.
@@ -150,16 +153,14 @@ impl FleetService {
         }
         drop(reader);
         let (job, new_job_id) = (id.to_string(), new_job.as_bytes().to_vec());
-        if !from_beginning {
-            let from = v1::RetryFrom { task: "failed".to_owned(), new_job_id: new_job_id.clone() };
-            let request = v1::RetryJobRequest { job: job.clone(), new_job_id: Vec::new(), from: Some(from) };
-            match Box::pin(self.clone().retry_here(request)).await {
-                // It cannot continue there.
-                Err(error) if error.kind == ErrorKind::FailedPrecondition => {}
-                result => return result.map(|_| true),
+        let request = match from_beginning {
+            true => v1::RetryJobRequest { job, new_job_id, from: None },
+            false => {
+                let from = v1::RetryFrom { task: "failed".to_owned(), new_job_id };
+                v1::RetryJobRequest { job, new_job_id: Vec::new(), from: Some(from) }
             }
-        }
-        Box::pin(self.retry_here(v1::RetryJobRequest { job, new_job_id, from: None })).await.map(|_| true)
+        };
+        Box::pin(self.retry_here(request)).await.map(|_| true)
     }
 
     /// Records that `new_job` runs the job `id` again, so that `id` leaves the list of dead letters. Without the record,

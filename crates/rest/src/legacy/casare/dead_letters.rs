@@ -64,7 +64,7 @@ pub(in crate::legacy) async fn retry(request: Request) -> Reply {
             format!("cannot retry the dead letter: it was already {decision}"),
         ));
     }
-    let new = request.run("job retry", json!({ "job": job["jobId"] })).await?;
+    let new = request.run("job retry", json!({ "job": job["jobId"], "from": "failed-task" })).await?;
     ok(json!({ "dlq_entry_id": job["jobId"], "new_job_id": new["jobId"], "message": "The new job is queued." }))
 }
 
