@@ -4,6 +4,7 @@
 mod api;
 mod browser;
 mod clients;
+mod continuing;
 mod docs;
 mod encrypted;
 mod events;

@@ -54,7 +54,7 @@ await scenario('a parent shows the error of its child, with input and error toge
 await scenario('the main button works for a failure in a fork and for a raised error', {}, async person => {
   const both = { fork: { branches: list({ rest: { wait: { seconds: 1 } }, scan: failsOnce() }) } };
   const cases = [
-    [workflow('both', { both }), 'Run again from both', 'completed'],
+    [workflow('both', { both }), 'Run again from scan', 'completed'],
     [workflow('refuse', { refuse: raise('No') }), 'Run again from the beginning', 'failed'],
   ];
   for (const [definition, label, state] of cases) {

@@ -153,7 +153,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
             let items = vec![v1::JobItem { job_id: id(), input: b"{}".to_vec(), ..Default::default() }];
             v1::AddJobsRequest { queue: text("noise"), workflow: workflows::set_only(), items }.encode_to_vec()
         }
-        Method::FleetChangeJobs => {
+        Method::FleetChangeJobs | Method::FleetCorrectJobs | Method::FleetPreviewRetries => {
             let filter = v1::JobFilter { workflow: text("noise/none"), ..Default::default() };
             v1::ChangeJobsRequest { filter: Some(filter), action: 1, ..Default::default() }.encode_to_vec()
         }

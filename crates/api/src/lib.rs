@@ -24,6 +24,7 @@ pub mod pb;
 pub mod peer;
 mod platform;
 mod reach;
+pub mod retries;
 pub mod revocation;
 pub mod roles;
 pub mod rpc;

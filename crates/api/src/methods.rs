@@ -134,6 +134,9 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetControlQueue, change("queue.control").by_nodes().remote().mutating().scoped()),
     (Method::FleetAddJobs, change("queue.add").by_nodes().remote().mutating().frequent().scoped()),
     (Method::FleetChangeJobs, change("job.change").by_nodes().remote().mutating().scoped()),
+    // An action of its own, because a role that may only retry must not choose the input of a job.
+    (Method::FleetCorrectJobs, change("job.correct").by_nodes().remote().mutating().scoped()),
+    (Method::FleetPreviewRetries, change("job.retry").by_nodes().remote().scoped()),
     (Method::FleetPutSchedule, change("schedule.set").by_nodes().remote().mutating().scoped()),
     (Method::FleetListSchedules, read("schedule.list").by_nodes().remote().scoped()),
     (Method::FleetControlSchedule, change("schedule.control").by_nodes().remote().mutating().scoped()),

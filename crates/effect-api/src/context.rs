@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use fleet_core::{JobId, Timestamp};
 use fleet_workflow::machine::command::EffectPath;
+use fleet_workflow::machine::kept::EffectKey;
 use tokio::sync::watch;
 
 use crate::Lease;
@@ -21,6 +22,8 @@ pub struct EffectContext {
     pub path: EffectPath,
     /// Number of its runs in earlier attempts of the job whose outcome is known. After each of them the keys change.
     pub earlier_runs: u32,
+    /// The source of its keys, if it is not its own job and path: the effect goes on with one of an ended job.
+    pub inherited: Option<Box<EffectKey>>,
     /// Wall time by which the effect must have ended. After it, the outcome is a `timeout` error.
     pub deadline: Option<Timestamp>,
     /// Becomes true when the effect is cancelled. If the sender is dropped, the effect cannot be cancelled any more.
@@ -37,7 +40,7 @@ impl EffectContext {
     /// The value for the header `Idempotency-Key`: a UUID (version 8) derived like the effect's key. Many servers compare
     /// only 36 characters, and the effect's key begins with the job.
     pub fn idempotency_key(&self) -> String {
-        if self.interpreter < UUID_KEYS_SINCE {
+        if self.inherited.as_ref().map_or(self.interpreter, |key| key.interpreter) < UUID_KEYS_SINCE {
             return self.key();
         }
         self.child_job().to_string()
@@ -45,28 +48,37 @@ impl EffectContext {
 
     /// The id of the child job or approval that the effect starts.
     pub fn child_job(&self) -> JobId {
-        match self.earlier_runs {
-            0 => JobId::of_child(self.job, &self.path.0),
+        match self.key_parts() {
+            (job, path, 0) => JobId::of_child(job, path),
             // Effect paths have no `#`, so no other effect has this one.
-            runs => JobId::of_child(self.job, &format!("{}#{runs}", self.path.0)),
+            (job, path, runs) => JobId::of_child(job, &format!("{path}#{runs}")),
         }
     }
 
     /// The effect's key: `jobId/effect path`, in ASCII that is valid in a header. It is the same for every run until the
     /// outcome of one is known; the next run has the key `jobId/effect path#1`.
     pub fn key(&self) -> String {
-        let mut key = format!("{}/", self.job);
-        let path = self.path.0.strip_prefix('/').unwrap_or(&self.path.0);
-        for byte in path.bytes() {
+        let (job, path, earlier_runs) = self.key_parts();
+        let mut key = format!("{job}/");
+        for byte in path.strip_prefix('/').unwrap_or(path).bytes() {
             match byte {
                 b'!'..=b'~' => key.push(char::from(byte)),
                 _ => key.push_str(&format!("%{byte:02X}")),
             }
         }
-        if self.earlier_runs > 0 {
-            key.push_str(&format!("#{}", self.earlier_runs));
+        if earlier_runs > 0 {
+            key.push_str(&format!("#{earlier_runs}"));
         }
         key
+    }
+
+    /// The job, the path and the number of earlier runs from which the keys are derived.
+    fn key_parts(&self) -> (JobId, &str, u32) {
+        match &self.inherited {
+            // Only tests of the interpreter have jobs whose id is other text.
+            Some(key) => (key.job.parse().unwrap_or(self.job), &key.path.0, key.earlier_runs),
+            None => (self.job, &self.path.0, self.earlier_runs),
+        }
     }
 }
 
@@ -83,6 +95,7 @@ mod tests {
             interpreter: 5,
             path: EffectPath("/do/0/get%20it/é #1".to_owned()),
             earlier_runs: 0,
+            inherited: None,
             cancelled,
             deadline: None,
             lease: Lease::unlimited(),
@@ -99,6 +112,7 @@ mod tests {
             interpreter: UUID_KEYS_SINCE,
             path: EffectPath(path.to_owned()),
             earlier_runs: 0,
+            inherited: None,
             cancelled: watch::channel(false).1,
             deadline: None,
             lease: Lease::unlimited(),

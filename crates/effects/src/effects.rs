@@ -402,6 +402,7 @@ mod tests {
             interpreter: 5,
             path: EffectPath("do/0/call".to_owned()),
             earlier_runs: 0,
+            inherited: None,
             cancelled: watch::channel(false).1,
             deadline: None,
             lease,

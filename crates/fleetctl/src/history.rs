@@ -140,6 +140,7 @@ fn row(event: &[u8]) -> Row {
         }
         Event::ChildLeft { path, at_ms, job } => row(at_ms, path.0, "cancelled a job", job),
         Event::Continued { job, at_ms } => row(at_ms, String::new(), "continued a job", job),
+        Event::Kept { at_ms, steps, .. } => row(at_ms, String::new(), "kept steps for later", steps.len().to_string()),
         Event::Retried { failed, at_ms } => {
             let from = failed.map_or_else(|| "from the beginning".to_owned(), |failed| format!("from record {failed}"));
             row(at_ms, String::new(), "job retried", from)

@@ -209,6 +209,7 @@ impl Runner {
             interpreter: INTERPRETER_VERSION,
             path: path.clone(),
             earlier_runs: 0,
+            inherited: None,
             cancelled,
             deadline: deadline_ms.map(Timestamp),
             lease: Lease::unlimited(),

@@ -15,6 +15,7 @@ use fleet_workflow::machine::Listener;
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
 use fleet_workflow::machine::event::{ErrorObject, Event};
+use fleet_workflow::machine::kept::Inherited;
 use fleet_workflow::machine::retrying::RetryFrom;
 
 use crate::link::RobotStreams;
@@ -88,6 +89,14 @@ pub trait JobMachine: Send {
     /// The tasks that wait for events of the site.
     fn listeners(&self) -> Vec<Listener> {
         Vec::new()
+    }
+    /// What the effect at `path` takes over from the ended job that this one continues.
+    fn inherited(&self, _path: &EffectPath) -> Option<Inherited> {
+        None
+    }
+    /// The number of the job since whose acceptance its listeners receive events, if that is an earlier job.
+    fn first_number(&self) -> Option<u64> {
+        None
     }
     /// Until when its tool servers hold state that it would lose if it left this robot.
     fn sessions_until(&self) -> Option<Timestamp> {

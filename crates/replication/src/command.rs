@@ -8,6 +8,7 @@ mod access;
 mod action;
 mod batch;
 mod document;
+mod draft;
 mod import;
 mod lease;
 mod managing;
@@ -24,6 +25,7 @@ pub use action::{
 };
 pub use batch::{Batch, BatchError};
 pub use document::{DocumentChange, DocumentCommand};
+pub use draft::DraftCommand;
 pub use import::{ImportedContents, ImportedJob};
 pub use lease::{LeaseChange, LeaseCommand};
 pub use managing::{ApprovalCommand, QueueCommand, ScheduleCommand, TriggerCommand};

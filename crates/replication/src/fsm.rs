@@ -19,6 +19,7 @@ mod continuation;
 mod control;
 mod definitions;
 mod documents;
+mod drafts;
 mod event;
 mod events;
 mod expulsion;
@@ -162,6 +163,7 @@ fn apply_one(scope: &mut Scope<'_, '_>, action: &Action) -> Result<Outcome, Halt
         Action::Lease(command) => leases::apply(scope, command),
         Action::Documents(command) => documents::apply(scope, command),
         Action::Import(imported) => import::apply(scope, imported),
+        Action::Draft(command) => drafts::apply(scope, command),
     }
 }
 

@@ -9,6 +9,7 @@ mod children;
 mod continuation;
 mod cost;
 mod documents;
+mod drafts;
 mod encoding;
 mod encoding_access;
 mod encoding_approvals;

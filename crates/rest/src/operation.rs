@@ -19,7 +19,7 @@ use crate::input::check_names;
 const SITE: &str = "site";
 
 /// The beginnings of the names of operations that no command of `fleetctl` has.
-const WITHOUT_COMMAND: &[&str] = &["login", "logout", "lease", "job wait", "job change", "announcement"];
+const WITHOUT_COMMAND: &[&str] = &["login", "logout", "lease", "job wait", "job change", "job preview", "announcement"];
 
 /// The HTTP method of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -18,6 +18,7 @@ mod node_logs;
 mod nodes;
 mod policies;
 mod queues;
+mod retries;
 mod schedules;
 mod secrets;
 mod sites;
@@ -43,6 +44,7 @@ pub(crate) fn all() -> &'static [Operation] {
 fn collect() -> Vec<Operation> {
     let groups = [
         jobs::operations(),
+        retries::operations(),
         changes::operations(),
         workflows::operations(),
         queues::operations(),

@@ -8,6 +8,7 @@ use fleet_node::ports::{Interpreter, JobMachine};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::event::{ErrorObject, Event};
+use fleet_workflow::machine::kept::Inherited;
 use fleet_workflow::machine::retrying::RetryFrom;
 use fleet_workflow::machine::{CompiledWorkflow, JobContext, Listener, Machine};
 
@@ -111,6 +112,14 @@ impl JobMachine for RunningMachine {
 
     fn task_events(&mut self, source: &str) -> Vec<CloudEvent> {
         self.0.task_events(source)
+    }
+
+    fn inherited(&self, path: &EffectPath) -> Option<Inherited> {
+        self.0.inherited(path)
+    }
+
+    fn first_number(&self) -> Option<u64> {
+        self.0.first_number()
     }
 
     fn sessions_until(&self) -> Option<Timestamp> {

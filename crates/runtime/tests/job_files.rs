@@ -152,6 +152,7 @@ fn context() -> EffectContext {
         interpreter: 6,
         path: EffectPath("/do/0/a".to_owned()),
         earlier_runs: 0,
+        inherited: None,
         deadline: None,
         cancelled: watch::channel(false).1,
         lease: Lease::unlimited(),

@@ -8,6 +8,7 @@ mod pause;
 mod playbooks;
 mod queue_reasons;
 mod queues;
+mod retries;
 mod rpc;
 pub(crate) mod schedules;
 mod triggers;

@@ -8,7 +8,6 @@ mod terms;
 use fleet_api::pb::v1;
 use fleet_core::{Error, ErrorKind, JobId, SiteName, Timestamp};
 use fleet_gateway::{Site, not_found, read_failed};
-use fleet_replication::command::Submission;
 use fleet_runtime::{InterpreterPort, job_logs};
 use fleet_store::StateReader;
 use fleet_store::record::{Content, Ending, Job, JobSpec, Mirror, Reason};
@@ -22,9 +21,8 @@ pub(super) use self::again::terms_again;
 use self::search::refused;
 pub(super) use self::search::workflow_name;
 use super::contents::{Contents, Names, Records};
-use super::continuation::records_before;
 use super::page::{Room, page_items, page_name};
-use super::tasks::{Replay, with_big_stack};
+use super::tasks::Replay;
 
 /// Default number of jobs per page.
 const PAGE_DEFAULT: u32 = 50;
@@ -189,42 +187,12 @@ impl Jobs {
         Ok(view)
     }
 
-    /// How a retry of the ended job `id` continues with its task `from`: the submission of `new_job`, and the number of
-    /// journal records that it keeps.
-    pub(super) async fn continuation(
-        &self,
-        reader: &StateReader,
-        id: JobId,
-        new_job: JobId,
-        from: String,
-    ) -> Result<(Submission, u32), Error> {
-        let refused = |reason: String| {
-            Error::new(ErrorKind::FailedPrecondition, format!("cannot continue job {id}: {reason}")).with_next_step(
-                format!("Run `fleetctl job get {id}` for its tasks, or repeat all with `fleetctl deadletter retry {id} --from-beginning`."),
-            )
-        };
-        let rows = self.rows(reader, id)?;
-        if let Some(site) = rows.other_site() {
-            return Err(refused(format!("its journal is at site {site}; add `--site {site}`")));
-        }
-        if !rows.job.state.is_ended() {
-            return Err(refused(format!("it is {}", rows.job.state.as_str())));
-        }
-        let submission = rows.again(reader, new_job)?;
-        let definition = state::definition(reader, submission.spec.definition).map_err(read_failed)?;
-        let definition = definition.ok_or_else(|| not_found("job", &id.to_string()))?;
-        let (definition, input) =
-            (self.contents.read(definition).await?, self.contents.read(submission.input.clone()).await?);
-        let (_, events) = self.contents.journal(reader, id).await?;
-        let (interpreter, version) = (self.interpreter.clone(), submission.spec.interpreter);
-        let planned = with_big_stack(id, move || {
-            let machine = interpreter.machine(id, &definition, version, &input);
-            machine
-                .map_err(|error| error.title.unwrap_or_default())
-                .and_then(|machine| records_before(&machine, &events, &from))
-        });
-        let length = planned.await?.map_err(refused)?;
-        Ok((submission, position(length)))
+    pub(super) fn contents(&self) -> &Contents {
+        &self.contents
+    }
+
+    pub(super) fn interpreter(&self) -> &InterpreterPort {
+        &self.interpreter
     }
 
     /// The interpreter of a job before its first record.

@@ -7,7 +7,6 @@ mod access;
 mod admission;
 mod catalog;
 mod contents;
-mod continuation;
 mod convert;
 mod doctor;
 mod elsewhere;

@@ -95,7 +95,7 @@ async fn check(sources: Arc<Sources>, inner: Transport, scope: Scope, request: R
         Method::OutboxAbandon => call.about_job(|request: &mut v1::AbandonRequest| &mut request.job).await,
         Method::FleetListJobs => call.list_jobs().await,
         Method::FleetAddJobs => call.add_jobs().await,
-        Method::FleetChangeJobs => call.change_jobs().await,
+        Method::FleetChangeJobs | Method::FleetCorrectJobs | Method::FleetPreviewRetries => call.change_jobs().await,
         Method::FleetClaimJob => call.claim_job().await,
         Method::FleetListApprovals => call.list_approvals().await,
         Method::FleetDecideApproval => call.decide_approval().await,

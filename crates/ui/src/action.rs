@@ -98,6 +98,17 @@ pub(crate) enum Look {
     Small,
 }
 
+impl Look {
+    /// The value of the attribute `class`.
+    pub(crate) fn class(self) -> &'static str {
+        match self {
+            Self::Main => "button main",
+            Self::Plain => "button",
+            Self::Small => "button small",
+        }
+    }
+}
+
 impl Action {
     /// An action without fields that returns to its page. `id` is usually the operation with `_` for spaces.
     pub(crate) const fn new(
@@ -150,11 +161,7 @@ impl Action {
     fn render(&self, visit: &Visit, label: &str, fixed: &[(&str, &str)], look: Look, asks: bool) -> Markup {
         let address = visit.to("/ui/do").below(self.id).with(BACK, visit.here());
         let address = fixed.iter().fold(address, |address, (name, value)| address.and(name, value));
-        let class = match look {
-            Look::Main => "button main",
-            Look::Plain => "button",
-            Look::Small => "button small",
-        };
+        let class = look.class();
         html! {
             @if self.check(visit).is_err() {
             } @else if asks {

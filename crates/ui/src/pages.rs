@@ -24,6 +24,7 @@ pub(crate) fn routes() -> Routes {
         .route("/", show(overview::page))
         .route("/jobs", show(jobs::page))
         .route("/jobs/{job}", show(job::page))
+        .route("/jobs/{job}/retry", show(job::retry::page).post(job::retry::post))
         .route("/workflows", show(workflows::page))
         .route("/workflows/{namespace}/{name}", show(workflow::page).post(workflow::run))
         .route("/approvals", show(approvals::list))

@@ -17,6 +17,7 @@ mod fault;
 pub(crate) mod filter;
 mod foreign;
 mod hash;
+pub mod kept;
 mod lifecycle;
 pub mod message;
 mod path;
@@ -35,8 +36,8 @@ mod waits;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use self::command::{Command, EffectPath};
-use self::event::Event;
+use self::command::{Command, EffectPath, OnLost};
+use self::event::{ErrorObject, Event};
 use self::state::{Sequence, State};
 use crate::expr::Val;
 
@@ -98,6 +99,8 @@ pub struct Machine {
     notes: Option<Vec<lifecycle::Note>>,
     /// Compiled schemas from other files, by their index in the definition.
     schemas: BTreeMap<usize, Arc<schema::Schema>>,
+    /// The tasks that were entered, with their paths. `None` unless the job is replayed to continue it.
+    entered_paths: Option<Vec<(plan::TaskId, String)>>,
 }
 
 impl Machine {
@@ -116,6 +119,7 @@ impl Machine {
             naming: secret::Naming::default(),
             notes: None,
             schemas: BTreeMap::new(),
+            entered_paths: None,
         }
     }
 
@@ -138,6 +142,16 @@ impl Machine {
 
     /// Applies the next event of the journal and returns the resulting commands in order.
     pub fn apply(&mut self, event: &Event) -> Vec<Command> {
+        self.set_clock(event);
+        self.take_in(event);
+        self.reuse(&mut |machine, _, kept| machine.take_in(kept));
+        self.stop_for_choice();
+        self.state.events += 1;
+        std::mem::take(&mut self.commands)
+    }
+
+    /// Runs the tasks that follow from an event of the journal, or from a result of the job that this one continues.
+    fn take_in(&mut self, event: &Event) {
         crate::expr::begin_event();
         self.skip_pause(event);
         self.state.now_ms = self.state.now_ms.max(event.at_ms());
@@ -146,8 +160,6 @@ impl Machine {
             self.dispatch(event);
             self.run_steps();
         }
-        self.state.events += 1;
-        std::mem::take(&mut self.commands)
     }
 
     /// All commands without a reply, in the order in which they were issued, or the command that ended the workflow.
@@ -170,12 +182,17 @@ impl Machine {
         self.state.ended.as_ref()
     }
 
+    /// The error with which the workflow ended, if it did.
+    pub fn error(&self) -> Option<&ErrorObject> {
+        match &self.state.ended {
+            Some(Command::Fail { error }) => Some(error),
+            _ => None,
+        }
+    }
+
     /// Whether the workflow ended because of its own timeout.
     pub fn is_timed_out(&self) -> bool {
-        match &self.state.ended {
-            Some(Command::Fail { error }) => error.instance.as_deref() == Some("/") && error.status == 408,
-            _ => false,
-        }
+        self.error().is_some_and(|error| error.instance.as_deref() == Some("/") && error.status == 408)
     }
 
     /// Whether the job is only waiting for a timer. No effect is running, so the job needs no robot until
@@ -197,6 +214,12 @@ impl Machine {
     /// Whether the start of the outstanding effect at this path is journaled.
     pub fn is_started(&self, path: &EffectPath) -> bool {
         self.state.waiting.get(path).is_some_and(|waiting| waiting.started)
+    }
+
+    /// Whether the outstanding effect at this path has `onLost: fail`.
+    fn fails_if_lost(&self, path: &EffectPath) -> bool {
+        let command = self.state.waiting.get(path).map(|waiting| &waiting.command);
+        matches!(command, Some(Command::Start { on_lost: OnLost::Fail, .. }))
     }
 
     /// The workflow's namespace, name and version, as `namespace/name:version`.

@@ -12,6 +12,7 @@ mod explain;
 mod fixtures;
 mod foreign;
 mod journals;
+mod kept;
 mod lifecycle;
 mod messages;
 mod page;

@@ -29,7 +29,15 @@ impl FleetClient {
 
     /// Changes jobs that match a filter. Safe to repeat: ids of new jobs are derived from the old ones.
     pub async fn change_jobs(&self, request: v1::ChangeJobsRequest) -> Result<v1::ChangeJobsResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::change_jobs, request).await
+        match request.retry.is_some() {
+            true => self.ask(Repeat::Safe, Fleet::correct_jobs, request).await,
+            false => self.ask(Repeat::Safe, Fleet::change_jobs, request).await,
+        }
+    }
+
+    /// Plans the retries of the jobs that `request` selects.
+    pub async fn preview_retries(&self, request: v1::ChangeJobsRequest) -> Result<v1::ChangeJobsResponse, Error> {
+        self.ask(Repeat::Safe, Fleet::preview_retries, request).await
     }
 
     /// Creates a schedule or changes its settings.

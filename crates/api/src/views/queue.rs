@@ -161,6 +161,9 @@ pub struct ChangedJobs {
     changed: u64,
     /// Why jobs were not changed, a few examples.
     errors: Vec<String>,
+    /// The ids of all jobs that were not changed because of an error.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    left: Vec<String>,
     /// Where the next call continues; `null` after the last one.
     next: Option<String>,
 }
@@ -171,6 +174,7 @@ impl From<&v1::ChangeJobsResponse> for ChangedJobs {
             matched: response.matched,
             changed: response.changed,
             errors: response.errors.clone(),
+            left: response.left.iter().filter_map(|job| job_id(job)).collect(),
             next: text(&response.next),
         }
     }
@@ -239,8 +243,13 @@ mod tests {
 
     #[test]
     fn changed_jobs_have_all_their_keys() {
-        let response =
-            v1::ChangeJobsResponse { matched: 5, changed: 4, next: "7".to_owned(), errors: vec!["ended".to_owned()] };
+        let response = v1::ChangeJobsResponse {
+            matched: 5,
+            changed: 4,
+            next: "7".to_owned(),
+            errors: vec!["ended".to_owned()],
+            ..Default::default()
+        };
         let expected = r#"{"matched":5,"changed":4,"errors":["ended"],"next":"7"}"#;
         assert_eq!(json(&ChangedJobs::from(&response)), expected);
         let empty = r#"{"matched":0,"changed":0,"errors":[],"next":null}"#;

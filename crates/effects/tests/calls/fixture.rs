@@ -18,6 +18,7 @@ pub(crate) fn context() -> EffectContext {
         interpreter: 5,
         path: EffectPath("do/0/call".to_owned()),
         earlier_runs: 0,
+        inherited: None,
         cancelled: watch::channel(false).1,
         deadline: None,
         lease: Lease::unlimited(),

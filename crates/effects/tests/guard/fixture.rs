@@ -65,6 +65,7 @@ impl Fixture {
             interpreter: 5,
             path: EffectPath("do/0/it".to_owned()),
             earlier_runs: 0,
+            inherited: None,
             cancelled,
             deadline: None,
             lease,

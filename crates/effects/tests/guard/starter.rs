@@ -42,6 +42,7 @@ pub(crate) fn run(mut arguments: impl Iterator<Item = String>) -> ExitCode {
             interpreter: 5,
             path,
             earlier_runs: 0,
+            inherited: None,
             cancelled,
             deadline: None,
             lease,

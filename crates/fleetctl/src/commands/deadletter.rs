@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use fleet_api::pages;
 use fleet_api::pb::v1;
 use fleet_api::views::{self, ChangedJobs, Jobs};
+use fleet_api::{pages, retries};
 use fleet_core::ErrorKind;
 
 use crate::commands::follow::why;
 use crate::commands::job;
-use crate::commands::selection::{ChangeOptions, Selection, change};
+use crate::commands::selection::{ChangeOptions, Selection, change, preview_selected, say_left};
 use crate::error::{Failure, invalid};
 use crate::input::parse_rate;
 use crate::render;
@@ -74,7 +74,7 @@ pub(crate) enum Command {
     },
     /// Show a job with its error, its attempts and its tasks
     Get(job::Which),
-    /// Run jobs again, as new jobs that continue with the failed task
+    /// Run jobs again, as new jobs that keep all finished work
     Retry {
         /// The jobs
         #[command(flatten)]
@@ -85,6 +85,9 @@ pub(crate) enum Command {
         /// Most jobs to start in a period, such as 10/s [default: no limit]
         #[arg(long, value_parser = parse_rate, value_name = "COUNT/PERIOD")]
         rate: Option<(u32, Duration)>,
+        /// The corrections
+        #[command(flatten)]
+        corrections: Box<job::retry::Corrections>,
     },
     /// Mark jobs as not needed
     Discard {
@@ -121,17 +124,22 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             list(session, request, site.as_deref()).await
         }
         Command::Get(which) => Box::pin(job::run(session, job::Command::Get(which))).await,
-        Command::Retry { which, from_beginning, rate } => {
+        Command::Retry { which, from_beginning, rate, corrections } => {
+            let (is_preview, from) = (corrections.dry_run, (!from_beginning).then(|| retries::FAILED.to_owned()));
+            let retry = retries::starting(corrections.options()?, from, from_beginning)?;
+            if is_preview {
+                return preview(session, *which, retry).await;
+            }
             let per_second = rate.map(|(count, period)| f64::from(count) / period.as_secs_f64());
-            let options = ChangeOptions { yes: which.yes, note: String::new(), per_second, from_beginning };
+            let options = ChangeOptions { yes: which.yes, note: String::new(), per_second, retry: Some(retry) };
             apply(session, *which, v1::JobsAction::Retry, options).await
         }
         Command::Discard { which, note } => {
-            let options = ChangeOptions { yes: which.yes, note, per_second: None, from_beginning: false };
+            let options = ChangeOptions { yes: which.yes, note, per_second: None, retry: None };
             apply(session, *which, v1::JobsAction::Discard, options).await
         }
         Command::Resolve { which, note } => {
-            let options = ChangeOptions { yes: which.yes, note, per_second: None, from_beginning: false };
+            let options = ChangeOptions { yes: which.yes, note, per_second: None, retry: None };
             apply(session, *which, v1::JobsAction::Resolve, options).await
         }
     }
@@ -157,31 +165,42 @@ fn row(job: &v1::Job) -> Vec<String> {
     ]
 }
 
+impl Which {
+    /// The filter for the selected jobs. `None` if they are named.
+    fn filter(&self) -> Result<Option<v1::JobFilter>, Failure> {
+        match (self.jobs.is_empty(), self.selection.is_empty()) {
+            (true, true) if !self.all => Err(invalid("no job selected")
+                .with_next_step("Name jobs, select them with a flag such as `--queue`, or add `--all`.")
+                .into()),
+            (true, _) => {
+                Ok(Some(v1::JobFilter { states: vec![STATE.to_owned()], unresolved: true, ..self.selection.filter()? }))
+            }
+            (false, true) => Ok(None),
+            (false, false) => Err(invalid("jobs are selected either by id or by their properties, not by both").into()),
+        }
+    }
+}
+
+/// Prints the plans for the retries of the jobs that `which` selects.
+async fn preview(session: &Session, which: Which, retry: v1::RetryOptions) -> Result<(), Failure> {
+    let client = session.client_at(which.site.as_deref())?;
+    if let Some(filter) = which.filter()? {
+        return preview_selected(session, &client, filter, retry).await;
+    }
+    let request = v1::ChangeJobsRequest { jobs: which.jobs, ..retries::request(String::new(), retry) };
+    job::retry::preview(session, &client, request).await
+}
+
 /// Changes the jobs that `which` selects.
 async fn apply(session: &Session, which: Which, action: v1::JobsAction, options: ChangeOptions) -> Result<(), Failure> {
     let client = session.client_at(which.site.as_deref())?;
-    if which.jobs.is_empty() {
-        if which.selection.is_empty() && !which.all {
-            return Err(invalid("no job selected")
-                .with_next_step("Name jobs, select them with a flag such as `--queue`, or add `--all`.")
-                .into());
-        }
-        let filter = v1::JobFilter { states: vec![STATE.to_owned()], unresolved: true, ..which.selection.filter()? };
+    if let Some(filter) = which.filter()? {
         return change(session, &client, filter, action, options).await;
-    }
-    if !which.selection.is_empty() {
-        return Err(invalid("jobs are selected either by id or by their properties, not by both").into());
     }
     if options.per_second.is_some() {
         return Err(invalid("`--rate` needs jobs that are selected by their properties, or `--all`").into());
     }
-    let request = v1::ChangeJobsRequest {
-        action: action.into(),
-        note: options.note,
-        from_beginning: options.from_beginning,
-        jobs: which.jobs,
-        ..v1::ChangeJobsRequest::default()
-    };
+    let request = v1::ChangeJobsRequest { jobs: which.jobs, ..options.request(action) };
     let response = session.call(client.change_jobs(request)).await?;
     let text = || format!("{} of {} jobs changed", response.changed, response.matched);
     render::data(session.format, &ChangedJobs::from(&response), text)?;
@@ -189,6 +208,7 @@ async fn apply(session: &Session, which: Which, action: v1::JobsAction, options:
         return Ok(());
     }
     response.errors.iter().for_each(|error| render::say(&render::one_line(error)));
+    say_left(&response);
     Err(Failure::Printed(ErrorKind::FailedPrecondition))
 }
 

@@ -4,17 +4,19 @@ mod details;
 mod export;
 pub(crate) mod files;
 mod listing;
+pub(crate) mod retry;
 
 use clap::{Args, Subcommand};
 use fleet_api::pb::v1;
-use fleet_api::views::{self, JobJournal, SubmittedJob};
-use fleet_api::{FleetClient, pages};
+use fleet_api::views::{self, JobJournal};
+use fleet_api::{FleetClient, pages, retries};
 use fleet_core::{Error, ErrorKind, JobId};
 
 use self::details::details;
 use self::listing::Conditions;
+use self::retry::Corrections;
 use crate::commands::follow::{Shown, completed, follow};
-use crate::commands::selection::{ChangeOptions, change};
+use crate::commands::selection::{ChangeOptions, change, preview_selected};
 use crate::commands::{logs, outbox};
 use crate::error::{Failure, invalid};
 use crate::session::Session;
@@ -69,9 +71,14 @@ impl Targets {
     }
 
     /// Applies `action` to all selected jobs.
-    async fn change(&self, session: &Session, action: v1::JobsAction, from_beginning: bool) -> Result<(), Failure> {
+    async fn change(
+        &self,
+        session: &Session,
+        action: v1::JobsAction,
+        retry: Option<v1::RetryOptions>,
+    ) -> Result<(), Failure> {
         let client = session.client_at(self.site.as_deref())?;
-        let options = ChangeOptions { yes: self.yes, from_beginning, ..ChangeOptions::default() };
+        let options = ChangeOptions { yes: self.yes, retry, ..ChangeOptions::default() };
         Box::pin(change(session, &client, self.conditions.filter()?, action, options)).await
     }
 }
@@ -107,15 +114,21 @@ pub(crate) enum Command {
         /// Id of the job, or a unique prefix
         job: String,
     },
-    /// Run the workflow and input of an ended job again, as a new job
+    /// Run an ended job again as a new job, from the beginning or with its finished work
     Retry {
         /// The jobs
         #[command(flatten)]
         targets: Targets,
-        /// Keep the steps that were completed before this task: `failed-task`, or the name or JSON pointer of a task. Of a
-        /// task in a loop, only the latest run is repeated [default: repeat all steps]
+        /// `failed-task` keeps all finished work. The name or JSON pointer of a task repeats its latest run and all later tasks
+        /// [default: failed-task with a correction or choice; otherwise repeat all steps]
         #[arg(long, value_name = "TASK")]
         from: Option<String>,
+        /// Repeat all steps, also with a correction
+        #[arg(long, conflicts_with = "from")]
+        from_beginning: bool,
+        /// The corrections
+        #[command(flatten)]
+        corrections: Box<Corrections>,
     },
     /// Pause a job before its next effect, or all selected ones
     Pause(Targets),
@@ -146,7 +159,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Cancel(targets) => control(session, targets, v1::JobAction::Cancel, v1::JobsAction::Cancel).await,
         Command::Pause(targets) => control(session, targets, v1::JobAction::Pause, v1::JobsAction::Pause).await,
         Command::Resume(targets) => control(session, targets, v1::JobAction::Resume, v1::JobsAction::Resume).await,
-        Command::Retry { targets, from } => retry(session, targets, from).await,
+        Command::Retry { targets, from, from_beginning, corrections } => {
+            let is_preview = corrections.dry_run;
+            let options = retries::starting(corrections.options()?, from, from_beginning)?;
+            Box::pin(retry(session, targets, options, is_preview)).await
+        }
         Command::Export(flags) => export::run(session, flags).await,
     }
 }
@@ -170,7 +187,7 @@ async fn control(
     action: v1::JobAction,
     to_all: v1::JobsAction,
 ) -> Result<(), Failure> {
-    let Some(job) = targets.one()? else { return targets.change(session, to_all, false).await };
+    let Some(job) = targets.one()? else { return targets.change(session, to_all, None).await };
     let client = session.client_at(targets.site.as_deref())?;
     // All attempts of this call have the same id, so that the job changes only once.
     let request_id = JobId::generate().as_bytes().to_vec();
@@ -180,34 +197,19 @@ async fn control(
     Ok(render::data(session.format, &views::Job::from(&job), text)?)
 }
 
-/// The name that calls to nodes have for the failed task. Flags of queues call it `failed-task`.
-const FAILED: &str = "failed";
-
-/// The task of `--from` as nodes expect it.
-fn first_task(from: String) -> String {
-    if from == "failed-task" { FAILED.to_owned() } else { from }
-}
-
-async fn retry(session: &Session, targets: Targets, from: Option<String>) -> Result<(), Failure> {
-    let from = from.map(first_task);
-    let Some(job) = targets.one()? else {
-        if from.as_ref().is_some_and(|task| task != FAILED) {
-            return Err(invalid("several jobs can continue only with `--from failed-task`").into());
-        }
-        return targets.change(session, v1::JobsAction::Retry, from.is_none()).await;
-    };
-    let (job, new_job_id) = (job.to_owned(), JobId::generate().as_bytes().to_vec());
-    let request = match from {
-        None => v1::RetryJobRequest { job, new_job_id, from: None },
-        Some(task) => {
-            let from = Some(v1::RetryFrom { task, new_job_id });
-            v1::RetryJobRequest { job, new_job_id: Vec::new(), from }
-        }
-    };
+async fn retry(
+    session: &Session,
+    targets: Targets,
+    options: v1::RetryOptions,
+    is_preview: bool,
+) -> Result<(), Failure> {
     let client = session.client_at(targets.site.as_deref())?;
-    let response = session.call(client.retry_job(request)).await?;
-    let text = || views::job_id(&response.job_id).unwrap_or_default();
-    Ok(render::data(session.format, &SubmittedJob::from(&response), text)?)
+    match (targets.one()?.map(str::to_owned), is_preview) {
+        (Some(job), true) => retry::preview(session, &client, retries::request(job, options)).await,
+        (Some(job), false) => retry::one(session, &client, job, options).await,
+        (None, true) => preview_selected(session, &client, targets.conditions.filter()?, options).await,
+        (None, false) => targets.change(session, v1::JobsAction::Retry, Some(options)).await,
+    }
 }
 
 async fn journal(session: &Session, which: Which) -> Result<(), Failure> {
@@ -217,16 +219,4 @@ async fn journal(session: &Session, which: Which) -> Result<(), Failure> {
     Ok(render::data(session.format, &JobJournal::new(&records, &job.tasks), || {
         format!("{}\n\n{}", history::records(&records), history::tasks(&job.tasks))
     })?)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn retry_accepts_both_names_of_the_failed_task() {
-        for (from, expected) in [("failed-task", "failed"), ("failed", "failed"), ("/do/0/pay", "/do/0/pay")] {
-            assert_eq!(first_task(from.to_owned()), expected);
-        }
-    }
 }

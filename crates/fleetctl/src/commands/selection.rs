@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use fleet_api::FleetClient;
 use fleet_api::changes::Rules;
 use fleet_api::pb::v1;
 use fleet_api::views::{self, ChangedJobs};
+use fleet_api::{FleetClient, retries};
 use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
 use jiff::Span;
 use jiff::civil::DateTime;
@@ -143,8 +143,37 @@ pub(crate) struct ChangeOptions {
     pub(crate) note: String,
     /// Most jobs to change per second.
     pub(crate) per_second: Option<f64>,
-    /// Whether a retry runs all tasks again.
-    pub(crate) from_beginning: bool,
+    /// How the jobs are retried, if they are.
+    pub(crate) retry: Option<v1::RetryOptions>,
+}
+
+impl ChangeOptions {
+    /// The request for `action` with these options, without a selection of jobs.
+    pub(crate) fn request(&self, action: v1::JobsAction) -> v1::ChangeJobsRequest {
+        let request = v1::ChangeJobsRequest { action: action.into(), note: self.note.clone(), ..Default::default() };
+        self.retry.iter().cloned().fold(request, retries::with_options)
+    }
+}
+
+/// Prints the plans for the retries of all jobs that match `filter`.
+pub(crate) async fn preview_selected(
+    session: &Session,
+    client: &FleetClient,
+    filter: v1::JobFilter,
+    options: v1::RetryOptions,
+) -> Result<(), Failure> {
+    let (action, retry) = (v1::JobsAction::Retry, Some(options));
+    let filter = Some(Rules::of(action).narrow(filter)?);
+    let request = v1::ChangeJobsRequest { filter, action: action.into(), retry, ..Default::default() };
+    super::job::retry::preview(session, client, request).await
+}
+
+/// Names the jobs that `response` has left unchanged, if its errors name only some of them.
+pub(crate) fn say_left(response: &v1::ChangeJobsResponse) {
+    if response.left.len() > response.errors.len() {
+        let ids: Vec<String> = response.left.iter().filter_map(|job| views::job_id(job)).collect();
+        render::say(&format!("These {} jobs were not changed:\n{}", ids.len(), ids.join("\n")));
+    }
 }
 
 /// Applies `action` to all jobs that match `filter`. First shows their number and asks for a confirmation.
@@ -181,6 +210,7 @@ pub(crate) async fn change(
     for error in &total.errors {
         render::say(&render::one_line(&format!("not {}: {error}", rules.done)));
     }
+    say_left(&total);
     Err(Failure::Printed(ErrorKind::FailedPrecondition))
 }
 
@@ -210,15 +240,8 @@ async fn change_all(
     total: &mut v1::ChangeJobsResponse,
 ) -> Result<(), Error> {
     let (start, done) = (Instant::now(), Rules::of(action).done);
-    let mut request = v1::ChangeJobsRequest {
-        filter: Some(filter),
-        action: action.into(),
-        note: options.note.clone(),
-        page: String::new(),
-        limit: per_call(options.per_second),
-        from_beginning: options.from_beginning,
-        jobs: Vec::new(),
-    };
+    let mut request =
+        v1::ChangeJobsRequest { filter: Some(filter), limit: per_call(options.per_second), ..options.request(action) };
     loop {
         let work = async {
             let response = client.change_jobs(request.clone()).await?;
@@ -231,6 +254,7 @@ async fn change_all(
         let response = progress::during_since(&label, start, work).await?;
         total.matched += response.matched;
         total.changed += response.changed;
+        total.left.extend(response.left);
         total.errors.extend(response.errors);
         total.errors.truncate(ERRORS_MAX);
         request.page = response.next;

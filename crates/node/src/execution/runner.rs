@@ -381,7 +381,8 @@ impl Execution<'_> {
 
     /// Processes a page of unread site events for `listener`. `false` if they cannot be read yet.
     async fn read_events(&mut self, listener: Listener, revision: u64, now: Timestamp) -> Result<bool, ExitReason> {
-        let page = match self.deps.site_events.read(self.held_job, &listener).await {
+        let first_number = self.machine.as_ref().and_then(|machine| machine.first_number());
+        let page = match self.deps.site_events.read(self.held_job, &listener, first_number).await {
             Ok(Some(page)) => page,
             Ok(None) => return Ok(false),
             Err(error) => {
@@ -427,7 +428,7 @@ impl Execution<'_> {
 
     /// Starts an effect if the lease is valid now. Otherwise the job leaves this robot. Waiting for an abort is not
     /// enough: the robot does not send one if a response renews the lease in the same moment.
-    fn start(&mut self, start: EffectStart, now: Timestamp) -> Result<(), ExitReason> {
+    fn start(&mut self, mut start: EffectStart, now: Timestamp) -> Result<(), ExitReason> {
         if !self.lease.is_live() {
             return Err(ExitReason::Ended(EndKind::HandedBack));
         }
@@ -435,7 +436,14 @@ impl Execution<'_> {
         let path = start.path.clone();
         self.cancels.insert(path.clone(), cancel);
         let span = tracing::info_span!("task", task = start.task, path = start.path.0);
+        // After a known outcome, the next attempt of the job needs a key of its own.
+        let inherited = self.machine.as_ref().and_then(|machine| machine.inherited(&path));
+        let inherited = inherited.filter(|_| start.earlier_runs == 0);
+        if let (EffectRequest::Workflow(request), Some(inherited)) = (&mut start.effect, &inherited) {
+            request.version.clone_from(&inherited.version);
+        }
         let context = EffectContext {
+            inherited: inherited.map(|inherited| Box::new(inherited.key)),
             job: self.held_job.job,
             node_name: Arc::clone(&self.deps.node_name),
             interpreter: self.interpreter,

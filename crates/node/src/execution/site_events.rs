@@ -92,12 +92,18 @@ impl SiteEvents {
     }
 
     /// The unread events for `listener`, a task of `held_job`. `None` if the assignment is not applied here yet.
-    pub(crate) async fn read(&self, held_job: HeldJob, listener: &Listener) -> Result<Option<Page>, Error> {
+    /// `first_number` is that of the first job, if `held_job` continues it.
+    pub(crate) async fn read(
+        &self,
+        held_job: HeldJob,
+        listener: &Listener,
+        first_number: Option<u64>,
+    ) -> Result<Option<Page>, Error> {
         let Some((group, reader)) = self.group.as_ref().zip(self.reader_for(held_job)?) else { return Ok(None) };
         let Some(job) = jobs::job(&reader, held_job.job).map_err(failed)? else { return Ok(None) };
         // A job sees no events from before it was accepted.
         let from = match listener.read {
-            0 => events::before_job(&reader, job.number).map_err(failed)?,
+            0 => events::before_job(&reader, first_number.unwrap_or(job.number)).map_err(failed)?,
             read => read,
         };
         let StoredPage { events: stored, upto, has_more } =

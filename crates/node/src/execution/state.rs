@@ -229,7 +229,7 @@ impl ExecutionState {
             Event::EventEmitted { path, .. } | Event::ChildBegun { path, .. } => self.remove_effect(path),
             Event::ChildEnded { path, .. } | Event::ChildLeft { path, .. } => self.children.settle(path),
             Event::Started { .. } | Event::Overrun { .. } | Event::EventReceived { .. } | Event::EventsRead { .. } => {}
-            Event::Continued { .. } | Event::Retried { .. } => {}
+            Event::Continued { .. } | Event::Retried { .. } | Event::Kept { .. } => {}
         }
     }
 

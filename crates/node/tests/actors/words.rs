@@ -66,6 +66,7 @@ impl JobMachine for WordMachine {
             | Event::EffectStarted { .. }
             | Event::Overrun { .. }
             | Event::Continued { .. }
+            | Event::Kept { .. }
             | Event::ChildBegun { .. }
             | Event::ChildEnded { .. }
             | Event::ChildLeft { .. }

@@ -8,8 +8,8 @@ use fleet_store::record::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AccessCommand, ApprovalCommand, DocumentCommand, ImportedJob, LeaseCommand, Moving, Publication, QueueCommand,
-    ScheduleCommand, Taken, TriggerCommand,
+    AccessCommand, ApprovalCommand, DocumentCommand, DraftCommand, ImportedJob, LeaseCommand, Moving, Publication,
+    QueueCommand, ScheduleCommand, Taken, TriggerCommand,
 };
 
 /// The version of all commands in the first release. Every program knows them.
@@ -249,6 +249,8 @@ pub enum Action {
     Documents(Box<DocumentCommand>),
     /// Adds an ended job from a backup, or a further part of its journal.
     Import(Box<ImportedJob>),
+    /// A command about the journal of a job that continues an ended one.
+    Draft(Box<DraftCommand>),
 }
 
 impl Action {
@@ -261,6 +263,7 @@ impl Action {
             }
             Self::Access(_) | Self::Lease(_) => ACCESS_VERSION,
             Self::Documents(_) | Self::Import(_) => OPERATIONS_VERSION,
+            Self::Draft(_) => TEAMS_VERSION,
             Self::Record(records) => records.version(),
             _ => BASELINE_VERSION,
         }

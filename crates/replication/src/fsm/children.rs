@@ -16,9 +16,9 @@ use fleet_store::{Error, StateRead};
 use super::control::cancel;
 use super::scope::{Halt, Scope};
 use super::site::check_site;
-use super::submit::{accept_new, is_known};
+use super::submit::is_known;
 use super::transition::Transition;
-use super::{Event, approvals, schedules};
+use super::{Event, approvals, drafts, schedules};
 use crate::command::{Refusal, Submission};
 
 /// Refuses records that start jobs which cannot be accepted, before any change.
@@ -58,7 +58,7 @@ fn begin(scope: &mut Scope<'_, '_>, parent: &Transition, child: &ChildJob) -> Re
         input: child.input.clone(),
         definition: Some(child.definition.clone()),
     };
-    accept_new(scope, &submission)?;
+    drafts::accept_child(scope, submission)?;
     adopt(scope, parent, child)
 }
 

@@ -10,7 +10,7 @@ use super::assign::assign;
 use super::scope::{Halt, Scope};
 use super::site::check_site;
 use super::transition::Transition;
-use super::{definitions, terms};
+use super::{definitions, drafts, terms};
 use crate::command::{Outcome, Refusal, Submission};
 
 /// Accepts `submission`. A repeat has the same outcome.
@@ -48,6 +48,7 @@ pub(super) fn create(
         };
     }
     check_site(scope, &submission.spec.site)?;
+    drafts::check_none(scope, id)?;
     store_contents(scope, submission, &submission.spec)?;
     scope.site.counters.submitted += 1;
     let mut job = Job::queued(scope.site.counters.submitted, submission.priority, scope.now);

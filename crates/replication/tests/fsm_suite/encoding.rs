@@ -270,6 +270,7 @@ pub(crate) fn check_commands(fixture: &str, actions: Vec<(&'static str, Action)>
             | Action::Approval(_) => CONTINUE_VERSION,
             Action::Access(_) | Action::Lease(_) => ACCESS_VERSION,
             Action::Documents(_) | Action::Import(_) => fleet_replication::command::OPERATIONS_VERSION,
+            Action::Draft(_) => fleet_replication::command::TEAMS_VERSION,
             _ if ["record-fault", "record-approval-asked"].contains(&name) => CONTINUE_VERSION,
             _ => BASELINE_VERSION,
         };

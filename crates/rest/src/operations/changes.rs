@@ -4,12 +4,14 @@ use fleet_api::changes::Rules;
 use fleet_api::methods::Method;
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::fleet_client::FleetClient;
+use fleet_api::retries;
 use fleet_api::views::ChangedJobs;
 use fleet_core::Error;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::filter::Conditions;
+use super::retries::Corrections;
 use crate::calls::Calls;
 use crate::operation::Operation;
 use crate::operation::Verb::Post;
@@ -72,6 +74,8 @@ struct Change {
     /// For `retry`: repeat all steps, also completed ones.
     #[serde(default)]
     from_beginning: bool,
+    #[serde(flatten)]
+    corrections: Corrections,
     /// Most jobs to change in this request, 1 to 1000. The default is 1000.
     #[serde(default)]
     limit: u32,
@@ -89,8 +93,15 @@ async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
         note: change.note,
         page: change.page,
         limit: change.limit,
-        from_beginning: change.from_beginning,
         jobs: change.jobs,
+        ..v1::ChangeJobsRequest::default()
     };
-    Ok(ChangedJobs::from(&calls.fleet(FleetClient::change_jobs, request).await?))
+    let from = (!change.from_beginning).then(|| retries::FAILED.to_owned());
+    let request =
+        retries::with_options(request, retries::starting(change.corrections.options(), from, change.from_beginning)?);
+    let response = match request.retry.is_some() {
+        true => calls.fleet(FleetClient::correct_jobs, request).await?,
+        false => calls.fleet(FleetClient::change_jobs, request).await?,
+    };
+    Ok(ChangedJobs::from(&response))
 }

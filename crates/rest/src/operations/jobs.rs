@@ -28,8 +28,6 @@ const LIMIT_DEFAULT: u32 = 50;
 const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Jobs that are read with all their tasks at the same time. Each may need several times the 64 MiB of its journal.
 static WHOLE_JOBS: Semaphore = Semaphore::const_new(8);
-/// The name that calls to nodes have for the failed task.
-const FAILED: &str = "failed";
 
 #[rustfmt::skip]
 pub(super) fn operations() -> Vec<Operation> {
@@ -45,7 +43,6 @@ pub(super) fn operations() -> Vec<Operation> {
         Operation::new("job cancel", Method::FleetControlJob, (Post, "/jobs/{job}/cancel"), "Cancel a job", cancel),
         Operation::new("job pause", Method::FleetControlJob, (Post, "/jobs/{job}/pause"), "Pause a job before its next effect", pause),
         Operation::new("job resume", Method::FleetControlJob, (Post, "/jobs/{job}/resume"), "Resume a paused job", resume),
-        Operation::new("job retry", Method::FleetRetryJob, (Post, "/jobs/{job}/retry"), "Run the workflow and input of an ended job again, as a new job", retry),
         Operation::new("job recall", Method::OutboxRecall, (Post, "/jobs/{job}/recall"), "Recall a job that is being sent to another site", recall),
         Operation::new("outbox abandon", Method::OutboxAbandon, (Post, "/jobs/{job}/abandon"), "Queue a job here again because the site that it was sent to is lost; it may run twice", abandon),
     ]
@@ -226,28 +223,6 @@ async fn control(calls: &Calls, which: Which, action: v1::JobAction) -> Result<J
     let request_id = JobId::generate().as_bytes().to_vec();
     let request = v1::ControlJobRequest { job: which.job, action: action.into(), request_id };
     Ok(Job::from(&calls.fleet(FleetClient::control_job, request).await?))
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-struct Retry {
-    /// Id of the job, or a unique prefix.
-    job: String,
-    /// Keep the steps that were completed before this task: `failed-task`, or the name or JSON pointer of a task. The default
-    /// is to repeat all steps.
-    from: Option<String>,
-}
-
-async fn retry(calls: Calls, retry: Retry) -> Result<SubmittedJob, Error> {
-    let new_job_id = JobId::generate().as_bytes().to_vec();
-    let request = match retry.from {
-        None => v1::RetryJobRequest { job: retry.job, new_job_id, from: None },
-        Some(task) => {
-            let task = if task == "failed-task" { FAILED.to_owned() } else { task };
-            let from = Some(v1::RetryFrom { task, new_job_id });
-            v1::RetryJobRequest { job: retry.job, new_job_id: Vec::new(), from }
-        }
-    };
-    Ok(SubmittedJob::from(&calls.fleet(FleetClient::retry_job, request).await?))
 }
 
 async fn recall(calls: Calls, which: Which) -> Result<MovedJob, Error> {

@@ -3,23 +3,21 @@
 //! A call can be repeated: a job that has changed does not change again, and a job is retried at most once. A retry that
 //! failed too is a job of its own, which can be retried.
 
-use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use fleet_api::pb::v1;
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
-use fleet_gateway::{check_gate, read_failed};
+use fleet_gateway::check_gate;
 use fleet_replication::command::{Action, CONTINUE_VERSION, Outcome, QueueCommand};
-use fleet_store::StateReader;
-use fleet_store::record::{JobState, Resolution, ResolutionKind};
-use fleet_store::state::listing::{ROWS_PER_PAGE_MAX, listed};
+use fleet_store::record::{Resolution, ResolutionKind};
+use fleet_store::state::listing::ROWS_PER_PAGE_MAX;
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use super::super::page::{PAGE_ITEMS_MAX, page_items, page_name};
 use super::FleetService;
 use super::approvals::NOTE_BYTES_MAX;
+use super::retries::order::{RetryOrder, Start, new_job};
 
 /// Jobs that are changed at the same time.
 const CONCURRENT_MAX: usize = 16;
@@ -37,21 +35,54 @@ const RETRY: &str = "retry";
 struct Order {
     action: v1::JobsAction,
     note: String,
-    from_beginning: bool,
+    retry: RetryOrder,
+}
+
+/// What has become of one job.
+enum Change {
+    /// Whether this call has changed it.
+    Made(bool),
+    /// The preview of its retry.
+    Planned(Box<v1::RetryPlan>),
+}
+
+/// The methods that take a `ChangeJobsRequest`. Each has its own permission.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Change,
+    Correct,
+    Preview,
+}
+
+/// How `request` retries jobs, if it does.
+fn retry_order(request: &v1::ChangeJobsRequest, purpose: Purpose) -> Result<RetryOrder, Error> {
+    let is_retry = request.action() == v1::JobsAction::Retry && !request.from_beginning;
+    match (&request.retry, purpose) {
+        (None, Purpose::Change) if request.from_beginning => Ok(RetryOrder::plain(Start::Beginning)),
+        (None, Purpose::Change) => Ok(RetryOrder::plain(Start::Failure)),
+        (Some(_), Purpose::Change) => Err(refused("only `CorrectJobs` accepts the options of a retry")),
+        (Some(options), _) if is_retry => RetryOrder::of(options, purpose == Purpose::Preview),
+        _ => Err(refused("this call needs the action `RETRY` with its options, and without `from_beginning`")),
+    }
 }
 
 impl FleetService {
     pub(super) async fn change_jobs_here(
         self,
         request: v1::ChangeJobsRequest,
+        purpose: Purpose,
     ) -> Result<v1::ChangeJobsResponse, Error> {
         check(&request)?;
+        let retry = retry_order(&request, purpose)?;
+        if let Some(options) = request.retry.as_ref().filter(|options| !options.new_job_id.is_empty()) {
+            return self.retry_named(&request.jobs, new_job(&options.new_job_id)?, retry).await;
+        }
         let action = request.action();
         let filter = request.filter.unwrap_or_default();
         let is_count = action == v1::JobsAction::Count;
         let limit = page_items(request.limit, PAGE_ITEMS_MAX, "jobs").map_err(refused)?;
         let reader = self.site.current_reader().await?;
-        let order = Order { action, note: request.note, from_beginning: request.from_beginning };
+        let order = Order { action, note: request.note, retry };
         if matches!(action, v1::JobsAction::Retry | v1::JobsAction::Resolve | v1::JobsAction::Discard) {
             // These decisions are recorded at the jobs.
             check_gate(&reader, CONTINUE_VERSION, "can resolve jobs", "change jobs")?;
@@ -85,6 +116,21 @@ impl FleetService {
         Ok(response)
     }
 
+    /// Retries the only job in `names` as `new_job`.
+    async fn retry_named(
+        self,
+        names: &[String],
+        new_job: JobId,
+        order: RetryOrder,
+    ) -> Result<v1::ChangeJobsResponse, Error> {
+        let [name] = names else { return Err(refused("the id of a new job needs exactly one named job")) };
+        let (id, is_preview) = (self.jobs.id(&self.site.current_reader().await?, name)?, order.is_preview);
+        let retried = self.retry(id, new_job, order).await?;
+        let retried = if is_preview { retried } else { retried.accepted()? };
+        let (changed, plans) = (u64::from(retried.is_new), vec![retried.plan]);
+        Ok(v1::ChangeJobsResponse { matched: 1, changed, plans, ..v1::ChangeJobsResponse::default() })
+    }
+
     /// Changes the jobs with these ids.
     async fn change_named(&self, ids: &[JobId], order: &Order) -> Result<v1::ChangeJobsResponse, Error> {
         let mut response = v1::ChangeJobsResponse::default();
@@ -114,92 +160,57 @@ impl FleetService {
                 drop(self.site.current_reader().await?);
             }
             match result {
-                Ok(has_changed) => response.changed += u64::from(has_changed),
-                Err(error) if response.errors.len() < ERRORS_MAX => {
+                Ok(Change::Made(has_changed)) => response.changed += u64::from(has_changed),
+                Ok(Change::Planned(plan)) => response.plans.push(*plan),
+                Err(error) if order.retry.is_preview => {
+                    let (refusal, next_step) = (error.message, error.next_step.unwrap_or_default());
+                    let job_id = id.as_bytes().to_vec();
+                    response.plans.push(v1::RetryPlan { job_id, refusal, next_step, ..v1::RetryPlan::default() });
+                }
+                Err(error) => {
+                    response.left.push(id.as_bytes().to_vec());
                     let next_step = error.next_step.as_ref().map(|step| format!(". {step}")).unwrap_or_default();
                     response.errors.push(format!("{id}: {error}{next_step}"));
+                    response.errors.truncate(ERRORS_MAX);
                 }
-                Err(_) => {}
             }
         }
         Ok(())
     }
 
-    /// Changes one job. Returns whether this call changed it.
-    async fn change_one(self, id: JobId, order: Order) -> Result<bool, Error> {
+    /// Changes one job.
+    async fn change_one(self, id: JobId, order: Order) -> Result<Change, Error> {
         let action = match order.action {
             v1::JobsAction::Cancel => v1::JobAction::Cancel,
             v1::JobsAction::Pause => v1::JobAction::Pause,
             v1::JobsAction::Resume => v1::JobAction::Resume,
-            v1::JobsAction::Retry => return self.retry_once(id, order.from_beginning).await,
-            v1::JobsAction::Resolve => return self.resolve(id, ResolutionKind::Resolved, order.note).await,
-            v1::JobsAction::Discard => return self.resolve(id, ResolutionKind::Discarded, order.note).await,
-            v1::JobsAction::Count | v1::JobsAction::Unspecified => return Ok(false),
+            v1::JobsAction::Retry => {
+                let is_preview = order.retry.is_preview;
+                // The id is derived, so a job is retried at most once.
+                let retried = self.retry(id, JobId::of_child(id, RETRY), order.retry).await?;
+                return match is_preview {
+                    true => Ok(Change::Planned(Box::new(retried.plan))),
+                    false => Ok(Change::Made(retried.accepted()?.is_new)),
+                };
+            }
+            v1::JobsAction::Resolve => {
+                return self.resolve(id, ResolutionKind::Resolved, order.note).await.map(Change::Made);
+            }
+            v1::JobsAction::Discard => {
+                return self.resolve(id, ResolutionKind::Discarded, order.note).await.map(Change::Made);
+            }
+            v1::JobsAction::Count | v1::JobsAction::Unspecified => return Ok(Change::Made(false)),
         };
         let request = v1::ControlJobRequest { job: id.to_string(), action: action.into(), request_id: Vec::new() };
-        self.control_here(request).await.map(|_| true)
-    }
-
-    /// Retries the ended job `id`, unless that was done before. A job that cannot continue with its failed task stays as
-    /// it is, because a start from the beginning would repeat its effects.
-    async fn retry_once(self, id: JobId, from_beginning: bool) -> Result<bool, Error> {
-        let new_job = JobId::of_child(id, RETRY);
-        // Only the leader changes jobs, so another call for the same job is here too. It counts the retry.
-        let Some(_retrying) = Retrying::begin(id) else { return Ok(false) };
-        let reader = self.site.reader()?;
-        if listed(&reader, new_job).map_err(read_failed)?.is_some() {
-            self.note_retry(&reader, id, new_job).await;
-            return Ok(false);
-        }
-        drop(reader);
-        let (job, new_job_id) = (id.to_string(), new_job.as_bytes().to_vec());
-        let request = match from_beginning {
-            true => v1::RetryJobRequest { job, new_job_id, from: None },
-            false => {
-                let from = v1::RetryFrom { task: "failed".to_owned(), new_job_id };
-                v1::RetryJobRequest { job, new_job_id: Vec::new(), from: Some(from) }
-            }
-        };
-        Box::pin(self.retry_here(request)).await.map(|_| true)
-    }
-
-    /// Records that `new_job` runs the job `id` again, so that `id` leaves the list of dead letters. Without the record,
-    /// it only stays in that list, so an error is not returned.
-    pub(super) async fn note_retry(&self, reader: &StateReader, id: JobId, new_job: JobId) {
-        let state = self.jobs.rows(reader, id).map(|rows| rows.job.state);
-        if !matches!(state, Ok(JobState::Failed | JobState::TimedOut | JobState::DeadLettered)) {
-            return;
-        }
-        if let Err(error) = self.resolve(id, ResolutionKind::Retried(new_job), String::new()).await {
-            tracing::debug!(job = %id, %error, "the retry is not noted at the retried job");
-        }
+        self.control_here(request).await.map(|_| Change::Made(true))
     }
 
     /// Records the decision about a job that failed for good. Returns whether it is new.
-    async fn resolve(&self, job: JobId, kind: ResolutionKind, note: String) -> Result<bool, Error> {
+    pub(super) async fn resolve(&self, job: JobId, kind: ResolutionKind, note: String) -> Result<bool, Error> {
         let resolution = Resolution { kind, by: OPERATOR.to_owned(), at: SystemClock.now(), note };
         let action = Action::Queue(Box::new(QueueCommand::Resolve { job, resolution }));
         check_gate(&self.site.reader()?, action.version(), "can resolve jobs", "resolve a job")?;
         Ok(self.site.propose(action).await? != Outcome::Unchanged)
-    }
-}
-
-/// A retry that has not ended.
-struct Retrying(JobId);
-
-/// The jobs that are being retried.
-static RETRYING: Mutex<BTreeSet<JobId>> = Mutex::new(BTreeSet::new());
-
-impl Retrying {
-    /// `None` if another call retries the job.
-    fn begin(job: JobId) -> Option<Self> {
-        RETRYING.lock().unwrap_or_else(PoisonError::into_inner).insert(job).then(|| Self(job))
-    }
-}
-
-impl Drop for Retrying {
-    fn drop(&mut self) {
-        RETRYING.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.0);
     }
 }
 
@@ -233,12 +244,18 @@ pub(crate) fn check(request: &v1::ChangeJobsRequest) -> Result<(), Error> {
 pub(super) fn described(request: &v1::ChangeJobsRequest) -> String {
     let action = request.action().as_str_name().trim_start_matches("JOBS_ACTION_").to_lowercase();
     let v1::JobFilter { states, workflow, queue, schedule, .. } = request.filter.clone().unwrap_or_default();
+    let retry = request.retry.clone().unwrap_or_default();
     let conditions = [
         ("state", states.join(",")),
         ("workflow", workflow),
         ("queue", queue),
         ("schedule", schedule),
         ("job", request.jobs.join(",")),
+        ("from", retry.from),
+        ("version", retry.workflow_version),
+        ("input", if retry.input.is_empty() && retry.input_patch.is_empty() { "" } else { "corrected" }.to_owned()),
+        ("keep", retry.keep.join(",")),
+        ("again", retry.again.join(",")),
     ];
     let given = conditions.into_iter().filter(|(_, value)| !value.is_empty());
     given.fold(action, |text, (name, value)| format!("{text} {name}={value}"))
@@ -268,15 +285,6 @@ mod tests {
         assert!(check(&request(&all, Vec::new(), v1::JobsAction::Unspecified)).is_err());
         let no_filter = v1::ChangeJobsRequest { filter: None, ..request(&all, Vec::new(), v1::JobsAction::Cancel) };
         assert!(check(&no_filter).is_err());
-    }
-
-    #[test]
-    fn one_of_two_calls_retries_a_job() {
-        let job = JobId::generate();
-        let first = Retrying::begin(job);
-        assert!(first.is_some() && Retrying::begin(job).is_none());
-        drop(first);
-        assert!(Retrying::begin(job).is_some());
     }
 
     #[test]

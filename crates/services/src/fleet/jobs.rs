@@ -9,19 +9,17 @@ use fleet_api::rpc::{Messages, Stub};
 use fleet_api::status::{error_of, status_of};
 use fleet_core::{Clock, Error, ErrorKind, JobId, SiteName, SystemClock};
 use fleet_gateway::forward::{Place, TIMEOUT_HEADER, passed_on, place};
-use fleet_gateway::{check_gate, read_failed};
+use fleet_gateway::read_failed;
 use fleet_node::ports::Sites;
 use fleet_node::{JobAction, Node};
-use fleet_replication::command::{Action, QueueCommand, Submission};
 use fleet_store::StateReader;
-use fleet_store::record::{CommandId, JobState, Terms};
-use fleet_store::state::{moves, queues};
+use fleet_store::record::{CommandId, JobState};
+use fleet_store::state::moves;
 use futures_util::TryStreamExt;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
 use super::super::elsewhere::other_site_of;
-use super::super::jobs::terms_again;
 use super::super::{moving, watch};
 use super::FleetService;
 use super::queue_reasons::with_reasons;
@@ -95,77 +93,6 @@ impl FleetService {
             .map_err(|error| self.site.node_failed(error))?;
         let reader = self.site.reader()?;
         self.jobs.brief(&reader, &self.jobs.rows(&reader, id)?).await
-    }
-
-    pub(super) async fn retry_here(self, request: v1::RetryJobRequest) -> Result<v1::SubmitResponse, Error> {
-        self.check_reserve()?;
-        let (new_job_id, from) = match request.from {
-            Some(from) => (from.new_job_id, Some(from.task)),
-            None => (request.new_job_id, None),
-        };
-        let new_job = JobId::from_slice(&new_job_id)
-            .ok_or_else(|| Error::new(ErrorKind::InvalidInput, "retry a job: the new id is not 16 bytes"))?;
-        let reader = self.site.current_reader().await?;
-        let id = self.jobs.id(&reader, &request.job)?;
-        let original = self.jobs.rows(&reader, id)?;
-        self.check_change(&original.spec)?;
-        let has_principal = original.spec.principal().is_some();
-        if has_principal && original.job.generation > 0 {
-            let message = "retry a job: the playbook came from another site, so its author is unknown";
-            return Err(Error::new(ErrorKind::PermissionDenied, message).with_next_step("Submit the playbook again."));
-        }
-        let continued = match from {
-            Some(from) => Some(self.jobs.continuation(&reader, id, new_job, from).await?),
-            None => None,
-        };
-        // Without a completed step, this is a retry of the whole job.
-        let continued = continued.filter(|(_, length)| *length > 1);
-        if let Some(terms) = queues::terms(&reader, id).map_err(read_failed)? {
-            self.retry_with_terms(&reader, id, new_job, terms, continued).await?;
-        } else if let Some((mut submission, length)) = continued {
-            self.take_over(&mut submission.spec)?;
-            let action = Action::Continue { submission: Box::new(submission), length };
-            check_gate(&reader, action.version(), "can continue ended jobs", "retry a job")?;
-            self.site.propose(action).await?;
-        } else if has_principal {
-            let mut submission = self.again(&reader, id, new_job)?;
-            self.take_over(&mut submission.spec)?;
-            self.site.propose(Action::Submit(Box::new(submission))).await?;
-        } else {
-            self.node.retry(id, new_job).await.map_err(|error| self.site.node_failed(error))?;
-        }
-        self.note_retry(&reader, id, new_job).await;
-        Ok(v1::SubmitResponse { job_id: new_job.as_bytes().to_vec() })
-    }
-
-    /// Runs the ended job `id` with `terms` again as `new_job`, in the same queue. `continued` is the submission and the
-    /// number of records to keep, if the new job continues the ended one.
-    async fn retry_with_terms(
-        &self,
-        reader: &StateReader,
-        id: JobId,
-        new_job: JobId,
-        terms: Terms,
-        continued: Option<(Submission, u32)>,
-    ) -> Result<(), Error> {
-        let (mut submission, kept_records) = match continued {
-            Some((submission, length)) => (submission, Some(length)),
-            None => (self.again(reader, id, new_job)?, None),
-        };
-        self.take_over(&mut submission.spec)?;
-        let terms = terms_again(terms, SystemClock.now());
-        let command = QueueCommand::Submit { submission, terms, kept_records };
-        let submitted = self.node.propose("submit a job", Action::Queue(Box::new(command))).await;
-        submitted.map(drop).map_err(|error| self.site.node_failed(error))
-    }
-
-    /// The submission that runs the ended job `id` again as `new_job`.
-    fn again(&self, reader: &StateReader, id: JobId, new_job: JobId) -> Result<Submission, Error> {
-        let rows = self.jobs.rows(reader, id)?;
-        if !rows.job.state.is_ended() {
-            return Err(self.site.node_failed(fleet_node::Error::JobNotEnded(id)));
-        }
-        rows.again(reader, new_job)
     }
 
     /// The records of a job's journal, from the site that has the job.

@@ -10,6 +10,7 @@ use fleet_gateway::forward::answer;
 use fleet_trust::caller::{Origin, PeerIdentity};
 use tonic::{Request, Response, Status};
 
+use super::bulk::Purpose;
 use super::{FleetService, bulk, jobs};
 use crate::access::{audit, caller, keys, policies, roles, users};
 use crate::{recover, site_removal, tokens};
@@ -370,8 +371,29 @@ impl Fleet for FleetService {
     ) -> Result<Response<v1::ChangeJobsResponse>, Status> {
         let here = self.for_sender(&mut request);
         let order = bulk::described(request.get_ref());
-        let response = answer(&self.site, request, |r| here.change_jobs_here(r), FleetClient::change_jobs).await?;
+        let response =
+            answer(&self.site, request, |r| here.change_jobs_here(r, Purpose::Change), FleetClient::change_jobs)
+                .await?;
         Ok(audit::about(response, |result| format!("{} changed: {order}", result.changed)))
+    }
+
+    async fn correct_jobs(
+        &self,
+        mut request: Request<v1::ChangeJobsRequest>,
+    ) -> Result<Response<v1::ChangeJobsResponse>, Status> {
+        let here = self.for_sender(&mut request);
+        let order = bulk::described(request.get_ref());
+        let correct = |r| here.change_jobs_here(r, Purpose::Correct);
+        let response = answer(&self.site, request, correct, FleetClient::correct_jobs).await?;
+        Ok(audit::about(response, |result| format!("{} changed: {order}", result.changed)))
+    }
+
+    async fn preview_retries(
+        &self,
+        mut request: Request<v1::ChangeJobsRequest>,
+    ) -> Result<Response<v1::ChangeJobsResponse>, Status> {
+        let here = self.for_sender(&mut request);
+        answer(&self.site, request, |r| here.change_jobs_here(r, Purpose::Preview), FleetClient::preview_retries).await
     }
 
     async fn put_schedule(

@@ -11,8 +11,8 @@ use super::Rows;
 
 impl Rows {
     /// The submission that runs this local job again as `new_job`. The state already has its input and its definition.
-    pub(crate) fn again(self, reader: &StateReader, new_job: JobId) -> Result<Submission, Error> {
-        let Self { id, job, spec, .. } = self;
+    pub(crate) fn again(&self, reader: &StateReader, new_job: JobId) -> Result<Submission, Error> {
+        let (id, job, spec) = (self.id, &self.job, self.spec.clone());
         let input = state::input(reader, id).map_err(read_failed)?.ok_or_else(|| not_found("job", &id.to_string()))?;
         let spec = JobSpec { retry_of: Some(id), ..spec };
         Ok(Submission { job: new_job, spec, priority: job.priority, input, definition: None })

@@ -93,6 +93,9 @@ impl Call {
     pub(super) async fn change_jobs(&self) -> Answer {
         let mut request: v1::ChangeJobsRequest = self.request()?;
         bulk::check(&request)?;
+        if let Some(retry) = &mut request.retry {
+            self.separate(&mut retry.new_job_id);
+        }
         if !request.jobs.is_empty() {
             for name in &mut request.jobs {
                 *name = self.job(name).await?;

@@ -4,9 +4,9 @@ use fleet_core::{Digest, JobId};
 use fleet_workflow::machine::retrying;
 
 use super::tables::{
-    BLOB_USES, DEFINITION_USES, DEFINITIONS, INBOX, JOB_ENDINGS, JOB_INPUTS, JOB_SPECS, JOBS, JOURNAL, SITE,
+    BLOB_USES, DEFINITION_USES, DEFINITIONS, DRAFTS, INBOX, JOB_ENDINGS, JOB_INPUTS, JOB_SPECS, JOBS, JOURNAL, SITE,
 };
-use crate::record::{Content, Ending, Job, JobSpec, JournalRecord, Site};
+use crate::record::{Content, Draft, Ending, Job, JobSpec, JournalRecord, Site};
 use crate::{Error, StateRead};
 
 /// The row about the site, with its counters. Empty before the first command.
@@ -68,4 +68,9 @@ pub fn is_retried(state: &impl StateRead, job: JobId, row: &Job) -> Result<bool,
     let Some(last) = row.journal_length.checked_sub(1) else { return Ok(false) };
     let event = journal(state, job, last, 1)?.pop().map(|record| record.event);
     Ok(matches!(event, Some(Content::Inline(event)) if retrying::is_retried(event.as_slice())))
+}
+
+/// The draft of the journal of `job`, which does not exist yet.
+pub fn draft(state: &impl StateRead, job: JobId) -> Result<Option<Draft>, Error> {
+    state.get(&DRAFTS, &job)
 }

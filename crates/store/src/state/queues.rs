@@ -9,7 +9,9 @@ use super::jobs::site;
 use super::tables::{
     FAILED_ATTEMPTS, JOBS_BY_QUEUE, QUEUE_COUNTERS, QUEUES, REFERENCES, RESOLUTIONS, TERMS, TERMS_USES,
 };
-use crate::record::{DEFAULT_QUEUE, FailedAttempt, JobState, Queue, QueueCounters, Resolution, Terms, TermsUse};
+use crate::record::{
+    DEFAULT_QUEUE, FailedAttempt, JobState, Queue, QueueCounters, Resolution, ResolutionKind, Terms, TermsUse,
+};
 use crate::{Error, StateRead};
 
 /// Rows read at once.
@@ -85,4 +87,12 @@ pub fn jobs_in(
     let from = (queue.clone(), wanted);
     let rows = state.range_back(&JOBS_BY_QUEUE, &from, &(queue, wanted, below.unwrap_or(u64::MAX)), limit)?;
     Ok(rows.into_iter().map(|((_, _, number), job)| (number, job)).collect())
+}
+
+/// The job that retries the ended job `job`, if one was noted.
+pub fn retried_as(state: &impl StateRead, job: JobId) -> Result<Option<JobId>, Error> {
+    Ok(match resolution(state, job)?.map(|resolution| resolution.kind) {
+        Some(ResolutionKind::Retried(retry)) => Some(retry),
+        _ => None,
+    })
 }

@@ -6,10 +6,10 @@ use crate::StateTable;
 use crate::codec::Record;
 use crate::record::{
     AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, BlobUse, Content, DefinitionUse,
-    DocumentCount, DocumentKey, DocumentRow, Ending, EventLog, EventPlace, FailedAttempt, Job, JobSpec, JournalRecord,
-    KeptEvent, Keyring, Listening, Move, NodeRecord, Origin, Outgoing, Parent, Peer, Policy, PolicyKey, Queue,
-    QueueCounters, Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial, Site, SiteRecord, Subscription,
-    Terms, TermsUse, TokenRecord, Trigger, TrustRow,
+    DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog, EventPlace, FailedAttempt, Job, JobSpec,
+    JournalRecord, KeptEvent, Keyring, Listening, Move, NodeRecord, Origin, Outgoing, Parent, Peer, Policy, PolicyKey,
+    Queue, QueueCounters, Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial, Site, SiteRecord,
+    Subscription, Terms, TermsUse, TokenRecord, Trigger, TrustRow,
 };
 
 /// The row about the site.
@@ -111,6 +111,8 @@ pub const REFERENCES: StateTable<(String, String), JobId> = StateTable::new(66, 
 pub const TIME_LIMITS: StateTable<(Timestamp, JobId), ()> = StateTable::new(67, "time_limits");
 /// Decisions of operators about dead-lettered jobs.
 pub const RESOLUTIONS: StateTable<JobId, Resolution> = StateTable::new(68, "resolutions");
+/// Drafts of the journals of jobs that do not exist yet.
+pub const DRAFTS: StateTable<JobId, Draft> = StateTable::new(69, "drafts");
 /// Schedules, by name.
 pub const SCHEDULES: StateTable<String, Schedule> = StateTable::new(70, "schedules");
 /// Schedules with a next tick, by (time, name).
@@ -182,6 +184,10 @@ impl Record for Ending {
 
 impl Record for JobId {
     const NAME: &'static str = "job id";
+}
+
+impl Record for Draft {
+    const NAME: &'static str = "draft";
 }
 
 impl Record for JournalRecord {

@@ -5,6 +5,7 @@ mod files;
 mod history;
 pub(crate) mod logs;
 mod outcome;
+pub(super) mod retry;
 mod task;
 mod tasks;
 
@@ -44,6 +45,8 @@ struct Shown<'a> {
     selected: Option<&'a Value>,
     /// Whether the catalog has a version of the job's workflow.
     is_deployed: bool,
+    /// The latest version of that workflow, if the job runs another one.
+    latest_version: Option<&'a str>,
 }
 
 impl Shown<'_> {
@@ -86,6 +89,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         files: listed.as_ref().map(|listed| listed.items("files")).unwrap_or_default(),
         selected,
         is_deployed,
+        latest_version: deployed["version"].as_str().filter(|_| deployed["workflow"] != job["workflow"]),
     };
     let drawn = drawing(&shown, &definition["definition"]).await?;
     let tabs = TABS.into_iter().filter(|(name, _)| *name != "children" || shown.history.has_children());

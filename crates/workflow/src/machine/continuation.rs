@@ -6,21 +6,9 @@ use std::sync::Arc;
 use super::Machine;
 use super::command::{Command, EffectPath};
 use super::event::Event;
-use super::state::{ActivationId, Running};
+use super::state::{ActivationId, Purpose, Running, Waiting};
 
 impl Machine {
-    /// The JSON pointer of a task that runs beside the task run with this `number`, which is neither inside nor around it.
-    pub fn task_beside(&self, number: u64) -> Option<&str> {
-        let parent = |id: &ActivationId| self.state.activations.get(id)?.parent;
-        let is_inside = |inner: ActivationId, outer: ActivationId| {
-            std::iter::successors(Some(inner), parent).any(|around| around == outer)
-        };
-        // The innermost tasks have the highest numbers.
-        let mut running = self.state.activations.iter().rev();
-        let (_, beside) = running.find(|(id, _)| !is_inside(**id, number) && !is_inside(number, **id))?;
-        Some(&self.workflow.tasks[beside.task].pointer)
-    }
-
     /// `$workflow.id` stays the id of the first job: completed steps may have sent it to other systems.
     pub(super) fn note_origin(&mut self, job: &str) {
         if self.state.started_ms.is_none() {
@@ -31,7 +19,13 @@ impl Machine {
     /// Skips the time before `event` if the job did not run then.
     pub(super) fn skip_pause(&mut self, event: &Event) {
         match event {
-            Event::Continued { at_ms, .. } => self.skip_time(*at_ms),
+            Event::Continued { at_ms, .. } => {
+                if self.open_reserve() {
+                    self.renew_workflow_timeout();
+                    self.renew_timeouts();
+                }
+                self.skip_time(*at_ms);
+            }
             Event::Retried { at_ms, .. } => {
                 self.state.is_retried = true;
                 self.renew_timeouts();
@@ -42,6 +36,20 @@ impl Machine {
                 self.skip_time(*at_ms);
             }
             _ => {}
+        }
+    }
+
+    /// The workflow gets its whole timeout again. Otherwise a job that has timed out could never continue.
+    fn renew_workflow_timeout(&mut self) {
+        let of_workflow = self
+            .state
+            .waiting
+            .values_mut()
+            .find(|waiting| waiting.activation.is_none() && waiting.purpose == Purpose::Timeout);
+        if let Some(Waiting { command: Command::SetTimer { due_ms, .. }, length_ms, .. }) =
+            of_workflow.map(AsMut::as_mut)
+        {
+            *due_ms = self.state.now_ms.saturating_add(*length_ms);
         }
     }
 

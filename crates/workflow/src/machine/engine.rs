@@ -50,6 +50,7 @@ impl Event {
             | Self::ChildLeft { at_ms, .. }
             | Self::Continued { at_ms, .. }
             | Self::Retried { at_ms, .. }
+            | Self::Kept { at_ms, .. }
             | Self::Overrun { at_ms } => *at_ms,
         }
     }
@@ -167,6 +168,9 @@ impl Machine {
             around.is_some_and(|around| around.in_extension || matches!(around.running, Running::Extension(_)));
         let id = self.state.next_activation;
         self.state.next_activation += 1;
+        if let Some(paths) = &mut self.entered_paths {
+            paths.push((task, path.clone()));
+        }
         let activation = Activation {
             task,
             parent,
@@ -175,7 +179,7 @@ impl Machine {
             raw_input: input.clone(),
             input: input.clone(),
             raw_output: Val::Null,
-            started_ms: self.state.now_ms,
+            started_ms: self.clock_ms(),
             deadline_ms,
             running: Running::Single,
             in_extension,

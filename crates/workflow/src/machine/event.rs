@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::command::EffectPath;
+use super::kept::KeptStep;
 use crate::cloud_event::CloudEvent;
 use crate::expr::Val;
 
@@ -142,6 +143,21 @@ pub enum Event {
         failed: Option<u32>,
         /// When the attempt failed, milliseconds since the epoch.
         at_ms: u64,
+    },
+    /// Steps of the ended job that this one continues, for requests that it makes after its first effect. These records
+    /// precede [`Event::Started`].
+    Kept {
+        /// Always 0, because the record precedes the start.
+        at_ms: u64,
+        /// The steps, in the order of the ended job's journal.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        steps: Vec<KeptStep>,
+        /// The names of the tasks that the ended job's workflow did not have.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        inserted: Vec<String>,
+        /// The number of the earlier job since whose acceptance the listeners receive events.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        first_number: Option<u64>,
     },
 }
 

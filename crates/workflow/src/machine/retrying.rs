@@ -54,7 +54,11 @@ pub fn effective(events: Vec<Event>) -> Effective {
 
 /// Whether the effect at `path` ended together with the failure in `event`: a timeout also ends the effects of its task.
 pub fn ends_with(event: &Event, path: &EffectPath) -> bool {
-    let Event::TimerFired { path: timer, .. } = event else { return false };
+    matches!(event, Event::TimerFired { path: timer, .. } if is_in_task_of(timer, path))
+}
+
+/// Whether `path` belongs to the task that has the timeout at `timer`.
+pub(super) fn is_in_task_of(timer: &EffectPath, path: &EffectPath) -> bool {
     // The path of a timeout is one segment longer than that of its task.
     let task = timer.0.rsplit_once('/').map_or("", |(task, _)| task);
     path.0.strip_prefix(task).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
@@ -166,13 +170,23 @@ fn is_known(outcome: &Outcome) -> bool {
     }
 }
 
+/// Whether a call that ended with `error` may have had its effect. It had none if it was refused or never sent, and a
+/// process or tool that reports an error has ended in a known way.
+pub(super) fn is_uncertain(error: &ErrorObject) -> bool {
+    if error.response.is_some() {
+        return matches!(error.status, 502 | 504);
+    }
+    let is_unsent = matches!(error.title.as_deref(), Some("connection failed" | "secret not available"));
+    is_type(error, "timeout") || error.is_lost() || is_type(error, "communication") && error.status >= 499 && !is_unsent
+}
+
 /// Whether `error` has this type of the DSL.
 fn is_type(error: &ErrorObject, slug: &str) -> bool {
     canonical_type(&error.type_uri).strip_prefix(ErrorObject::TYPE_BASE) == Some(slug)
 }
 
 /// Whether `error` is the failure in `event`, and not computed after it.
-fn is_failure(event: &Event, error: &ErrorObject) -> bool {
+pub(super) fn is_failure(event: &Event, error: &ErrorObject) -> bool {
     match event {
         Event::EffectEnded { outcome: Outcome::Err(cause), .. }
         | Event::ChildEnded { outcome: Outcome::Err(cause), .. } => {

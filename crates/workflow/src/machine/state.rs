@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::command::{Command, EffectPath};
 use super::event::ErrorObject;
 use super::filter::Keys;
+use super::kept::Reserve;
 use super::plan::{BlockId, Flow, TaskId};
 use super::report::Report;
 use crate::asyncapi::Channel;
@@ -62,6 +63,9 @@ pub(super) struct State {
     /// The sessions of tool servers that hold state, by the name of the server.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) sessions: BTreeMap<String, Session>,
+    /// The unused steps of the ended job that this one continues.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) reserve: Option<Box<Reserve>>,
     /// One for each task of the definition.
     pub(super) reports: Vec<Report>,
 }
@@ -271,6 +275,9 @@ pub(super) struct Waiting {
     pub(super) command: Command,
     /// Whether the start of the effect is journaled.
     pub(super) started: bool,
+    /// The duration of a timer when it was set; 0 for other commands.
+    #[serde(default)]
+    pub(super) length_ms: u64,
 }
 
 impl Purpose {

@@ -60,6 +60,7 @@ impl Machine {
             Event::ChildLeft { .. } => {}
             Event::Overrun { .. } => self.fail(ErrorObject::overrun()),
             Event::Continued { job, .. } => self.note_origin(job),
+            Event::Kept { steps, inserted, first_number, .. } => self.keep(steps, inserted, *first_number),
             // Only changes the time: see `skip_pause`.
             Event::Retried { .. } => {}
         }
@@ -187,7 +188,12 @@ impl Machine {
         let number = self.state.next_command;
         self.state.next_command += 1;
         self.commands.push(command.clone());
-        self.state.waiting.insert(path, Box::new(Waiting { activation, purpose, number, command, started: false }));
+        let length_ms = match command {
+            Command::SetTimer { due_ms, .. } => due_ms.saturating_sub(self.state.now_ms),
+            _ => 0,
+        };
+        let waiting = Waiting { activation, purpose, number, command, started: false, length_ms };
+        self.state.waiting.insert(path, Box::new(waiting));
     }
 
     /// Cancels everything that a task is waiting for.
@@ -220,7 +226,7 @@ impl Machine {
     }
 
     /// Removes a command that has not been issued yet, or issues `cancel`.
-    fn withdraw(&mut self, path: &EffectPath, cancel: Command) {
+    pub(super) fn withdraw(&mut self, path: &EffectPath, cancel: Command) {
         let asks = |command: &Command| match command {
             Command::Start { path: asked, .. } | Command::SetTimer { path: asked, .. } => asked == path,
             _ => false,

@@ -27,6 +27,7 @@ fn label(kind: &str) -> &str {
         "childBegun" => "child began",
         "childEnded" => "child ended",
         "childLeft" => "child cancelled",
+        "kept" => "kept steps of an earlier job for later",
         "continued" => "continued an earlier job",
         "retried" => "attempt failed",
         other => other,

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use serde_json::Value;
 
+use super::retry::{self, BEGINNING, FAILED_TASK};
 use super::{Shown, files};
 use crate::action::{Action, Look, Reversal, Then};
 use crate::address::Address;
@@ -11,16 +12,10 @@ use crate::pages::jobs::{FAILED, workflow_of};
 use crate::parts::{notice, state, text, time};
 use crate::visit::Visit;
 
-const RETRY: Action = Action {
+pub(super) const RETRY: Action = Action {
     fixable: &["from"],
     then: Then::Open(address_of_new),
     ..Action::new("job_retry", "job retry", ["Run again", "Run the job again", "This is the new job"])
-};
-/// The same for a job that someone has already run again.
-const RETRY_AGAIN: Action = Action {
-    id: "job_retry_again",
-    reversal: Reversal::Final("This job was already run again or resolved. Another run repeats its effects."),
-    ..RETRY
 };
 const CANCEL: Action = Action {
     reversal: Reversal::Final("Running tasks are stopped. Their effects so far remain."),
@@ -36,7 +31,7 @@ const RESUME: Action = Action {
 };
 const RECALL: Action =
     Action::new("job_recall", "job recall", ["Recall", "Recall the job", "The job is being recalled"]);
-pub(crate) const ACTIONS: [Action; 6] = [RETRY, RETRY_AGAIN, CANCEL, PAUSE, RESUME, RECALL];
+pub(crate) const ACTIONS: [Action; 5] = [RETRY, CANCEL, PAUSE, RESUME, RECALL];
 
 /// The page of the job that an operation has created.
 pub(crate) fn address_of_new(visit: &Visit, submitted: &Value) -> Address {
@@ -79,30 +74,35 @@ fn advice(error: &Value) -> &'static str {
     }
 }
 
-/// The task from which a new job can repeat `task`: itself, or the fork around it. `None` if that task had no external effect,
-/// so that it would end in the same way again.
-pub(super) fn restart_point<'a>(shown: &Shown<'a>, task: &Value) -> Option<&'a Value> {
-    let pointer = task.text("task").split("/fork/branches/").next()?;
-    let is_inside =
-        |other: &str| other.strip_prefix(pointer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
-    let has_effect = task["state"] == "cancelled" || shown.history.runs.iter().any(|run| is_inside(run.task));
-    shown.history.task(pointer).filter(|_| has_effect)
+/// Whether a continued job would fail like this one, unless its workflow or input is corrected.
+fn needs_correction(shown: &Shown<'_>, task: Option<&Value>) -> bool {
+    let kind = shown.job.text("/error/type").rsplit('/').next().unwrap_or_default();
+    let has_effect =
+        |task: &Value| task["state"] == "cancelled" || shown.history.runs_of(task.text("task")).next().is_some();
+    matches!(kind, "expression" | "validation" | "configuration") || !task.is_some_and(has_effect)
 }
 
-/// A button that runs the job again from the task `from`, or from its beginning.
-pub(super) fn retry(shown: &Shown<'_>, label: &str, from: Option<&Value>, look: Look) -> Markup {
-    let action = if shown.job["resolution"].is_null() { RETRY } else { RETRY_AGAIN };
-    action.labelled(
-        shown.visit,
-        label,
-        &[("job", shown.id()), ("from", from.map_or("", |task| task.text("task")))],
-        look,
-    )
-}
-
-/// The text of a button that starts at `task`.
-pub(super) fn from_label(task: &Value) -> String {
-    format!("Run again from {}", text::short(task.text("name"), 40))
+/// The buttons that run a failed job again. The main one is the next step that can succeed.
+fn retries(shown: &Shown<'_>, task: Option<&Value>) -> Markup {
+    let (visit, job) = (shown.visit, shown.job);
+    let needs_correction = needs_correction(shown, task);
+    let correct = match shown.latest_version {
+        Some(version) => format!("Continue with version {}", text::short(version, 40)),
+        None => "Correct and continue".to_owned(),
+    };
+    let [correcting, running] = match needs_correction || shown.latest_version.is_some() {
+        true => [Look::Main, Look::Plain],
+        false => [Look::Plain, Look::Main],
+    };
+    html! {
+        @if let Some(task) = task.filter(|_| !needs_correction) {
+            (retry::button(visit, job, &format!("Run again from {}", text::short(task.text("name"), 40)), FAILED_TASK, running))
+        }
+        (retry::link(visit, job, &correct, [FAILED_TASK, shown.latest_version.unwrap_or_default()], correcting))
+        @if needs_correction && shown.history.runs.is_empty() {
+            (retry::button(visit, job, "Run again from the beginning", BEGINNING, Look::Plain))
+        }
+    }
 }
 
 pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
@@ -110,7 +110,8 @@ pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
     html! {
         button.scripted type="button" data-copy-link { "Copy link" }
         @match shown.job.text("state") {
-            _ if shown.has_ended() => (retry(shown, RETRY.label, None, Look::Plain)),
+            "completed" => (button(RETRY)),
+            _ if shown.has_ended() => (retry::link(shown.visit, shown.job, RETRY.label, [FAILED_TASK, ""], Look::Plain)),
             "suspended" => { (button(RESUME)) (button(CANCEL)) }
             "transferring" => { (button(RECALL)) (button(CANCEL)) }
             _ => { (button(PAUSE)) (button(CANCEL)) }
@@ -157,6 +158,7 @@ fn failure(shown: &Shown<'_>) -> Markup {
             @if failures > 1 { ", after " (failures) " attempts" }
             ". " (advice(error))
         }
+        @if let Some(version) = shown.latest_version { p { "The latest deployed version of the workflow is " (text::name(version)) "." } }
         @if let Some(kind) = job.field("/resolution/kind").as_str() {
             p {
                 strong { (text::capital(kind)) " " (time::relative(job.time("/resolution/at"), visit.now_ms())) ". " }
@@ -169,10 +171,7 @@ fn failure(shown: &Shown<'_>) -> Markup {
     let designer =
         visit.to("/designer").with("workflow", workflow_of(job)).with("version", version).with("job", shown.id());
     let buttons = html! {
-        @match task.and_then(|task| restart_point(shown, task)) {
-            Some(from) => (retry(shown, &from_label(from), Some(from), Look::Main)),
-            None => (retry(shown, "Run again from the beginning", None, Look::Main)),
-        }
+        (retries(shown, task))
         @if let Some(child) = runs.last().and_then(|run| run.child) { a.button href=(visit.to("/jobs").below(child)) { "Open the child job" } }
         @if visit.may("workflow deploy") { a.button href=(designer) { "Edit the workflow" } }
     };

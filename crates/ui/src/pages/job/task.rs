@@ -4,7 +4,8 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 
 use super::history::Run;
-use super::outcome::{from_label, restart_point, retry, words};
+use super::outcome::words;
+use super::retry;
 use super::{Shown, files, logs};
 use crate::action::Look;
 use crate::fields::Fields;
@@ -35,9 +36,8 @@ pub(super) fn details(shown: &Shown<'_>) -> Markup {
                     @if let Some(child) = runs.last().and_then(|run| run.child) {
                         a.button.small href=(visit.to("/jobs").below(child)) { "Open the child job" }
                     }
-                    @if let Some(from) = restart_point(shown, task).filter(|_| shown.has_ended() && has_run) {
-                        @let label = if from["task"] == pointer { "Run again from here".to_owned() } else { from_label(from) };
-                        (retry(shown, &label, Some(from), Look::Small))
+                    @if shown.has_ended() && has_run {
+                        (retry::link(visit, shown.job, "Run again from here", [pointer, ""], Look::Small))
                     }
                 }
             }

@@ -24,9 +24,10 @@ macro_rules! change {
 }
 
 pub(crate) const RETRY: Action = Action {
-    fields: &["fromBeginning"],
+    fields: &["workflowVersion", "fromBeginning"],
+    more_fields: &["inputPatch", "keep", "again"],
     reversal: Reversal::Final(
-        "Each job runs again as a new job, from its failed task if possible. A job is run again only once.",
+        "Each job runs again as a new job that keeps its finished work. Jobs that need a choice are left and named.",
     ),
     ..change!("retry", ["Run again", "Run the jobs again", "Running jobs again"])
 };
@@ -98,7 +99,9 @@ pub(crate) fn controls(visit: &Visit, actions: &[Action], conditions: &Map<Strin
 /// The result of one step. If more jobs match, the script continues with the next one.
 fn progress(visit: &Visit, step: &Value, entered: &Filled) -> Markup {
     let changed = visit.query(COUNTED).parse().unwrap_or(0_u64).saturating_add(step.number("changed"));
-    let errors = html! { ul { @for error in step.items("errors") { li { (text::message(&plain(error))) } } } };
+    let errors = html! { ul { @for error in step.items("errors") { li { (text::message(&plain(error))) } } }
+        p { @for job in step.items("left").iter().map(plain) { a href=(visit.to("/jobs").below(&job)) { (text::short_id(&job)) } " " } }
+    };
     let has_errors = !step.items("errors").is_empty();
     html! {
         @match step["next"].as_str() {

@@ -20,7 +20,7 @@ pub(in super::super) struct Child {
     namespace: String,
     name: String,
     /// `None` selects the latest version.
-    version: Option<String>,
+    pub(in super::super) version: Option<String>,
     input: Option<Template>,
     awaits: bool,
 }

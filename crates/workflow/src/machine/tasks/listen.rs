@@ -195,7 +195,7 @@ impl Machine {
     }
 
     /// The task that is waiting at `path` and has not read up to `position` yet.
-    fn listener_at(&self, path: &EffectPath, position: u64) -> Option<ActivationId> {
+    pub(in super::super) fn listener_at(&self, path: &EffectPath, position: u64) -> Option<ActivationId> {
         let waits = |activation: &Activation| match &activation.running {
             Running::Listen(listening) => !listening.is_at_work && listening.read < position,
             _ => false,

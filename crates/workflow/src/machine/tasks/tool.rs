@@ -19,7 +19,7 @@ use crate::expr::Template;
 /// A call of a tool.
 #[derive(Debug)]
 pub(in super::super) struct Tool {
-    server: ToolServer,
+    pub(in super::super) server: ToolServer,
     transport: Option<Transport>,
     tool: String,
     arguments: Template,

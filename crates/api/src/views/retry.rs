@@ -1,0 +1,92 @@
+//! Plans of retries.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::{job_id, text};
+use crate::pb::v1;
+
+/// What the retry of one job does.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RetryPlan {
+    /// The job that is retried. If the named job was retried before, it is the latest retry.
+    job_id: Option<String>,
+    /// The workflow and version that the new job runs.
+    workflow: Option<String>,
+    /// Whether the new job keeps nothing.
+    from_beginning: bool,
+    /// The tasks whose results are kept. A task of a child job is named `parent > task`.
+    kept: Vec<RetrySteps>,
+    /// The tasks whose results are kept if the new job makes the same requests after its first effect.
+    kept_later: Vec<RetrySteps>,
+    /// The tasks whose finished effects run again.
+    repeated: Vec<RetrySteps>,
+    /// The tasks that run first.
+    runs: Vec<String>,
+    /// The choices without which the job cannot continue.
+    choices: Vec<RetryChoice>,
+    /// Why the retry is refused; `null` if it is possible.
+    refusal: Option<String>,
+    /// What helps against the refusal, unless it is a choice.
+    next_step: Option<String>,
+}
+
+/// The results of one task.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+struct RetrySteps {
+    task: String,
+    count: u64,
+}
+
+/// A choice between keeping a step and running it again.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+struct RetryChoice {
+    /// Its name in `keep` or `again`.
+    id: String,
+    reason: String,
+    /// What `keep` does; `null` if that is not possible.
+    keep: Option<String>,
+    /// What `again` does.
+    again: String,
+}
+
+impl From<&v1::RetryPlan> for RetryPlan {
+    fn from(plan: &v1::RetryPlan) -> Self {
+        let steps = |steps: &[v1::RetrySteps]| -> Vec<RetrySteps> {
+            steps.iter().map(|steps| RetrySteps { task: steps.task.clone(), count: steps.count }).collect()
+        };
+        let choice = |choice: &v1::RetryChoice| RetryChoice {
+            id: choice.id.clone(),
+            reason: choice.reason.clone(),
+            keep: text(&choice.keep),
+            again: choice.again.clone(),
+        };
+        Self {
+            job_id: job_id(&plan.job_id),
+            workflow: text(&plan.workflow),
+            from_beginning: plan.from_beginning,
+            kept: steps(&plan.kept),
+            kept_later: steps(&plan.kept_later),
+            repeated: steps(&plan.repeated),
+            runs: plan.runs.clone(),
+            choices: plan.choices.iter().map(choice).collect(),
+            refusal: text(&plan.refusal),
+            next_step: text(&plan.next_step),
+        }
+    }
+}
+
+/// What the retries of several jobs would do.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct RetryPlans {
+    plans: Vec<RetryPlan>,
+    /// Where the next call continues; `null` after the last one.
+    next: Option<String>,
+}
+
+impl From<&v1::ChangeJobsResponse> for RetryPlans {
+    fn from(response: &v1::ChangeJobsResponse) -> Self {
+        Self { plans: response.plans.iter().map(RetryPlan::from).collect(), next: text(&response.next) }
+    }
+}

@@ -1,0 +1,84 @@
+//! Drafts: a job gets the whole journal that was written for it, or does not exist.
+
+use fleet_core::{JobId, Timestamp};
+use fleet_replication::command::{Action, DraftCommand, Next, Outcome, Refusal, Submission};
+use fleet_store::record::{Content, Draft, DraftPlan, JobState};
+use fleet_store::state::{jobs, queues};
+
+use crate::fsm_suite::encoding::{check_commands, check_in};
+use crate::fsm_suite::test_site::{TestSite, check_consistency, job_id, journal_record, record, submission};
+
+fn plan(token: u128) -> DraftPlan {
+    DraftPlan { token, root: job_id(2), ended: job_id(1), definition: submission(1).spec.definition, interpreter: 9 }
+}
+
+fn append(job: JobId, token: u128, from: u32, texts: &[&str]) -> Action {
+    let records = texts.iter().map(|text| journal_record(text)).collect();
+    Action::Draft(Box::new(DraftCommand::Append { job, plan: plan(token), from, records }))
+}
+
+fn discard(job: JobId, token: u128) -> Action {
+    Action::Draft(Box::new(DraftCommand::Discard { job, token }))
+}
+
+fn begin(submission: Submission, token: u128, length: u32) -> Action {
+    Action::Draft(Box::new(DraftCommand::Begin { submission, terms: None, token, length, is_only_retry: true }))
+}
+
+/// A site whose job 1 has failed.
+fn site() -> TestSite {
+    let mut site = TestSite::new();
+    let job = site.submit(1);
+    let fence = site.assign(job, 1, 1);
+    site.must(record(job, fence, 0, &["start"], Next::Fail { error: Content::inline("{}") }));
+    site
+}
+
+#[test]
+fn job_begins_only_with_its_whole_draft() {
+    let (mut site, job) = (site(), job_id(2));
+    site.must(append(job, 7, 0, &["start", "+x"]));
+    site.must(append(job, 7, 0, &["start", "+x"]));
+    assert_eq!(site.refused(append(job, 7, 3, &["late"])), Refusal::JournalGap { job, length: 2 });
+    assert_eq!(site.refused(append(job, 8, 2, &["other plan"])), Refusal::JobConflict(job));
+    assert_eq!(site.refused(begin(submission(2), 7, 3)), Refusal::JournalGap { job, length: 2 });
+    assert_eq!(site.refused(Action::Submit(Box::new(submission(2)))), Refusal::JobConflict(job));
+    site.must(append(job, 7, 2, &["-x"]));
+    for created in [true, false] {
+        assert_eq!(site.must(begin(submission(2), 7, 3)), Outcome::Submitted { job, created });
+    }
+    let row = site.job(job);
+    assert_eq!((row.state, row.journal_length, row.in_flight.len()), (JobState::Queued, 3, 0));
+    assert_eq!(queues::retried_as(&site.reader(), job_id(1)).unwrap(), Some(job));
+    assert_eq!(site.refused(append(job, 7, 0, &["start"])), Refusal::JobConflict(job));
+    check_consistency(&site.reader());
+
+    site.must(append(job_id(3), 9, 0, &["start"]));
+    assert_eq!(site.refused(begin(submission(3), 9, 1)), Refusal::JobResolved(job_id(1)), "it would repeat job 2");
+    assert_eq!(site.refused(discard(job_id(3), 9)), Refusal::JobConflict(job), "job 2 may reach this child job");
+}
+
+#[test]
+fn abandoned_draft_is_deleted_with_its_records() {
+    for delete in [discard(job_id(2), 7), Action::Forget { before: Timestamp(u64::MAX) }] {
+        let (mut site, job) = (site(), job_id(2));
+        site.must(append(job, 7, 0, &["start", "+x"]));
+        assert_eq!(site.must(discard(job, 8)), Outcome::Unchanged);
+        site.must(delete);
+        assert_eq!(jobs::draft(&site.reader(), job).unwrap(), None);
+        assert_eq!(jobs::journal(&site.reader(), job, 0, 9).unwrap(), []);
+        check_consistency(&site.reader());
+    }
+}
+
+#[test]
+fn drafts_keep_their_bytes() {
+    let actions = vec![
+        ("draft-append", append(job_id(2), 7, 300, &["start"])),
+        ("draft-discard", discard(job_id(2), 7)),
+        ("draft-begin", begin(submission(2), 7, 300)),
+    ];
+    check_commands(include_str!("fixtures/draft_commands.txt"), actions);
+    let draft = Draft { plan: plan(7), at: Timestamp(1_000), length: 300, bytes: 70_000 };
+    check_in(include_str!("fixtures/draft_records.txt"), "draft", &draft);
+}

@@ -1,0 +1,314 @@
+//! Replays an ended job and lists its steps: every request, and what became of it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::request::{Request, RequestKind};
+use super::{Choice, EffectKey, Fate, KeptStep, SessionUse, are_concurrent};
+use crate::machine::Machine;
+use crate::machine::command::{Command, EffectPath};
+use crate::machine::effect::{Effect, WorkflowRequest};
+use crate::machine::event::{Event, Outcome, ToolSession};
+use crate::machine::plan::TaskId;
+use crate::machine::retrying::{Effective, effective, is_failure, is_uncertain};
+
+/// The steps of an ended job, in the order of its journal.
+#[derive(Debug)]
+pub struct History {
+    pub(super) steps: Vec<Recorded>,
+    /// The interpreter after the last record.
+    pub(super) machine: Machine,
+    /// The latest run of each task: its path, and the number of steps before it.
+    runs: BTreeMap<TaskId, (EffectPath, usize)>,
+    /// Whether the operator has selected a task that runs again.
+    pub(super) repeats_task: bool,
+}
+
+/// A step with the data that only the plan needs.
+#[derive(Clone, Debug)]
+pub(super) struct Recorded {
+    pub(super) step: KeptStep,
+    /// Its fate if its result is not used.
+    again: Fate,
+    /// The position of its result in the journal, if it has a record of its own.
+    pub(super) position: Option<u32>,
+    /// Whether its result is an error, a timeout or a file that was read. Another run may give another one.
+    pub(super) may_differ: bool,
+    /// Whether it had finished, and runs again.
+    pub(super) is_repeated: bool,
+}
+
+impl Recorded {
+    /// A step whose result, if it has one, is not in the job's own records.
+    fn of(step: KeptStep) -> Self {
+        let again = if step.has_ended() { Fate::Failed } else { step.fate.clone() };
+        Self { step, again, position: None, may_differ: false, is_repeated: false }
+    }
+
+    /// Drops its result.
+    pub(super) fn run_again(&mut self) {
+        self.is_repeated |= self.step.has_ended() && self.step.matters() && !self.may_differ;
+        self.step.fate = self.again.clone();
+    }
+}
+
+/// A request without an answer.
+struct Open {
+    request: Request,
+    key: EffectKey,
+    /// The child job that it requests.
+    workflow: Option<WorkflowRequest>,
+    /// The record that began its child job or approval.
+    begun: Option<Event>,
+    /// The step of an earlier job that it has claimed, if that has no result.
+    claimed: Option<KeptStep>,
+    /// Whether the interpreter has passed it to the robot.
+    is_issued: bool,
+    /// Whether its task has `onLost: fail`. Then it leaves the robot only after the record of its start.
+    is_once: bool,
+    /// Whether the journal has that record.
+    is_started: bool,
+}
+
+impl Open {
+    /// Its fate if it ends without a usable result. `is_uncertain`: it may have had its effect.
+    fn fate(&self, is_uncertain: bool) -> Fate {
+        match (&self.request.kind, &self.begun, &self.workflow) {
+            (_, Some(Event::ChildBegun { job, .. }), Some(workflow)) => {
+                Fate::Child { job: job.clone(), workflow: Box::new(workflow.clone()), continued: None }
+            }
+            (RequestKind::Call, ..) if is_uncertain => Fate::Unknown { key: self.key.clone(), is_once: self.is_once },
+            _ => Fate::Failed,
+        }
+    }
+}
+
+/// Watches a replay.
+#[derive(Default)]
+struct Recorder {
+    steps: Vec<Recorded>,
+    runs: BTreeMap<TaskId, (EffectPath, usize)>,
+    open: BTreeMap<EffectPath, Open>,
+    earlier_runs: BTreeMap<EffectPath, u32>,
+}
+
+impl Recorder {
+    /// Passes `event` to `machine`. `position` is that of its record, if it has one.
+    fn take(&mut self, machine: &mut Machine, position: Option<u32>, event: &Event) {
+        self.follow(machine);
+        let session = session_of(machine, event);
+        let answered = self.answer(machine, event);
+        machine.take_in(event);
+        machine.commands.clear();
+        if let Some((open, mut events)) = answered {
+            events.push(event.clone().moved(&open.request.path, machine.clock_ms()));
+            let is_open = |(server, id): &(String, String)| {
+                machine.state.sessions.get(server).is_some_and(|session| session.id == *id)
+            };
+            let session = session.map(|found| SessionUse { is_open: is_open(&found), server: found.0, id: found.1 });
+            let mut recorded = recorded(open, events, session);
+            recorded.position = position;
+            // The error that ended the workflow was never handled.
+            if let Some(Command::Fail { error }) = machine.ended()
+                && (is_failure(event, error) || matches!(event, Event::EffectLost { .. }) && error.is_lost())
+            {
+                recorded.run_again();
+            }
+            self.steps.push(recorded);
+        }
+        self.follow(machine);
+        let entered = machine.entered_paths.replace(Vec::new()).unwrap_or_default();
+        self.runs.extend(entered.into_iter().map(|(task, path)| (task, (EffectPath(path), self.steps.len()))));
+    }
+
+    /// The request that `event` answers, and the earlier events of that answer.
+    fn answer(&mut self, machine: &Machine, event: &Event) -> Option<(Open, Vec<Event>)> {
+        let path = event.path()?;
+        if machine.timeout_paths().any(|timeout| timeout == path) {
+            let request = machine.timeout_at(path, self.open.values().map(|open| &open.request));
+            return Some((self.opened(machine, request), Vec::new()));
+        }
+        let open = self.open.get_mut(path)?;
+        match event {
+            Event::EffectStarted { .. } => open.is_started = true,
+            Event::ChildLeft { .. } => {}
+            Event::ChildBegun { .. } if !matches!(open.request.kind, RequestKind::Child(_, false)) => {
+                open.begun = Some(event.clone());
+            }
+            _ => {
+                let open = self.open.remove(path)?;
+                let earlier = open.begun.iter().cloned().collect();
+                return Some((open, earlier));
+            }
+        }
+        None
+    }
+
+    /// Notes the new requests of `machine`, and those that were cancelled.
+    fn follow(&mut self, machine: &Machine) {
+        let paths: BTreeSet<EffectPath> = machine.open_paths().into_iter().collect();
+        let cancelled: Vec<EffectPath> = self.open.keys().filter(|path| !paths.contains(*path)).cloned().collect();
+        cancelled.iter().for_each(|path| self.close(path));
+        for path in paths {
+            if !self.open.contains_key(&path) {
+                let open = self.opened(machine, machine.request_at(&path));
+                self.open.insert(path.clone(), open);
+            }
+            let claimed = machine.state.reserve.as_ref().and_then(|reserve| reserve.claimed(&path));
+            if let Some((open, step)) = self.open.get_mut(&path).zip(claimed.filter(|step| !step.has_ended())) {
+                if let (Fate::Unknown { key, .. }, 0) = (&step.fate, open.key.earlier_runs) {
+                    open.key = key.clone();
+                }
+                open.claimed.get_or_insert_with(|| step.clone());
+            }
+        }
+    }
+
+    fn opened(&self, machine: &Machine, request: Request) -> Open {
+        let path = &request.path;
+        let key = EffectKey {
+            job: machine.context.job_id.clone(),
+            path: path.clone(),
+            earlier_runs: self.earlier_runs.get(path).copied().unwrap_or_default(),
+            interpreter: machine.workflow.interpreter(),
+        };
+        let is_once = machine.fails_if_lost(path);
+        Open {
+            workflow: machine.child_at(path),
+            request,
+            key,
+            begun: None,
+            claimed: None,
+            is_issued: false,
+            is_once,
+            is_started: false,
+        }
+    }
+
+    /// The request at `path` got no answer.
+    fn close(&mut self, path: &EffectPath) {
+        let Some(open) = self.open.remove(path) else { return };
+        let step = match (open.fate(if open.is_once { open.is_started } else { open.is_issued }), open.claimed) {
+            // Nothing has happened since the earlier job.
+            (Fate::Failed, Some(claimed)) => claimed,
+            _ if !open.is_issued || open.request.kind.is_harmless() || open.request.kind == RequestKind::Listen => {
+                return;
+            }
+            (fate, _) => KeptStep { request: open.request, fate, choice: None },
+        };
+        self.steps.push(Recorded::of(step));
+    }
+}
+
+/// The step of the request `open`, which `events` answered.
+fn recorded(open: Open, events: Vec<Event>, session: Option<SessionUse>) -> Recorded {
+    let kind = &open.request.kind;
+    let (is_error, is_uncertain) = match events.last() {
+        Some(Event::EffectEnded { outcome: Outcome::Err(error), .. }) => (true, is_uncertain(error)),
+        Some(Event::ChildEnded { outcome: Outcome::Err(_), .. }) => (true, false),
+        Some(Event::EffectLost { .. }) => (true, true),
+        _ => (false, false),
+    };
+    let again = if is_error { open.fate(is_uncertain) } else { Fate::Failed };
+    let is_skip = matches!(events.last(), Some(Event::EventsRead { .. }));
+    let matters = !kind.is_harmless() && !is_skip && (!is_error || again != Fate::Failed);
+    let may_differ = is_error || matches!(kind, RequestKind::Timeout | RequestKind::Read);
+    let step = KeptStep { request: open.request, fate: Fate::Ended { events, matters, session }, choice: None };
+    Recorded { step, again, position: None, may_differ, is_repeated: false }
+}
+
+/// The server and the session of the tool call that `event` answers.
+fn session_of(machine: &Machine, event: &Event) -> Option<(String, String)> {
+    let Effect::Tool(call) = machine.effect_at(event.path()?)?.without_secrets() else { return None };
+    let id = match event {
+        Event::EffectEnded { session: Some(ToolSession::Open(id)), .. } => id,
+        _ => call.session.as_ref()?,
+    };
+    Some((call.server.clone(), id.clone()))
+}
+
+impl History {
+    /// The steps in the journal `events`. `machine` is the interpreter of its job before the first record.
+    pub fn read(mut machine: Machine, mut events: Vec<Event>) -> Self {
+        // Until the next attempt starts, the job is in the state of the failed one.
+        events.pop_if(|event| matches!(event, Event::Retried { .. }));
+        let Effective { events, earlier_runs } = effective(events);
+        let mut recorder = Recorder { earlier_runs, ..Recorder::default() };
+        machine.entered_paths = Some(Vec::new());
+        for (position, event) in events {
+            machine.set_clock(&event);
+            recorder.take(&mut machine, Some(position), &event);
+            machine.reuse(&mut |machine, _, event| recorder.take(machine, None, event));
+            recorder.follow(&machine);
+            machine.stop_for_choice();
+            recorder.follow(&machine);
+            recorder.open.values_mut().for_each(|open| open.is_issued = true);
+        }
+        let open: Vec<EffectPath> = recorder.open.keys().cloned().collect();
+        open.iter().for_each(|path| recorder.close(path));
+        if let Some(reserve) = machine.state.reserve.as_ref() {
+            let claimed = reserve.claimed_numbers();
+            let unused = reserve.unused().filter(|(number, step)| step.has_ended() || !claimed.contains(number));
+            recorder.steps.extend(unused.map(|(_, step)| Recorded::of(step.clone())));
+        }
+        Self { steps: recorder.steps, machine, runs: recorder.runs, repeats_task: false }
+    }
+
+    /// Lets all steps run again with new keys.
+    pub fn repeat_all(&mut self) {
+        for recorded in &mut self.steps {
+            recorded.run_again();
+            recorded.step.fate = Fate::Failed;
+        }
+    }
+
+    /// Lets the latest run of a task and all later steps run again. Other branches of its forks keep their results. `from`
+    /// is the task's JSON pointer or name.
+    ///
+    /// # Errors
+    /// Why that is no task which has run.
+    pub fn repeat_from(&mut self, from: &str) -> Result<(), String> {
+        let tasks = &self.machine.workflow.tasks;
+        let named: Vec<TaskId> = match tasks.iter().position(|task| task.pointer == from) {
+            Some(task) => vec![task],
+            None => (0..tasks.len()).filter(|task| tasks[*task].name == from).collect(),
+        };
+        let task = match named[..] {
+            [task] => task,
+            [] => return Err(format!("it has no task `{from}`")),
+            _ => return Err(format!("several tasks match `{from}`; use the JSON pointer of one")),
+        };
+        let (path, first) = self.runs.get(&task).ok_or_else(|| format!("task {} did not run", tasks[task].pointer))?;
+        for recorded in &mut self.steps[*first..] {
+            if !are_concurrent(&recorded.step.request.path, path) {
+                recorded.run_again();
+                if let Fate::Child { .. } = recorded.step.fate {
+                    recorded.step.fate = Fate::Failed;
+                }
+                recorded.step.choice = Some(Choice::Again);
+            }
+        }
+        self.repeats_task = true;
+        Ok(())
+    }
+
+    /// The unfinished child job `job` has a result after all: the job `last`, which is itself or continues it, completed
+    /// with `output`.
+    pub fn child_completed(&mut self, job: &str, last: &str, version: &str, output: &Value) {
+        let at_ms = self.machine.state.now_ms;
+        for recorded in self.steps.iter_mut().filter(|recorded| is_child(&recorded.again, job)) {
+            let (path, job) = (recorded.step.request.path.clone(), last.to_owned());
+            let events = vec![
+                Event::ChildBegun { path: path.clone(), at_ms, job: job.clone(), version: version.to_owned() },
+                Event::ChildEnded { path, at_ms, job, outcome: Outcome::Ok(output.clone()) },
+            ];
+            let fate = Fate::Ended { events, matters: true, session: None };
+            *recorded = Recorded::of(KeptStep { fate, ..recorded.step.clone() });
+        }
+    }
+}
+
+fn is_child(fate: &Fate, id: &str) -> bool {
+    matches!(fate, Fate::Child { job, .. } if job == id)
+}

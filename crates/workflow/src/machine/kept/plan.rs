@@ -1,0 +1,280 @@
+//! Plans the job that continues an ended one: runs its workflow with the kept steps until it needs a real effect.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::history::{History, Recorded};
+use super::preview::{Preview, Subject};
+use super::{Choice, Choices, Fate, Inherited, KeptStep, are_concurrent};
+use crate::machine::Machine;
+use crate::machine::effect::WorkflowRequest;
+use crate::machine::event::{ErrorObject, Event, Outcome};
+use crate::machine::retrying::effective;
+use crate::machine::state::Running;
+use crate::machine::tasks::Kind;
+
+/// The size of the steps after which an [`Event::Kept`] record gets no further one.
+const RECORD_BYTES: usize = 256 * 1024;
+
+/// The beginning of a job that continues an ended one.
+#[derive(Debug)]
+pub struct Plan {
+    /// What is kept, what runs, and what needs a choice.
+    pub preview: Preview,
+    /// The unfinished child jobs. Each needs a call of [`Plan::continue_child`].
+    pub children: Vec<UnfinishedChild>,
+    trial: Trial,
+    /// The steps that the running job may still use, by number.
+    unused: BTreeMap<usize, KeptStep>,
+    inserted: Vec<String>,
+    /// See [`Event::Kept`]. `Some(None)` stands for the ended job itself.
+    first_number: Option<Option<u64>>,
+}
+
+/// A child job of the ended job that did not complete.
+#[derive(Clone, Debug)]
+pub struct UnfinishedChild {
+    number: usize,
+    /// The name of its task.
+    pub task: String,
+    /// Its id.
+    pub job: String,
+    /// What the new job requests in its place, with the version that the task names.
+    pub workflow: WorkflowRequest,
+    /// Whether the task names another version than before.
+    pub has_other_version: bool,
+}
+
+/// One run of the new workflow with the kept steps.
+#[derive(Debug)]
+pub(super) struct Trial {
+    pub(super) machine: Machine,
+    /// The events that it has applied, each with the position of its record in the ended job's journal.
+    events: Vec<(Option<u32>, Event)>,
+    /// The numbers of the steps that it has used, in order.
+    pub(super) used: Vec<usize>,
+}
+
+impl Trial {
+    fn run(history: &History, mut machine: Machine, steps: &[Recorded]) -> Self {
+        let old = &history.machine;
+        machine.state.origin = Some(old.state.origin.clone().unwrap_or_else(|| old.context.job_id.clone()));
+        machine.keep(&[], &[], None);
+        if let Some(reserve) = &mut machine.state.reserve {
+            steps.iter().for_each(|recorded| reserve.push(recorded.step.clone()));
+        }
+        let started = Event::Started { at_ms: old.state.started_ms.unwrap_or_default() };
+        machine.apply(&started);
+        machine.open_reserve();
+        let (mut events, mut used) = (vec![(None, started)], Vec::new());
+        machine.reuse(&mut |machine, number, event| {
+            machine.take_in(event);
+            machine.commands.clear();
+            events.push((steps.get(number).and_then(|recorded| recorded.position), event.clone()));
+            used.extend(Some(number).filter(|number| *number < steps.len() && used.last() != Some(number)));
+        });
+        Self { machine, events, used }
+    }
+
+    /// The step whose error has led to the failure of this run: the last one that may differ, unless the job did something
+    /// about it that others can notice.
+    fn cause(&self, steps: &[Recorded]) -> Option<usize> {
+        self.machine.error()?;
+        let place = self.used.iter().rposition(|number| steps[*number].may_differ)?;
+        let path = &steps[self.used[place]].step.request.path;
+        let mut later = self.used[place + 1..].iter().map(|number| &steps[*number].step);
+        later.all(|step| !step.matters() || are_concurrent(&step.request.path, path)).then_some(self.used[place])
+    }
+
+    /// The servers and ids of the sessions whose state is lost, if the new job may call their server again.
+    pub(super) fn lost_sessions(&self, steps: &[Recorded]) -> BTreeSet<(String, String)> {
+        let mut open = BTreeMap::new();
+        for session in steps.iter().filter_map(|recorded| recorded.step.session()) {
+            open.insert((session.server.clone(), session.id.clone()), session.is_open);
+        }
+        let reached = self.machine.state.sessions.iter().map(|(server, session)| (server.clone(), session.id.clone()));
+        let open = open.into_iter().filter_map(|(session, is_open)| is_open.then_some(session));
+        open.chain(reached).filter(|(server, _)| self.machine.may_call(server)).collect()
+    }
+}
+
+impl Machine {
+    /// Whether a task that calls the tool server `server` has not completed, or may run once more.
+    fn may_call(&self, server: &str) -> bool {
+        let repeating =
+            self.state.activations.values().filter(|activation| {
+                matches!(activation.running, Running::For(_) | Running::Listen(_) | Running::Try(_))
+            });
+        let repeating: Vec<String> =
+            repeating.map(|activation| format!("{}/", self.workflow.tasks[activation.task].pointer)).collect();
+        let mut calls = self.workflow.tasks.iter().zip(&self.state.reports);
+        !self.is_ended()
+            && calls.any(|(task, report)| {
+                matches!(&task.kind, Kind::Tool(tool) if tool.server.name == server)
+                    && (report.state != crate::machine::TaskState::Completed
+                        || repeating.iter().any(|around| task.pointer.starts_with(around)))
+            })
+    }
+
+    pub(super) fn task_names(&self) -> BTreeSet<&str> {
+        self.workflow.tasks.iter().map(|task| task.name.as_str()).collect()
+    }
+}
+
+/// Applies the operator's choices to `step`.
+fn decide(step: &mut KeptStep, choices: &Choices, ended_ms: u64) {
+    if let Fate::Child { continued, .. } = &mut step.fate {
+        *continued = None;
+    }
+    let Some(subject) = Subject::of(step) else { return };
+    let for_all = || choices.get("*").filter(|_| subject != Subject::Unknown && step.choice.is_none());
+    let Some(choice) = choices.get(&subject.id(&step.request.task)).or_else(for_all) else { return };
+    step.choice = Some(*choice);
+    if subject == Subject::Unknown && *choice == Choice::Keep {
+        let events = vec![Event::effect_ended(step.request.path.clone(), ended_ms, Outcome::Ok(Value::Null))];
+        step.fate = Fate::Ended { events, matters: true, session: None };
+    }
+}
+
+/// Applies the operator's choice about the lost session `id` to its calls. Returns whether there were any.
+fn decide_session(steps: &mut [Recorded], id: &str, choice: Choice) -> bool {
+    let mut has_calls = false;
+    for recorded in steps.iter_mut().filter(|recorded| recorded.step.session().is_some_and(|used| used.id == id)) {
+        has_calls = true;
+        match (choice, &mut recorded.step.fate) {
+            (Choice::Keep, Fate::Ended { events, session, .. }) => {
+                // The next call then starts a new session.
+                *session = None;
+                for event in events {
+                    if let Event::EffectEnded { session, .. } = event {
+                        *session = None;
+                    }
+                }
+            }
+            _ => recorded.run_again(),
+        }
+    }
+    has_calls
+}
+
+impl History {
+    /// Plans the job whose interpreter is `machine`, before its first record.
+    pub fn plan(&self, machine: &Machine, choices: &Choices) -> Plan {
+        let mut steps = self.steps.clone();
+        steps.iter_mut().for_each(|recorded| decide(&mut recorded.step, choices, self.machine.state.now_ms));
+        let mut has_cause = false;
+        let trial = loop {
+            let trial = Trial::run(self, machine.clone(), &steps);
+            let mut is_changed = false;
+            for (server, id) in trial.lost_sessions(&steps) {
+                if let Some(choice) = choices.get(&Subject::Session.id(&server)) {
+                    is_changed |= decide_session(&mut steps, &id, *choice);
+                }
+            }
+            match trial.cause(&steps).filter(|_| !has_cause) {
+                _ if is_changed => {}
+                Some(cause) => {
+                    has_cause = true;
+                    steps[cause].run_again();
+                    decide(&mut steps[cause].step, choices, self.machine.state.now_ms);
+                }
+                None => break trial,
+            }
+        };
+        let (old_names, new_names) = (self.machine.task_names(), trial.machine.task_names());
+        let was_inserted =
+            |name: &str| self.machine.state.reserve.as_ref().is_some_and(|old| old.inserted.contains(name));
+        let inserted = new_names.iter().filter(|name| !old_names.contains(*name) || was_inserted(name));
+        let inserted = inserted.map(|name| (*name).to_owned()).collect();
+        let (preview, mut unused) = Preview::of(&trial, &steps);
+        let children = unfinished_children(&trial.machine, &mut unused);
+        let first_number = (!self.repeats_task).then(|| self.machine.first_number());
+        Plan { preview, children, trial, unused, inserted, first_number }
+    }
+}
+
+/// The child jobs among the `unused` steps. A step that `machine` has reached gets its new request.
+fn unfinished_children(machine: &Machine, unused: &mut BTreeMap<usize, KeptStep>) -> Vec<UnfinishedChild> {
+    let claims = machine.state.reserve.iter().flat_map(|reserve| reserve.claims.values());
+    let claims: BTreeMap<usize, _> = claims.filter_map(|claim| Some((claim.step?, &claim.request))).collect();
+    let mut children = Vec::new();
+    for (number, step) in unused {
+        let Fate::Child { job, workflow, .. } = &mut step.fate else { continue };
+        let old_version = workflow.version.clone();
+        if let Some((request, asked)) = claims.get(number).and_then(|new| Some((*new, machine.child_at(&new.path)?))) {
+            (step.request, **workflow) = (request.clone(), asked);
+        }
+        children.push(UnfinishedChild {
+            number: *number,
+            task: step.request.task.clone(),
+            job: job.clone(),
+            has_other_version: workflow.version != old_version,
+            workflow: (**workflow).clone(),
+        });
+    }
+    children
+}
+
+impl Plan {
+    /// The error with which the new job would end before any effect, if it would.
+    pub fn error(&self) -> Option<&ErrorObject> {
+        self.trial.machine.error()
+    }
+
+    /// Whether a start from the beginning repeats nothing, so that the new job needs no journal.
+    pub fn is_empty(&self) -> bool {
+        let is_idle = self.error().is_some() && self.preview.kept.is_empty();
+        (self.trial.used.is_empty() || is_idle) && !self.unused.values().any(KeptStep::matters)
+    }
+
+    /// Names the new child job that continues `child`. `None` lets the child job start from its beginning.
+    pub fn continue_child(&mut self, child: &UnfinishedChild, new_child: Option<Inherited>) {
+        let Some(step) = self.unused.get_mut(&child.number) else { return };
+        match (&mut step.fate, new_child) {
+            (Fate::Child { continued, .. }, Some(new_child)) => *continued = Some(new_child),
+            (fate, _) => *fate = Fate::Failed,
+        }
+    }
+
+    /// The number of records with which the ended job's journal `events` gives the same job as this plan, if it does.
+    /// Programs without [`Event::Kept`] can continue a job only in that way. `machine` is that of the ended job.
+    pub fn shared_length(&self, mut machine: Machine, events: &[Event]) -> Option<u32> {
+        let last = self.trial.events.iter().filter_map(|(position, _)| *position).max()?;
+        let shared = effective(events.get(..=last as usize)?.to_vec()).events;
+        shared.iter().for_each(|(_, event)| drop(machine.apply(event)));
+        let open = machine.open_paths();
+        let is_same = open == self.trial.machine.open_paths()
+            && open
+                .iter()
+                .all(|path| machine.effect_at(path).is_some() == self.trial.machine.effect_at(path).is_some())
+            && !open.iter().any(|path| machine.is_started(path));
+        (is_same && !self.unused.values().any(KeptStep::matters)).then_some(last + 1)
+    }
+
+    /// The journal of the new job, which continues the job `ended` with the number `number` at the time `at_ms`. Each event
+    /// has the position of its record in the ended job's journal, if it has one.
+    pub fn journal(self, ended: &str, number: u64, at_ms: u64) -> Vec<(Option<u32>, Event)> {
+        let continued = |job: &str, at_ms: u64| (None, Event::Continued { job: job.to_owned(), at_ms });
+        let origin = self.trial.machine.state.origin.as_deref().filter(|origin| *origin != ended);
+        let mut journal = vec![continued(ended, 0)];
+        journal.extend(origin.map(|origin| continued(origin, 0)));
+        let (mut inserted, mut first_number) = (self.inserted, self.first_number.map(|first| first.unwrap_or(number)));
+        let mut unused = self.unused.into_values().peekable();
+        loop {
+            let (mut steps, mut bytes) = (Vec::new(), 0);
+            while let Some(step) = unused.next_if(|_| bytes < RECORD_BYTES) {
+                bytes += serde_json::to_vec(&step).map_or(RECORD_BYTES, |json| json.len());
+                steps.push(step);
+            }
+            let (inserted, first_number) = (std::mem::take(&mut inserted), first_number.take());
+            journal.push((None, Event::Kept { at_ms: 0, steps, inserted, first_number }));
+            if unused.peek().is_none() {
+                break;
+            }
+        }
+        journal.extend(self.trial.events);
+        journal.push(continued(ended, at_ms));
+        journal
+    }
+}

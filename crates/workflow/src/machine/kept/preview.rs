@@ -1,0 +1,168 @@
+//! Describes a plan for the operator: what is kept, what runs, and what needs a choice.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::history::Recorded;
+use super::plan::Trial;
+use super::request::RequestKind;
+use super::{Fate, KeptStep, are_concurrent};
+
+/// What a continuing job does first. Steps that nobody outside the job notices, such as timers, are not counted.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Preview {
+    /// The tasks whose results are kept, each with the number of its results, in the order of the job.
+    pub kept: Vec<(String, u64)>,
+    /// The same for results that are kept if the job makes their requests after the next effect.
+    pub kept_later: Vec<(String, u64)>,
+    /// The same for finished steps that run again, because the operator has asked for that.
+    pub repeated: Vec<(String, u64)>,
+    /// The tasks that run first.
+    pub runs: Vec<String>,
+    /// The choices without which the job cannot continue.
+    pub questions: Vec<Question>,
+    /// If the job would fail again at once: the last task with an error or a result, which could change that.
+    pub last_task: Option<String>,
+}
+
+/// A choice that the operator must make.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Question {
+    /// What it is about.
+    pub subject: Subject,
+    /// The name of the task or the tool server.
+    pub name: String,
+    /// The number of steps that it concerns.
+    pub count: u64,
+}
+
+/// What a question is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Subject {
+    /// Finished steps whose requests the new job does not make.
+    Finished,
+    /// A child job that did not complete, and that the new job does not request.
+    Child,
+    /// A call that may have had its effect. Its request has changed, or its task has `onLost: fail`.
+    Unknown,
+    /// The session of a tool server, whose state is lost.
+    Session,
+}
+
+impl Subject {
+    /// The subject of a question about `step`, if there can be one.
+    pub(super) fn of(step: &KeptStep) -> Option<Self> {
+        match step.fate {
+            Fate::Ended { matters: true, .. } => Some(Self::Finished),
+            Fate::Child { .. } => Some(Self::Child),
+            Fate::Unknown { .. } => Some(Self::Unknown),
+            Fate::Ended { .. } | Fate::Failed => None,
+        }
+    }
+
+    /// The id of the question about the task or server `name`.
+    pub fn id(self, name: &str) -> String {
+        match self {
+            Self::Finished | Self::Child => name.to_owned(),
+            Self::Unknown => format!("{name}:unknown"),
+            Self::Session => format!("{name}:session"),
+        }
+    }
+}
+
+impl Question {
+    /// The name under which the operator answers it.
+    pub fn id(&self) -> String {
+        self.subject.id(&self.name)
+    }
+
+    /// The reason for it, and the meanings of `keep` and `again`.
+    pub fn texts(&self) -> [String; 3] {
+        let Self { name, count, .. } = self;
+        let times = if *count == 1 { "once".to_owned() } else { format!("{count} times") };
+        let [keep, again] = match self.subject {
+            Subject::Finished => ["a changed request gets the old result and is not sent", "a changed request is sent"],
+            Subject::Child => ["a changed request continues the child job", "a changed request starts a new child job"],
+            Subject::Unknown => ["the call counts as done, with the result null", "the call is sent"],
+            Subject::Session => {
+                ["its calls count as done, and the next call starts a new session", "it starts again at its first call"]
+            }
+        };
+        let reason = match self.subject {
+            Subject::Finished => {
+                format!("task `{name}` finished {times} with a request that the new job does not make")
+            }
+            Subject::Child => format!("the new job does not request the unfinished child job of task `{name}`"),
+            Subject::Unknown => format!("it is unknown whether the call of task `{name}` had its effect"),
+            Subject::Session => format!("the session of tool server `{name}` was open, and its state is lost"),
+        };
+        [reason, keep.to_owned(), again.to_owned()]
+    }
+}
+
+/// The different `names` in the order of their first occurrence, each with its number of occurrences.
+fn counted<'a>(names: impl Iterator<Item = &'a str>) -> Vec<(String, u64)> {
+    let mut counts = indexmap::IndexMap::<&str, u64>::new();
+    names.for_each(|name| *counts.entry(name).or_default() += 1);
+    counts.into_iter().map(|(name, count)| (name.to_owned(), count)).collect()
+}
+
+impl Preview {
+    /// The preview of `trial`, which has run with `steps`, and the steps that the running job may still use.
+    pub(super) fn of(trial: &Trial, steps: &[Recorded]) -> (Self, BTreeMap<usize, KeptStep>) {
+        let machine = &trial.machine;
+        let Some(reserve) = machine.state.reserve.as_deref() else { return Default::default() };
+        let (names, claimed) = (machine.task_names(), reserve.claimed_numbers());
+        let stopped: Vec<_> = reserve.claims.values().filter(|claim| reserve.needs_choice(claim)).collect();
+        let reached: Vec<usize> = claimed.iter().chain(trial.used.last()).copied().collect();
+        // The new job is past the place of the step, or has no such place.
+        let is_missed = |number: usize, step: &KeptStep| {
+            let is_after = |later: &usize| {
+                let is_in_line = |later: &Recorded| !are_concurrent(&later.step.request.path, &step.request.path);
+                *later > number && steps.get(*later).is_some_and(is_in_line)
+            };
+            machine.is_ended()
+                || !names.contains(step.request.task.as_str())
+                || stopped.iter().any(|claim| claim.request.task == step.request.task)
+                || reached.iter().any(is_after)
+        };
+        let (mut asked, mut later, mut unused) = (BTreeMap::new(), Vec::new(), BTreeMap::new());
+        for (number, step) in reserve.unused() {
+            let is_claimed = claimed.contains(&number);
+            let is_open = match is_claimed {
+                true => matches!(step.fate, Fate::Unknown { is_once: true, .. }),
+                false => is_missed(number, step),
+            };
+            match Subject::of(step).filter(|_| is_open && step.is_undecided()) {
+                Some(subject) => *asked.entry((subject, step.request.task.clone())).or_default() += 1,
+                None if step.has_ended() && step.matters() && !is_open => later.push(step.request.task.as_str()),
+                // The error or timer of a removed loop item is no answer for a later item.
+                None if is_open && !step.matters() => continue,
+                None => {}
+            }
+            unused.insert(number, step.clone());
+        }
+        let contested: BTreeSet<String> =
+            unused.values().filter(|step| step.fate != Fate::Failed).map(|step| step.request.task.clone()).collect();
+        unused.retain(|_, step| contested.contains(&step.request.task));
+        for (server, id) in trial.lost_sessions(steps) {
+            let calls = steps.iter().filter(|recorded| recorded.step.session().is_some_and(|used| used.id == id));
+            *asked.entry((Subject::Session, server)).or_default() += calls.count() as u64;
+        }
+        let used = || trial.used.iter().map(|number| &steps[*number]);
+        let running = machine.open_paths().into_iter().filter_map(|path| machine.asker(&path));
+        let running = counted(running.map(|asker| machine.workflow.tasks[asker.task].name.as_str()));
+        let is_error = |recorded: &&Recorded| recorded.may_differ && recorded.step.request.kind != RequestKind::Read;
+        let last = used().rfind(is_error).or_else(|| used().rfind(|recorded| recorded.step.matters()));
+        let kept = used().filter(|recorded| recorded.step.matters());
+        let repeated = steps.iter().filter(|recorded| recorded.is_repeated);
+        let preview = Self {
+            kept: counted(kept.map(|recorded| recorded.step.request.task.as_str())),
+            kept_later: counted(later.into_iter()),
+            repeated: counted(repeated.map(|recorded| recorded.step.request.task.as_str())),
+            runs: running.into_iter().map(|(name, _)| name).collect(),
+            questions: asked.into_iter().map(|((subject, name), count)| Question { subject, name, count }).collect(),
+            last_task: last.filter(|_| machine.error().is_some()).map(|recorded| recorded.step.request.task.clone()),
+        };
+        (preview, unused)
+    }
+}

@@ -1,0 +1,204 @@
+//! Describes the outstanding requests of a job, so that they can be compared with those of another job.
+//!
+//! A description leaves out what differs between two jobs that do the same: the job's id, deadlines and sessions.
+
+use fleet_core::Digest;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::machine::Machine;
+use crate::machine::command::{Command, EffectPath};
+use crate::machine::effect::{Effect, WorkflowRequest};
+use crate::machine::message::MessageStep;
+use crate::machine::retrying::is_in_task_of;
+use crate::machine::state::{Activation, Purpose, Running, Waiting};
+use crate::machine::tasks::Kind;
+use crate::machine::variables::iso8601;
+
+/// Hexadecimal digits of a digest that a description keeps.
+const DIGITS: usize = 32;
+
+/// A request. Stored in journals: the way in which its digests are computed must not change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Request {
+    /// The name of its task; empty for the workflow.
+    pub(super) task: String,
+    pub(super) kind: RequestKind,
+    /// Digest of what it asks for.
+    pub(super) content: String,
+    /// Digest of the current items of the loops around it.
+    pub(super) items: String,
+    /// Digest of the indexes and lengths of these loops.
+    pub(super) position: String,
+    pub(super) path: EffectPath,
+}
+
+/// Only requests of one kind can take each other's results.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum RequestKind {
+    Call,
+    Emit,
+    Approval,
+    /// A child job of the workflow with this namespace and name, and whether the task waits for it.
+    Child(String, bool),
+    Listen,
+    Messages,
+    Read,
+    Log,
+    Wait,
+    Retry,
+    Timeout,
+}
+
+impl RequestKind {
+    /// Whether nobody outside the job notices a repetition.
+    pub(super) fn is_harmless(&self) -> bool {
+        matches!(self, Self::Read | Self::Log | Self::Wait | Self::Retry | Self::Timeout)
+    }
+}
+
+fn digest(mut value: Value) -> String {
+    value.sort_all_objects();
+    let mut digits = Digest::of(value.to_string().as_bytes()).to_string();
+    digits.truncate(DIGITS);
+    digits
+}
+
+fn is_timeout(waiting: &Waiting) -> bool {
+    matches!(waiting.purpose, Purpose::Timeout | Purpose::AttemptTimeout)
+}
+
+impl Machine {
+    /// The paths of all effects, timers and listeners that wait for an answer, except timeouts.
+    pub(super) fn open_paths(&self) -> Vec<EffectPath> {
+        let waiting = self.state.waiting.iter().filter(|(_, waiting)| !is_timeout(waiting));
+        waiting.map(|(path, _)| path.clone()).chain(self.listeners().into_iter().map(|found| found.path)).collect()
+    }
+
+    /// The paths of the timeouts of tasks.
+    pub(super) fn timeout_paths(&self) -> impl Iterator<Item = &EffectPath> {
+        let of_task = |waiting: &Waiting| is_timeout(waiting) && waiting.activation.is_some();
+        self.state.waiting.iter().filter(move |(_, waiting)| of_task(waiting)).map(|(path, _)| path)
+    }
+
+    /// The task that waits at `path`.
+    pub(super) fn asker(&self, path: &EffectPath) -> Option<&Activation> {
+        match self.state.waiting.get(path) {
+            Some(waiting) => self.state.activations.get(&waiting.activation?),
+            None => self.state.activations.values().find(|activation| activation.path == path.0),
+        }
+        .map(AsRef::as_ref)
+    }
+
+    /// The effect that is requested at `path`.
+    pub(super) fn effect_at(&self, path: &EffectPath) -> Option<&Effect> {
+        match &self.state.waiting.get(path)?.command {
+            Command::Start { effect, .. } => Some(effect),
+            _ => None,
+        }
+    }
+
+    /// The child job that is requested at `path`, with the version that its task names.
+    pub(super) fn child_at(&self, path: &EffectPath) -> Option<WorkflowRequest> {
+        match (self.effect_at(path)?, &self.workflow.tasks[self.asker(path)?.task].kind) {
+            (Effect::Workflow(request), Kind::Child(plan)) => {
+                Some(WorkflowRequest { version: plan.version.clone(), ..request.clone() })
+            }
+            _ => None,
+        }
+    }
+
+    /// The request at one of [`Self::open_paths`], when it is new.
+    pub(super) fn request_at(&self, path: &EffectPath) -> Request {
+        let (kind, content) = match (self.state.waiting.get(path), self.effect_at(path)) {
+            (_, Some(effect)) => self.describe_effect(path, effect),
+            (Some(waiting), None) if waiting.purpose == Purpose::Wait => (RequestKind::Wait, json!(waiting.length_ms)),
+            // The delay has a random part.
+            (Some(_), None) => (RequestKind::Retry, Value::Null),
+            (None, None) => {
+                let definition = self.asker(path).map(|asker| self.workflow.task_definition(asker.task).to_json());
+                (RequestKind::Listen, definition.map(|mut task| task["listen"]["to"].take()).unwrap_or_default())
+            }
+        };
+        self.describe(path, kind, content)
+    }
+
+    /// The timeout at `path`. It belongs to the requests that it would interrupt, which are among `open`.
+    pub(super) fn timeout_at<'a>(&self, path: &EffectPath, open: impl Iterator<Item = &'a Request>) -> Request {
+        let interrupted = open.filter(|request| is_in_task_of(path, &request.path));
+        let mut contents: Vec<&str> = interrupted.map(|request| request.content.as_str()).collect();
+        contents.sort_unstable();
+        let length_ms = self.state.waiting.get(path).map(|waiting| waiting.length_ms);
+        self.describe(path, RequestKind::Timeout, json!([length_ms, contents]))
+    }
+
+    fn describe_effect(&self, path: &EffectPath, effect: &Effect) -> (RequestKind, Value) {
+        match effect.without_secrets() {
+            Effect::Emit(event) => {
+                let mut members = event.to_json();
+                // The interpreter has added these attributes.
+                if event.id().starts_with(&self.context.job_id) {
+                    members["id"] = Value::Null;
+                }
+                if members["time"] == iso8601(self.state.now_ms) {
+                    members["time"] = Value::Null;
+                }
+                (RequestKind::Emit, members)
+            }
+            Effect::Workflow(request) => {
+                let kind = RequestKind::Child(format!("{}/{}", request.namespace, request.name), request.awaits);
+                (kind, json!(self.child_at(path)))
+            }
+            Effect::Message(request) if !matches!(request.step, MessageStep::Send { .. }) => {
+                let receives = matches!(request.step, MessageStep::Receive { .. });
+                (RequestKind::Messages, json!([request.server, request.address, receives]))
+            }
+            Effect::Tool(request) => {
+                let secrets = if let Effect::Secret(sealed) = effect { sealed.secrets.as_slice() } else { &[] };
+                let call = json!([request.server, request.transport, request.tool, request.arguments, secrets]);
+                (RequestKind::Call, call)
+            }
+            Effect::Approval(_) => (RequestKind::Approval, json!(effect)),
+            Effect::Resource(_) => (RequestKind::Read, json!(effect)),
+            Effect::Log(_) => (RequestKind::Log, json!(effect)),
+            Effect::Http(_)
+            | Effect::Grpc(_)
+            | Effect::Mcp(_)
+            | Effect::A2a(_)
+            | Effect::Process(_)
+            | Effect::Message(_)
+            | Effect::Secret(_) => (RequestKind::Call, json!(effect)),
+        }
+    }
+
+    fn describe(&self, path: &EffectPath, kind: RequestKind, content: Value) -> Request {
+        let asker = self.asker(path);
+        let parent = |activation: &&Activation| self.state.activations.get(&activation.parent?).map(AsRef::as_ref);
+        let (mut items, mut position) = (Vec::new(), Vec::new());
+        for around in std::iter::successors(asker, parent) {
+            let (all, index) = match &around.running {
+                Running::For(each) => (each.items.as_items().unwrap_or_default(), each.index),
+                Running::Listen(each) if each.is_at_work => (each.items.as_items().unwrap_or_default(), each.index()),
+                _ => continue,
+            };
+            items.push(all.get(index).map(crate::expr::Val::to_json));
+            position.push([index, all.len()]);
+        }
+        let items = digest(json!(items));
+        // These requests look the same for every item, but the answer for one item is no answer for another.
+        let is_per_item = matches!(
+            kind,
+            RequestKind::Listen | RequestKind::Messages | RequestKind::Wait | RequestKind::Retry | RequestKind::Timeout
+        );
+        Request {
+            task: asker.map(|asker| self.workflow.tasks[asker.task].name.clone()).unwrap_or_default(),
+            kind,
+            content: digest(json!([content, is_per_item.then_some(&items)])),
+            items,
+            position: digest(json!(position)),
+            path: path.clone(),
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! The steps of an ended job that the continuing job has not used yet, and the requests that have claimed some of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fleet_core::Digest;
+use serde::{Deserialize, Serialize};
+
+use super::request::{Request, RequestKind};
+use super::{Choice, Fate, KeptStep};
+use crate::machine::command::EffectPath;
+
+/// How closely a step resembles a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Likeness {
+    /// An equal request of the same task, for the same loop items, at the same path.
+    Identical,
+    /// The same at another path.
+    Moved,
+    /// An equal request of the same task.
+    Equal,
+    /// Another request of the same task for the same loop items.
+    Corrected,
+    /// An equal request of another task for the same loop items.
+    Renamed,
+    /// A request of the same task for another item at the same position, in a loop of the same length.
+    Replaced,
+}
+
+impl Likeness {
+    /// All, the closest first.
+    pub(super) const ALL: [Self; 6] =
+        [Self::Identical, Self::Moved, Self::Equal, Self::Corrected, Self::Renamed, Self::Replaced];
+
+    /// Whether `step` may answer a request that resembles it in this way.
+    fn admits(self, step: &KeptStep) -> bool {
+        match (self, &step.fate) {
+            (Self::Identical | Self::Moved | Self::Equal, _) => true,
+            // The child job compares its own requests.
+            (_, Fate::Child { .. }) => step.choice != Some(Choice::Again),
+            _ => step.choice == Some(Choice::Keep),
+        }
+    }
+
+    /// A key that is equal for requests which resemble each other in this way.
+    fn key(self, request: &Request) -> Digest {
+        let Request { task, kind, content, items, position, path } = request;
+        let parts: [&str; 4] = match self {
+            Self::Identical => [task, content, items, &path.0],
+            Self::Moved => [task, content, items, ""],
+            Self::Equal => [task, content, "", ""],
+            Self::Corrected => [task, "", items, ""],
+            Self::Renamed => ["", content, items, ""],
+            Self::Replaced => [task, "", "", position],
+        };
+        Digest::of(format!("{self:?} {kind:?} {parts:?}").as_bytes())
+    }
+}
+
+/// An outstanding request.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Claim {
+    pub(super) request: Request,
+    /// The number of its step, if it has one.
+    pub(super) step: Option<usize>,
+    /// The value of `now` when its task started.
+    pub(super) clock_ms: u64,
+}
+
+/// The unused steps. Their numbers are the order of the ended job's journal.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::machine) struct Reserve {
+    /// `None` for a step that was used.
+    steps: Vec<Option<KeptStep>>,
+    /// The steps without a claim, by their keys.
+    free: BTreeSet<(Digest, usize)>,
+    /// The number of undecided steps without a claim, by task name.
+    undecided: BTreeMap<String, usize>,
+    /// The tasks with a timeout among the steps.
+    timed_out: BTreeSet<String>,
+    pub(super) claims: BTreeMap<EffectPath, Claim>,
+    /// The tasks that the workflow of the ended job did not have.
+    pub(super) inserted: BTreeSet<String>,
+    /// See [`Event::Kept`](crate::machine::event::Event::Kept).
+    pub(super) first_number: Option<u64>,
+    /// Whether the results at the beginning of the journal have been applied, so that requests look for steps.
+    pub(super) is_active: bool,
+    /// The value of `now`, if it is a time of the ended job.
+    pub(in crate::machine) clock_ms: Option<u64>,
+}
+
+impl Reserve {
+    /// Adds a step after all others.
+    pub(super) fn push(&mut self, step: KeptStep) {
+        if step.request.kind == RequestKind::Timeout {
+            self.timed_out.insert(step.request.task.clone());
+        }
+        self.steps.push(Some(step));
+        self.set_free(self.steps.len() - 1, true);
+    }
+
+    pub(super) fn step(&self, number: usize) -> Option<&KeptStep> {
+        self.steps.get(number)?.as_ref()
+    }
+
+    /// The step that the request at `path` has claimed.
+    pub(super) fn claimed(&self, path: &EffectPath) -> Option<&KeptStep> {
+        self.step(self.claims.get(path)?.step?)
+    }
+
+    /// All unused steps with their numbers.
+    pub(super) fn unused(&self) -> impl Iterator<Item = (usize, &KeptStep)> {
+        self.steps.iter().enumerate().filter_map(|(number, step)| Some((number, step.as_ref()?)))
+    }
+
+    /// The numbers of the steps that outstanding requests have claimed.
+    pub(super) fn claimed_numbers(&self) -> BTreeSet<usize> {
+        self.claims.values().filter_map(|claim| claim.step).collect()
+    }
+
+    /// Whether no request can find a step any more.
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.free.is_empty()
+    }
+
+    pub(super) fn has_timeout_of(&self, task: &str) -> bool {
+        self.timed_out.contains(task)
+    }
+
+    pub(super) fn has_undecided(&self) -> bool {
+        !self.undecided.is_empty()
+    }
+
+    /// The steps without a claim that resemble `request` in this way, in order.
+    pub(super) fn find(&self, request: &Request, likeness: Likeness) -> impl Iterator<Item = usize> + use<'_> {
+        let key = likeness.key(request);
+        self.free.range((key, 0)..=(key, usize::MAX)).map(|(_, number)| *number)
+    }
+
+    /// Gives the step `number` to the request at `path`.
+    pub(super) fn claim(&mut self, path: &EffectPath, number: usize, likeness: Likeness) {
+        self.set_free(number, false);
+        if let Some(claim) = self.claims.get_mut(path) {
+            claim.step = Some(number);
+        }
+        // The replaced item may still follow at another position, and must not run again then.
+        if let Some(step) = self.step(number).filter(|step| likeness == Likeness::Replaced && step.has_ended()) {
+            self.push(KeptStep { choice: Some(Choice::Again), ..step.clone() });
+        }
+    }
+
+    /// The request at `path` is over. A result that it has not used stays available.
+    pub(super) fn release(&mut self, path: &EffectPath) {
+        let Some(number) = self.claims.remove(path).and_then(|claim| claim.step) else { return };
+        match self.step(number).is_some_and(KeptStep::has_ended) {
+            true => self.set_free(number, true),
+            false => self.steps[number] = None,
+        }
+    }
+
+    /// Removes the step `number`, which answers the request or timeout at `path`.
+    pub(super) fn take(&mut self, path: &EffectPath, number: usize) -> Option<KeptStep> {
+        if self.claims.remove(path).is_none() {
+            self.set_free(number, false);
+        }
+        self.steps.get_mut(number)?.take()
+    }
+
+    /// Whether the request of `claim` needs a choice of the operator before it may run.
+    pub(super) fn needs_choice(&self, claim: &Claim) -> bool {
+        let is_stopped = claim.step.and_then(|number| self.step(number)).is_some_and(|step| match &step.fate {
+            Fate::Unknown { is_once, .. } => *is_once && step.choice.is_none(),
+            // The new child job was prepared for another request.
+            Fate::Child { continued, .. } => continued.is_some() && step.request.content != claim.request.content,
+            Fate::Ended { .. } | Fate::Failed => false,
+        });
+        is_stopped || !claim.request.kind.is_harmless() && self.undecided.contains_key(&claim.request.task)
+    }
+
+    fn set_free(&mut self, number: usize, is_free: bool) {
+        let Some(Some(step)) = self.steps.get(number) else { return };
+        for likeness in Likeness::ALL.into_iter().filter(|likeness| likeness.admits(step)) {
+            let entry = (likeness.key(&step.request), number);
+            match is_free {
+                true => self.free.insert(entry),
+                false => self.free.remove(&entry),
+            };
+        }
+        if step.is_undecided() {
+            let count = self.undecided.entry(step.request.task.clone()).or_default();
+            *count = if is_free { *count + 1 } else { count.saturating_sub(1) };
+            if *count == 0 {
+                self.undecided.remove(&step.request.task);
+            }
+        }
+    }
+}

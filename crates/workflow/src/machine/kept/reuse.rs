@@ -1,0 +1,165 @@
+//! Answers the requests of a continuing job with kept steps, in the order of the ended job's journal. So the same branch of
+//! a fork wins, and the same timeout interrupts a task.
+
+use std::collections::BTreeSet;
+
+use super::request::Request;
+use super::reserve::{Claim, Likeness, Reserve};
+use super::{Fate, Inherited, KeptStep};
+use crate::machine::command::{Command, EffectPath};
+use crate::machine::event::{ErrorObject, Event};
+use crate::machine::state::Purpose;
+use crate::machine::{Machine, fault};
+
+/// Passes an event of the kept step with this number to the interpreter.
+pub(in crate::machine) type Take<'a> = &'a mut dyn FnMut(&mut Machine, usize, &Event);
+
+impl Machine {
+    /// The key and the version that the effect at `path` takes over from the ended job, if any.
+    pub fn inherited(&self, path: &EffectPath) -> Option<Inherited> {
+        match &self.state.reserve.as_ref()?.claimed(path)?.fate {
+            Fate::Unknown { key, .. } => Some(Inherited { key: key.clone(), version: None }),
+            Fate::Child { continued, .. } => continued.clone(),
+            Fate::Ended { .. } | Fate::Failed => None,
+        }
+    }
+
+    /// The number of the job since whose acceptance the listeners receive events, if that is an earlier job.
+    pub fn first_number(&self) -> Option<u64> {
+        self.state.reserve.as_ref()?.first_number
+    }
+
+    /// Adds the content of an [`Event::Kept`] to the reserve.
+    pub(in crate::machine) fn keep(&mut self, steps: &[KeptStep], inserted: &[String], first_number: Option<u64>) {
+        let reserve = self.state.reserve.get_or_insert_default();
+        steps.iter().for_each(|step| reserve.push(step.clone()));
+        reserve.inserted.extend(inserted.iter().cloned());
+        reserve.first_number = reserve.first_number.or(first_number);
+    }
+
+    /// The results at the beginning of the journal have been applied. Returns whether the job has a reserve.
+    pub(in crate::machine) fn open_reserve(&mut self) -> bool {
+        let Some(reserve) = self.state.reserve.as_mut().filter(|_| self.state.started_ms.is_some()) else {
+            return false;
+        };
+        reserve.is_active = true;
+        true
+    }
+
+    /// The value of `now` in expressions.
+    pub(in crate::machine) fn clock_ms(&self) -> u64 {
+        self.state.reserve.as_ref().and_then(|reserve| reserve.clock_ms).unwrap_or(self.state.now_ms)
+    }
+
+    /// Sets `now` for an event of the journal. An inserted task takes no time while later steps wait for their requests,
+    /// because these may contain the time.
+    pub(in crate::machine) fn set_clock(&mut self, event: &Event) {
+        let Some(reserve) = &mut self.state.reserve else { return };
+        reserve.clock_ms = match reserve.is_active {
+            false => Some(event.at_ms()),
+            true => (event.path().and_then(|path| reserve.claims.get(path)))
+                .filter(|claim| reserve.has_undecided() && reserve.inserted.contains(&claim.request.task))
+                .map(|claim| claim.clock_ms),
+        };
+    }
+
+    /// Answers requests until none has a kept result.
+    pub(in crate::machine) fn reuse(&mut self, take: Take<'_>) {
+        while let Some(mut reserve) = self.state.reserve.take_if(|reserve| reserve.is_active) {
+            self.update_claims(&mut reserve);
+            let next = self.next_answer(&reserve);
+            let answer = next.and_then(|(number, path)| Some((reserve.take(&path, number)?.fate, number, path)));
+            self.state.reserve = Some(reserve);
+            let Some((Fate::Ended { events, .. }, number, path)) = answer else { return };
+            for event in events {
+                let at_ms = event.at_ms();
+                self.hold_back(&path);
+                if let Some(reserve) = &mut self.state.reserve {
+                    reserve.clock_ms = Some(at_ms);
+                }
+                take(self, number, &event.moved(&path, at_ms));
+            }
+        }
+    }
+
+    /// Fails the job if a request would run that needs a choice of the operator. No `try` can catch this error.
+    pub(in crate::machine) fn stop_for_choice(&mut self) {
+        let Some(reserve) = self.state.reserve.as_ref().filter(|_| !self.is_ended()) else { return };
+        let Some((path, claim)) = reserve.claims.iter().find(|(_, claim)| reserve.needs_choice(claim)) else { return };
+        let detail = format!(
+            "task `{}` has another request than in the job that this one continues, so it was not run; continue this job to \
+             decide about it",
+            claim.request.task
+        );
+        let instance = self.asker(path).map(|asker| self.workflow.tasks[asker.task].pointer.clone());
+        self.fail(ErrorObject { instance, title: Some("Choice needed".to_owned()), ..fault::configuration(detail) });
+    }
+
+    /// Releases the claims of requests that are over, and finds steps for new requests.
+    fn update_claims(&self, reserve: &mut Reserve) {
+        if reserve.is_exhausted() && reserve.claims.is_empty() {
+            return;
+        }
+        let open: BTreeSet<EffectPath> = self.open_paths().into_iter().collect();
+        let over: Vec<EffectPath> = reserve.claims.keys().filter(|path| !open.contains(*path)).cloned().collect();
+        over.iter().for_each(|path| reserve.release(path));
+        if reserve.is_exhausted() {
+            return;
+        }
+        let mut new = Vec::new();
+        for path in open {
+            if !reserve.claims.contains_key(&path) {
+                let request = self.request_at(&path);
+                let clock_ms = self.asker(&path).map_or(self.state.now_ms, |asker| asker.started_ms);
+                reserve.claims.insert(path, Claim { request: request.clone(), step: None, clock_ms });
+                new.push(request);
+            }
+        }
+        // All requests get their closest steps first, so that none takes the step of another.
+        for likeness in Likeness::ALL {
+            new.retain(|request| {
+                let found = reserve.find(request, likeness).find(|number| self.can_use(request, reserve, *number));
+                found.inspect(|number| reserve.claim(&request.path, *number, likeness)).is_none()
+            });
+        }
+    }
+
+    /// A listener takes only events that pass its filter, and never reads backwards.
+    fn can_use(&self, request: &Request, reserve: &Reserve, number: usize) -> bool {
+        let Some(KeptStep { fate: Fate::Ended { events, .. }, .. }) = reserve.step(number) else { return true };
+        match events.first() {
+            Some(Event::EventReceived { position, cloud_event, .. }) => {
+                self.wants(&request.path, *position, cloud_event)
+            }
+            Some(Event::EventsRead { position, .. }) => self.listener_at(&request.path, *position).is_some(),
+            _ => true,
+        }
+    }
+
+    /// The earliest step that answers a request or timeout, and the path of that.
+    fn next_answer(&self, reserve: &Reserve) -> Option<(usize, EffectPath)> {
+        let answered = reserve.claims.iter().filter_map(|(path, claim)| {
+            claim.step.filter(|number| reserve.step(*number).is_some_and(KeptStep::has_ended)).zip(Some(path))
+        });
+        let timed_out = self.timeout_paths().filter_map(|path| {
+            self.asker(path).filter(|asker| reserve.has_timeout_of(&self.workflow.tasks[asker.task].name))?;
+            let timeout = self.timeout_at(path, reserve.claims.values().map(|claim| &claim.request));
+            let find = |likeness| reserve.find(&timeout, likeness).next();
+            find(Likeness::Identical).or_else(|| find(Likeness::Moved)).zip(Some(path))
+        });
+        answered.chain(timed_out).min().map(|(number, path)| (number, path.clone()))
+    }
+
+    /// Keeps the command at `path` from the driver.
+    fn hold_back(&mut self, path: &EffectPath) {
+        match self.state.waiting.get(path).map(|waiting| waiting.purpose) {
+            Some(Purpose::Child) => {
+                let is_wait = |command: &Command| matches!(command, Command::AwaitChild { path: at, .. } if at == path);
+                self.commands.retain(|command| !is_wait(command));
+            }
+            Some(purpose) if purpose.is_timer() => self.withdraw(path, Command::CancelTimer { path: path.clone() }),
+            Some(_) => self.withdraw(path, Command::Cancel { path: path.clone() }),
+            None => {}
+        }
+    }
+}

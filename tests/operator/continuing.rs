@@ -1,0 +1,279 @@
+//! `job retry` and `deadletter retry` on a real node: a service outside the fleet sees no finished call twice.
+
+#[path = "../../crates/workflow/tests/machine_suite/kept/generated.rs"]
+mod generated;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
+
+use axum::Router;
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::routing::post;
+use serde_json::{Value, json};
+
+use self::generated::{CAUGHT, CHANGES, Change, Generated, Random};
+use crate::harness::cluster::Cluster;
+use crate::harness::jobs::JOB_BOUND;
+use crate::harness::tool::{Operator, send, text, until_api, words};
+use crate::harness::wait::until;
+use crate::operator::jobs::until_state;
+
+/// What a service has received.
+#[derive(Default)]
+struct Ledger {
+    /// The idempotency key of each successful request, by its path.
+    keys: BTreeMap<String, Vec<String>>,
+    /// The paths that fail.
+    broken: BTreeSet<String>,
+    /// The number of requests that succeed before one fails.
+    fails_after: Option<usize>,
+}
+
+#[derive(Clone, Default)]
+struct Service(Arc<Mutex<Ledger>>);
+
+impl Service {
+    /// Starts it on a free loopback port. Returns its address too.
+    async fn start() -> (Self, String) {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let (service, url) = (Self::default(), format!("http://{}", listener.local_addr().expect("it is bound")));
+        let routes = Router::new().route("/{label}", post(receive)).with_state(service.clone());
+        tokio::spawn(async move { axum::serve(listener, routes).await });
+        (service, url)
+    }
+
+    fn ledger(&self) -> std::sync::MutexGuard<'_, Ledger> {
+        self.0.lock().expect("no handler panics")
+    }
+
+    fn count(&self, label: &str) -> usize {
+        self.ledger().keys.get(label).map_or(0, Vec::len)
+    }
+}
+
+async fn receive(State(service): State<Service>, Path(label): Path<String>, headers: HeaderMap) -> StatusCode {
+    let mut ledger = service.ledger();
+    if label.starts_with("refused") {
+        return StatusCode::from_u16(CAUGHT).expect("it is a status");
+    }
+    let fails = ledger.fails_after == Some(0) || ledger.broken.contains(&label);
+    ledger.fails_after = ledger.fails_after.and_then(|requests| requests.checked_sub(1));
+    if fails {
+        return StatusCode::INTERNAL_SERVER_ERROR;
+    }
+    let key = headers["idempotency-key"].to_str().expect("it is text").to_owned();
+    ledger.keys.entry(label).or_default().push(key);
+    StatusCode::OK
+}
+
+fn call(name: &str, endpoint: &str) -> Value {
+    json!({ name: { "call": "http", "with": { "method": "post", "endpoint": endpoint } } })
+}
+
+fn document(name: &str, version: &str, tasks: &Value) -> Value {
+    json!({ "document": { "dsl": "1.0.3", "namespace": "shop", "name": name, "version": version }, "do": tasks })
+}
+
+async fn deploy(operator: &Operator, workflow: &Value) {
+    operator.run_with(&["workflow", "deploy", "-", "-o", "json"], workflow.to_string().as_bytes()).await.json(0);
+}
+
+/// Deploys `shop/NAME` with `tasks`, and adds one item with `input` to its new queue. Returns the dead letter.
+async fn dead_letter(operator: &Operator, name: &str, tasks: &Value, input: &Value) -> String {
+    deploy(operator, &document(name, "1.0.0", tasks)).await;
+    operator.must(&words(&format!("queue create {name} --workflow shop/{name} --retries 1 --retry-delay 0s"))).await;
+    let job = operator.must(&["queue", "add", name, "--data", &input.to_string()]).await.trim().to_owned();
+    until_state(operator, &job, &["dead_lettered"]).await;
+    job
+}
+
+/// Waits until the retry of `job` has completed.
+async fn retry_completes(operator: &Operator, job: &str) -> Value {
+    let retry = text(&operator.json(&["job", "get", job]).await["resolution"]["retriedAs"]);
+    let ended = until_state(operator, &retry, &["completed", "failed", "dead_lettered"]).await;
+    assert_eq!(ended["state"], "completed", "{ended:#}");
+    ended
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dead_letters_never_pay_twice() {
+    let cluster = Cluster::start("op-dead-pay", 1, 4).await;
+    let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
+    let at = |name: &str, label: &str| call(name, &format!("{url}/{label}"));
+    let raise = json!({ "stop": { "raise": { "error": { "type": "https://example.com/stop", "status": 400 } } } });
+    for (name, failing) in [
+        ("fork", json!({ "f": { "fork": { "branches": [at("ship", "ship"), at("mail", "mail")] } } })),
+        ("caught", json!({ "t": { "try": [at("ship", "ship")], "catch": { "do": [raise] } } })),
+    ] {
+        service.ledger().broken.insert("ship".to_owned());
+        let job = dead_letter(&operator, name, &json!([at("pay", name), failing]), &json!({})).await;
+        service.ledger().broken.clear();
+        assert_eq!(operator.must(&["deadletter", "retry", &job]).await.trim(), "1 of 1 jobs changed");
+        retry_completes(&operator, &job).await;
+        assert_eq!(service.count(name), 1, "{name}");
+        let twice = operator.run(&["job", "retry", &job, "--from", "failed-task"]).await;
+        assert!(twice.code == Some(1) && twice.stderr.contains("already retried"), "{twice:#?}");
+    }
+    assert_eq!(
+        service.ledger().keys["mail"].iter().collect::<BTreeSet<_>>().len(),
+        1,
+        "an unknown outcome keeps its key"
+    );
+
+    let job = dead_letter(&operator, "raised", &json!([at("pay", "raised"), raise]), &json!({})).await;
+    let refused = operator.run(&["deadletter", "retry", &job]).await;
+    assert!(refused.code == Some(1) && refused.stderr.contains("--from-beginning"), "{refused:#?}");
+    let port = cluster.nodes[0].http_port;
+    until_api(port).await;
+    assert_eq!(send(port, "POST", &format!("/api/casare/api/v1/dlq/{job}/retry"), &[], "").await.0, 409);
+    assert_eq!(
+        operator.json(&["deadletter", "list"]).await["jobs"][0]["jobId"],
+        job.as_str(),
+        "it stays a dead letter"
+    );
+    deploy(&operator, &document("raised", "1.0.1", &json!([at("pay", "raised"), at("ship", "ship")]))).await;
+    operator.must(&words("deadletter retry --queue raised --workflow-version latest --yes")).await;
+    assert_eq!(retry_completes(&operator, &job).await["workflow"], "shop/raised:1.0.1");
+    assert_eq!(service.count("raised"), 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn corrected_input_is_previewed_and_needs_its_choice() {
+    let cluster = Cluster::start("op-corrected", 1, 4).await;
+    let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
+    let to = |member: &str| call(member, &format!("${{ \"{url}/\" + $workflow.input.{member} }}"));
+    service.ledger().broken.insert("wrong".to_owned());
+    let job =
+        dead_letter(&operator, "order", &json!([to("pay"), to("ship")]), &json!({ "pay": "10", "ship": "wrong" }))
+            .await;
+    let (patch, both) = (r#"{"ship":"right"}"#, r#"{"pay":"20","ship":"right"}"#);
+
+    let plan = &operator.json(&["deadletter", "retry", &job, "--input-patch", patch, "--dry-run"]).await["plans"][0];
+    assert_eq!((&plan["kept"], &plan["runs"]), (&json!([{ "task": "pay", "count": 1 }]), &json!(["ship"])), "{plan:#}");
+    let plan = &operator.json(&["job", "retry", &job, "--dry-run"]).await["plans"][0];
+    assert_eq!((&plan["fromBeginning"], &plan["repeated"][0]["task"]), (&json!(true), &json!("pay")), "{plan:#}");
+    let left = operator.run(&["deadletter", "retry", "--all", "--yes", "--input", both, "-o", "json"]).await;
+    assert_eq!(left.json(1)["left"], json!([job]), "{left:#?}");
+    assert!(left.stderr.contains("--keep pay") && left.stderr.contains("--again pay"), "{left:#?}");
+    assert_eq!(operator.json(&["job", "list"]).await["jobs"].as_array().map(Vec::len), Some(1), "nothing has changed");
+
+    let port = cluster.nodes[0].http_port;
+    until_api(port).await;
+    let body = format!(r#"{{"input":{both},"keep":["pay"]}}"#);
+    let json = [("content-type", "application/json")];
+    let (status, retried) = send(port, "POST", &format!("/api/v1/jobs/{job}/retry"), &json, &body).await;
+    assert_eq!(status, 200, "{retried:#}");
+    assert_eq!(retry_completes(&operator, &job).await["input"]["pay"], "20");
+    assert_eq!(["10", "20", "right"].map(|label| service.count(label)), [1, 0, 1]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn long_loop_continues_with_its_failed_call() {
+    const CALLS: usize = 2_200;
+    let cluster = Cluster::start("op-long-loop", 1, 4).await;
+    let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
+    let each = json!({ "each": "n", "in": format!("${{ [range({CALLS})] }}") });
+    let tasks = json!([{ "all": { "for": each, "do": [call("pay", &format!("${{ \"{url}/\\($n)\" }}"))] } }]);
+    service.ledger().broken.insert((CALLS - 10).to_string());
+    let job = dead_letter(&operator, "loop", &tasks, &json!({})).await;
+    service.ledger().broken.clear();
+    operator.must(&words("deadletter retry --queue loop --yes")).await;
+    retry_completes(&operator, &job).await;
+    let ledger = service.ledger();
+    assert_eq!((ledger.keys.len(), ledger.keys.values().map(Vec::len).max()), (CALLS, Some(1)));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn failed_child_job_is_continued_with_its_parent() {
+    let cluster = Cluster::start("op-child", 1, 4).await;
+    let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
+    let at = |name: &str| call(name, &format!("{url}/{name}"));
+    deploy(&operator, &document("child", "1.0.0", &json!([at("pay"), at("wrong")]))).await;
+    let child =
+        json!({ "part": { "run": { "workflow": { "namespace": "shop", "name": "child", "version": "latest" } } } });
+    service.ledger().broken.insert("wrong".to_owned());
+    let job = operator.submit(document("parent", "1.0.0", &json!([child, at("mail")])).to_string().as_bytes()).await;
+    until_state(&operator, &job, &["failed"]).await;
+    deploy(&operator, &document("child", "1.0.1", &json!([at("pay"), at("ship")]))).await;
+    deploy(&operator, &document("parent", "1.0.1", &json!([at("check"), child, at("mail")]))).await;
+    operator.must(&["job", "retry", &job, "--workflow-version", "latest"]).await;
+    retry_completes(&operator, &job).await;
+    assert_eq!(["check", "pay", "ship", "mail"].map(|label| service.count(label)), [1; 4]);
+}
+
+/// Grants all approvals until `job` has ended. Returns whether it has completed.
+async fn completes(operator: &Operator, job: &str) -> bool {
+    until("the end of the job", JOB_BOUND, || async {
+        for approval in operator.json(&["approval", "list"]).await["approvals"].as_array().into_iter().flatten() {
+            // A failing job withdraws its approvals at any time.
+            drop(operator.run(&["approval", "grant", &text(&approval["approvalId"])]).await);
+        }
+        match operator.json(&["job", "get", job]).await["state"].as_str() {
+            Some(state @ ("completed" | "failed")) => Ok(state == "completed"),
+            state => Err(format!("{state:?}")),
+        }
+    })
+    .await
+}
+
+/// Continues `job` with `flags`, and answers each choice as an operator does who looks into the service.
+async fn continue_choosing(operator: &Operator, job: &str, flags: &[&str], change: Change) -> Option<String> {
+    let mut arguments: Vec<String> =
+        [&["job", "retry", job, "-o", "json"], flags].concat().into_iter().map(Into::into).collect();
+    loop {
+        let given: Vec<&str> = arguments.iter().map(String::as_str).collect();
+        let preview = operator.run(&[&given[..], &["--dry-run"]].concat()).await;
+        if preview.code == Some(0) {
+            return Some(text(&operator.run(&given).await.json(0)["jobId"]));
+        }
+        let choice = preview.json(1)["plans"][0]["choices"][0]["id"].as_str().map(str::to_owned);
+        let choice = choice.unwrap_or_else(|| panic!("the job can continue: {preview:#?}"));
+        assert!(!matches!(change, Change::None | Change::Wrapped) && !arguments.contains(&choice), "{preview:#?}");
+        // The request may still arrive, so nobody can tell whether it had its effect.
+        if choice.ends_with(":unknown") {
+            return None;
+        }
+        arguments.extend(["--keep".to_owned(), choice]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn random_workflows_continue_without_repeating_a_call() {
+    let cluster = Cluster::start("op-random", 1, 8).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    let (mut random, mut judged) = (Random(31), 0);
+    for (number, change) in CHANGES.into_iter().cycle().take(10).enumerate() {
+        let (service, url) = Service::start().await;
+        let generated = Generated::new(&mut random, &url, &format!("case{number}"));
+        let (changed, input) = generated.changed(&mut random, change);
+        for workflow in generated.children.iter().chain([&generated.main, &changed]) {
+            deploy(&operator, workflow).await;
+        }
+        let submit = async |workflow: &Value, input: &Value| {
+            let arguments = ["submit", "-", "--input", &input.to_string(), "-o", "json"];
+            text(&operator.run_with(&arguments, workflow.to_string().as_bytes()).await.json(0)["jobId"])
+        };
+        assert!(completes(&operator, &submit(&changed, &input).await).await, "case {number}");
+        let expected = std::mem::take(&mut service.ledger().keys);
+        service.ledger().fails_after =
+            Some(random.below(expected.keys().filter(|label| !label.starts_with("inserted")).count()));
+        let mut job = Some(submit(&generated.main, &generated.input).await);
+        let flags = ["--workflow-version", "1.0.1", "--input", &input.to_string()];
+        let mut continuations = 0;
+        while let Some(id) = job.clone().filter(|_| continuations < 20) {
+            if completes(&operator, &id).await {
+                break;
+            }
+            (job, continuations) = (continue_choosing(&operator, &id, &flags, change).await, continuations + 1);
+        }
+        let (ledger, case) = (service.ledger(), (number, change, generated.is_entangled));
+        assert!((1..20).contains(&continuations), "{case:?}: {continuations} continuations");
+        for (label, keys) in &ledger.keys {
+            assert_eq!(keys.iter().collect::<BTreeSet<_>>().len(), 1, "{case:?}: {label} has the keys {keys:?}");
+        }
+        assert!(job.is_none() || expected.keys().all(|label| ledger.keys.contains_key(label)), "{case:?}");
+        judged += usize::from(job.is_some());
+    }
+    assert!(judged >= 4, "unchanged requests need no choice");
+}
