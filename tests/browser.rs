@@ -13,16 +13,16 @@ use crate::harness::node::{TestNode, binary};
 use crate::harness::seed::sized;
 use crate::harness::tool::until_api;
 use crate::harness::wait::until;
-use crate::operator::needs::{folder_with, is_installed};
+use crate::operator::needs::{folder_with, require};
 
 /// Time limit for a script. Its own limit is shorter, and reports what it waited for.
 const SCRIPT_BOUND: Duration = Duration::from_secs(175);
 const SLOTS: u32 = 8;
 
-fn has_browser() -> bool {
-    folder_with("playwright-core and axe-core", "FLEET_BROWSER_DIR").is_some()
-        && is_installed("node")
-        && is_installed("chromium")
+fn require_browser() {
+    folder_with("playwright-core and axe-core", "FLEET_BROWSER_DIR");
+    require("node");
+    require("chromium");
 }
 
 /// Runs `tests/browser/SCRIPT.mjs`, which must succeed. It receives the addresses of `nodes`, and `facts`.
@@ -44,9 +44,7 @@ async fn run<'a>(script: &str, nodes: impl IntoIterator<Item = &'a TestNode>, fa
 /// Runs `script` on a new development fleet of `nodes` nodes. The script may write files for the workflow viewer and the form
 /// renderer to the directory `documents`.
 async fn run_on_fleet(script: &str, nodes: usize, mut facts: Value) {
-    if !has_browser() {
-        return;
-    }
+    require_browser();
     let mut cluster = Cluster::new(&format!("browser-{script}"), SLOTS);
     let documents = cluster.root().join("documents");
     std::fs::create_dir(&documents).expect("the directory is writable");
@@ -71,43 +69,45 @@ async fn until_connected(cluster: &Cluster, index: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn empty_fleet_leads_to_a_first_job() {
-    if !has_browser() {
-        return;
-    }
+    require_browser();
     // Each view needs a fleet without jobs.
     let mut clusters = Vec::new();
-    for _ in 0..sized(2, 4, 4) {
+    for _ in 0..sized(1, 4, 4) {
         clusters.push(Cluster::start("browser-first-job", 1, SLOTS).await);
     }
     run("first-job", clusters.iter().flat_map(|cluster| &cluster.nodes), json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn operator_reruns_approves_reschedules_and_drains() {
     run_on_fleet("operator", 2, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn pages_about_work_fit_and_are_accessible() {
     run_on_fleet("busy", 2, json!({ "half": "work" })).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn pages_for_management_fit_and_are_accessible() {
     run_on_fleet("busy", 2, json!({ "half": "management" })).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn pages_with_failures_fit_and_are_accessible() {
     run_on_fleet("failed", 1, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn disconnected_site_is_shown_from_both_sides() {
-    if !has_browser() {
-        return;
-    }
+    require_browser();
     let mut cluster = Cluster::start("browser-sites", 1, SLOTS).await;
     let plant = cluster.add_node(&["--site", "plant"]).await;
     until_connected(&cluster, plant).await;
@@ -121,25 +121,27 @@ async fn disconnected_site_is_shown_from_both_sides() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn user_text_never_becomes_markup() {
     run_on_fleet("user-text", 1, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn pages_work_by_keyboard_and_without_scripts() {
     run_on_fleet("basics", 1, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn job_page_keeps_attempts_and_stays_small() {
     run_on_fleet("history", 1, json!({})).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn password_and_link_lead_to_working_forms() {
-    if !has_browser() {
-        return;
-    }
+    require_browser();
     let cluster = Cluster::start_secured("browser-sign-in", 1, SLOTS).await;
     let (endpoint, credential) = (cluster.nodes[0].endpoint(), cluster.credential_file());
     let fleetctl = json!([binary("fleetctl"), "--endpoint", endpoint, "--credential", credential]);
@@ -147,6 +149,7 @@ async fn password_and_link_lead_to_working_forms() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium, node and playwright-core"]
 async fn designer_creates_runs_and_deploys_a_workflow() {
     run_on_fleet("designer", 1, json!({})).await;
 }

@@ -21,24 +21,6 @@ use tokio::net::TcpStream;
 /// Plain `cargo test` runs one of this many scenarios.
 const ONE_OF: usize = 13;
 
-/// The scenarios to run: our own and, if available, those of the official kit; only some of them in a small run.
-fn scenarios() -> Vec<Scenario> {
-    let mut all = own_features();
-    match std::env::var("FLEET_CTK_DIR") {
-        Ok(folder) => all.extend(read_folder(Path::new(&folder))),
-        Err(_) => println!("CTK skipped: FLEET_CTK_DIR is not set"),
-    }
-    all.retain(|scenario| !scenario.has(IN_PROCESS));
-    all.retain(|scenario| match scenario.missing_program() {
-        Some(program) => {
-            println!("skipped, {program} is not installed: {}", scenario.title());
-            false
-        }
-        None => true,
-    });
-    all.into_iter().step_by(sized(ONE_OF, 1, 1)).collect()
-}
-
 /// Fails if a run does not match its scenario.
 fn judge_all(what: &str, runs: &[Run<'_>]) {
     let failed: Vec<String> = runs.iter().filter_map(|run| Some(run.failure.as_ref()?.clone())).collect();
@@ -48,7 +30,27 @@ fn judge_all(what: &str, runs: &[Run<'_>]) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn scenarios_pass_on_a_fleet_with_killed_robots() {
-    let scenarios = scenarios();
+    let scenarios = own_features().into_iter().filter(|scenario| !scenario.needs_a_program());
+    run_on_a_fleet(scenarios, sized(ONE_OF, 1, 1)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs python3 and node"]
+async fn scripts_pass_on_a_fleet_with_killed_robots() {
+    run_on_a_fleet(own_features().into_iter().filter(Scenario::needs_a_program), 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs FLEET_CTK_DIR"]
+async fn official_kit_passes_on_a_fleet_with_killed_robots() {
+    let folder = std::env::var("FLEET_CTK_DIR").expect("FLEET_CTK_DIR names the folder of the kit");
+    run_on_a_fleet(read_folder(Path::new(&folder)).into_iter(), 1).await;
+}
+
+/// Runs one of `one_of` scenarios, of those that can run on a fleet.
+async fn run_on_a_fleet(scenarios: impl Iterator<Item = Scenario>, one_of: usize) {
+    let scenarios: Vec<_> = scenarios.filter(|scenario| !scenario.has(IN_PROCESS)).step_by(one_of).collect();
+    assert!(!scenarios.is_empty(), "there is no scenario");
     let mut fleet = Fleet::start(&scenarios).await;
     let plain = fleet.run_all(&scenarios).await;
     judge_all("on a fleet", &plain);

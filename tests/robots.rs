@@ -18,20 +18,15 @@ fn workflow(settings: &Value, tasks: &Value) -> Vec<u8> {
     json!({"document": document, "do": tasks}).to_string().into_bytes()
 }
 
-/// Whether `fleet-tools` is built and has `server` on this machine.
-fn has_server(server: &str) -> bool {
+/// Fails unless `fleet-tools` has `server` on this machine.
+fn require_server(server: &str) {
     let program = binary("fleetd").with_file_name("fleet-tools");
-    let Ok(output) = std::process::Command::new(program).args(["list", "-o", "json"]).output() else {
-        println!("skipped: `fleet-tools` is not built; run `cargo build`");
-        return false;
-    };
+    let output = std::process::Command::new(program).args(["list", "-o", "json"]).output();
+    let output = output.expect("`fleet-tools` is next to `fleetd`");
     let listed: Value = serde_json::from_slice(&output.stdout).expect("the list is JSON");
     let servers = listed["servers"].as_array().expect("it has servers");
     let found = servers.iter().find(|found| found["name"] == server).expect("the server exists");
-    if found["available"] != true {
-        println!("skipped: {}", found["reason"]);
-    }
-    found["available"] == true
+    assert_eq!(found["available"], true, "{}", found["reason"]);
 }
 
 fn path_text(path: &Path) -> String {

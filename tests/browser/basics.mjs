@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { gzipSync } from 'node:zlib';
-import { Api, finish, scenario, views } from './harness.mjs';
+import { Api, finish, narrowView, scenario } from './harness.mjs';
 import { visitAll } from './tour.mjs';
 import { greet, payment, soldOut } from './workflows.mjs';
 
@@ -53,7 +53,7 @@ await scenario('a form keeps its text while the site does not respond', {}, asyn
   assert.equal(await person.find('textbox', 'Name').inputValue(), 'Ada');
 });
 
-await scenario('pages and forms without scripts', { view: views[1], javaScriptEnabled: false }, async person => {
+await scenario('pages and forms without scripts', { view: narrowView, javaScriptEnabled: false }, async person => {
   const hasHeading = () => person.page.getByRole('heading', { level: 1 }).waitFor();
   await visitAll(person, { wants: () => false }, hasHeading);
 

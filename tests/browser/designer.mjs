@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { Api, finish, inEachView, scenario, until, views } from './harness.mjs';
+import { Api, finish, inEachView, narrowView, scenario, until } from './harness.mjs';
 
 const api = new Api();
 const requests = [];
@@ -169,7 +169,7 @@ await scenario('a failed job opens at its task, and any text stays text', {}, as
   assert.deepEqual(JSON.parse(await editor.source.inputValue()).do[0], { refuse });
 
   const text = `</textarea><img src=x>"'\u202e${'x'.repeat(10_000)}`;
-  await person.switchTo(views[1]);
+  await person.switchTo(narrowView);
   for (const name of ['raise.error.title', 'Name', 'Try an expression']) await fill(name, text);
   await click('button', 'Dry run');
   for (const name of ['Input', 'Sample responses']) await fill(name, text);

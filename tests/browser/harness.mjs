@@ -29,8 +29,10 @@ export const facts = JSON.parse(process.env.FLEET_FACTS ?? '{}');
 
 const view = (width, height, theme) => ({ width, height, theme, name: `${width}-${theme}` });
 const ALL_VIEWS = [view(1440, 900, 'light'), view(360, 740, 'dark'), view(360, 740, 'light'), view(1440, 900, 'dark')];
-/** Widths and themes. The first two cover both of each. */
-export const views = ALL_VIEWS.slice(0, ['ci', 'long'].includes(process.env.FLEET_TEST_SIZE) ? 4 : 2);
+/** Widths and themes: one in the small size. The first two cover both of each. */
+export const views = ALL_VIEWS.slice(0, ['ci', 'long'].includes(process.env.FLEET_TEST_SIZE) ? 4 : 1);
+/** The view of scenarios that are about a phone, in every size. */
+export const narrowView = ALL_VIEWS[1];
 
 /** Calls `check` until it returns a true value without throwing, and returns that value. */
 export async function until(what, check, limitMs = WAIT_MS) {

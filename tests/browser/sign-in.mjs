@@ -5,7 +5,7 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { facts, finish, scenario, until, views } from './harness.mjs';
+import { facts, finish, narrowView, scenario, until } from './harness.mjs';
 import { inspect } from './tour.mjs';
 
 const [program, ...flags] = facts.fleetctl;
@@ -28,7 +28,7 @@ async function work(person) {
   assert.equal(await person.page.evaluate(post), 403, 'a form without the token is refused');
 }
 
-await scenario('a password leads to the wanted page', { view: views[1] }, async person => {
+await scenario('a password leads to the wanted page', { view: narrowView }, async person => {
   const signIn = async password => {
     await person.find('textbox', 'Name').fill('ann');
     await person.page.getByLabel('Password').fill(password);

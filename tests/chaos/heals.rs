@@ -7,7 +7,7 @@ use crate::chaos::plan::{Fault, Step, Victim, side};
 use crate::chaos::run::OneSite;
 use crate::harness::seed::Random;
 
-/// Length of each cut in a round, milliseconds. A round takes a minute with its pauses; the gate has time for two cuts.
+/// Length of each cut in a round, milliseconds. A round takes a minute with its pauses; `.ci/full` has time for two cuts.
 const HOLDS_MS: [u64; 5] = [6_500, 15_000, 6_500, 10_500, 6_500];
 /// Pause between two cuts, so that they do not affect each other's measurement.
 const PAUSE_MS: u64 = 3_000;

@@ -63,7 +63,7 @@ pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
     runtime.expect("a runtime can be made").block_on(future)
 }
 
-/// The seed of `scenario` in the gate: FNV-1a of its name. It is fixed, so that a failure comes from the change under
+/// The seed of `scenario` in the scripts: FNV-1a of its name. It is fixed, so that a failure comes from the change under
 /// test.
 pub(crate) fn seed_of(scenario: &str) -> u64 {
     scenario.bytes().fold(0xCBF2_9CE4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01B3))

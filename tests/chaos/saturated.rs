@@ -6,11 +6,10 @@ use std::time::{Duration, Instant};
 use crate::chaos::stalls::Stalls;
 use crate::chaos::testbed::Testbed;
 use crate::harness::raw;
+use crate::harness::seed::sized;
 
 /// Number of nodes on the machine.
 const NODES: usize = 5;
-/// Duration, unless `FLEET_CHAOS_SECONDS` sets another one.
-const LENGTH: Duration = Duration::from_secs(30 * 60);
 /// Interval between two reads of the nodes' metrics.
 const ASK_EVERY: Duration = Duration::from_secs(5);
 /// The log message of a node that gossip reports as failed.
@@ -43,7 +42,8 @@ impl Drop for Burners {
 /// Keeps every processor busy and counts how often a live node is reported as failed.
 pub(crate) async fn count_false_deaths() {
     let seconds = std::env::var("FLEET_CHAOS_SECONDS").ok();
-    let length = seconds.map_or(LENGTH, |text| Duration::from_secs(text.parse().expect("it is a number")));
+    let length =
+        Duration::from_secs(seconds.map_or(sized(120, 120, 30 * 60), |text| text.parse().expect("it is a number")));
     let testbed = Testbed::new("saturated", NODES, false).await;
     let (stalls, burners, began) = (Stalls::start(), Burners::start(), Instant::now());
     let (mut suspected, mut slowest_percent) = (0.0_f64, 0.0_f64);

@@ -1,4 +1,4 @@
-//! All scenarios by name, for single runs, the gate and many runs.
+//! All scenarios by name, for single runs, the scripts and many runs.
 
 use std::time::Duration;
 
@@ -54,7 +54,7 @@ const fn one_site(
     Scenario::OneSite(OneSite { name, nodes, kinds, together, has_disks, plan: run::random_plan })
 }
 
-/// The scenarios of the gate and of many runs.
+/// The scenarios of `.ci/full` and of many runs.
 pub(crate) const ALL: [Scenario; 12] = [
     one_site("kills", 5, &[Kill, Kill, Kill, KillAll], 2, false),
     one_site("frozen", 5, &[Freeze, CutNode], 2, false),

@@ -34,6 +34,7 @@ async fn follow(client: &FleetClient, job: &str) -> (Vec<String>, Vec<String>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: two sites"]
 async fn job_at_another_site_is_controlled_from_its_source() {
     let mut cluster = two_sites("across").await;
     let recorder = Recorder::start().await;

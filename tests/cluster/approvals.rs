@@ -110,6 +110,7 @@ async fn one_of_two_concurrent_decisions_wins() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: kills a leader"]
 async fn approval_survives_a_killed_leader() {
     let mut cluster = Cluster::start("approval-leader", 3, 2).await;
     let client = cluster.client();

@@ -59,6 +59,7 @@ fn operator_at(cluster: &Cluster, index: usize) -> Operator {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: kills nodes"]
 async fn deployed_workflow_runs_on_any_node_and_survives_kills() {
     let mut cluster = Cluster::start("catalog", 3, 2).await;
     let first = cluster.client_of(&[0]);

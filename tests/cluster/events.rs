@@ -20,6 +20,7 @@ async fn publish(client: &FleetClient, type_name: &str, number: usize) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: kills nodes"]
 async fn listener_gets_each_event_once_despite_killed_nodes() {
     let mut cluster = Cluster::start("events", 3, 4).await;
     let (recorder, client) = (Recorder::start().await, cluster.client());

@@ -72,10 +72,7 @@ async fn process_is_silent_after_the_lease(name: &str, fault: Fault) {
 }
 
 async fn no_process_is_left(node: &str, recorder: &Recorder) {
-    if !processes::can_be_listed() {
-        eprintln!("not checked: this machine does not list its processes");
-        return;
-    }
+    assert!(processes::can_be_listed(), "this machine does not list its processes");
     wait::until(&format!("the processes of {node} to be gone"), REMOVED_WITHIN, || async {
         let left = processes::of_effects(node, &recorder.url());
         if left.is_empty() { Ok(()) } else { Err(left.join("; ")) }
@@ -119,6 +116,7 @@ async fn woken_node_starts_no_call_after_its_lease() {
 /// The first effect of a job waits for no commit, and an execution does not react to an abort while it evaluates an
 /// expression. So only the check of the lease stops a node that was frozen during its first expression.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: a long expression"]
 async fn node_woken_during_an_expression_starts_no_effect() {
     let mut cluster = Cluster::new("wakes-computing", 2);
     for _ in 0..3 {

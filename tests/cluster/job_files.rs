@@ -134,6 +134,7 @@ async fn limit_fails_the_task_and_a_retry_keeps_earlier_files() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: large files and a killed node"]
 async fn only_replicated_files_survive_their_robot() {
     let mut cluster = Cluster::new("files-lost", 2);
     // The second voter takes no copy, and the third one only 5 MB of each job.

@@ -16,6 +16,7 @@ use crate::harness::wait;
 const REFUSAL_BOUND: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: many nodes"]
 async fn five_voters_accept_jobs_after_two_deaths() {
     let mut cluster = Cluster::start("five", 5, 2).await;
     let recorder = Recorder::start().await;

@@ -1,4 +1,4 @@
-//! Nodes killed with SIGKILL: the leader, a follower, the robot of a job, all at once. The gate kills more than twenty.
+//! Nodes killed with SIGKILL: the leader, a follower, the robot of a job, all at once. `.ci/full` kills more than twenty.
 
 use crate::harness::cluster::Cluster;
 use crate::harness::history::History;

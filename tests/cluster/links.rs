@@ -43,10 +43,7 @@ async fn wait_until_found(cluster: &Cluster, index: usize, name: &str, expected:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_node_links_to_all_live_peers() {
-    if !actor_links_enabled() {
-        eprintln!("skipped: actor links are off in this run");
-        return;
-    }
+    assert!(actor_links_enabled(), "this test needs actor links: unset FLEET_TEST_ACTOR_LINKS");
     let mut cluster = Cluster::start("links", 3, 1).await;
     let linked = "linked to 2 of 2 alive peers";
     // A node's own checks come first, then those of the other nodes by name.

@@ -73,6 +73,7 @@ async fn until_diagnosed(cluster: &Cluster, index: usize, expected: &str, needle
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: two sites"]
 async fn outbound_link_carries_requests_in_both_directions() {
     let mut cluster = Cluster::start("link-out", 1, 4).await;
     // The plant advertises an address that this test keeps closed. So all requests to the plant use its own link.

@@ -33,6 +33,7 @@ fn gossip_keys(node: &TestNode) -> Result<Vec<serde_json::Value>, String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for new keys"]
 async fn removed_node_stays_out_and_gossip_keys_change() {
     let mut cluster = Cluster::start_secured("removal", 4, 2).await;
     let recorder = Recorder::start().await;

@@ -155,6 +155,7 @@ async fn concurrent_founders_share_one_site() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: restarts a site"]
 async fn disconnected_site_admits_nodes_and_restarts() {
     let mut cluster = Cluster::start("site-alone", 1, 4).await;
     let recorder = Recorder::start().await;
@@ -250,6 +251,7 @@ async fn node_may_not_call_methods_for_nodes_of_another_site() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for a lost voter"]
 async fn site_of_two_nodes_needs_its_voter_or_a_recovery() {
     let mut cluster = Cluster::start("site-two", 1, 4).await;
     let recorder = Recorder::start().await;

@@ -1,4 +1,4 @@
-//! Leaders killed at the time of a tick: every tick of every schedule starts exactly one job. The gate kills 5 leaders,
+//! Leaders killed at the time of a tick: every tick of every schedule starts exactly one job. `.ci/full` kills 5 leaders,
 //! the size `long` 20.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -71,6 +71,7 @@ async fn no_leader_is_elected(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: replaces a voter"]
 async fn wiped_node_is_replaced_and_its_old_disk_cannot_vote() {
     let mut cluster = Cluster::start_secured("wiped", 3, 4).await;
     let recorder = Recorder::start().await;

@@ -1,7 +1,7 @@
 //! Reproducible randomness: a small generator and the seed of a run, which is printed and can be set with `FLEET_SEED`.
 //! Also the size of a run.
 
-/// Chooses by `FLEET_TEST_SIZE`: `small` (default, plain `cargo test`), `ci` (the gate) or `long` (performance
+/// Chooses by `FLEET_TEST_SIZE`: `small` (default, and the gate), `ci` (`.ci/full`) or `long` (performance
 /// figures).
 pub(crate) fn sized<T>(small: T, ci: T, long: T) -> T {
     match std::env::var("FLEET_TEST_SIZE").as_deref() {

@@ -48,6 +48,7 @@ async fn page(cluster: &Cluster, path: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for alerts about killed nodes"]
 async fn dead_node_and_missing_leader_notify_once() {
     let (mut cluster, receivers) = (Cluster::new("alerts-nodes", 1), Receivers::start().await);
     let rule =
@@ -96,9 +97,10 @@ async fn dead_node_and_missing_leader_notify_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs python3-aiosmtpd"]
 async fn each_receiver_gets_its_messages_in_its_format() {
     let (mut cluster, receivers) = (Cluster::new("alerts-formats", 2), Receivers::start().await);
-    let Some(mail) = MailServer::start(cluster.root(), &[]).await else { return };
+    let mail = MailServer::start(cluster.root(), &[]).await;
     let smtp = format!("smtp://127.0.0.1:{}", mail.port);
     let all = json!([
         webhook(&receivers),
@@ -155,6 +157,7 @@ async fn each_receiver_gets_its_messages_in_its_format() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs python3-aiosmtpd"]
 async fn silent_site_is_reported_by_encrypted_mail() {
     let mut cluster = Cluster::new_secured("alerts-sites", 1);
     let issued = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
@@ -165,9 +168,7 @@ async fn silent_site_is_reported_by_encrypted_mail() {
             file.display().to_string()
         });
     // With a certificate, the server accepts mail only after STARTTLS.
-    let Some(mail) = MailServer::start(cluster.root(), &["--tlscert", &certificate, "--tlskey", &key]).await else {
-        return;
-    };
+    let mail = MailServer::start(cluster.root(), &["--tlscert", &certificate, "--tlskey", &key]).await;
     let email = |name: &str, host: &str| {
         let url = format!("smtp://{host}:{}", mail.port);
         json!({ "name": name, "type": "email", "url": url, "from": "fleet@example.com", "to": "ada@example.com" })

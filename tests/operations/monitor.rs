@@ -187,11 +187,8 @@ async fn only_admins_read_the_security_report() {
 
 /// A node recovers 1,000 jobs at its start. More can only come from the stored history.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: the leader stores only complete minutes"]
 async fn stored_history_survives_a_restart() {
-    if std::env::var("FLEET_TEST_SIZE").as_deref() != Ok("long") {
-        println!("skipped: the leader stores complete minutes; set FLEET_TEST_SIZE=long");
-        return;
-    }
     let mut cluster = Cluster::start("monitor-history", 1, 16).await;
     let (port, operator) = (cluster.nodes[0].http_port, Operator::at(cluster.nodes[0].endpoint()));
     let file = cluster.root().join("broken.json");

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::node::binary;
 use crate::harness::wait::until;
-use crate::operator::needs::{folder_with, is_installed};
+use crate::operator::needs::{folder_with, require};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 const STOP_BOUND: Duration = Duration::from_secs(30);
@@ -26,12 +26,9 @@ fn output_of(command: &mut Command) -> String {
 
 /// Builds a package of this build's programs, without compression, and runs `packages/machine.sh` with it.
 fn check_package(format: &str, builder: &str) {
-    if !is_installed(builder) {
-        return;
-    }
-    if !Command::new("unshare").args(["--mount", "--net", "true"]).output().is_ok_and(|ran| ran.status.success()) {
-        return println!("skipped: only root can install packages on a copy of this machine");
-    }
+    require(builder);
+    // Only root can install packages on a copy of this machine.
+    output_of(Command::new("unshare").args(["--mount", "--net", "true"]));
     let folder = Cluster::new(format, 1);
     let [programs, machine] = ["programs", "machine"].map(|name| folder.root().join(name));
     for created in [&programs, &machine] {
@@ -53,11 +50,13 @@ fn check_package(format: &str, builder: &str) {
 }
 
 #[test]
+#[ignore = "needs root and dpkg-deb"]
 fn deb_installs_a_node_and_keeps_its_data() {
     check_package("deb", "dpkg-deb");
 }
 
 #[test]
+#[ignore = "needs root and rpmbuild"]
 fn rpm_installs_a_node_and_keeps_its_data() {
     check_package("rpm", "rpmbuild");
 }
@@ -126,10 +125,11 @@ async fn containers_found_one_fleet_in_any_order() {
 }
 
 #[test]
+#[ignore = "needs helm"]
 fn chart_is_valid_and_names_this_version() {
     let read = |path| std::fs::read_to_string(source(path)).expect("the file exists");
     assert!(read("deploy/container/compose.yaml").contains(&format!("fleet:{VERSION}")));
-    let Some(servers) = folder_with("helm", "FLEET_SERVERS_DIR") else { return };
+    let servers = folder_with("helm", "FLEET_SERVERS_DIR");
     let helm = |verb: &[&str]| {
         output_of(
             Command::new(servers.join("helm"))

@@ -125,6 +125,7 @@ async fn site_with_backups() -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: restarts nodes"]
 async fn maintenance_survives_the_restart_of_its_own_node() {
     let cluster = site_with_backups().await;
     let (admin, client) = (admin(&cluster, 1), cluster.client_of(&[1, 2]));

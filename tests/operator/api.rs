@@ -202,8 +202,9 @@ async fn other_pages_and_callers_without_a_credential_are_refused() {
 const NOT_TRIED: [&str; 6] = ["watch", "job_watch", "job_wait", "node_remove", "site_recover", "site_remove"];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the Python package schemathesis"]
 async fn generated_requests_get_documented_responses() {
-    let Some(folder) = folder_with("the Python package `schemathesis`", "FLEET_SCHEMATHESIS_DIR") else { return };
+    let folder = folder_with("the Python package `schemathesis`", "FLEET_SCHEMATHESIS_DIR");
     let cluster = Cluster::start("op-api-generated", 1, 4).await;
     let port = cluster.nodes[0].http_port;
     until_up(port).await;

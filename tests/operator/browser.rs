@@ -12,7 +12,7 @@ use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::raw::tcp;
 use crate::harness::tool::{Operator, send, text, until_api};
 use crate::harness::workflows::set_only;
-use crate::operator::needs::is_installed;
+use crate::operator::needs::require;
 
 /// What the page tries. It reports each result to its own server.
 const SCRIPT: &str = r#"
@@ -76,10 +76,9 @@ async fn respond(mut stream: TcpStream, response: String) -> std::io::Result<Str
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium"]
 async fn page_of_another_origin_cannot_use_a_development_fleet() {
-    if !is_installed("chromium") {
-        return;
-    }
+    require("chromium");
     let cluster = Cluster::start("op-browser", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());
     operator.until_accepted(&["queue", "create", "orders"]).await;
@@ -87,10 +86,9 @@ async fn page_of_another_origin_cannot_use_a_development_fleet() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium"]
 async fn page_of_another_origin_cannot_use_a_session() {
-    if !is_installed("chromium") {
-        return;
-    }
+    require("chromium");
     let cluster = Cluster::start_secured("op-browser-session", 1, 4).await;
     let port = cluster.nodes[0].http_port;
     let admin = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());

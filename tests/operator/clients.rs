@@ -29,10 +29,9 @@ fn hello() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the Python package openapi-python-client"]
 async fn generated_python_client_runs_a_job() {
-    let Some(generator) = folder_with("the Python package `openapi-python-client`", "FLEET_PYTHON_CLIENT_DIR") else {
-        return;
-    };
+    let generator = folder_with("the Python package `openapi-python-client`", "FLEET_PYTHON_CLIENT_DIR");
     let (cluster, url, document) = fleet("op-python").await;
     let package = cluster.root().join("fleet_client");
     let mut generate = Command::new("python3");
@@ -49,9 +48,10 @@ async fn generated_python_client_runs_a_job() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs node and the npm package openapi-typescript"]
 async fn generated_typescript_client_runs_a_job() {
     let names = "the npm packages `openapi-typescript`, `openapi-fetch` and `typescript`";
-    let Some(folder) = folder_with(names, "FLEET_TYPESCRIPT_DIR") else { return };
+    let folder = folder_with(names, "FLEET_TYPESCRIPT_DIR");
     let (cluster, url, document) = fleet("op-typescript").await;
     let (modules, root) = (folder.join("node_modules"), cluster.root());
     std::os::unix::fs::symlink(&modules, root.join("node_modules")).expect("a link");

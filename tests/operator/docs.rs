@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::harness::cluster::Cluster;
 use crate::harness::tool::{Operator, Output, text};
-use crate::operator::needs::is_installed;
+use crate::operator::needs::require;
 
 /// The text of `docs/http-api.md`.
 fn page() -> String {
@@ -19,10 +19,10 @@ pub(super) fn blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs curl, jq and python3"]
 async fn commands_in_the_documentation_work() {
-    if !is_installed("curl") || !is_installed("jq") {
-        return;
-    }
+    require("curl");
+    require("jq");
     let cluster = Cluster::start("op-docs", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());
     operator.until_accepted(&["queue", "create", "orders"]).await;

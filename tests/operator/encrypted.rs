@@ -12,7 +12,7 @@ use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::raw::http_response;
 use crate::harness::tool::{Operator, Output, text};
 use crate::harness::wait::until;
-use crate::operator::needs::is_installed;
+use crate::operator::needs::require;
 
 /// Writes a new certificate for `localhost` and its key.
 fn certify(cluster: &Cluster) {
@@ -36,6 +36,7 @@ async fn through_proxy(port: u16, path: &str, headers: &str) -> (u16, String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs curl"]
 async fn other_machines_use_the_api_over_tls_and_through_a_trusted_proxy() {
     let mut cluster = Cluster::new_secured("op-encrypted", 4);
     certify(&cluster);
@@ -62,9 +63,7 @@ async fn other_machines_use_the_api_over_tls_and_through_a_trusted_proxy() {
     assert!(hidden.0 == 400 && hidden.1.contains("X-Forwarded-For"), "{hidden:?}");
     assert_eq!(through_proxy(port, "/ready", "").await.0, 200, "the proxy itself checks the node");
 
-    if !is_installed("curl") {
-        return;
-    }
+    require("curl");
     let curl = |path: &str, arguments: &[&str]| {
         let mut command = Command::new("curl");
         command.args(["--silent", "--show-error", "--cacert", &format!("{folder}/server.pem")]).args(arguments);

@@ -34,6 +34,7 @@ async fn job_larger_than_a_message_is_shown_completely() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: large logs and journals"]
 async fn large_logs_and_journals_are_shown_completely() {
     let cluster = Cluster::start("op-large", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());

@@ -9,8 +9,9 @@ use crate::harness::tool::{Operator, Output, send, text};
 use crate::operator::needs::folder_with;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the Python package mcp"]
 async fn official_client_runs_a_job_over_both_transports() {
-    let Some(sdk) = folder_with("the Python package `mcp`", "FLEET_MCP_SDK_DIR") else { return };
+    let sdk = folder_with("the Python package `mcp`", "FLEET_MCP_SDK_DIR");
     let cluster = Cluster::start("op-mcp", 1, 4).await;
     let (port, operator) = (cluster.nodes[0].http_port, Operator::at(cluster.nodes[0].endpoint()));
     operator.until_accepted(&["queue", "create", "orders"]).await;

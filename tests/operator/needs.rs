@@ -1,22 +1,16 @@
-//! Programs and packages that a machine may lack. Without them, tests print why they skip.
+//! Programs and packages that a machine may lack. A test that uses one has `#[ignore = "needs …"]`, and fails without it.
 
 use std::path::PathBuf;
 use std::process::Command;
 
-/// The folder with `packages`, if `variable` names one.
-pub(crate) fn folder_with(packages: &str, variable: &str) -> Option<PathBuf> {
+/// The folder with `packages`, which `variable` names.
+pub(crate) fn folder_with(packages: &str, variable: &str) -> PathBuf {
     let folder = std::env::var_os(variable).map(PathBuf::from);
-    if folder.is_none() {
-        println!("skipped: `{variable}` does not name a folder with {packages}");
-    }
-    folder
+    folder.unwrap_or_else(|| panic!("{variable} does not name a folder with {packages}; run .ci/install"))
 }
 
-/// Whether `program` is installed.
-pub(crate) fn is_installed(program: &str) -> bool {
-    let is_installed = Command::new(program).arg("--version").output().is_ok();
-    if !is_installed {
-        println!("skipped: `{program}` is not installed");
-    }
-    is_installed
+/// Fails unless `program` is installed.
+pub(crate) fn require(program: &str) {
+    let started = Command::new(program).arg("--version").output();
+    assert!(started.is_ok(), "`{program}` is not installed; run .ci/install: {started:?}");
 }

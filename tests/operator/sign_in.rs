@@ -6,7 +6,7 @@ use std::process::Stdio;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
-use super::needs::{folder_with, is_installed};
+use super::needs::{folder_with, require};
 use crate::harness::cluster::{Cluster, START_BOUND};
 use crate::harness::tool::{Operator, text, until_api};
 
@@ -59,10 +59,9 @@ async fn start(command: &mut Command) -> (Child, String) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs curl"]
 async fn password_and_link_give_a_browser_its_session() {
-    if !is_installed("curl") {
-        return;
-    }
+    require("curl");
     let cluster = Cluster::start_secured("op-cookies", 2, 4).await;
     cluster.leader(&[0, 1]).await;
     let admin = Operator::at(cluster.nodes[1].endpoint()).with_credential(cluster.credential_file());
@@ -97,9 +96,11 @@ async fn password_and_link_give_a_browser_its_session() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs node, curl and the npm package oidc-provider"]
 async fn groups_at_a_real_provider_give_roles() {
     let folder = folder_with("oidc-provider", "FLEET_OIDC_PROVIDER_DIR");
-    let Some(folder) = folder.filter(|_| is_installed("node") && is_installed("curl")) else { return };
+    require("node");
+    require("curl");
     let mut cluster = Cluster::new_secured("op-oidc", 4);
     cluster.prepare_node(None);
     let base = format!("http://{}", cluster.nodes[0].http_address());

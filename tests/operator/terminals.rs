@@ -42,11 +42,8 @@ fn in_terminal(endpoint: &str, width: usize, table: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs script"]
 async fn every_table_fits_the_terminal() {
-    if Command::new("script").arg("--version").output().is_err() {
-        println!("skipped: there is no `script` on this machine");
-        return;
-    }
     let cluster = Cluster::start("op-terminals", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());
     let name = "long-name-".repeat(7)[..63].to_owned();

@@ -7,7 +7,7 @@ use tokio::process::Command;
 use tokio::task::JoinSet;
 
 use super::docs::blocks;
-use super::needs::is_installed;
+use super::needs::require;
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::until_state;
 use crate::harness::tool::{Operator, send, text, until_api};
@@ -76,11 +76,20 @@ async fn only_the_holder_of_a_lease_ends_its_job() {
     }
     let claimed: Vec<String> = claims.join_all().await.into_iter().flatten().collect();
     assert_eq!((claimed.len(), BTreeSet::from_iter(&claimed).len()), (4, 4), "each job has one worker");
+}
 
-    if is_installed("python3") {
-        let job = submit(&admin, "letters").await;
-        let program = blocks(include_str!("../../docs/workers.md"), "python")[0].replace("8000", &port.to_string());
-        let run = Command::new("python3").args(["-c", &program]).env("FLEET_API_KEY", &worker.1).output().await;
-        assert_eq!(admin.json(&["job", "get", &job]).await["output"], json!({ "greeting": "Dear Ada" }), "{run:?}");
-    }
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs python3"]
+async fn python_worker_of_the_documentation_completes_a_job() {
+    require("python3");
+    let cluster = Cluster::start_secured("op-python-worker", 1, 4).await;
+    let port = cluster.nodes[0].http_port;
+    let admin = Operator::at(cluster.nodes[0].endpoint()).with_credential(cluster.credential_file());
+    admin.until_accepted(&["queue", "create", "letters"]).await;
+    let worker = Worker(port, admin.create_key("pc", &["--role", "robot", "--queues", "letters"]).await);
+    until_api(port).await;
+    let job = submit(&admin, "letters").await;
+    let program = blocks(include_str!("../../docs/workers.md"), "python")[0].replace("8000", &port.to_string());
+    let run = Command::new("python3").args(["-c", &program]).env("FLEET_API_KEY", &worker.1).output().await;
+    assert_eq!(admin.json(&["job", "get", &job]).await["output"], json!({ "greeting": "Dear Ada" }), "{run:?}");
 }

@@ -9,6 +9,6 @@ fi
 cd "$(dirname "$0")/../.."
 folder=$PWD/tests/releases/$1
 export FLEET_TEST_FLEETD=$(realpath "$2") FLEET_TEST_FLEETCTL=$(realpath "$3")
-FLEET_MAKE_RELEASE=$folder cargo test --test system releases::making
+FLEET_MAKE_RELEASE=$folder cargo test --test system releases::making -- --ignored
 FLEET_WRITE_NAMES=$1 cargo test --test system releases::contract
 du -sh "$folder"

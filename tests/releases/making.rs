@@ -34,8 +34,9 @@ struct Fleet {
 }
 
 #[test]
+#[ignore = "needs FLEET_MAKE_RELEASE"]
 fn data_of_a_release_is_written_on_request() {
-    let Some(folder) = std::env::var_os(FOLDER).map(PathBuf::from) else { return };
+    let folder = PathBuf::from(std::env::var_os(FOLDER).expect("make.sh names the folder"));
     let mut fleet = Fleet::start();
     fleet.fill_catalog();
     fleet.finish_jobs();

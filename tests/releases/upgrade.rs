@@ -82,10 +82,9 @@ async fn until_marked(node: &TestNode) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs FLEET_EARLIER_FLEETD"]
 async fn rolling_upgrade_under_load_loses_nothing() {
-    let Some(earlier) = std::env::var_os(EARLIER).map(PathBuf::from) else {
-        return println!("skipped: `{EARLIER}` does not name the fleetd of an earlier release");
-    };
+    let earlier = PathBuf::from(std::env::var_os(EARLIER).expect("it names the fleetd of an earlier release"));
     let mut run = Run::start(&earlier).await;
     run.replace(1, binary("fleetd"), false).await;
     // A node can go back until the last one is upgraded.

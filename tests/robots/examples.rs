@@ -4,7 +4,7 @@ use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
-use super::{has_server, path_text};
+use super::{path_text, require_server};
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, output_of};
 use crate::harness::tool::{Operator, text};
@@ -43,9 +43,7 @@ async fn receive_mail(listener: TcpListener) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn invoice_is_approved_booked_and_reported() {
-    if !has_server("pdf") {
-        return;
-    }
+    require_server("pdf");
     let cluster = Cluster::start("robot-invoice", 1, 2).await;
     let (operator, folder) = (Operator::at(cluster.nodes[0].endpoint()), cluster.root().join("in"));
     std::fs::create_dir(&folder).expect("the folder is writable");

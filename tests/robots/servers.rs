@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::json;
 
-use super::{has_server, path_text, workflow};
+use super::{path_text, require_server, workflow};
 use crate::harness::cluster::{Cluster, free_port};
 use crate::harness::jobs::{JOB_BOUND, output_of, submit, until_state};
 use crate::harness::node::binary;
@@ -36,10 +36,9 @@ async fn job_waits_for_a_robot_with_its_tool() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs node and an MCP server from npm"]
 async fn server_from_npm_keeps_its_state_for_the_job() {
-    let Some(folder) = folder_with("@modelcontextprotocol/server-sequential-thinking", "FLEET_MCP_SERVER_DIR") else {
-        return;
-    };
+    let folder = folder_with("@modelcontextprotocol/server-sequential-thinking", "FLEET_MCP_SERVER_DIR");
     let program = folder.join("node_modules/.bin/mcp-server-sequential-thinking");
     let mut cluster = Cluster::new_secured("robot-npm", 2);
     let config = cluster.write_config(&json!({"robot": {"tools": {"think": [program]}}}).to_string());
@@ -81,9 +80,7 @@ impl Drop for Remote {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn remote_server_needs_its_key_and_keeps_the_session() {
-    if !has_server("sql") {
-        return;
-    }
+    require_server("sql");
     let (cluster, address) = (Cluster::new("robot-remote", 1), format!("127.0.0.1:{}", free_port()));
     let mut remote = Some(Remote::start(&address, cluster.root()).await);
     let http = |server| json!({"http": {"endpoint": format!("http://{address}/{server}"), "headers": {"Authorization": "Bearer ${ $workflow.input.key }"}}});

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::site::Site;
-use super::{has_server, workflow};
+use super::{require_server, workflow};
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, output_of, submit, until_assigned, until_state};
 use crate::harness::node::Machine;
 use crate::harness::tool::{Operator, text};
 use crate::harness::wait;
-use crate::operator::needs::is_installed;
+use crate::operator::needs::require;
 
 /// The contacts in the spreadsheet of the example.
 pub(super) const CONTACTS: [&str; 3] = [
@@ -73,10 +73,10 @@ async fn until_gone(gone: &BTreeSet<u32>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium"]
 async fn killed_robot_leaves_no_browser_and_job_completes() {
-    if !is_installed("chromium") || !has_server("browser") {
-        return;
-    }
+    require("chromium");
+    require_server("browser");
     // The third visit loads the form for the second row.
     let (site, mut cluster) = (Site::start(Some(3)).await, robots("robot-kill", 3).await);
     let input = json!({"url": site.url, "sheet": "docs/examples/robots/contacts.xlsx"}).to_string();
@@ -95,10 +95,10 @@ async fn killed_robot_leaves_no_browser_and_job_completes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs chromium"]
 async fn session_lasts_through_a_wait_and_ends_with_its_job() {
-    if !is_installed("chromium") || !has_server("browser") {
-        return;
-    }
+    require("chromium");
+    require_server("browser");
     let (site, cluster) = (Site::start(None).await, robots("robot-wait", 1).await);
     let tasks = json!([
         {"open": {"call": "browser.open", "with": {"url": site.url}}},

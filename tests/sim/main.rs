@@ -27,6 +27,8 @@ mod robot;
 mod runs;
 mod scheduler;
 mod schedules;
+#[path = "../selection.rs"]
+mod selection;
 mod striking;
 mod workflows;
 mod world;
@@ -35,6 +37,7 @@ use std::env;
 use std::process::ExitCode;
 
 use bugs::PlantedBug;
+use selection::Selection;
 
 fn main() -> ExitCode {
     let number = |name: &str| env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
@@ -53,23 +56,14 @@ fn main() -> ExitCode {
     if let Some(count) = number("BLINKS") {
         return if runs::blinks(count) { ExitCode::SUCCESS } else { ExitCode::FAILURE };
     }
-    if !is_selected(env::args().skip(1)) {
+    // For `cargo test`, the suite is one test.
+    let selection = Selection::from_arguments();
+    if !selection.includes("simulation", false) {
+        return ExitCode::SUCCESS;
+    }
+    if selection.only_lists() {
+        println!("simulation: test");
         return ExitCode::SUCCESS;
     }
     runs::suite()
-}
-
-/// Whether the arguments of `cargo test` select the suite. It counts as one test, `simulation`.
-fn is_selected(mut arguments: impl Iterator<Item = String>) -> bool {
-    let matches = |filter: &String| "simulation".contains(filter);
-    let (mut wanted, mut skipped) = (Vec::new(), Vec::new());
-    while let Some(argument) = arguments.next() {
-        match argument.as_str() {
-            "--skip" => skipped.extend(arguments.next()),
-            "--test-threads" | "--color" | "--format" => drop(arguments.next()),
-            flag if flag.starts_with('-') => {}
-            _ => wanted.push(argument),
-        }
-    }
-    (wanted.is_empty() || wanted.iter().any(matches)) && !skipped.iter().any(matches)
 }

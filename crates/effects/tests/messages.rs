@@ -104,13 +104,14 @@ impl Channel {
 }
 
 #[tokio::test]
+#[ignore = "needs mosquitto and nats-server"]
 async fn message_has_its_headers_and_the_effect_key() {
     let brokers = [
-        (Protocol::Mqtt, Broker::mqtt(None, "").map(|broker| (broker.uri("mqtt"), broker)), "Idempotency-Key"),
-        (Protocol::Nats, Broker::nats("").map(|broker| (broker.uri("nats"), broker)), "Nats-Msg-Id"),
+        (Protocol::Mqtt, "mqtt", Broker::mqtt(None, ""), "Idempotency-Key"),
+        (Protocol::Nats, "nats", Broker::nats(""), "Nats-Msg-Id"),
     ];
-    for (protocol, broker, key) in brokers {
-        let Some((uri, _broker)) = broker else { continue };
+    for (protocol, scheme, broker, key) in brokers {
+        let uri = broker.uri(scheme);
         let channel = Channel::new(protocol, uri, "readings");
         let robot = robot(&["*"]);
         channel.subscribe(&robot).await;
@@ -123,18 +124,15 @@ async fn message_has_its_headers_and_the_effect_key() {
 }
 
 #[tokio::test]
+#[ignore = "needs mosquitto and nats-server"]
 async fn broker_accepts_only_the_right_password() {
     let password = "hunter2-secret";
     let brokers = [
-        (Protocol::Mqtt, Broker::mqtt(Some(password), "").map(|broker| (broker.uri("mqtt"), broker))),
-        (
-            Protocol::Nats,
-            Broker::nats(&format!("authorization {{user: robot, password: {password}}}"))
-                .map(|broker| (broker.uri("nats"), broker)),
-        ),
+        (Protocol::Mqtt, "mqtt", Broker::mqtt(Some(password), "")),
+        (Protocol::Nats, "nats", Broker::nats(&format!("authorization {{user: robot, password: {password}}}"))),
     ];
-    for (protocol, broker) in brokers {
-        let Some((uri, _broker)) = broker else { continue };
+    for (protocol, scheme, broker) in brokers {
+        let uri = broker.uri(scheme);
         let authentication = |password: &str| {
             Some(Authentication::Basic { username: "robot".to_owned().into(), password: password.to_owned().into() })
         };
@@ -333,8 +331,9 @@ do:
 ";
 
 #[tokio::test]
+#[ignore = "needs mosquitto"]
 async fn workflow_forwards_messages_in_order() {
-    let Some(broker) = Broker::mqtt(None, "") else { return };
+    let broker = Broker::mqtt(None, "");
     let document = json!({
         "asyncapi": "2.6.0", "servers": {"plant": {"url": broker.uri("mqtt"), "protocol": "mqtt"}},
         "channels": {"readings": {"subscribe": {}}, "alarms": {"publish": {}}},

@@ -253,20 +253,10 @@ async fn calls_and_files_go_through_the_proxy() {
     assert_eq!(proxy.requests(), Vec::<String>::new(), "hosts on this machine are called directly");
 }
 
-/// A name of this machine, other than `localhost`, that leads to a loopback address.
-fn local_name() -> Option<String> {
-    let hosts = std::fs::read_to_string("/etc/hosts").ok()?;
-    let lines = hosts.lines().filter(|line| line.starts_with("127."));
-    let mut names = lines.flat_map(|line| line.split_whitespace().skip(1).take_while(|word| !word.starts_with('#')));
-    names.find(|name| *name != "localhost" && !name.ends_with(".localhost")).map(str::to_owned)
-}
-
 #[tokio::test]
+#[ignore = "needs FLEET_LOOPBACK_NAME"]
 async fn file_from_this_machine_is_refused_behind_a_proxy() {
-    let Some(name) = local_name() else {
-        println!("skipped: /etc/hosts has no other name than localhost for a loopback address");
-        return;
-    };
+    let name = std::env::var("FLEET_LOOPBACK_NAME").expect("it is a name for a loopback address, other than localhost");
     let authority = Authority::new();
     let server = TlsServer::start(&authority.issue(&name), None).await;
     for target in [format!("http://{name}/secret"), format!("https://{name}/secret"), "http://127.0.0.1:1/".to_owned()]

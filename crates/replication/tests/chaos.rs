@@ -88,6 +88,7 @@ async fn break_something(site: &mut Site, random: &mut StdRng) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: faults in real time"]
 async fn acknowledged_commands_are_applied_exactly_once() {
     let seed = seed();
     println!("FLEET_SEED={seed}");

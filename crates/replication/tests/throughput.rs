@@ -33,7 +33,7 @@ fn syncs_per_second(folder: &Path) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "only measures; see the module docs"]
+#[ignore = "slow: only measures; see the module docs"]
 async fn durable_proposals_of_one_node() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(&folder.path().join("fleet.redb")).unwrap();

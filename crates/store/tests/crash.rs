@@ -51,11 +51,9 @@ fn check(path: &Path, acknowledged: u64) {
     work(&store, log.len() as u64);
 }
 
-/// The process to kill. Runs only when the test below starts it.
-#[test]
-fn victim() {
-    let Some(path) = std::env::var_os(VICTIM) else { return };
-    let store = Store::open(Path::new(&path)).unwrap();
+/// The process to kill.
+fn victim(path: &Path) {
+    let store = Store::open(path).unwrap();
     for index in 0.. {
         work(&store, index);
         println!("acknowledged {index}");
@@ -64,10 +62,13 @@ fn victim() {
 
 #[test]
 fn killed_process_loses_no_acknowledged_entry() {
+    if let Some(path) = std::env::var_os(VICTIM) {
+        return victim(Path::new(&path));
+    }
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("fleet.redb");
     let mut child = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "crash::victim", "--nocapture"])
+        .args(["--exact", "crash::killed_process_loses_no_acknowledged_entry", "--nocapture"])
         .env(VICTIM, &path)
         .stdout(Stdio::piped())
         .spawn()

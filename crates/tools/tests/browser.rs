@@ -43,14 +43,10 @@ pub(crate) fn processes_in(folder: &Path) -> Vec<String> {
 }
 
 impl Browser {
-    fn start() -> Option<Self> {
-        installed("chromium")?;
+    fn start() -> Self {
+        installed("chromium");
         let folder = tempfile::tempdir().expect("it is created");
-        Some(Self {
-            client: Client::start_with("browser", &mut program_in(folder.path())),
-            site: Site::start(),
-            folder,
-        })
+        Self { client: Client::start_with("browser", &mut program_in(folder.path())), site: Site::start(), folder }
     }
 
     /// Opens a page with this content.

@@ -39,14 +39,11 @@ pub(crate) fn program() -> Command {
     Command::new(env!("CARGO_BIN_EXE_fleet-tools"))
 }
 
-/// The path of an installed program. If it is missing, this prints that the test is skipped.
-pub(crate) fn installed(name: &str) -> Option<PathBuf> {
+/// The path of an installed program. The test fails if it is missing.
+pub(crate) fn installed(name: &str) -> PathBuf {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let found = std::env::split_paths(&path).map(|folder| folder.join(name)).find(|path| path.is_file());
-    if found.is_none() {
-        eprintln!("skipped: `{name}` is not installed");
-    }
-    found
+    found.unwrap_or_else(|| panic!("`{name}` is not installed; run .ci/install"))
 }
 
 /// Waits until `probe` succeeds. Its error describes the last state.

@@ -13,13 +13,13 @@ use crate::client::{Client, eventually, installed, program};
 struct Display(Child, String);
 
 impl Display {
-    fn start() -> Option<Self> {
-        let mut command = Command::new(installed("Xvfb")?);
+    fn start() -> Self {
+        let mut command = Command::new(installed("Xvfb"));
         command.args(["-displayfd", "1", "-nolisten", "tcp", "-noreset"]).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut process = command.spawn().expect("it starts");
         let mut number = String::new();
         BufReader::new(process.stdout.take().expect("it is piped")).read_line(&mut number).expect("it is ready");
-        Some(Self(process, format!(":{}", number.trim())))
+        Self(process, format!(":{}", number.trim()))
     }
 
     fn client(&self, server: &str, command: &mut Command) -> Client {
@@ -36,8 +36,10 @@ impl Drop for Display {
 }
 
 #[test]
+#[ignore = "needs Xvfb and xclip"]
 fn clipboard_keeps_any_text_for_other_programs() {
-    let Some(display) = installed("xclip").and_then(|_| Display::start()) else { return };
+    installed("xclip");
+    let display = Display::start();
     let [mut writer, mut reader] = [(); 2].map(|()| display.client("desktop", &mut program()));
     assert_eq!(reader.call("readClipboard", json!({}))["text"], "");
     for text in ["-o Zoë 😀 $(id) '\"\r\nline\n".to_owned(), "x".repeat(500_000), String::new()] {
@@ -68,8 +70,10 @@ fn notification_passes_its_text_as_plain_arguments() {
 }
 
 #[test]
+#[ignore = "needs Xvfb and chromium"]
 fn visible_browser_takes_input() {
-    let Some(display) = installed("chromium").and_then(|_| Display::start()) else { return };
+    installed("chromium");
+    let display = Display::start();
     let folder = tempfile::tempdir().expect("it is created");
     let mut browser = display.client("browser", &mut program_in(folder.path()));
     let url = "data:text/html,<button onclick='document.title = navigator.userAgent'>Go</button>";

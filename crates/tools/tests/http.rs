@@ -182,8 +182,9 @@ fn tls_serves_only_encrypted_requests() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn repeated_call_runs_once_and_ctrl_c_ends_the_browser() {
-    let Some(_) = installed("chromium") else { return };
+    installed("chromium");
     let mut server = Server::start(folder(), &[]);
     let (_, session, _) = server.initialize("browser");
     let call = |id: u8, key: &str, tool: &str, arguments: Value| {

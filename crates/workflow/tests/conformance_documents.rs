@@ -2,14 +2,12 @@
 //! the documents are in `../../invalid` relative to it. `machine_suite` runs the scenarios.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 #[test]
+#[ignore = "needs FLEET_CTK_DIR"]
 fn invalid_documents_of_the_kit_are_refused() {
-    let Some(folder) = std::env::var_os("FLEET_CTK_DIR").map(PathBuf::from) else {
-        println!("CTK skipped: FLEET_CTK_DIR is not set");
-        return;
-    };
+    let folder = std::env::var_os("FLEET_CTK_DIR").expect("FLEET_CTK_DIR names the folder of the kit");
     let invalid = Path::new(&folder).join("../../invalid");
     let mut refused = 0;
     for entry in fs::read_dir(&invalid).unwrap_or_else(|error| panic!("cannot list {}: {error}", invalid.display())) {

@@ -48,11 +48,9 @@ fn subjects() -> Vec<Subject> {
 }
 
 #[test]
+#[ignore = "needs FLEET_SWF_SCHEMA"]
 fn validator_agrees_with_the_published_schema() {
-    let Some(path) = std::env::var_os("FLEET_SWF_SCHEMA") else {
-        eprintln!("skipped: FLEET_SWF_SCHEMA does not name the published schema (workflow.yaml)");
-        return;
-    };
+    let path = std::env::var_os("FLEET_SWF_SCHEMA").expect("FLEET_SWF_SCHEMA names the published workflow.yaml");
     let schema = fleet_workflow::source::parse(&fs::read(path).unwrap()).unwrap().root.to_value();
     let schema = jsonschema::options().should_validate_formats(true).build(&schema).unwrap();
     let subjects = subjects();

@@ -5,7 +5,6 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use serde_json::{Map, Value, json};
 
@@ -14,8 +13,8 @@ pub(crate) const SILENT: &str = "@silent";
 /// The scenario takes too long or reads events of other jobs, so it runs only in process.
 pub(crate) const IN_PROCESS: &str = "@in-process";
 
-/// Programs besides the shell that scenarios need, by tag.
-const PROGRAMS: [(&str, &str); 2] = [("@python", "python3"), ("@node", "node")];
+/// The tags of scenarios that run a script.
+const SCRIPTS: [&str; 2] = ["@python", "@node"];
 
 /// One step: its words and its block of text.
 #[derive(Clone, Debug)]
@@ -123,11 +122,9 @@ impl Scenario {
         self.tags.iter().any(|known| known == tag)
     }
 
-    /// A program that it needs but this machine does not have.
-    pub(crate) fn missing_program(&self) -> Option<&'static str> {
-        let needed = PROGRAMS.iter().filter(|(tag, _)| self.has(tag)).map(|(_, program)| *program);
-        let is_missing = |program: &&str| Command::new(program).arg("--version").output().is_err();
-        needed.into_iter().find(is_missing)
+    /// Whether it runs a script, which needs python3 or node.
+    pub(crate) fn needs_a_program(&self) -> bool {
+        SCRIPTS.iter().any(|tag| self.has(tag))
     }
 
     /// The block of the first step that begins with these words.

@@ -101,13 +101,11 @@ pub(super) struct MailServer {
 }
 
 impl MailServer {
-    /// Starts it with further `arguments`. `None` if it is not installed.
-    pub(super) async fn start(folder: &Path, arguments: &[&str]) -> Option<Self> {
+    /// Starts it with further `arguments`.
+    pub(super) async fn start(folder: &Path, arguments: &[&str]) -> Self {
         let python = || Command::new("/usr/bin/python3");
-        if !python().args(["-c", "import aiosmtpd"]).output().is_ok_and(|output| output.status.success()) {
-            println!("skipped: `python3-aiosmtpd` is not installed");
-            return None;
-        }
+        let imported = python().args(["-c", "import aiosmtpd"]).output();
+        assert!(imported.is_ok_and(|output| output.status.success()), "aiosmtpd is not installed; run .ci/install");
         let (port, output) = (free_port(), folder.join("mails.txt"));
         let process = python()
             .args(["-u", "-m", "aiosmtpd", "-n", "-l", &format!("127.0.0.1:{port}")])
@@ -119,7 +117,7 @@ impl MailServer {
         let server = Self { port, output, process };
         let connect = || async { TcpStream::connect(("127.0.0.1", port)).await.map_err(|error| error.to_string()) };
         until("the SMTP server", START_BOUND, connect).await;
-        Some(server)
+        server
     }
 
     /// Waits until a mail contains `part`, and returns all mails.

@@ -26,12 +26,8 @@ struct Minio {
 }
 
 impl Minio {
-    async fn start(cluster: &Cluster) -> Option<Self> {
-        let program = folder_with("minio", "FLEET_SERVERS_DIR")?.join("minio");
-        if !program.exists() {
-            println!("skipped: `{}` is not installed", program.display());
-            return None;
-        }
+    async fn start(cluster: &Cluster) -> Self {
+        let program = folder_with("minio", "FLEET_SERVERS_DIR").join("minio");
         let (data, port) = (cluster.root().join("minio"), free_port());
         fs::create_dir_all(data.join("bucket")).expect("the directory is writable");
         let mut command = Command::new(program);
@@ -50,7 +46,7 @@ impl Minio {
             if status == 200 { Ok(()) } else { Err(status.to_string()) }
         })
         .await;
-        Some(minio)
+        minio
     }
 
     fn variables(&self, secret: &str) -> [(&'static str, String); 3] {
@@ -69,9 +65,10 @@ impl Drop for Minio {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs MinIO"]
 async fn archives_are_stored_in_s3_and_restored_from_it() {
     let mut cluster = Cluster::new("backup-s3", 4);
-    let Some(minio) = Minio::start(&cluster).await else { return };
+    let minio = Minio::start(&cluster).await;
     let config = cluster.write_config("backup: {to: 's3://bucket/of the site', keep: 1, encrypt: false}\n");
     let variables = minio.variables(SECRET_KEY).map(|(name, value)| format!("{name}={value}"));
     let machine = Machine { launcher: ["env".to_owned()].into_iter().chain(variables).collect(), ..Machine::LOOPBACK };

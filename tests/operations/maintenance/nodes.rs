@@ -18,6 +18,7 @@ use crate::harness::workflows::{calls, set_only, steps};
 const ENDLESS_MS: u64 = 600_000;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: restarts each node"]
 async fn rolling_restart_under_load_loses_no_job() {
     let mut cluster = Cluster::start("ops-rolling", 3, 8).await;
     let (operator, client, recorder) = (operator_of(&cluster), cluster.client(), Recorder::start().await);

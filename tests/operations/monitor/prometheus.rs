@@ -15,7 +15,7 @@ use crate::harness::recorder::Recorder;
 use crate::harness::tool::{Operator, Output, send, text, until_api};
 use crate::harness::wait::until;
 use crate::harness::workflows;
-use crate::operator::needs::is_installed;
+use crate::operator::needs::require;
 
 const FILES: &str = "deploy/monitoring";
 const REFERENCE: &str = "docs/operations/metrics.md";
@@ -67,10 +67,9 @@ fn promtool(arguments: &[&str], input: Stdio) -> Output {
 }
 
 #[test]
+#[ignore = "needs Prometheus"]
 fn each_rule_fires_beyond_its_threshold() {
-    if !is_installed("promtool") {
-        return;
-    }
+    require("promtool");
     for command in ["check config prometheus.yml", "check rules alert_rules.yml", "test rules alert_rules_test.yml"] {
         let output = promtool(&command.split(' ').collect::<Vec<_>>(), Stdio::null());
         assert_eq!(output.code, Some(0), "{command}: {}{}", output.stdout, output.stderr);
@@ -170,9 +169,11 @@ async fn working_fleet() -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Prometheus"]
 async fn prometheus_evaluates_rules_and_dashboard() {
     let cluster = working_fleet().await;
-    let prometheus = is_installed("prometheus").then(|| Prometheus::start(&cluster));
+    require("prometheus");
+    let prometheus = Prometheus::start(&cluster);
     let (rules, queries) = (values_in_rules("expr: "), dashboard_queries());
     let used = rules.iter().chain(&queries).flat_map(|query| metrics_in(query));
     let wanted: BTreeSet<&str> = used.chain(PROMISED.split_whitespace()).collect();
@@ -188,7 +189,6 @@ async fn prometheus_evaluates_rules_and_dashboard() {
         assert_eq!(documented.get(name).map(String::as_str), Some(kind), "{name} in {REFERENCE}");
     }
 
-    let Some(prometheus) = prometheus else { return };
     let scraped = cluster.root().join("metrics.txt");
     fs::write(&scraped, exported).expect("the directory is writable");
     let checked = promtool(&["check", "metrics"], File::open(scraped).expect("it exists").into());

@@ -180,9 +180,10 @@ async fn add_archives(operator: &Operator, folder: &Path, places: &mut Places) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Vault"]
 async fn secrets_appear_nowhere() {
     let mut cluster = Cluster::new(MARKER, 4);
-    let Some(vault) = Vault::start(&cluster).await else { return };
+    let vault = Vault::start(&cluster).await;
     vault.run(&["kv", "put", "secret/canary", &format!("key={}{ENDING}", CANARIES[1].1)]);
     let config = configure(&cluster, "vault: {secrets: {vaulted: 'secret/canary#key'}}");
     std::fs::write(cluster.root().join("secrets/filed"), format!("{}{ENDING}", CANARIES[2].1)).expect("it is writable");

@@ -33,13 +33,9 @@ pub(super) struct Vault {
 }
 
 impl Vault {
-    /// Starts it in the directory of `cluster`; `None` if it is not installed.
-    pub(super) async fn start(cluster: &Cluster) -> Option<Self> {
-        let program = folder_with("vault", "FLEET_SERVERS_DIR")?.join("vault");
-        if !program.exists() {
-            println!("skipped: `{}` is not installed", program.display());
-            return None;
-        }
+    /// Starts it in the directory of `cluster`.
+    pub(super) async fn start(cluster: &Cluster) -> Self {
+        let program = folder_with("vault", "FLEET_SERVERS_DIR").join("vault");
         let (home, listen) = (cluster.root().join("vault"), format!("127.0.0.1:{}", free_port_pair()));
         std::fs::create_dir(&home).expect("the directory is writable");
         let mut command = Command::new(&program);
@@ -49,7 +45,7 @@ impl Vault {
         let process = command.spawn().expect("vault can be started");
         let vault = Self { program, home, address: format!("https://{listen}"), process };
         until("Vault", START_BOUND, || async { vault.try_run(&["kv", "put", "secret/ready", "a=b"]) }).await;
-        Some(vault)
+        vault
     }
 
     fn ca_file(&self) -> String {
@@ -119,9 +115,10 @@ fn prepare(vault: &Vault, cluster: &Cluster) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Vault"]
 async fn robot_reads_both_kv_versions_with_an_approle() {
     let mut cluster = Cluster::new("secret-vault", 4);
-    let Some(vault) = Vault::start(&cluster).await else { return };
+    let vault = Vault::start(&cluster).await;
     let config = configure(&cluster, &prepare(&vault, &cluster));
     cluster.add_node(&["--config", &config]).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());

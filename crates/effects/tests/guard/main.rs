@@ -8,6 +8,8 @@ mod detached;
 mod fixture;
 mod live;
 mod output;
+#[path = "../../../../tests/selection.rs"]
+mod selection;
 mod sessions;
 mod starter;
 mod tools;
@@ -16,6 +18,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 
 use fixture::Case;
+use selection::Selection;
 
 fn main() -> ExitCode {
     if let Some(code) = fleet_effects::guard::main(std::env::args_os()) {
@@ -26,29 +29,34 @@ fn main() -> ExitCode {
     if first.as_deref() == Some(starter::WORD) {
         return starter::run(arguments);
     }
-    if std::env::args().any(|argument| argument == "--list") {
-        return ExitCode::SUCCESS;
-    }
-    let filter = first.filter(|argument| !argument.starts_with('-')).unwrap_or_default();
+    let selection = Selection::from_arguments();
     let mut failed = 0;
-    for (name, run) in cases().filter(|(name, _)| name.contains(&filter)) {
-        let passed = catch_unwind(AssertUnwindSafe(run)).is_ok();
-        println!("test {name} ... {}", if passed { "ok" } else { "FAILED" });
-        failed += usize::from(!passed);
+    for ((name, run), reason) in cases().filter(|((name, _), reason)| selection.includes(name, reason.is_some())) {
+        if selection.only_lists() {
+            println!("{name}: test");
+        } else if let Some(reason) = reason.filter(|_| !selection.runs_ignored()) {
+            println!("test {name} ... ignored, {reason}");
+        } else {
+            let passed = catch_unwind(AssertUnwindSafe(run)).is_ok();
+            println!("test {name} ... {}", if passed { "ok" } else { "FAILED" });
+            failed += usize::from(!passed);
+        }
     }
     if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn cases() -> impl Iterator<Item = Case> {
+/// All cases, each with the reason why a plain `cargo test` ignores it.
+fn cases() -> impl Iterator<Item = (Case, Option<&'static str>)> {
     let groups = [
-        attached::CASES,
-        containers::CASES,
-        detached::CASES,
-        live::CASES,
-        output::CASES,
-        starter::CASES,
-        tools::CASES,
-        sessions::CASES,
+        (attached::CASES, None),
+        (containers::CASES, None),
+        (detached::CASES, None),
+        (live::CASES, None),
+        (output::CASES, None),
+        (starter::CASES, None),
+        (tools::PYTHON_CASES, Some("needs python3")),
+        (sessions::CASES, None),
+        (sessions::PYTHON_CASES, Some("needs python3")),
     ];
-    groups.into_iter().flatten().copied()
+    groups.into_iter().flat_map(|(cases, reason)| cases.iter().map(move |case| (*case, reason)))
 }

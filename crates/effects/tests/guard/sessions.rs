@@ -13,17 +13,17 @@ use fleet_workflow::machine::secret::{SecretEffect, SecretPlace};
 use serde_json::{Value, json};
 
 use crate::fixture::{BOUND, Case, Fixture, block_on, error, eventually, ok};
-use crate::tools::with_python;
 
-pub(crate) const CASES: &[Case] = &[
-    ("calls_of_a_job_share_one_process", || with_python(|| block_on(calls_of_a_job_share_one_process()))),
-    ("call_to_a_lost_session_does_not_run", || with_python(|| block_on(call_to_a_lost_session_does_not_run()))),
-    ("session_ends_at_its_limits", || with_python(|| block_on(session_ends_at_its_limits()))),
-    ("interrupted_call_ends_its_session", || with_python(|| block_on(interrupted_call_ends_its_session()))),
-    ("idle_session_follows_its_lease", || with_python(|| block_on(idle_session_follows_its_lease()))),
-    ("session_hides_secrets_of_earlier_calls", || with_python(|| block_on(session_hides_secrets_of_earlier_calls()))),
-    ("session_needs_permission", || block_on(session_needs_permission())),
+pub(crate) const PYTHON_CASES: &[Case] = &[
+    ("calls_of_a_job_share_one_process", || block_on(calls_of_a_job_share_one_process())),
+    ("call_to_a_lost_session_does_not_run", || block_on(call_to_a_lost_session_does_not_run())),
+    ("session_ends_at_its_limits", || block_on(session_ends_at_its_limits())),
+    ("interrupted_call_ends_its_session", || block_on(interrupted_call_ends_its_session())),
+    ("idle_session_follows_its_lease", || block_on(idle_session_follows_its_lease())),
+    ("session_hides_secrets_of_earlier_calls", || block_on(session_hides_secrets_of_earlier_calls())),
 ];
+
+pub(crate) const CASES: &[Case] = &[("session_needs_permission", || block_on(session_needs_permission()))];
 
 /// A server that remembers all arguments. It starts a process in another session, as a browser does.
 const SERVER: &str = r#"

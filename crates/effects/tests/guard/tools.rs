@@ -11,11 +11,11 @@ use serde_json::{Value, json};
 
 use crate::fixture::{BOUND, Case, Fixture, block_on, error, eventually, ok};
 
-pub(crate) const CASES: &[Case] = &[
-    ("tool_server_responds_and_exits", || with_python(|| block_on(tool_server_responds_and_exits()))),
-    ("tool_server_that_does_not_exit_is_ended", || with_python(|| block_on(tool_server_that_does_not_exit_is_ended()))),
-    ("tool_server_ends_with_its_lease", || with_python(|| block_on(tool_server_ends_with_its_lease()))),
-    ("error_of_a_tool_server_has_its_reason", || with_python(|| block_on(error_of_a_tool_server_has_its_reason()))),
+pub(crate) const PYTHON_CASES: &[Case] = &[
+    ("tool_server_responds_and_exits", || block_on(tool_server_responds_and_exits())),
+    ("tool_server_that_does_not_exit_is_ended", || block_on(tool_server_that_does_not_exit_is_ended())),
+    ("tool_server_ends_with_its_lease", || block_on(tool_server_ends_with_its_lease())),
+    ("error_of_a_tool_server_has_its_reason", || block_on(error_of_a_tool_server_has_its_reason())),
 ];
 
 /// A tool server. It prints a banner, sends a request to its client, and writes a file when its input ends.
@@ -51,14 +51,6 @@ if "stay" in sys.argv:
     time.sleep(600)
 open("ended", "w").write("bye\n")
 "#;
-
-/// Runs a test if Python is installed, which the server needs.
-pub(crate) fn with_python(case: impl FnOnce()) {
-    match std::process::Command::new("python3").arg("--version").output() {
-        Ok(_) => case(),
-        Err(error) => println!("skipped: no python3: {error}"),
-    }
-}
 
 fn request(method: &str, parameters: Value, arguments: &[&str]) -> Effect {
     let own = ["-c", SERVER].into_iter().chain(arguments.iter().copied());

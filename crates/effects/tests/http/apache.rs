@@ -60,12 +60,9 @@ Redirect 302 /old http://127.0.0.1:{port}/machines.json
     settings
 }
 
-/// Starts the server; `None` if it is not installed.
-fn start() -> Option<Apache> {
-    if !Path::new(MODULES).join("mod_auth_digest.so").exists() {
-        eprintln!("skipped: Apache httpd is not installed (Debian package apache2-bin)");
-        return None;
-    }
+/// Starts the server.
+fn start() -> Apache {
+    assert!(Path::new(MODULES).join("mod_auth_digest.so").exists(), "Apache httpd is not installed; run .ci/install");
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path();
     std::fs::create_dir(path.join("files")).expect("a folder");
@@ -80,12 +77,13 @@ fn start() -> Option<Apache> {
     let mut command = Command::new("/usr/sbin/apache2");
     // One process, which `kill` ends.
     command.arg("-X").arg("-f").arg(path.join("httpd.conf"));
-    Some(Apache { _process: Server::start(&mut command, port, BOUND), port, _folder: folder })
+    Apache { _process: Server::start(&mut command, port, BOUND), port, _folder: folder }
 }
 
 #[tokio::test]
+#[ignore = "needs apache2"]
 async fn digest_of_apache_is_accepted_also_after_a_redirect() {
-    let Some(apache) = start() else { return };
+    let apache = start();
     let call = |path: &str, password: &str| HttpRequest {
         authentication: Some(Authentication::Digest {
             username: USER.0.to_owned().into(),

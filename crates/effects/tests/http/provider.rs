@@ -33,13 +33,10 @@ fn robot() -> Effects {
 }
 
 impl Provider {
-    /// Starts the provider; `None` if it is not installed.
-    async fn start() -> Option<Self> {
-        let node = find("node")?;
-        let Some(folder) = std::env::var_os(FOLDER) else {
-            println!("skipped: `{FOLDER}` does not name a folder with the npm package `oidc-provider`");
-            return None;
-        };
+    /// Starts the provider.
+    async fn start() -> Self {
+        let node = find("node");
+        let folder = std::env::var_os(FOLDER).unwrap_or_else(|| panic!("{FOLDER} is not set; run .ci/install"));
         let mut command = Command::new(node);
         // The script finds the package in the current directory.
         command.args(["--input-type=module", "--eval", SCRIPT]).current_dir(folder).kill_on_drop(true);
@@ -48,7 +45,7 @@ impl Provider {
         let line = tokio::time::timeout(BOUND, lines.next_line()).await.expect("it starts in time");
         let line = line.expect("it writes text").expect("it does not end");
         let known = serde_json::from_str(&line).expect("it writes JSON");
-        Some(Self { _process: process, known, robot: robot() })
+        Self { _process: process, known, robot: robot() }
     }
 
     /// The settings of `oidc` for the client that authenticates with this `method`.
@@ -91,8 +88,9 @@ impl Provider {
 }
 
 #[tokio::test]
+#[ignore = "needs node and the npm package oidc-provider"]
 async fn provider_accepts_each_kind_of_client_authentication() {
-    let Some(provider) = Provider::start().await else { return };
+    let provider = Provider::start().await;
     let methods = ["client_secret_basic", "client_secret_post", "client_secret_jwt", "private_key_jwt"];
     for (earlier, method) in methods.into_iter().enumerate() {
         let client = format!("robot:{method}");
@@ -107,8 +105,9 @@ async fn provider_accepts_each_kind_of_client_authentication() {
 }
 
 #[tokio::test]
+#[ignore = "needs node and the npm package oidc-provider"]
 async fn refusal_of_a_provider_names_its_reason() {
-    let Some(provider) = Provider::start().await else { return };
+    let provider = Provider::start().await;
     for method in ["client_secret_basic", "client_secret_post"] {
         let mut settings = provider.settings(method);
         settings["client"]["secret"] = json!("mistyped");
@@ -129,8 +128,9 @@ async fn refusal_of_a_provider_names_its_reason() {
 }
 
 #[tokio::test]
+#[ignore = "needs node and the npm package oidc-provider"]
 async fn expired_and_revoked_tokens_are_replaced() {
-    let Some(provider) = Provider::start().await else { return };
+    let provider = Provider::start().await;
     let mut settings = provider.settings("client_secret_basic");
     for (path, earlier) in [("/api", 0), ("/api/revoke", 0), ("/api", 1), ("/api", 1)] {
         assert_eq!(provider.earlier_tokens(path, &settings).await, earlier);
@@ -142,8 +142,9 @@ async fn expired_and_revoked_tokens_are_replaced() {
 }
 
 #[tokio::test]
+#[ignore = "needs node and the npm package oidc-provider"]
 async fn provider_replaces_refresh_tokens() {
-    let Some(mut provider) = Provider::start().await else { return };
+    let mut provider = Provider::start().await;
     let mut settings = provider.settings("client_secret_basic");
     let kind = "urn:ietf:params:oauth:token-type:refresh_token";
     settings["grant"] = json!("refresh_token");

@@ -9,8 +9,9 @@ use super::broker::Rabbit;
 use super::{BOUND, Channel, robot};
 
 #[tokio::test]
+#[ignore = "needs rabbitmq-server"]
 async fn amqp_queue_redelivers_unacknowledged_messages() {
-    let Some(broker) = Rabbit::shared() else { return };
+    let broker = Rabbit::shared();
     let channel = Channel::new(Protocol::Amqp, broker.uri(), "redelivered");
     let (first, second) = (robot(&["*"]), robot(&["*"]));
     for number in 1..=3 {
@@ -33,8 +34,9 @@ async fn amqp_queue_redelivers_unacknowledged_messages() {
 }
 
 #[tokio::test]
+#[ignore = "needs rabbitmq-server"]
 async fn amqp_exchange_delivers_messages_by_routing_key() {
-    let Some(broker) = Rabbit::shared() else { return };
+    let broker = Rabbit::shared();
     let exchange = Some("amq.topic".to_owned());
     let channel = Channel { exchange, ..Channel::new(Protocol::Amqp, broker.uri(), "plant.line") };
     let robot = robot(&["*"]);
@@ -50,8 +52,9 @@ async fn amqp_exchange_delivers_messages_by_routing_key() {
 }
 
 #[tokio::test]
+#[ignore = "needs rabbitmq-server"]
 async fn subscription_to_a_deleted_queue_fails() {
-    let Some(broker) = Rabbit::shared() else { return };
+    let broker = Rabbit::shared();
     let channel = Channel::new(Protocol::Amqp, broker.uri(), "deleted");
     let robot = robot(&["*"]);
     channel.subscribe(&robot).await;
@@ -62,8 +65,9 @@ async fn subscription_to_a_deleted_queue_fails() {
 }
 
 #[tokio::test]
+#[ignore = "needs rabbitmq-server"]
 async fn cancelled_subscription_is_renewed() {
-    let Some(broker) = Rabbit::shared() else { return };
+    let broker = Rabbit::shared();
     let channel = Channel::new(Protocol::Amqp, broker.uri(), "moved");
     let robot = robot(&["*"]);
     channel.subscribe(&robot).await;
@@ -80,8 +84,9 @@ async fn cancelled_subscription_is_renewed() {
 }
 
 #[tokio::test]
+#[ignore = "needs rabbitmq-server"]
 async fn reason_of_a_closed_connection_is_reported() {
-    let Some(broker) = Rabbit::shared() else { return };
+    let broker = Rabbit::shared();
     let channel = Channel::new(Protocol::Amqp, format!("{}/nowhere", broker.uri()), "a");
     let robot = robot(&["*"]);
     let sent = channel.step(&robot, MessageStep::Send { payload: None.into(), headers: Vec::new().into() });

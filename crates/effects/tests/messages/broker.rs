@@ -1,4 +1,4 @@
-//! Starts brokers for tests, if this machine has their programs. Each has its own port and directory.
+//! Starts brokers for tests. Each has its own port and directory.
 
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
@@ -62,17 +62,14 @@ impl Server {
     }
 }
 
-/// Finds a program in `PATH` or in the usual directories of servers. Prints a line if there is none.
-pub(crate) fn find(program: &str) -> Option<PathBuf> {
+/// Finds a program in `PATH` or in the usual directories of servers.
+pub(crate) fn find(program: &str) -> PathBuf {
     let path = std::env::var_os("PATH").unwrap_or_default();
     // The scripts of RabbitMQ in `PATH` use the directories of the system.
     let folders = [PathBuf::from("/usr/lib/rabbitmq/bin")].into_iter().chain(std::env::split_paths(&path));
     let folders = folders.chain(["/usr/sbin", "/usr/local/sbin"].map(PathBuf::from));
     let found = folders.map(|folder| folder.join(program)).find(|file| file.is_file());
-    if found.is_none() {
-        println!("skipped: there is no `{program}` on this machine");
-    }
-    found
+    found.unwrap_or_else(|| panic!("`{program}` is not installed; run .ci/install"))
 }
 
 /// A loopback port that is free. This process returns it only once until it has used all ports.
@@ -87,33 +84,32 @@ pub(crate) fn free_port() -> u16 {
 }
 
 impl Broker {
-    /// Starts an MQTT broker with additional settings. With a `password`, the user `robot` needs it. `None` if
-    /// `mosquitto` is not installed.
-    pub(crate) fn mqtt(password: Option<&str>, more: &str) -> Option<Self> {
-        let program = find("mosquitto")?;
-        Some(Self::start(&program, |command, port, directory| {
+    /// Starts an MQTT broker with additional settings. With a `password`, the user `robot` needs it.
+    pub(crate) fn mqtt(password: Option<&str>, more: &str) -> Self {
+        let program = find("mosquitto");
+        Self::start(&program, |command, port, directory| {
             // If root starts the broker, it switches to another user, who cannot read this directory.
             let mut settings =
                 format!("user root\nlistener {port} 127.0.0.1\nallow_anonymous {}\n{more}\n", password.is_none());
             if let Some(password) = password {
                 let file = directory.join("passwords");
-                let mut tool = Command::new(find("mosquitto_passwd").expect("it comes with the broker"));
+                let mut tool = Command::new(find("mosquitto_passwd"));
                 let made = tool.args(["-b", "-c"]).arg(&file).args(["robot", password]).status().expect("it runs");
                 assert!(made.success());
                 settings.push_str(&format!("password_file {}\n", file.display()));
             }
             std::fs::write(directory.join("settings"), settings).expect("a writable directory");
             command.args(["-c", "settings"]);
-        }))
+        })
     }
 
-    /// Starts a NATS server with these settings. `None` if `nats-server` is not installed.
-    pub(crate) fn nats(settings: &str) -> Option<Self> {
-        let program = find("nats-server")?;
-        Some(Self::start(&program, |command, port, directory| {
+    /// Starts a NATS server with these settings.
+    pub(crate) fn nats(settings: &str) -> Self {
+        let program = find("nats-server");
+        Self::start(&program, |command, port, directory| {
             std::fs::write(directory.join("settings"), settings).expect("a writable directory");
             command.args(["--config", "settings", "--addr", "127.0.0.1", "--port", &port.to_string()]);
-        }))
+        })
     }
 
     fn start(program: &Path, configure: impl FnOnce(&mut Command, u16, &Path)) -> Self {
@@ -138,22 +134,22 @@ fn queue(name: &str) -> String {
 }
 
 impl Rabbit {
-    /// The shared node. `None` if `rabbitmq-server` is not installed.
-    pub(crate) fn shared() -> Option<Arc<Self>> {
+    /// The shared node.
+    pub(crate) fn shared() -> Arc<Self> {
         static SHARED: Mutex<Weak<Rabbit>> = Mutex::new(Weak::new());
         let mut shared = SHARED.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = shared.upgrade() {
-            return Some(known);
+            return known;
         }
-        let started = Arc::new(Self::start()?);
+        let started = Arc::new(Self::start());
         *shared = Arc::downgrade(&started);
-        Some(started)
+        started
     }
 
-    fn start() -> Option<Self> {
-        let program = find("rabbitmq-server")?;
+    fn start() -> Self {
+        let program = find("rabbitmq-server");
         // Without this, Erlang would start a service that remains when the node ends.
-        let names = Broker::start(&find("epmd")?, |command, port, _| {
+        let names = Broker::start(&find("epmd"), |command, port, _| {
             command.args(["-port", &port.to_string(), "-address", "127.0.0.1"]);
         });
         let (mqtt_port, node_port) = (free_port(), free_port());
@@ -200,7 +196,7 @@ impl Rabbit {
             command.envs(environment.iter().map(|(name, value)| (*name, value)));
         });
         node.process.wait_for(mqtt_port, BOUND);
-        Some(Self { node, mqtt_port, environment, _names: names })
+        Self { node, mqtt_port, environment, _names: names }
     }
 
     /// The address for AMQP.
@@ -215,7 +211,7 @@ impl Rabbit {
 
     /// Runs a command of `rabbitmqctl`. `import_definitions moved` creates the queue `moved` again.
     pub(crate) async fn control(&self, arguments: &[&str]) {
-        let mut command = tokio::process::Command::new(find("rabbitmqctl").expect("it comes with the broker"));
+        let mut command = tokio::process::Command::new(find("rabbitmqctl"));
         command.args(arguments).envs(self.environment.iter().map(|(name, value)| (*name, value)));
         let output = command.current_dir(self.node.directory.path()).output().await.expect("it runs");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -11,8 +11,9 @@ use super::broker::{Broker, Rabbit};
 use super::{Channel, robot};
 
 #[tokio::test]
+#[ignore = "needs mosquitto"]
 async fn mqtt_redelivers_only_unacknowledged_messages() {
-    let Some(broker) = Broker::mqtt(None, "") else { return };
+    let broker = Broker::mqtt(None, "");
     let channel = Channel::new(Protocol::Mqtt, broker.uri("mqtt"), "plant/readings");
     let first = robot(&["127.0.0.1"]);
     channel.subscribe(&first).await;
@@ -32,8 +33,9 @@ async fn mqtt_redelivers_only_unacknowledged_messages() {
 }
 
 #[tokio::test]
+#[ignore = "needs mosquitto"]
 async fn ended_mqtt_subscription_receives_no_old_messages() {
-    let Some(broker) = Broker::mqtt(None, "") else { return };
+    let broker = Broker::mqtt(None, "");
     let channel = Channel::new(Protocol::Mqtt, broker.uri("mqtt"), "plant/readings");
     let robot = robot(&["*"]);
     channel.subscribe(&robot).await;
@@ -52,8 +54,9 @@ fn plain(payload: Value) -> MessageStep {
 }
 
 #[tokio::test]
+#[ignore = "needs mosquitto"]
 async fn mqtt_stream_outlives_its_keep_alive() {
-    let Some(broker) = Broker::mqtt(None, "") else { return };
+    let broker = Broker::mqtt(None, "");
     // The broker closes a connection that is silent for 3 s. Nothing else is sent for messages with QoS 0, and the
     // messages that arrive while the client is not connected are lost.
     let bindings = Bindings { keep_alive_s: Some(2), qos: Some(0), clean_session: true, ..Bindings::default() };
@@ -79,8 +82,9 @@ async fn mqtt_stream_outlives_its_keep_alive() {
 }
 
 #[tokio::test]
+#[ignore = "needs mosquitto"]
 async fn new_subscriber_receives_the_retained_message() {
-    let Some(broker) = Broker::mqtt(None, "") else { return };
+    let broker = Broker::mqtt(None, "");
     for qos in 0..=2 {
         let address = ["state/0", "state/1", "state/2"][usize::from(qos)];
         let bindings = Bindings { retain: true, qos: Some(qos), ..Bindings::default() };
@@ -93,8 +97,9 @@ async fn new_subscriber_receives_the_retained_message() {
 }
 
 #[tokio::test]
+#[ignore = "needs mosquitto"]
 async fn client_id_begins_with_that_of_the_document() {
-    let Some(broker) = Broker::mqtt(None, "clientid_prefixes plant-") else { return };
+    let broker = Broker::mqtt(None, "clientid_prefixes plant-");
     let robot = robot(&["*"]);
     let channel = Channel::new(Protocol::Mqtt, broker.uri("mqtt"), "a");
     assert!(channel.step(&robot, plain(json!(1))).await.is_err(), "the broker accepts only some ids");
@@ -106,8 +111,9 @@ async fn client_id_begins_with_that_of_the_document() {
 }
 
 #[tokio::test]
+#[ignore = "needs rabbitmq-server"]
 async fn broker_without_mqtt_5_is_used_with_version_3() {
-    let Some(broker) = Rabbit::shared() else { return };
+    let broker = Rabbit::shared();
     for is_mqtt_3 in [false, true] {
         let bindings = Bindings { is_mqtt_3, ..Bindings::default() };
         let address = if is_mqtt_3 { "plant/old" } else { "plant/either" };

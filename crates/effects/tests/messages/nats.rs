@@ -20,8 +20,9 @@ const ACCEPTS_CREDENTIALS: &str = include_str!("nats/jwt.conf");
 const PUBLIC_KEY: &str = "UBQKVEBNU5C74G6XWYVIFMQHLW477YERV5MIQWCD5BLU5QGAYGFFE2WQ";
 
 #[tokio::test]
+#[ignore = "needs nats-server"]
 async fn nats_messages_between_two_effects_are_received() {
-    let Some(server) = Broker::nats("") else { return };
+    let server = Broker::nats("");
     let channel = Channel { address: "plant.*", ..Channel::new(Protocol::Nats, server.uri("nats"), "plant.line") };
     let sender = Channel::new(Protocol::Nats, server.uri("nats"), "plant.line");
     let robot = robot(&["127.0.0.1"]);
@@ -39,8 +40,9 @@ async fn nats_messages_between_two_effects_are_received() {
 }
 
 #[tokio::test]
+#[ignore = "needs nats-server"]
 async fn nats_message_may_have_the_size_that_the_server_accepts() {
-    let Some(server) = Broker::nats("max_payload: 700000") else { return };
+    let server = Broker::nats("max_payload: 700000");
     let channel = Channel::new(Protocol::Nats, server.uri("nats"), "a");
     let robot = robot(&["*"]);
     channel.subscribe(&robot).await;
@@ -54,8 +56,9 @@ async fn nats_message_may_have_the_size_that_the_server_accepts() {
 }
 
 #[tokio::test]
+#[ignore = "needs nats-server"]
 async fn members_of_a_queue_share_its_messages() {
-    let Some(server) = Broker::nats("") else { return };
+    let server = Broker::nats("");
     let bindings = Bindings { queue: Some("workers".to_owned()), ..Bindings::default() };
     let channel = Channel { bindings, ..Channel::new(Protocol::Nats, server.uri("nats"), "a") };
     let robots = [robot(&["*"]), robot(&["*"])];
@@ -77,11 +80,12 @@ async fn members_of_a_queue_share_its_messages() {
 }
 
 #[tokio::test]
+#[ignore = "needs nats-server"]
 async fn nats_accepts_a_user_by_key_and_by_token() {
     let seed = CREDENTIALS.lines().find(|line| line.starts_with("SU")).expect("a seed");
     let accepts_key = format!("authorization {{users: [{{nkey: {PUBLIC_KEY}}}]}}");
     for (settings, token) in [(accepts_key.as_str(), seed), (ACCEPTS_CREDENTIALS, CREDENTIALS)] {
-        let Some(server) = Broker::nats(settings) else { return };
+        let server = Broker::nats(settings);
         let authentication = |token: &str| Some(Authentication::Bearer { token: token.to_owned().into() });
         let channel = Channel::new(Protocol::Nats, server.uri("nats"), "a");
         Channel { authentication: authentication(token), ..channel.clone() }.send(&robot(&["*"]), json!(1)).await;
@@ -92,11 +96,11 @@ async fn nats_accepts_a_user_by_key_and_by_token() {
 }
 
 /// A NATS server with a stream for the subjects `plant.>`.
-fn jetstream() -> Option<Broker> {
-    let server = Broker::nats("jetstream {store_dir: data}")?;
+fn jetstream() -> Broker {
+    let server = Broker::nats("jetstream {store_dir: data}");
     let created = manage(&server, "STREAM.CREATE.PLANT", &json!({"name": "PLANT", "subjects": ["plant.>"]}));
     assert!(created["error"].is_null(), "{created}");
-    Some(server)
+    server
 }
 
 /// Sends a request to the management of JetStream.
@@ -133,8 +137,9 @@ async fn store(channel: &Channel, robot: &Effects, payload: Value) {
 }
 
 #[tokio::test]
+#[ignore = "needs nats-server"]
 async fn jetstream_keeps_messages_until_they_are_acknowledged() {
-    let Some(server) = jetstream() else { return };
+    let server = jetstream();
     let channel = Channel::new(Protocol::JetStream, server.uri("nats"), "plant.line");
     let first = robot(&["127.0.0.1"]);
     store(&channel, &first, json!("before the subscription")).await;
@@ -156,8 +161,9 @@ async fn jetstream_keeps_messages_until_they_are_acknowledged() {
 }
 
 #[tokio::test]
+#[ignore = "needs nats-server"]
 async fn message_that_no_stream_stores_is_an_error() {
-    let Some(server) = jetstream() else { return };
+    let server = jetstream();
     let channel = Channel::new(Protocol::JetStream, server.uri("nats"), "elsewhere");
     for step in super::both_ways() {
         let detail = channel.step(&robot(&["*"]), step).await.expect_err("no stream").detail.expect("a detail");
@@ -166,8 +172,9 @@ async fn message_that_no_stream_stores_is_an_error() {
 }
 
 #[tokio::test]
+#[ignore = "needs nats-server"]
 async fn jetstream_queue_begins_with_stored_messages_and_remains() {
-    let Some(server) = jetstream() else { return };
+    let server = jetstream();
     let bindings = Bindings { queue: Some("workers".to_owned()), ..Bindings::default() };
     let channel = Channel { bindings, ..Channel::new(Protocol::JetStream, server.uri("nats"), "plant.line") };
     let robot = robot(&["*"]);
@@ -206,8 +213,9 @@ do:
 ";
 
 #[tokio::test]
+#[ignore = "needs nats-server"]
 async fn workflow_acknowledges_jetstream_messages_before_its_tasks() {
-    let Some(server) = jetstream() else { return };
+    let server = jetstream();
     let operation = json!({"bindings": {"nats": {"queue": "workers"}}});
     let document = json!({
         "asyncapi": "2.6.0", "servers": {"plant": {"url": server.uri("nats"), "protocol": "nats"}},

@@ -15,8 +15,9 @@ use crate::messages::broker::{Server, find, free_port};
 const BOUND: Duration = Duration::from_secs(20);
 
 #[tokio::test]
+#[ignore = "needs nginx"]
 async fn nginx_with_private_authority_accepts_the_robot() {
-    let Some(program) = find("nginx") else { return };
+    let program = find("nginx");
     let (authority, port) = (Authority::new(), free_port());
     let (server, client, folder) = (authority.issue("localhost"), authority.issue("robot"), authority.directory());
     let paths: String = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]

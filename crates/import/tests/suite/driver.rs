@@ -190,15 +190,6 @@ fn file_tool(tool: &str, arguments: &Value) -> Outcome {
     }
 }
 
-/// Whether a program is installed. If not, prints that the test is skipped.
-pub(crate) fn has(program: &str) -> bool {
-    let is_found = std::process::Command::new(program).arg("--version").output().is_ok();
-    if !is_found {
-        writeln!(std::io::stderr(), "skipped: `{program}` is not installed").expect("a standard error stream");
-    }
-    is_found
-}
-
 fn process(request: &ProcessRequest) -> Outcome {
     let (program, arguments) = match &request.program {
         Program::Shell { command } => ("sh", vec!["-c", command, "sh"]),

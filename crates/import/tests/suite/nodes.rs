@@ -90,12 +90,10 @@ fn basic_nodes_have_inputs_outputs_and_errors() {
 }
 
 #[test]
+#[ignore = "needs python3 and node"]
 fn script_nodes_have_inputs_outputs_and_errors() {
-    for (program, cases) in [("python3", python_cases()), ("node", javascript_cases())] {
-        if driver::has(program) {
-            check(&cases);
-        }
-    }
+    check(&python_cases());
+    check(&javascript_cases());
 }
 
 fn port(node_type: &str, config: Value, port: &str, input: &Value) -> Value {
@@ -124,10 +122,8 @@ fn wait_takes_milliseconds_before_seconds() {
 }
 
 #[test]
+#[ignore = "needs node"]
 fn javascript_reads_variables_and_reports_an_exception() {
-    if !driver::has("node") {
-        return;
-    }
     let code = "console.log(JSON.parse(require('fs').readFileSync(0, 'utf8')).x)";
     assert_eq!(
         port("RunJavaScriptNode", json!({"code": code}), "stdout", &json!({"x": TRICKY})),
@@ -141,10 +137,8 @@ fn javascript_reads_variables_and_reports_an_exception() {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn python_file_receives_arguments_and_returns_its_output() {
-    if !driver::has("python3") {
-        return;
-    }
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("my script.py");
     std::fs::write(&path, "import sys\nprint('|'.join(sys.argv[1:]))\nprint('note', file=sys.stderr)").expect("a file");
@@ -153,18 +147,17 @@ fn python_file_receives_arguments_and_returns_its_output() {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn system_info_describes_the_machine_or_fails() {
     let texts = ["hostname", "os_name", "os_version", "architecture", "python_version", "username"];
     let file = single("SystemInfoNode", &json!({}), &[texts.as_slice(), &["cpu_count"]].concat());
     let error = ErrorObject::standard("runtime", 500, "Process failed", "no Python");
     let failed = driver::run_with(&file, &json!({}), &[], |_| Some(Outcome::Err(error.clone())));
     assert_eq!(failed.error(), "Process failed: no Python");
-    if driver::has("python3") {
-        let output = driver::run(&file, &json!({})).output();
-        assert!(texts.iter().all(|port| output[port].as_str().is_some_and(|text| !text.is_empty())), "{output}");
-        assert!(output["python_version"].as_str().expect("a text").starts_with("3."), "{output}");
-        assert!(output["cpu_count"].as_u64() >= Some(1), "{output}");
-    }
+    let output = driver::run(&file, &json!({})).output();
+    assert!(texts.iter().all(|port| output[port].as_str().is_some_and(|text| !text.is_empty())), "{output}");
+    assert!(output["python_version"].as_str().expect("a text").starts_with("3."), "{output}");
+    assert!(output["cpu_count"].as_u64() >= Some(1), "{output}");
 }
 
 #[test]
@@ -196,6 +189,7 @@ fn recovery_decides_how_often_a_request_is_sent() {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn values_are_never_spliced_into_commands_or_scripts() {
     let input = json!({"x": TRICKY, "list": [TRICKY, TRICKY, TRICKY]});
     for config in [
@@ -205,10 +199,8 @@ fn values_are_never_spliced_into_commands_or_scripts() {
     ] {
         assert_eq!(port("RunCommandNode", config, "stdout", &input), TRICKY.repeat(3));
     }
-    if driver::has("python3") {
-        let config = json!({"code": "result = {{x}} + '{{x}}' + f'{x}'"});
-        assert_eq!(port("RunPythonScriptNode", config, "result", &input), TRICKY.repeat(3));
-    }
+    let config = json!({"code": "result = {{x}} + '{{x}}' + f'{x}'"});
+    assert_eq!(port("RunPythonScriptNode", config, "result", &input), TRICKY.repeat(3));
 }
 
 #[test]

@@ -7,8 +7,9 @@ use super::Browser;
 const INVALID: &str = "validation 400";
 
 #[test]
+#[ignore = "needs chromium"]
 fn every_form_of_selector_finds_its_element() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     browser.show(
         r#"<button id=hidden hidden>Save</button><button id=as>Save as</button><button id=save><b id=bold>Save</b></button>
         <a id=link href=#>It's "a >> b"</a> <input id=go type=submit value=Go> <div id=icon role=button aria-label=Close>x</div>
@@ -59,8 +60,9 @@ fn every_form_of_selector_finds_its_element() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn fields_receive_real_input_or_reject_the_value() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     browser.show(
         r#"<input id=name value=old onkeydown="keys += event.isTrusted ? event.key : '?'"><input id=mail type=email value=a>
         <input id=amount type=number><input id=day type=date><input id=pin type=password maxlength=4>
@@ -105,8 +107,9 @@ fn fields_receive_real_input_or_reject_the_value() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn click_waits_until_its_element_is_usable() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     browser.show(
         r#"<style>#menu a {display: none} #menu:hover a {display: inline}</style>
         <div id=menu>Menu <a onclick="log.push('item')">Item</a></div><div style=height:3000px></div>
@@ -131,8 +134,9 @@ fn click_waits_until_its_element_is_usable() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn scripts_return_json_within_the_size_limit() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     browser.show(r"<p id=p></p><script>const own = 2; p.append('😀a\ud83d'); document.title = '\ud83d'</script>");
     for script in ["own * argument.n;", "({n}) => own * n", "const a = await own; return a * argument.n // comment"] {
         assert_eq!(browser.call("evaluate", json!({"script": script, "argument": {"n": 3}}))["value"], 6, "{script}");

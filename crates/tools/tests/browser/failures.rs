@@ -8,8 +8,9 @@ use crate::client::Client;
 const TIMEOUT: &str = "timeout 408";
 
 #[test]
+#[ignore = "needs chromium"]
 fn failure_has_the_picture_and_text_of_the_page() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     let url = browser.site.add("<title>Shop</title><h1>Closed</h1>for today <input type=password value=secret>");
     browser.call("open", json!({"url": url.replace("//", "//ada:secret@")}));
     let failure = browser.outcome("click", json!({"text": "Buy", "timeoutSeconds": 0.2}));
@@ -30,8 +31,9 @@ fn failure_has_the_picture_and_text_of_the_page() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn unresponsive_page_times_out_and_the_session_continues() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     browser.show("<title>busy</title><button onclick='for (;;);'>Hang</button>");
     // The page is then drawn and at rest, so the click needs only its first attempt.
     browser.call("hover", json!({"text": "Hang"}));
@@ -43,8 +45,9 @@ fn unresponsive_page_times_out_and_the_session_continues() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn page_that_hangs_again_is_replaced() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     browser.show("<script>document.cookie = 'user=ada; path=/'</script>");
     let script = json!({"script": "setInterval(() => { for (;;); }); for (;;);", "timeoutSeconds": 3});
     browser.fails("evaluate", script, TIMEOUT, "its tab was replaced");

@@ -9,8 +9,9 @@ const LOGIN: &str = "<title>Sign in</title><form method=post action=/login><labe
     <label>Password <input name=password type=password></label><button>Sign in</button></form>";
 
 #[test]
+#[ignore = "needs chromium"]
 fn login_keeps_its_cookie_until_the_browser_closes() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     let account = json!({"url": browser.site.url("/account")});
     assert_eq!(browser.show(LOGIN)["status"], 200);
     browser.call("type", json!({"label": "User", "value": "ada"}));
@@ -30,8 +31,9 @@ fn login_keeps_its_cookie_until_the_browser_closes() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn actions_wait_for_slow_pages_and_only_for_them() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     let image = browser.site.add_slow("");
     let slow = browser.site.add_slow(&format!("<body onload=\"document.title = 'loaded'\"><img src={image}>"));
     let links = format!(
@@ -54,8 +56,9 @@ fn actions_wait_for_slow_pages_and_only_for_them() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn downloads_reach_the_job_or_a_path() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     let page = browser
         .show("<a href=/report>Report</a> <a href=/report target=_blank>Popup</a> <a href=/broken.zip>Broken</a> <a href=/notes.txt download>Notes</a>");
     let [moved, report] = ["/moved", "/report"].map(|path| browser.site.url(path));
@@ -90,8 +93,9 @@ fn downloads_reach_the_job_or_a_path() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn uploads_reach_the_server() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     for (name, content) in [("a.txt", "first"), ("ü b.txt", "second"), ("c.txt", "third")] {
         std::fs::write(browser.folder.path().join(name), content).expect("it is written");
     }
@@ -109,8 +113,9 @@ fn uploads_reach_the_server() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn dialogs_are_answered_and_reported() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     let opened = browser.show(
         "<button onclick=\"document.title = confirm('Delete?')\">Delete</button> <button onclick=\"document.title = prompt('Name?')\">Ask</button>
         <script>alert('Hello'); onbeforeunload = event => event.preventDefault()</script>",
@@ -127,8 +132,9 @@ fn dialogs_are_answered_and_reported() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn tools_work_in_nested_frames_of_other_sites() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     let done = browser.site.add_slow("<p>done</p>");
     let inner = browser.site.add(&format!("<p>form</p><input><button onclick=\"alert(document.querySelector('input').value)\">Show</button> <a href={done}>Next</a>"));
     let foreign = browser.site.add_foreign(&format!(
@@ -155,8 +161,9 @@ fn tools_work_in_nested_frames_of_other_sites() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn popups_are_tabs_that_return_to_their_opener() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     let popup = browser.site.add_slow(
         "<title>popup</title><button onclick=\"opener.document.title = 'signed'; window.close()\">Done</button>",
     );
@@ -182,8 +189,9 @@ fn popups_are_tabs_that_return_to_their_opener() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn screenshots_have_the_size_of_their_subject() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     browser
         .call("open", json!({"viewport": {"width": 640, "height": 480}, "userAgent": "robot 1", "language": "de-DE"}));
     browser

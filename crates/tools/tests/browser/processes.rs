@@ -24,8 +24,9 @@ fn kill(folder: &Path, part: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn close_and_end_of_input_leave_no_process_or_file() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     let folder = browser.folder.path().to_owned();
     let count_files = || std::fs::read_dir(&folder).expect("it exists").count();
     assert!(browser.outcome("open", json!({})).has_state);
@@ -38,8 +39,9 @@ fn close_and_end_of_input_leave_no_process_or_file() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn killed_server_leaves_no_process() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     browser.show("<p>");
     // On a slow machine, the page hangs before the call returns, and the call fails.
     browser.outcome("evaluate", json!({"script": "setTimeout(() => { for (;;); }, 100)", "timeoutSeconds": 1}));
@@ -49,8 +51,9 @@ fn killed_server_leaves_no_process() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn dead_page_or_browser_is_lost_and_can_restart() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     browser.show("<p>first");
     let renderers = kill(browser.folder.path(), "--type=renderer");
     assert!(browser.fails("wait", json!({"text": "second"}), "lost 500", "the page has crashed").has_state);

@@ -9,8 +9,9 @@ fn numbers(table: &Value) -> String {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn spans_and_headers_become_named_columns() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     browser.show(
         "<table><thead><tr><th rowspan=2>Region<th colspan=2>Sales<th rowspan=2><tr><th>Q1<th>Q2</thead>
         <tr><td colspan=99>Europe<tr><td rowspan=2>North<td>1<td> 2&nbsp;000 <td>x<tr><td colspan=2>none<tr hidden><td>old
@@ -33,8 +34,9 @@ fn spans_and_headers_become_named_columns() {
 }
 
 #[test]
+#[ignore = "needs chromium"]
 fn pagination_reads_every_row_once() {
-    let Some(mut browser) = Browser::start() else { return };
+    let mut browser = Browser::start();
     let page = |rows: &str, next: &str| format!("<table><tr><th>N<th>M{rows}</table>{next}");
     let first = browser.site.add(&page("<tr><td>1<tr><td>2", "<a href=/slow/1>Next</a>"));
     browser.site.add(&page("<tr><td>3<tr><td>4", "<a href=/page/2>Next</a>"));

@@ -27,11 +27,11 @@ pub(super) struct Daemon {
 }
 
 /// The path of a server's program, which is often not in `PATH`.
-pub(super) fn find(name: &str) -> Option<PathBuf> {
+pub(super) fn find(name: &str) -> PathBuf {
     let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
     let folders =
         versions.map(|version| version.path().join("bin")).chain(["/usr/sbin", "/usr/bin"].map(PathBuf::from));
-    folders.map(|folder| folder.join(name)).find(|path| path.is_file()).or_else(|| installed(name))
+    folders.map(|folder| folder.join(name)).find(|path| path.is_file()).unwrap_or_else(|| installed(name))
 }
 
 pub(super) fn free_port() -> u16 {

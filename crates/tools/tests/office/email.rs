@@ -46,12 +46,12 @@ const MESSAGES: [&[u8]; 3] = [
 ];
 
 #[test]
+#[ignore = "needs python3-aiosmtpd"]
 fn messages_reach_a_real_smtp_server() {
-    let Some(python) = find("python3") else { return };
+    let python = find("python3");
     let mut daemon = Daemon::new();
-    if !daemon.command(&python, "-c __import__('aiosmtpd')").output().expect("it starts").status.success() {
-        return eprintln!("skipped: `aiosmtpd` is not installed");
-    }
+    let imported = daemon.command(&python, "-c __import__('aiosmtpd')").output().expect("it starts");
+    assert!(imported.status.success(), "`aiosmtpd` is not installed; run .ci/install");
     daemon.write("server.py", include_str!("smtp_server.py"));
     let [plain, starttls, wrapped] = [(); 3].map(|()| free_port());
     daemon.start(daemon.command(&python, &format!("server.py {plain} {starttls} {wrapped}")), "KILL", plain, "ready");
@@ -107,8 +107,9 @@ fn check_content(email: &mut Client, base: &Value, folder: &Path) {
 }
 
 #[test]
+#[ignore = "needs dovecot"]
 fn messages_are_read_and_sorted_in_dovecot() {
-    let Some(dovecot) = find("dovecot") else { return };
+    let dovecot = find("dovecot");
     let (mut daemon, plain, wrapped) = (Daemon::new(), free_port(), free_port());
     let id = |option| daemon.run(Path::new("id"), option);
     let settings = DOVECOT.replace("USER", &id("-un")).replace("GROUP", &id("-gn"));

@@ -14,8 +14,8 @@ pub(super) struct LibreOffice {
 }
 
 impl LibreOffice {
-    pub(super) fn new() -> Option<Self> {
-        Some(Self { program: installed("soffice")?, folder: TempDir::new().expect("a folder") })
+    pub(super) fn new() -> Self {
+        Self { program: installed("soffice"), folder: TempDir::new().expect("a folder") }
     }
 
     pub(super) fn path(&self) -> &Path {

@@ -16,8 +16,9 @@ const ENCRYPTED: &str = r#"pdf:writer_pdf_Export:{"EncryptFile":{"type":"boolean
     "RestrictPermissions":{"type":"boolean","value":"true"},"PermissionPassword":{"type":"string","value":"owner"}}"#;
 
 #[test]
+#[ignore = "needs LibreOffice"]
 fn pages_keep_their_text_through_split_and_merge() {
-    let Some(office) = LibreOffice::new() else { return };
+    let office = LibreOffice::new();
     let page = |text| format!(r#"<p style="page-break-before: always">{text}</p>"#);
     let html = format!(
         r##"<html><head><meta charset="utf-8"><title>Größe</title></head><body><p><a href="#end">Invoice 17</a></p>{}{}"##,

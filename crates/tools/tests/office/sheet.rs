@@ -48,8 +48,9 @@ const ARRAY: &str = r#"<table:table table:name="S"><table:table-row><table:table
   table:number-matrix-columns-spanned="2" table:number-matrix-rows-spanned="1"/></table:table-row></table:table>"#;
 
 #[test]
+#[ignore = "needs LibreOffice"]
 fn libreoffice_and_the_tools_read_each_other() {
-    let Some(office) = LibreOffice::new() else { return };
+    let office = LibreOffice::new();
     let mut tables = TABLES.to_owned();
     for text in ["Orders in March", "Name", "Day", "Price", "Paid", "Time", "Double", "Zoë &amp; Co"] {
         let cell =

@@ -172,8 +172,9 @@ fn sqlite_keeps_values_and_transactions() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn postgresql_keeps_values_and_transactions() {
-    let (Some(initdb), Some(postgres)) = (find("initdb"), find("postgres")) else { return };
+    let (initdb, postgres) = (find("initdb"), find("postgres"));
     let (mut daemon, port) = (Daemon::new(), free_port());
     daemon.write("password", "sesame");
     daemon.run(&initdb, "-D data -U robot --pwfile password -A scram-sha-256 -E UTF8 --no-locale --no-sync");
@@ -210,9 +211,10 @@ fn postgresql_keeps_values_and_transactions() {
 }
 
 #[test]
+#[ignore = "needs MariaDB"]
 fn mariadb_keeps_values_and_transactions() {
-    let Some(mariadbd) = find("mariadbd") else { return };
-    let Some(install) = find("mariadb-install-db") else { return };
+    let mariadbd = find("mariadbd");
+    let install = find("mariadb-install-db");
     let (mut daemon, port) = (Daemon::new(), free_port());
     let common =
         "--no-defaults --datadir=~/data --innodb-log-file-size=4M --innodb-flush-method=nosync --debug-no-sync";

@@ -1,6 +1,6 @@
 //! Runs the scenarios of the official conformance kit and our own in virtual time. Afterwards the journal is cut at
 //! every position and another driver finishes the job, and every event is repeated. `FLEET_CTK_DIR` is the folder of
-//! the official kit's feature files; without it, that test is skipped.
+//! the official kit's feature files.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -130,20 +130,27 @@ fn play_all(what: &str, scenarios: &[Scenario]) {
 }
 
 #[test]
+#[ignore = "needs FLEET_CTK_DIR"]
 fn official_scenarios() {
-    let Ok(folder) = std::env::var("FLEET_CTK_DIR") else {
-        println!("CTK skipped: FLEET_CTK_DIR is not set");
-        return;
-    };
+    let folder = std::env::var("FLEET_CTK_DIR").expect("FLEET_CTK_DIR names the folder of the kit");
     play_all("CTK", &read_folder(Path::new(&folder)));
 }
 
 #[test]
 fn our_own_scenarios() {
-    let scenarios = own_features();
+    let mut scenarios = own_features();
     let mut titles: Vec<String> = scenarios.iter().map(Scenario::title).collect();
     titles.sort();
     titles.dedup();
     assert_eq!(titles.len(), scenarios.len(), "two scenarios have the same name");
+    scenarios.retain(|scenario| !scenario.needs_a_program());
     play_all("our own scenarios", &scenarios);
+}
+
+#[test]
+#[ignore = "needs python3 and node"]
+fn our_own_scenarios_with_scripts() {
+    let mut scenarios = own_features();
+    scenarios.retain(Scenario::needs_a_program);
+    play_all("our own scenarios with scripts", &scenarios);
 }

@@ -17,7 +17,7 @@ const OWN: &str = "## Fleet's own scenarios\n";
 const HEAD: &str = "# Conformance\n\n\
 Fleet runs workflows of the CNCF Serverless Workflow DSL 1.0.3. This page shows how that is tested.\n\n\
 The tests generate this page and fail if it is out of date. To update it, run\n\
-`FLEET_WRITE_CONFORMANCE=1 cargo test -p fleet-workflow --test suite machine_suite::page`.\n\n";
+`FLEET_WRITE_CONFORMANCE=1 cargo test --test workflow machine_suite::page`. For the section about the official kit, set `FLEET_CTK_DIR` and add `-- --ignored`.\n\n";
 
 const MODES: &str = "\
 Each scenario runs in three ways:\n\n\
@@ -30,11 +30,11 @@ Scenarios that take minutes, or would receive the events of others, run in proce
 
 const RUN: &str = "## Running the tests\n\n\
 | test | command |\n|---|---|\n\
-| Fleet's own scenarios in process | `cargo test -p fleet-workflow --test suite our_own_scenarios -- --nocapture` |\n\
-| the official kit in process | `FLEET_CTK_DIR=…/ctk/features cargo test -p fleet-workflow --test suite conformance -- --nocapture` |\n\
-| both on a fleet, also with killed robots | `FLEET_TEST_SIZE=ci cargo test --test system conformance -- --nocapture` |\n\
+| Fleet's own scenarios in process | `cargo test --test workflow our_own_scenarios -- --include-ignored --nocapture` |\n\
+| the official kit in process | `FLEET_CTK_DIR=…/ctk/features cargo test --test workflow conformance -- --include-ignored --nocapture` |\n\
+| both on a fleet, also with killed robots | `FLEET_CTK_DIR=…/ctk/features FLEET_TEST_SIZE=ci cargo test --test system conformance -- --include-ignored --nocapture` |\n\
 | a failing fleet with a known seed | add `FLEET_SEED=n` |\n\
-| the schema | `FLEET_SWF_SCHEMA=…/schema/workflow.yaml FLEET_TEST_SIZE=ci cargo test -p fleet-workflow --test suite schema_agreement -- --nocapture` |\n\n\
+| the schema | `FLEET_SWF_SCHEMA=…/schema/workflow.yaml FLEET_TEST_SIZE=ci cargo test --test workflow schema_agreement -- --include-ignored --nocapture` |\n\n\
 The kit and the schema are in the repository of the specification, at its tag `v1.0.3`. Scenarios are feature files in\n\
 `tests/conformance/features`. They use the steps of the official kit and some additional ones, which are implemented in\n\
 `tests/conformance/kit`.\n";
@@ -101,16 +101,21 @@ fn schema() -> String {
 #[test]
 fn conformance_page_is_up_to_date() {
     let found = fs::read_to_string(PAGE).unwrap_or_default();
-    let kit = match std::env::var("FLEET_CTK_DIR") {
-        Ok(folder) => kit(&folder),
-        Err(_) => {
-            println!("official kit: not checked, because FLEET_CTK_DIR is not set");
-            let (_, rest) = found.split_once(KIT).expect("the page has a section about the official kit");
-            let (part, _) = rest.split_once(OWN).expect("our own scenarios follow it");
-            format!("{KIT}{part}")
-        }
-    };
-    let page = [HEAD, &kit, &own(), &schema(), RUN].concat();
+    let (_, rest) = found.split_once(KIT).expect("the page has a section about the official kit");
+    let (part, _) = rest.split_once(OWN).expect("our own scenarios follow it");
+    check_page(&format!("{KIT}{part}"));
+}
+
+#[test]
+#[ignore = "needs FLEET_CTK_DIR"]
+fn section_about_the_official_kit_is_up_to_date() {
+    check_page(&kit(&std::env::var("FLEET_CTK_DIR").expect("FLEET_CTK_DIR names the folder of the kit")));
+}
+
+/// Compares or writes the page, with `kit` as its section about the official kit.
+fn check_page(kit: &str) {
+    let found = fs::read_to_string(PAGE).unwrap_or_default();
+    let page = [HEAD, kit, &own(), &schema(), RUN].concat();
     if std::env::var_os("FLEET_WRITE_CONFORMANCE").is_some() {
         fs::write(PAGE, &page).expect("the page can be written");
     }
