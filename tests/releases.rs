@@ -4,8 +4,10 @@
 
 mod contract;
 mod data;
+mod interfaces;
 mod jobs;
 mod making;
+mod office;
 mod opening;
 mod tool;
 mod upgrade;

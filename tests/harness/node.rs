@@ -15,7 +15,7 @@ pub(crate) const WITHOUT_THRESHOLDS: &str =
 
 /// The binary `name` of the same build, next to this test's executable.
 pub(crate) fn binary(name: &str) -> PathBuf {
-    if let Some(path) = std::env::var_os(format!("FLEET_TEST_{}", name.to_uppercase())) {
+    if let Some(path) = std::env::var_os(format!("FLEET_TEST_{}", name.to_uppercase().replace('-', "_"))) {
         return PathBuf::from(path);
     }
     let own = std::env::current_exe().expect("a test has an executable");

@@ -11,6 +11,8 @@ use protox::prost_reflect::{FieldDescriptor, Kind};
 use serde_json::Value;
 
 use super::data::{all_releases, releases};
+use super::interfaces::add_interfaces;
+use super::office::{Office, RELEASE_WITHOUT};
 use super::opening::Opened;
 use super::tool::{Tool, until};
 use crate::harness::node::binary;
@@ -24,26 +26,32 @@ const ROUTES: [(&str, &str); 4] = [("GET", "/health"), ("GET", "/ready"), ("GET"
 const CONTENTS: [&str; 5] = ["input", "output", "error", "event", "data"];
 
 /// The names, one per line of the file.
-type Names = BTreeSet<String>;
+pub(super) type Names = BTreeSet<String>;
 
 #[test]
 fn names_of_every_release_still_exist() {
     let mut known = Names::new();
-    for program in ["fleetctl", "fleetd"] {
+    for program in ["fleetctl", "fleetd", "fleet-tools"] {
         add_command(program, &mut Vec::new(), &mut known);
     }
     add_hidden_flags(&mut known);
     add_protocol(&mut known);
+    add_described_metrics(&mut known);
     let written = std::env::var(WRITE).ok();
     for release in written.clone().map_or_else(all_releases, |release| vec![release]) {
-        let names = names_with_data_of(&release, known.clone());
+        let mut names = names_with_data_of(&release, known.clone());
         let file = releases().join(&release).join("names.txt");
-        if written.is_some() {
+        let recorded = written.is_none().then(|| std::fs::read_to_string(&file).expect("each release has names"));
+        if release != RELEASE_WITHOUT {
+            add_interfaces(&Office::open(&release), recorded.as_deref(), &mut names);
+        }
+        let Some(text) = recorded else {
+            // Which metrics a node has exported by now depends on its speed. The descriptions name them all.
+            names.retain(|name| !name.starts_with("metric "));
             let text: String = names.iter().map(|name| format!("{name}\n")).collect();
             std::fs::write(file, text).expect("the repository is writable");
             continue;
-        }
-        let text = std::fs::read_to_string(&file).expect("each release has names");
+        };
         let missing: Vec<&str> = text.lines().filter(|name| !names.contains(*name)).collect();
         assert!(missing.is_empty(), "release {release} had these names:\n{}", missing.join("\n"));
     }
@@ -188,6 +196,15 @@ fn add_settings(folder: &Path, names: &mut Names) {
     );
 }
 
+/// Adds the metrics that `fleetd metrics` describes, with their types.
+fn add_described_metrics(names: &mut Names) {
+    let page = Command::new(binary("fleetd")).arg("metrics").output().expect("it can be started").stdout;
+    let page = String::from_utf8(page).expect("UTF-8");
+    for (name, rest) in page.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | ")) {
+        names.insert(format!("described metric {name} {}", rest.split(' ').next().unwrap_or_default()));
+    }
+}
+
 /// Adds the routes of the HTTP port and the metrics.
 fn add_http(port: u16, names: &mut Names) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
@@ -245,7 +262,7 @@ fn add_answers(opened: &mut Opened, names: &mut Names) {
 }
 
 /// Adds the path of each key in `value` below `path`.
-fn add_keys(path: &str, value: &Value, names: &mut Names) {
+pub(super) fn add_keys(path: &str, value: &Value, names: &mut Names) {
     match value {
         Value::Object(members) => {
             for (key, value) in members {

@@ -17,7 +17,7 @@ pub(super) fn releases() -> PathBuf {
 /// The names of the releases, sorted.
 pub(super) fn all_releases() -> Vec<String> {
     let entries = fs::read_dir(releases()).expect("the folder exists").flatten();
-    let folders = entries.filter(|entry| entry.path().is_dir());
+    let folders = entries.filter(|entry| entry.path().join("facts.json").exists());
     let mut names: Vec<String> = folders.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
     names.sort();
     names
@@ -36,6 +36,8 @@ pub(super) fn pack(from: &Path, to: &Path) {
                 continue;
             }
             let content = fs::read(&path).expect("a file of a stopped node is readable");
+            let local = from.parent().expect("it is in the folder of a test").as_os_str().as_encoded_bytes();
+            assert!(!content.windows(local.len()).any(|part| part == local), "{} has a local path", path.display());
             let name = path.strip_prefix(from).expect("it is below").to_str().expect("paths are UTF-8");
             bytes.extend_from_slice(name.as_bytes());
             bytes.push(0);

@@ -30,7 +30,7 @@ pub(super) struct Job {
 }
 
 /// A task that notes `name` and returns it.
-fn step(name: &str) -> Value {
+pub(super) fn step(name: &str) -> Value {
     shell(name, r#"echo "$1" >> "$STEPS"; printf %s "$1""#)
 }
 
@@ -39,7 +39,7 @@ fn slow(name: &str) -> Value {
     shell(&format!("{name}{SLOW}"), r#"echo "$1" >> "$STEPS"; sleep "$PAUSE"; printf %s "$1""#)
 }
 
-fn shell(name: &str, command: &str) -> Value {
+pub(super) fn shell(name: &str, command: &str) -> Value {
     let environment = json!({ "STEPS": "${ $secrets.steps }", "PAUSE": "${ $secrets.pause }" });
     json!({ "run": { "shell": { "command": command, "arguments": [name], "environment": environment } } })
 }
@@ -48,7 +48,7 @@ fn wait(minutes: u32) -> Value {
     json!({ "wait": { "minutes": minutes } })
 }
 
-fn listen(event: &str) -> Value {
+pub(super) fn listen(event: &str) -> Value {
     json!({ "listen": { "to": { "one": { "with": { "type": event } } } } })
 }
 
@@ -57,7 +57,7 @@ fn set(text: &str) -> Value {
 }
 
 /// A workflow that runs `tasks` in order.
-fn workflow(name: &str, tasks: &[Value]) -> Value {
+pub(super) fn workflow(name: &str, tasks: &[Value]) -> Value {
     let tasks: Vec<Value> = (1..).zip(tasks).map(|(number, task)| json!({ format!("task{number}"): task })).collect();
     json!({
         "document": { "dsl": "1.0.3", "namespace": "test", "name": name, "version": "1.0.0" },
@@ -67,7 +67,7 @@ fn workflow(name: &str, tasks: &[Value]) -> Value {
 }
 
 /// `workflow` with `value` at the top level key `key`.
-fn with(mut workflow: Value, key: &str, value: Value) -> Value {
+pub(super) fn with(mut workflow: Value, key: &str, value: Value) -> Value {
     workflow[key] = value;
     workflow
 }

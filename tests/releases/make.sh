@@ -1,5 +1,6 @@
 #!/bin/bash
 # Writes the data and the names of a release to tests/releases/NAME. Run it in a checkout of the release.
+# `fleet-tools` must be next to FLEETD.
 # It starts nodes on loopback addresses (127.83.0.x, ports 7000 and 8000) and ends them.
 set -euo pipefail
 if [ $# -ne 3 ]; then
@@ -9,6 +10,7 @@ fi
 cd "$(dirname "$0")/../.."
 folder=$PWD/tests/releases/$1
 export FLEET_TEST_FLEETD=$(realpath "$2") FLEET_TEST_FLEETCTL=$(realpath "$3")
+export FLEET_TEST_FLEET_TOOLS=$(dirname "$FLEET_TEST_FLEETD")/fleet-tools
 FLEET_MAKE_RELEASE=$folder cargo test --test system releases::making -- --ignored
 FLEET_WRITE_NAMES=$1 cargo test --test system releases::contract
 du -sh "$folder"

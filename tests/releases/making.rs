@@ -58,9 +58,18 @@ fn data_of_a_release_is_written_on_request() {
         pack(&node.data_dir, &folder.join(format!("{}.z", node.name)));
     }
     write_json(&folder.join("facts.json"), &facts);
+    super::office::making::write(&folder);
 }
 
-fn write_json(file: &Path, value: &Value) {
+/// The command that starts a node in `root`. It makes the paths in the arguments relative, so that the logs name no folder
+/// of this machine.
+pub(super) fn launcher(root: &Path) -> Vec<String> {
+    let root = root.display().to_string();
+    let (steps, pause) = (format!("{STEPS}={root}/steps"), format!("{PAUSE}={SLOW_SECONDS}"));
+    ["env", &steps, &pause, "bash", "-c", r#"cd "$0" && exec "${@#"$0"/}""#, &root].map(str::to_owned).to_vec()
+}
+
+pub(super) fn write_json(file: &Path, value: &Value) {
     std::fs::write(file, format!("{value:#}\n")).expect("the repository is writable");
 }
 
@@ -106,14 +115,13 @@ impl Fleet {
         let mut cluster = Cluster::new("make-release", 8);
         // The data names these addresses; `machine.c` finds the nodes by them.
         cluster.ports = Some((7_000, 8_000));
-        let steps = cluster.root().join("steps").display().to_string();
+        let launcher = launcher(cluster.root());
         let mut fleet = Self { cluster, tools: Vec::new(), ids: BTreeMap::new() };
         for (index, arguments) in NODES.into_iter().enumerate() {
             fleet.cluster.prepare_node(None);
             let address = IpAddr::V4(Ipv4Addr::new(127, 83, 0, u8::try_from(index + 1).expect("few nodes")));
             let node = &mut fleet.cluster.nodes[index];
-            let launcher = ["env".to_owned(), format!("{STEPS}={steps}"), format!("{PAUSE}={SLOW_SECONDS}")];
-            node.machine = Machine { launcher: launcher.to_vec(), fleet_address: address, client_address: address };
+            node.machine = Machine { launcher: launcher.clone(), fleet_address: address, client_address: address };
             node.extra_arguments = arguments.iter().map(|argument| (*argument).to_owned()).collect();
             fleet.tools.push(Tool { endpoint: node.endpoint(), environment: Vec::new() });
             fleet.start_node(index);

@@ -16,7 +16,7 @@ use crate::harness::cluster::Cluster;
 /// How old the data is for its nodes, seconds: by then every timer in it is due.
 const AGE_SECONDS: i64 = 600;
 /// Texts for people: they may change.
-const TEXTS: [&str; 3] = ["reason", "title", "detail"];
+const TEXTS: [&str; 4] = ["reason", "title", "detail", "nextStep"];
 
 /// The data of a release, opened.
 pub(super) struct Opened {
@@ -36,12 +36,8 @@ impl Opened {
         for _ in NODES {
             cluster.prepare_node(None);
         }
-        let environment = machine(&cluster, facts["writtenAt"].as_i64().expect("seconds") + AGE_SECONDS);
-        let steps = cluster.root().join("steps").display().to_string();
-        std::fs::write(&steps, "").expect("the directory is writable");
-        let secrets = [(STEPS.to_owned(), steps), (PAUSE.to_owned(), "0".to_owned())];
-        let variables = environment.iter().chain(&secrets).map(|(name, value)| format!("{name}={value}"));
-        let launcher: Vec<String> = std::iter::once("env".to_owned()).chain(variables).collect();
+        let environment = later_machine(&cluster, &facts);
+        let launcher = launcher(&cluster, &environment);
         let mut tools = Vec::new();
         for (index, arguments) in NODES.into_iter().enumerate() {
             let node = &mut cluster.nodes[index];
@@ -104,15 +100,7 @@ impl Opened {
     fn check_answers(&self) {
         for (site, node) in SITES {
             let (told, now) = (&self.facts["sites"][site], answers(&self.tools[node]));
-            for (id, records) in told["journals"].as_object().expect("an object") {
-                assert_begins(&now["journals"][id], records, &format!("{site}: journal of {id}"));
-            }
-            assert_begins(&now["events"], &told["events"], &format!("{site}: events"));
-            for job in told["jobs"].as_array().expect("a list") {
-                let jobs = now["jobs"].as_array().expect("a list");
-                let found = jobs.iter().find(|found| found["jobId"] == job["jobId"]);
-                assert_has(found.unwrap_or(&Value::Null), job, &format!("{site}: job {}", job["jobId"]));
-            }
+            assert_history(&now, told, site);
             for list in ["subscriptions", "workflows", "sites", "nodes"] {
                 assert_has(&now[list], &told[list], &format!("{site}: {list}"));
             }
@@ -160,8 +148,31 @@ impl Opened {
     }
 }
 
-/// Variables that make processes run on the old machines at the time `at`, seconds since 1970; see `machine.c`.
-fn machine(cluster: &Cluster, at: i64) -> Vec<(String, String)> {
+/// The journals, events and ended jobs that `site` once `told` are among those that it tells `now`.
+pub(super) fn assert_history(now: &Value, told: &Value, site: &str) {
+    for (id, records) in told["journals"].as_object().expect("an object") {
+        assert_begins(&now["journals"][id], records, &format!("{site}: journal of {id}"));
+    }
+    assert_begins(&now["events"], &told["events"], &format!("{site}: events"));
+    for job in told["jobs"].as_array().expect("a list") {
+        let jobs = now["jobs"].as_array().expect("a list");
+        let found = jobs.iter().find(|found| found["jobId"] == job["jobId"]);
+        assert_has(found.unwrap_or(&Value::Null), job, &format!("{site}: job {}", job["jobId"]));
+    }
+}
+
+/// The command that starts a node with `environment` and the secrets of the steps. The list of steps begins empty.
+pub(super) fn launcher(cluster: &Cluster, environment: &[(String, String)]) -> Vec<String> {
+    let steps = cluster.root().join("steps").display().to_string();
+    std::fs::write(&steps, "").expect("the directory is writable");
+    let secrets = [(STEPS.to_owned(), steps), (PAUSE.to_owned(), "0".to_owned())];
+    let variables = environment.iter().chain(&secrets).map(|(name, value)| format!("{name}={value}"));
+    std::iter::once("env".to_owned()).chain(variables).collect()
+}
+
+/// Variables that make processes run on the old machines, [`AGE_SECONDS`] after `facts` were written; see `machine.c`.
+pub(super) fn later_machine(cluster: &Cluster, facts: &Value) -> Vec<(String, String)> {
+    let at = facts["writtenAt"].as_i64().expect("seconds") + AGE_SECONDS;
     let library = cluster.root().join("machine.so");
     let source = releases().join("machine.c");
     let built = Command::new("cc").args(["-shared", "-fPIC", "-o"]).arg(&library).arg(source).status();
@@ -177,7 +188,7 @@ fn machine(cluster: &Cluster, at: i64) -> Vec<(String, String)> {
 }
 
 /// `now` has everything that `then` has; it may have more keys.
-fn assert_has(now: &Value, then: &Value, place: &str) {
+pub(super) fn assert_has(now: &Value, then: &Value, place: &str) {
     match (now, then) {
         (Value::Object(now), Value::Object(then)) => {
             for (key, then) in then.iter().filter(|(key, _)| !TEXTS.contains(&key.as_str())) {
