@@ -75,7 +75,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     for file in &descriptors.file {
         for service in &file.service {
             for method in &service.method {
-                let path = method_path(file.package(), service.name(), method.name());
+                let path = method_path(&service_name(file.package(), service.name()), method.name());
                 let row = (format!("{}{}", service.name(), method.name()), path, inputs.contains(method.input_type()));
                 methods.push(row);
             }
@@ -87,9 +87,14 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// The path of a method's gRPC requests.
-fn method_path(package: &str, service: &str, method: &str) -> String {
-    format!("/{package}.{service}/{method}")
+/// The full name of a service.
+fn service_name(package: &str, service: &str) -> String {
+    format!("{package}.{service}")
+}
+
+/// The path of a method's gRPC requests. `service` is a full name.
+fn method_path(service: &str, method: &str) -> String {
+    format!("/{service}/{method}")
 }
 
 /// A variant, its path, and whether its requests begin with the name of an object.

@@ -122,11 +122,11 @@ fn docs(method: &Method) -> String {
 }
 
 fn full_name(service: &Service) -> String {
-    format!("{}.{}", service.package, service.proto_name)
+    crate::service_name(&service.package, &service.proto_name)
 }
 
 fn path(service: &Service, method: &Method) -> String {
-    crate::method_path(&service.package, &service.proto_name, &method.proto_name)
+    crate::method_path(&full_name(service), &method.proto_name)
 }
 
 /// The path of a message from inside a generated module.
