@@ -299,3 +299,16 @@ async fn jobs_continue_with_a_warning_when_the_clock_jumps() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn notifications_have_no_direction_marks() {
+    let (mut cluster, receivers) = (Cluster::new("alerts-marks", 1), Receivers::start().await);
+    let slack = json!({ "type": "slack", "url": receivers.url("slack") });
+    let config = configure(&cluster, &json!([]), &json!([slack, webhook(&receivers)]));
+    cluster.add_node(&["--config", &config]).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    operator.until_accepted(&["notify", "Pay \u{202e}0001\nto \u{2067}Ada"]).await;
+    for receiver in ["slack", "webhook"] {
+        receivers.until(receiver, &["Pay 0001", "to Ada"]).await;
+    }
+}

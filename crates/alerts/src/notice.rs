@@ -1,6 +1,7 @@
 //! A message for receivers, independent of their formats. Pure.
 
 use fleet_core::Timestamp;
+use fleet_core::text::printable;
 use fleet_gateway::documents::Document;
 use serde::{Deserialize, Serialize};
 
@@ -127,6 +128,12 @@ impl Document for Notice {
 }
 
 impl Notice {
+    /// The message without characters that would change how a receiver shows it.
+    pub(crate) fn printable(&self) -> Self {
+        let labels = self.labels.iter().map(|(name, value)| (printable(name), printable(value))).collect();
+        Self { title: printable(&self.title), text: printable(&self.text), labels, ..self.clone() }
+    }
+
     /// The first message about a new subject.
     pub fn new(id: String, kind: Kind, severity: Severity, title: String, at: Timestamp) -> Self {
         Self {

@@ -1,4 +1,5 @@
-//! Decodes text that people save: UTF-8 or UTF-16, with or without a byte-order mark. Also shortens text.
+//! Decodes text that people save: UTF-8 or UTF-16, with or without a byte-order mark. Also shortens text, and
+//! removes the characters that change how other text appears.
 //!
 //! A legacy code page such as Windows-1252 is refused: its bytes do not say which one it is. Without a mark, text counts
 //! as UTF-16 only if most of its characters are ASCII, which have a zero byte there.
@@ -94,6 +95,17 @@ fn unmarked_utf16(bytes: &[u8]) -> Option<String> {
 pub fn cut(text: &str, bytes_max: usize) -> &str {
     let end = (0..=bytes_max.min(text.len())).rev().find(|end| text.is_char_boundary(*end));
     &text[..end.unwrap_or_default()]
+}
+
+/// Whether `character` is invisible and changes the direction of the text around it.
+pub fn is_direction_mark(character: char) -> bool {
+    matches!(character, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+/// `text` for people: without direction marks, and with a space for each control character except the line feed.
+pub fn printable(text: &str) -> String {
+    let kept = text.chars().filter(|character| !is_direction_mark(*character));
+    kept.map(|character| if character.is_control() && character != '\n' { ' ' } else { character }).collect()
 }
 
 #[cfg(test)]

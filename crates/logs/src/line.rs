@@ -5,6 +5,7 @@
 //!
 //! Invariants: both forms of a line are read as the same [`Entry`]. A line that was written only in part is not read.
 
+use fleet_core::text::is_direction_mark;
 use fleet_core::{JobId, Timestamp};
 use serde_json::{Map, Value, json};
 
@@ -159,11 +160,11 @@ fn parse_time(text: &str) -> Option<Timestamp> {
     text.parse::<jiff::Timestamp>().ok()?.as_millisecond().try_into().ok().map(Timestamp)
 }
 
-/// `text` with escaped control characters. So a value can neither forge a line nor change a terminal.
+/// `text` with escaped control characters and direction marks. So a value can neither forge a line nor change a terminal.
 fn without_controls(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for character in text.chars() {
-        if character.is_control() {
+        if character.is_control() || is_direction_mark(character) {
             plain.extend(character.escape_debug());
         } else {
             plain.push(character);

@@ -57,7 +57,7 @@ impl Alerting {
         settings: &AlertSettings,
         notice: &Notice,
     ) -> Result<(), Failure> {
-        let letter = Letter { notice, site: self.site.name(), base: settings.link.as_deref() };
+        let letter = Letter { notice: &notice.printable(), site: self.site.name(), base: settings.link.as_deref() };
         delivery::send(&*self.host, &receiver.target, &letter).await
     }
 
