@@ -35,7 +35,7 @@ impl Health {
 
     /// Lines or spans that were lost since the output last worked.
     pub fn dropped(&self) -> u64 {
-        self.dropped.load(Ordering::Relaxed)
+        self.dropped.load(Ordering::Acquire)
     }
 
     /// The text for operators, while the output fails.
@@ -51,8 +51,21 @@ impl Health {
 
     /// Counts lost lines. It logs nothing, so the subscriber may call it.
     pub(crate) fn count_dropped(&self, lines: usize) {
-        self.dropped.fetch_add(lines as u64, Ordering::Relaxed);
+        self.dropped.fetch_add(lines as u64, Ordering::Release);
         counter!(DROPPED, "output" => self.output).increment(lines as u64);
+    }
+
+    /// Counts a lost line of an output that reports its losses itself. It logs nothing, so the subscriber may call it.
+    pub fn lose_line(&self) {
+        // Before the count, so that the report of this line always resets the metric.
+        gauge!(FAILING, "output" => self.output).set(1.0);
+        self.count_dropped(1);
+    }
+
+    /// Notes that such an output works again, and has reported the loss of `lines`.
+    pub fn mark_reported(&self, lines: u64) {
+        self.dropped.fetch_sub(lines, Ordering::Relaxed);
+        gauge!(FAILING, "output" => self.output).set(0.0);
     }
 
     /// Notes a failed attempt.

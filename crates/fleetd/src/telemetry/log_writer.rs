@@ -5,11 +5,11 @@
 
 use std::io::{self, Write};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::time::{Duration, Instant};
 
-use metrics::{counter, gauge};
+use fleet_logs::Health;
+use metrics::counter;
 
 /// Log lines waiting to be written. Further lines are dropped.
 const WAITING_LINES_MAX: usize = 4_096;
@@ -22,7 +22,7 @@ pub(super) const DROPPED_LINES: &str = "fleet_log_lines_dropped_total";
 #[derive(Clone, Debug)]
 pub(super) struct LogWriter {
     messages: SyncSender<Message>,
-    dropped: Arc<AtomicU64>,
+    health: Arc<Health>,
 }
 
 enum Message {
@@ -38,11 +38,11 @@ impl LogWriter {
         report: impl Fn(u64) -> String + Send + 'static,
     ) -> io::Result<Self> {
         let (messages, waiting) = sync_channel(WAITING_LINES_MAX);
-        let dropped = Arc::new(AtomicU64::new(0));
-        let mut writing = Writing { output, report, dropped: Arc::clone(&dropped), is_mid_line: false };
+        let health = Arc::new(Health::new("console"));
+        let mut writing = Writing { output, report, health: Arc::clone(&health), is_mid_line: false };
         // The thread ends with the last handle.
         std::thread::Builder::new().name("fleet-log".to_owned()).spawn(move || writing.run(&waiting))?;
-        Ok(Self { messages, dropped })
+        Ok(Self { messages, health })
     }
 
     /// Waits until all earlier lines were written, but no longer than `timeout`.
@@ -65,7 +65,7 @@ impl Write for LogWriter {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         match self.messages.try_send(Message::Line(line.to_vec())) {
             Ok(()) => {}
-            Err(TrySendError::Full(_) | TrySendError::Disconnected(_)) => count_dropped(&self.dropped),
+            Err(TrySendError::Full(_) | TrySendError::Disconnected(_)) => count_dropped(&self.health),
         }
         Ok(line.len())
     }
@@ -75,23 +75,16 @@ impl Write for LogWriter {
     }
 }
 
-fn count_dropped(dropped: &AtomicU64) {
-    // Before the count, so that the report of this line always resets the metric.
-    set_failing(true);
-    dropped.fetch_add(1, Ordering::Release);
+fn count_dropped(health: &Health) {
+    health.lose_line();
     counter!(DROPPED_LINES).increment(1);
-}
-
-/// Sets the metric from which `fleetctl doctor` and the alert rules learn of a failing output.
-fn set_failing(is_failing: bool) {
-    gauge!("fleet_log_output_failing", "output" => "console").set(u8::from(is_failing));
 }
 
 /// The thread's side.
 struct Writing<Output, Report> {
     output: Output,
     report: Report,
-    dropped: Arc<AtomicU64>,
+    health: Arc<Health>,
     /// Whether the last line was written only in part.
     is_mid_line: bool,
 }
@@ -102,7 +95,7 @@ impl<Output: Write, Report: Fn(u64) -> String> Writing<Output, Report> {
             match message {
                 Message::Line(line) => {
                     if !(self.report_dropped() && self.write(&line)) {
-                        count_dropped(&self.dropped);
+                        count_dropped(&self.health);
                     }
                 }
                 Message::Flush(done) => {
@@ -116,15 +109,14 @@ impl<Output: Write, Report: Fn(u64) -> String> Writing<Output, Report> {
 
     /// Reports the number of lost lines, if any. Returns whether the log is writable.
     fn report_dropped(&mut self) -> bool {
-        let dropped = self.dropped.load(Ordering::Acquire);
+        let dropped = self.health.dropped();
         if dropped == 0 {
             return true;
         }
         let report = (self.report)(dropped);
         let is_written = self.write(report.as_bytes());
         if is_written {
-            self.dropped.fetch_sub(dropped, Ordering::Relaxed);
-            set_failing(false);
+            self.health.mark_reported(dropped);
         }
         is_written
     }
@@ -215,7 +207,7 @@ mod tests {
         for _ in 0..2 * WAITING_LINES_MAX {
             log.write_all(&line).unwrap();
         }
-        assert!(log.dropped.load(Ordering::Relaxed) > 0, "the queue is bounded");
+        assert!(log.health.dropped() > 0, "the queue is bounded");
         drop(reader);
     }
 }
