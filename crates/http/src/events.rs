@@ -6,18 +6,18 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::body::{Body, Bytes, to_bytes};
 use axum::extract::{Query, Request, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use fleet_api::pb::v1;
-use fleet_core::limits::{HTTP_BODY_BYTES_MAX, HTTP_BODY_TIMEOUT};
+use fleet_core::limits::HTTP_BODY_BYTES_MAX;
 use fleet_core::{Error, Timestamp};
 use fleet_workflow::cloud_event::CloudEvent;
 use futures_util::future::BoxFuture;
 use serde_json::{Value, json};
 
+use super::body::read_at_most;
 use super::cloud_events::{self, Refusal};
 use super::response::{body_of, failed, json};
 use super::routes::PlainRoutes;
@@ -63,7 +63,7 @@ fn refuse_stranger() -> Response {
 
 async fn publish(State(door): State<Arc<dyn EventDoor>>, request: Request) -> Response {
     let (head, body) = request.into_parts();
-    let body = read_body(body, HTTP_BODY_BYTES_MAX).await;
+    let body = read_at_most(body, HTTP_BODY_BYTES_MAX).await;
     let events = match body.and_then(|body| cloud_events::read(&head.headers, &body)) {
         Ok(events) => events,
         Err(Refusal { status, message }) => return json(status, &body_of(&message, None)),
@@ -116,23 +116,9 @@ fn page(answer: &v1::ListEventsResponse) -> Value {
     json!({ "events": answer.events.iter().map(event).collect::<Vec<_>>(), "next": answer.next })
 }
 
-/// The bytes of `body`, at most `bytes_max`.
-pub(super) async fn read_body(body: Body, bytes_max: usize) -> Result<Bytes, Refusal> {
-    let refused = |status, message: String| Refusal { status, message };
-    match tokio::time::timeout(HTTP_BODY_TIMEOUT, to_bytes(body, bytes_max)).await {
-        Ok(Ok(bytes)) => Ok(bytes),
-        Ok(Err(error)) => {
-            // If the body is not too long, the caller has disconnected and reads no response.
-            tracing::debug!(%error, "cannot read the body of a request");
-            let message = format!("the body has more than {bytes_max} bytes");
-            Err(refused(StatusCode::PAYLOAD_TOO_LARGE, message))
-        }
-        Err(_) => Err(refused(StatusCode::REQUEST_TIMEOUT, "timed out while reading the body".to_owned())),
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use axum::body::{Body, to_bytes};
     use std::time::Duration;
 
     use fleet_core::ErrorKind;

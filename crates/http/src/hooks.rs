@@ -18,8 +18,8 @@ use futures_util::future::BoxFuture;
 use serde_json::json;
 use tokio::sync::Semaphore;
 
+use super::body::read_at_most;
 use super::cloud_events::Refusal;
-use super::events::read_body;
 use super::nearby::{has_proxy, is_loopback};
 use super::response::{body_of, failed, json};
 use super::routes::PlainRoutes;
@@ -182,7 +182,7 @@ fn busy() -> Error {
 async fn call(door: &dyn HookDoor, name: String, request: Request) -> Result<HookResponse, HookRefusal> {
     let (head, body) = request.into_parts();
     let refused = |Refusal { status, message }| HookRefusal::Content { status, message };
-    let body = read_body(body, WEBHOOK_BODY_BYTES_MAX).await.map_err(refused)?;
+    let body = read_at_most(body, WEBHOOK_BODY_BYTES_MAX).await.map_err(refused)?;
     let (wait, query) = (longest_wait(&head.headers), head.uri.query().unwrap_or_default().to_owned());
     door.call(HookCall { name, method: head.method, headers: head.headers, query, body, wait }).await
 }

@@ -12,7 +12,7 @@ pub const PROBLEM_JSON: &str = "application/problem+json";
 
 /// The response for `error`, with the time after which to try again where that may help.
 pub fn problem(error: &Error) -> Response {
-    with_status(status(error.kind), error)
+    with_status(status(error), error)
 }
 
 /// The same with another status.

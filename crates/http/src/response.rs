@@ -6,6 +6,8 @@ use fleet_api::status::http_status;
 use fleet_core::{Error, ErrorKind};
 use serde_json::Value;
 
+use crate::body::TooLarge;
+
 /// A response with `document` as JSON.
 pub fn json(code: StatusCode, document: &impl serde::Serialize) -> Response {
     match serde_json::to_vec(document) {
@@ -16,7 +18,7 @@ pub fn json(code: StatusCode, document: &impl serde::Serialize) -> Response {
 
 /// The response for `error`: the status that belongs to its kind, and when to try again where that may help.
 pub fn failed(error: &Error) -> Response {
-    with_retry_after(json(status(error.kind), &body_of(&error.message, error.next_step.as_deref())), error)
+    with_retry_after(json(status(error), &body_of(&error.message, error.next_step.as_deref())), error)
 }
 
 /// `response` with the time after which to try again, where that may help.
@@ -28,8 +30,11 @@ pub(super) fn with_retry_after(mut response: Response, error: &Error) -> Respons
     response
 }
 
-pub(super) fn status(kind: ErrorKind) -> StatusCode {
-    StatusCode::from_u16(http_status(kind)).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
+pub(super) fn status(error: &Error) -> StatusCode {
+    if std::error::Error::source(error).is_some_and(|source| source.is::<TooLarge>()) {
+        return StatusCode::PAYLOAD_TOO_LARGE;
+    }
+    StatusCode::from_u16(http_status(error.kind)).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
 }
 
 /// The body of an error.

@@ -51,7 +51,7 @@ pub fn service(routes: impl IntoIterator<Item = Router>) -> Router {
 
 /// The service for callers on the TLS port who may not use its routes: `refusal` for every path.
 pub fn refusing(refusal: &Error) -> Router {
-    let response = Arc::new((status(refusal.kind), body_of(&refusal.message, refusal.next_step.as_deref())));
+    let response = Arc::new((status(refusal), body_of(&refusal.message, refusal.next_step.as_deref())));
     let refuse = move || {
         let (status, body) = (*response).clone();
         async move { json(status, &body) }

@@ -52,7 +52,7 @@ pub(super) fn failed(error: &Error) -> Response {
         "detail": error.message,
     });
     let mut response = fleet_http::failed(error).map(|_| body.to_string().into());
-    if error.kind == ErrorKind::InvalidInput {
+    if error.kind == ErrorKind::InvalidInput && response.status() == StatusCode::BAD_REQUEST {
         *response.status_mut() = StatusCode::UNPROCESSABLE_ENTITY;
     }
     response
