@@ -1,5 +1,6 @@
 //! Backups: the loss of all machines, imports, damaged archives, rights, schedules and S3.
 
+mod interrupted;
 mod lost;
 mod s3;
 

@@ -1,5 +1,6 @@
 //! The passphrase of an archive, from a file or the environment.
 
+use std::env::VarError;
 use std::fmt;
 use std::path::Path;
 
@@ -35,11 +36,18 @@ impl Passphrase {
     /// The passphrase of a command: the content of `file`, else the value of `FLEET_BACKUP_PASSPHRASE`.
     ///
     /// # Errors
-    /// As [`Self::read`].
+    /// As [`Self::read`]; `InvalidInput` if the variable is not UTF-8.
     pub fn of_command(file: Option<&Path>) -> Result<Option<Self>, Error> {
         match file {
             Some(file) => Self::read(file).map(Some),
-            None => Ok(std::env::var(VARIABLE).ok().and_then(|text| Self::new(&text))),
+            None => match std::env::var(VARIABLE) {
+                Ok(text) => Ok(Self::new(&text)),
+                Err(VarError::NotPresent) => Ok(None),
+                Err(VarError::NotUnicode(_)) => {
+                    Err(Error::new(ErrorKind::InvalidInput, format!("read the passphrase: {VARIABLE} is not UTF-8"))
+                        .with_next_step("Save the passphrase as UTF-8, and use `--passphrase-file`."))
+                }
+            },
         }
     }
 

@@ -167,9 +167,14 @@ fn list(directory: &Path) -> io::Result<Vec<(String, u64)>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(directory)? {
         let entry = entry?;
-        // Another program may delete a file in the meantime.
-        if let (Ok(name), Ok(facts)) = (entry.file_name().into_string(), fs::metadata(entry.path())) {
-            files.push((name, facts.len()));
+        let name = entry.file_name();
+        let Some(name) = name.to_str().filter(|name| ArchiveName::parse(name).is_some()) else { continue };
+        match fs::metadata(entry.path()) {
+            Ok(facts) => files.push((name.to_owned(), facts.len())),
+            // Another program has deleted it in the meantime.
+            Err(_) if entry.path().symlink_metadata().is_err_and(|gone| gone.kind() == io::ErrorKind::NotFound) => {}
+            // Without it, an older archive would count as the newest one.
+            Err(error) => return Err(io::Error::new(error.kind(), format!("{name}: {error}"))),
         }
     }
     Ok(files)

@@ -3,6 +3,7 @@
 //! Invariants: the state is that of one read transaction after a quorum has confirmed the leader. An unencrypted archive has
 //! only tables that are known to have no keys, credentials or secrets.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
@@ -35,13 +36,21 @@ const OPEN_TABLES: [RangeInclusive<u8>; 4] = [
     AUDIT.number()..=POLICIES.number(),
 ];
 
-/// Writes the backup `id`, which was started at `created_at`, to `path`. Returns the numbers of its bytes and jobs.
+/// A written archive.
+pub(crate) struct Written {
+    pub(crate) bytes: u64,
+    pub(crate) jobs: u64,
+    /// What it lacks.
+    pub(crate) warnings: Vec<String>,
+}
+
+/// Writes the backup `id`, which was started at `created_at`, to `path`.
 pub(crate) async fn capture(
     context: Arc<Context>,
     (id, created_at): (String, Timestamp),
     passphrase: Option<Passphrase>,
     path: PathBuf,
-) -> Result<(u64, u64), Error> {
+) -> Result<Written, Error> {
     let state = context.site.current_reader().await?;
     let site = jobs::site(&state).map_err(read_failed)?;
     let unfounded = || Error::new(ErrorKind::Unavailable, "back up the site: it is not founded yet");
@@ -61,14 +70,27 @@ pub(crate) async fn capture(
         capture.add(&Entry::Manifest(manifest))?;
         capture.identity(&state)?;
         // Blobs come first, because they are deleted some time after their jobs.
-        capture.blobs(&state, &runtime)?;
+        let lost_blobs = capture.blobs(&state, &runtime)?;
         capture.rows(&state)?;
         drop(state);
         capture.catalog()?;
-        files::collect(&context, &runtime, |file| capture.add(file))?;
-        Ok((capture.writer.finish()?.metadata().map_err(unwritten)?.len(), jobs))
+        let unread_nodes = files::collect(&context, &runtime, |file| capture.add(file))?;
+        let bytes = capture.writer.finish()?.metadata().map_err(unwritten)?.len();
+        Ok(Written { bytes, jobs, warnings: warnings(lost_blobs, unread_nodes) })
     })
     .await
+}
+
+fn warnings(lost_blobs: u64, unread_nodes: BTreeSet<String>) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if lost_blobs > 0 {
+        warnings.push(format!("the archive lacks {lost_blobs} large inputs or results that the site has lost"));
+    }
+    if !unread_nodes.is_empty() {
+        let names = Vec::from_iter(unread_nodes).join(", ");
+        warnings.push(format!("the archive may lack files of jobs, because these nodes did not send them: {names}"));
+    }
+    warnings
 }
 
 struct Capture<'a> {
@@ -102,14 +124,16 @@ impl Capture<'_> {
         configuration(self.is_encrypted).map_or(Ok(()), |text| self.add(&Entry::Configuration(text)))
     }
 
-    fn blobs(&mut self, state: &StateReader, runtime: &Handle) -> Result<(), Error> {
-        let (site, mut after) = (&self.context.site, None);
+    /// Returns the number of those that the site has lost.
+    fn blobs(&mut self, state: &StateReader, runtime: &Handle) -> Result<u64, Error> {
+        let (site, mut after, mut lost) = (&self.context.site, None, 0);
         loop {
             let rows = state.scan(&BLOB_USES, &(), after.as_ref(), BLOBS_PER_READ).map_err(read_failed)?;
-            let Some((last, _)) = rows.last() else { return Ok(()) };
+            let Some((last, _)) = rows.last() else { return Ok(lost) };
             after = Some(*last);
             for (digest, _) in rows {
                 let content = runtime.block_on(site.group().blob(digest)).map_err(|error| site.explain(error))?;
+                lost += u64::from(content.is_none());
                 // One lost blob must not prevent all further backups.
                 self.add(&content.map_or(Entry::LostBlob(digest), |content| Entry::Blob(Payload(content))))?;
             }

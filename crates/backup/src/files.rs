@@ -34,21 +34,23 @@ pub(crate) fn page(files: &JobFiles, request: &v1::ListBackupFilesRequest) -> v1
     v1::ListBackupFilesResponse { files: files.collect() }
 }
 
-/// Passes each file once to `add`. A node that does not respond is skipped, so that it prevents no backup. Blocks.
+/// Passes each file once to `add`. A node that does not respond is skipped, so that it prevents no backup. Returns
+/// the names of the nodes of which files may be missing. Blocks.
 pub(crate) fn collect(
     context: &Context,
     runtime: &Handle,
     mut add: impl FnMut(&Entry) -> Result<(), Error>,
-) -> Result<(), Error> {
+) -> Result<BTreeSet<String>, Error> {
     let mut all = context.site.nodes()?;
     all.sort_by_key(|node| node.id != context.identity.node_id);
     let lists = runtime.block_on(nodes::each(all.iter().map(|node| node.id).collect(), |node| list(context, node)));
-    let mut added = BTreeSet::new();
+    let (mut added, mut skipped) = (BTreeSet::new(), BTreeSet::new());
     for (node, files) in all.iter().zip(lists) {
-        let skip = |error: Error| {
+        let mut skip = |error: Error| {
             tracing::warn!(node = node.profile.name, error = chain(&error), "the backup lacks files of jobs on a node");
+            skipped.insert(node.profile.name.clone());
         };
-        for file in files.map_err(skip).unwrap_or_default() {
+        for file in files.map_err(&mut skip).unwrap_or_default() {
             let Some((job, digest)) = key_of(&file).filter(|key| !added.contains(key)) else { continue };
             let content = match runtime.block_on(read(context, node.id, (job, digest), file.size)) {
                 Ok(content) => content,
@@ -65,7 +67,7 @@ pub(crate) fn collect(
             }
         }
     }
-    Ok(())
+    Ok(skipped)
 }
 
 fn key_of(file: &v1::BackupFile) -> Option<(JobId, Digest)> {

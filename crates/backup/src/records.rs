@@ -22,7 +22,7 @@ pub(crate) struct Record {
     pub(crate) id: String,
     /// The name of the archive.
     pub(crate) name: String,
-    /// Its address; empty until it is stored.
+    /// Its address; empty if it was not stored.
     pub(crate) place: String,
     pub(crate) node: String,
     pub(crate) started_at: Timestamp,
@@ -33,6 +33,8 @@ pub(crate) struct Record {
     pub(crate) verified_at: Option<Timestamp>,
     /// Why the backup or its last verification failed.
     pub(crate) error: Option<String>,
+    /// What the archive lacks, and why older archives were not deleted.
+    pub(crate) warnings: Vec<String>,
 }
 
 impl Document for Record {
@@ -50,6 +52,10 @@ impl Record {
 
     pub(crate) fn fail(&mut self, error: &str) {
         (self.error, self.verified_at) = (Some(bounded(error)), None);
+    }
+
+    pub(crate) fn warn(&mut self, warning: &str) {
+        self.warnings.push(bounded(warning));
     }
 
     /// The attempt, if it is an ended one of the schedule.
@@ -79,6 +85,7 @@ impl Record {
             encrypted: self.is_encrypted,
             verified_ms: self.verified_at.unwrap_or_default().0,
             error: self.error.clone().unwrap_or_default(),
+            warnings: self.warnings.clone(),
         }
     }
 }
@@ -112,4 +119,19 @@ pub(crate) async fn save(site: &Site, record: &Record, deleted: &[String]) {
     if let Err(error) = saving.await {
         tracing::warn!(archive = record.name, error = chain(&error), "the backup is missing in the site's list");
     }
+}
+
+/// Records that the backups in `interrupted` have failed, unless their records have changed since they were read.
+pub(crate) async fn end_interrupted(site: &Site, interrupted: &[&Stored<Record>]) -> Result<(), Error> {
+    let mut changes = Changes::default();
+    for known in interrupted {
+        let mut record = Record { ended_at: Some(known.started_at), ..known.value.clone() };
+        record.fail(&format!(
+            "node {} stopped or lost its leadership during the backup, so the archive may be missing; check it with \
+             `fleetctl backup verify {}`",
+            record.node, record.place
+        ));
+        changes.put(&record.id, Some(*known), &record)?;
+    }
+    changes.commit(site, "record an interrupted backup").await
 }

@@ -87,6 +87,14 @@ impl Schedule {
         Recurrence::cron(&expression, &zone).map(|_| Self { expression, zone })
     }
 
+    /// Checks a time zone without an expression.
+    ///
+    /// # Errors
+    /// If there is no such zone.
+    pub fn check_zone(zone: &str) -> Result<(), ScheduleError> {
+        fleet_schedule::zone_name(zone).map(drop)
+    }
+
     /// Its first time after `after`.
     pub fn next_after(&self, after: Timestamp) -> Option<Timestamp> {
         Recurrence::cron(&self.expression, &self.zone).ok()?.next_after(after)

@@ -102,6 +102,7 @@ async fn run(
 ) -> Result<End, Error> {
     let settings = process.settings.borrow().clone();
     let directory = DataDir::open(&settings.data_dir)?;
+    restoring::check_finished(&directory)?;
     parts::check_start(&settings)?;
     let store = parts::open_store(&directory, settings.cache_bytes).await?;
     let around = Around { settings, process, directory, peer, standing, store: store.clone(), is_restart };

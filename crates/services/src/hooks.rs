@@ -22,7 +22,7 @@ use fleet_http::HookDoor;
 use fleet_http::hooks::{HookCall, HookRefusal, HookResponse};
 use fleet_node::Node;
 use fleet_store::record::{JobState, Trigger, TriggerSource};
-use fleet_store::state::triggers;
+use fleet_store::state::{jobs, triggers};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::time::Instant;
@@ -68,8 +68,13 @@ impl Hooks {
     async fn receive(&self, call: HookCall) -> Result<HookResponse, HookRefusal> {
         // The same for disabled triggers, so that a caller cannot find out their names.
         let unknown = || Error::new(ErrorKind::NotFound, "no webhook has this name");
-        let trigger = triggers::trigger(&self.site.reader()?, &call.name).map_err(read_failed)?;
-        let trigger = trigger.filter(|trigger| !trigger.is_disabled).ok_or_else(unknown)?;
+        let state = self.site.reader()?;
+        let trigger = triggers::trigger(&state, &call.name).map_err(read_failed)?;
+        let is_restored = jobs::site(&state).map_err(read_failed)?.is_restored();
+        drop(state);
+        let Some(trigger) = trigger.filter(|trigger| !trigger.is_disabled) else {
+            return Err(if is_restored { unreleased() } else { unknown() }.into());
+        };
         let TriggerSource::Webhook(webhook) = &trigger.source else { return Err(unknown().into()) };
         let event = match request::accept(&trigger, webhook, &call, SystemClock.now()) {
             Ok(event) => event,
@@ -127,6 +132,12 @@ impl Hooks {
             tracing::debug!(trigger = name, error = %chain(&error), "the error of a trigger was not recorded");
         }
     }
+}
+
+/// The refusal until a restored site is released. Senders repeat a request after it, but not after a 404.
+fn unreleased() -> Error {
+    Error::new(ErrorKind::Unavailable, "the site was restored from a backup, and accepts no webhooks until its release")
+        .with_retry_after(Duration::from_secs(30))
 }
 
 /// Whether this node may record a refusal of the trigger `id` now.

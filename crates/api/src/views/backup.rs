@@ -23,6 +23,7 @@ pub struct Backup {
     encrypted: bool,
     verified_at: Option<String>,
     error: Option<String>,
+    warnings: Vec<String>,
 }
 
 impl From<&v1::BackupRecord> for Backup {
@@ -41,6 +42,7 @@ impl From<&v1::BackupRecord> for Backup {
             encrypted: record.encrypted,
             verified_at: time(record.verified_ms),
             error: text(&record.error),
+            warnings: record.warnings.clone(),
         }
     }
 }

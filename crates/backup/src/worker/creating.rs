@@ -27,10 +27,12 @@ impl Worker {
         self.prepare(id).await?;
         let backup = (record.id.clone(), record.started_at);
         let written = capture(Arc::clone(&self.context), backup, passphrase, self.tasks.archive(id)).await;
-        (record.bytes, record.jobs) = written.inspect_err(|error| {
+        let written = written.inspect_err(|error| {
             record.fail(&chain(error));
             record.ended_at = Some(SystemClock.now());
         })?;
+        (record.bytes, record.jobs) = (written.bytes, written.jobs);
+        written.warnings.iter().for_each(|warning| record.warn(warning));
         Ok(())
     }
 
@@ -45,6 +47,7 @@ impl Worker {
                 tracing::info!(archive = record.place, bytes = record.bytes, "the backup is stored and verified");
                 if let Err(error) = self.delete_expired(storage, record, &mut deleted).await {
                     tracing::warn!(error = chain(&error), "old backups were not deleted");
+                    record.warn(&format!("old backups were not deleted: {}", chain(&error)));
                 }
             }
         }
@@ -60,9 +63,11 @@ impl Worker {
         let passphrase = record.is_encrypted.then(|| settings.passphrase_to_encrypt(None)).transpose()?;
         let storage = Storage::open(place, &*self.context.http_client)?;
         self.write(id, record, passphrase.clone()).await?;
+        let stored = storage.place_of(&record.name);
+        // So the list has every archive, also after a crash. An earlier record would be in the archive itself.
+        records::save(&self.context.site, &Record { place: stored.to_string(), ..record.clone() }, &[]).await;
         storage.store(&record.name, &self.tasks.archive(id)).await?;
         self.tasks.clean(id).await;
-        let stored = storage.place_of(&record.name);
         record.place = stored.to_string();
         self.delete_failed(&storage, record).await?;
         let source = Source { location: Location::Stored(stored), passphrase, wants_encrypted: false };

@@ -1,4 +1,4 @@
-//! Starts scheduled backups on the leader, and keeps the gauges current.
+//! Starts scheduled backups on the leader, records interrupted ones as failed, and keeps the gauges current.
 
 use std::sync::PoisonError;
 use std::time::Duration;
@@ -30,6 +30,9 @@ impl Worker {
                 tracing::debug!(error = chain(&error), "the schedule of backups was not checked");
                 None
             });
+            if let Err(error) = self.end_interrupted(&mut known).await {
+                tracing::warn!(error = chain(&error), "an interrupted backup was not recorded");
+            }
             // A former leader resets its gauges.
             if std::mem::replace(&mut has_gauges, health.is_some()) || has_gauges {
                 let (age, has_failed) = health.unwrap_or_default();
@@ -58,8 +61,23 @@ impl Worker {
         }
         let newest = records.iter().find(|record| record.is_good()).map_or(self.started_at, |record| record.started_at);
         // The caller of an export has seen its failure.
-        let last = records.iter().find(|record| record.origin() != Some(Origin::Exported));
+        let last = records.iter().find(|record| record.ended_at.is_some() && record.origin() != Some(Origin::Exported));
         Ok(Some((now.saturating_since(newest), last.is_some_and(|record| !record.is_good()))))
+    }
+
+    /// Ends the recorded backups that are not running on this node, if it leads. Their own node cannot record a result.
+    async fn end_interrupted(&self, known: &mut Remembered<Vec<Stored<Record>>>) -> Result<(), Error> {
+        let site = &self.context.site;
+        if site.group().serving_term().is_none() {
+            return Ok(());
+        }
+        // In this order, because a task starts before its record exists.
+        let records = known.get(site.group().applied_index(), || records::all(site))?;
+        let running = self.tasks.running();
+        let is_interrupted =
+            |record: &&Stored<Record>| record.ended_at.is_none() && running.iter().all(|task| task.id != record.id);
+        let interrupted: Vec<_> = records.iter().filter(is_interrupted).collect();
+        if interrupted.is_empty() { Ok(()) } else { records::end_interrupted(site, &interrupted).await }
     }
 
     /// The time of the next scheduled backup. A restored site has none until its release, so that the retention deletes no

@@ -167,6 +167,7 @@ async fn create(session: &Session, flags: &CreateFlags) -> Result<(), Failure> {
         }
     }
     render::data(session.format, &CreatedBackups::from(records.as_slice()), || tables::created(&records))?;
+    tables::say_warnings(&records);
     failure.map_or(Ok(()), |error| {
         let mut incomplete = Error::new(error.kind, "some sites have no new backup");
         incomplete.next_step = error.next_step;

@@ -1,8 +1,10 @@
 //! `fleetd restore`: turns a backup into the data directory of a site's only node. It opens no port. The first start admits
 //! the node and seals the authority's key for it, as for the founder of a site.
 //!
-//! Invariant: the identity file is written last, and a failed restore leaves the directory without a store.
+//! Invariant: the identity file is written last. Until then the staging directory exists whenever the data directory may have
+//! a part of the backup, and no node starts there.
 
+use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
 
@@ -24,6 +26,10 @@ use crate::terminal::say;
 
 /// The directory in which the archive is unpacked, in the data directory.
 const STAGING: &str = "restoring";
+/// The data directory that the archive becomes, in the staging directory.
+const UNPACKED: &str = "node";
+/// The file that locks a data directory. This process has locked the one that is there.
+const LOCK: &str = "lock";
 /// The file for the settings in the backup. No node reads it.
 const CONFIGURATION: &str = "fleetd.restored.yaml";
 
@@ -40,17 +46,59 @@ pub async fn restore(flags: &RestoreFlags, settings: &Settings) -> Result<(), Er
         return Ok(());
     }
     let directory = DataDir::open(&settings.data_dir)?;
-    if directory.store_file().exists() || directory.load_identity()?.is_some() {
+    let (staging, repeats) = (directory.path().join(STAGING), is_interrupted(&directory)?);
+    if !repeats && (directory.store_file().exists() || directory.load_identity()?.is_some()) {
         return Err(Error::new(ErrorKind::Conflict, format!("{} has the data of a node", directory.path().display()))
             .with_next_step(
                 "Use an empty --data-dir. `fleetctl backup restore` imports history into a running fleet.",
             ));
     }
-    let staging = directory.path().join(STAGING);
-    let _absent = fs::remove_dir_all(&staging);
-    fs::create_dir(&staging).map_err(failed)?;
-    let restored = Box::pin(restore_into(flags, settings, &directory, &staging)).await;
-    restored.and(fs::remove_dir_all(&staging).map_err(failed))
+    fs::create_dir_all(&staging).and_then(|()| fs::File::open(directory.path())?.sync_all()).map_err(failed)?;
+    clear(&staging)?;
+    let prepared = match Box::pin(prepare(flags, settings, &directory, repeats)).await {
+        Ok(prepared) => prepared,
+        Err(error) if repeats => return clear(&staging).and(Err(error)),
+        // The data directory is as it was before.
+        Err(error) => return remove(&staging).and(Err(error)),
+    };
+    install(prepared, settings, &directory)?;
+    remove(&staging)
+}
+
+/// Refuses a start in a directory whose restore was interrupted. The node would found an empty fleet there.
+///
+/// # Errors
+/// `FailedPrecondition` in such a directory.
+pub(super) fn check_finished(directory: &DataDir) -> Result<(), Error> {
+    if !is_interrupted(directory)? {
+        // The restore may have ended just before it could delete the directory.
+        return remove(&directory.path().join(STAGING));
+    }
+    let path = directory.path().display();
+    Err(Error::new(ErrorKind::FailedPrecondition, format!("cannot start in {path}: a restore into it was interrupted"))
+        .with_next_step(format!("Repeat `fleetd restore`. To start without the backup, delete everything in {path}.")))
+}
+
+fn is_interrupted(directory: &DataDir) -> Result<bool, Error> {
+    Ok(directory.path().join(STAGING).try_exists().map_err(failed)? && directory.load_identity()?.is_none())
+}
+
+/// Deletes the content of `directory`.
+fn clear(directory: &Path) -> Result<(), Error> {
+    names_in(directory)?.iter().try_for_each(|name| remove(&directory.join(name)))
+}
+
+/// Deletes a file or a directory, if it exists.
+fn remove(path: &Path) -> Result<(), Error> {
+    match if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) } {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(failed(error)),
+        _ => Ok(()),
+    }
+}
+
+fn names_in(directory: &Path) -> Result<Vec<OsString>, Error> {
+    let entries = fs::read_dir(directory).map_err(failed)?;
+    entries.map(|entry| entry.map(|entry| entry.file_name()).map_err(failed)).collect()
 }
 
 async fn unpack(flags: &RestoreFlags, settings: &Settings, scratch: &Path) -> Result<Unpacked, Error> {
@@ -64,7 +112,7 @@ async fn unpack(flags: &RestoreFlags, settings: &Settings, scratch: &Path) -> Re
     say(format_args!("Reading {}", storage.place_of(&name)));
     let archive = storage.fetch(&name, scratch).await?;
     let wants_encrypted = passphrase.is_some() && (settings.backup.encrypt || flags.passphrase_file.is_some());
-    let backup = Unpacked::new(archive, passphrase, scratch.join("node"), settings.reserve_bytes).await?;
+    let backup = Unpacked::new(archive, passphrase, scratch.join(UNPACKED), settings.reserve_bytes).await?;
     if wants_encrypted {
         backup.require_encryption(&name.to_string())?;
     }
@@ -78,16 +126,30 @@ async fn unpack(flags: &RestoreFlags, settings: &Settings, scratch: &Path) -> Re
         contents.counters.unfinished(),
         contents.workflows,
     ));
+    if !contents.lost_blobs.is_empty() {
+        say(format_args!("It lacks {} large inputs or results that the site had lost.", contents.lost_blobs.len()));
+    }
     Ok(backup)
 }
 
-async fn restore_into(
+/// A restored site that is still in the staging directory.
+struct Prepared {
+    backup: Unpacked,
+    authority: Authority,
+    refounded: Refounded,
+    /// The files and directories that move to the data directory.
+    names: Vec<OsString>,
+}
+
+/// Changes only the staging directory. If it `repeats` a restore, the files of the earlier one may be in the way.
+async fn prepare(
     flags: &RestoreFlags,
     settings: &Settings,
     directory: &DataDir,
-    staging: &Path,
-) -> Result<(), Error> {
-    let backup = unpack(flags, settings, staging).await?;
+    repeats: bool,
+) -> Result<Prepared, Error> {
+    let staging = directory.path().join(STAGING);
+    let backup = unpack(flags, settings, &staging).await?;
     if backup.manifest.founding.dev != settings.dev {
         return Err(Error::new(ErrorKind::InvalidInput, "restore the site: `--dev` does not fit the backup")
             .with_next_step("Use `--dev` exactly for the backup of a development fleet."));
@@ -97,6 +159,20 @@ async fn restore_into(
         None => Authority::found(FleetId::generate(), SystemClock.now())?,
     };
     let refounded = backup.refound(authority.fleet()).await?;
+    backup.store.close();
+    let mut names = names_in(&staging.join(UNPACKED))?;
+    names.retain(|name| name != LOCK);
+    for target in names.iter().map(|name| directory.path().join(name)) {
+        if !repeats && target.exists() && !names_in(&target).is_ok_and(|inside| inside.is_empty()) {
+            return Err(Error::new(ErrorKind::Conflict, format!("restore the site: {} exists", target.display()))
+                .with_next_step("Use an empty --data-dir."));
+        }
+    }
+    Ok(Prepared { backup, authority, refounded, names })
+}
+
+fn install(prepared: Prepared, settings: &Settings, directory: &DataDir) -> Result<(), Error> {
+    let Prepared { backup, authority, refounded, names } = prepared;
     let identity = identity(&backup, settings, authority.fleet(), refounded.epoch)?;
     let key = NodeKey::generate()?;
     let request = SigningRequest::parse(&key.signing_request()?)?;
@@ -106,14 +182,10 @@ async fn restore_into(
     if let Some(text) = &backup.contents.configuration {
         write_secret(directory.path(), CONFIGURATION, text.as_bytes()).map_err(failed)?;
     }
-    backup.store.close();
-    for entry in fs::read_dir(staging.join("node")).map_err(failed)? {
-        let entry = entry.map_err(failed)?;
-        let target = directory.path().join(entry.file_name());
-        // This process has locked the lock file that is there.
-        if !target.is_file() {
-            fs::rename(entry.path(), target).map_err(failed)?;
-        }
+    for name in names {
+        let target = directory.path().join(&name);
+        remove(&target)?;
+        fs::rename(directory.path().join(STAGING).join(UNPACKED).join(name), target).map_err(failed)?;
     }
     directory.save_identity(&identity)?;
     tell(&backup, refounded, directory.path());

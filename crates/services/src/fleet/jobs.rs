@@ -63,8 +63,7 @@ impl FleetService {
         {
             job.reason = reason;
         }
-        // A hold that awaits no node is that of a restore.
-        let is_restored = |site: fleet_store::record::Site| site.hold.is_some_and(|hold| hold.awaited.is_empty());
+        let is_restored = |site: fleet_store::record::Site| site.is_restored();
         if job.state == JobState::Queued.as_str() && fleet_store::state::jobs::site(reader).is_ok_and(is_restored) {
             "no jobs start after the restore until an admin runs `fleetctl backup release`".clone_into(&mut job.reason);
         }

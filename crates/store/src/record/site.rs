@@ -85,3 +85,10 @@ pub struct Site {
     /// The counters.
     pub counters: Counters,
 }
+
+impl Site {
+    /// Whether it was restored from a backup and waits for its release. Only the hold of a restore awaits no node.
+    pub fn is_restored(&self) -> bool {
+        self.hold.as_ref().is_some_and(|hold| hold.awaited.is_empty())
+    }
+}

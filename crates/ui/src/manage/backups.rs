@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::count_in;
 use crate::action::{Action, Look, Reversal, Then};
-use crate::fields::Fields;
+use crate::fields::{Fields, plain};
 use crate::page::Page;
 use crate::parts::form::Filled;
 use crate::parts::table::{Column, Table};
@@ -70,6 +70,7 @@ fn columns(visit: &Visit, can_act: bool) -> Vec<Column<'_>> {
                 span title=(backup.text("place")) { (text::name(backup.text("place").rsplit('/').next().unwrap_or_default())) }
                 @if !backup.flag("encrypted") { " " span.quiet.small { "not encrypted" } }
                 @if backup["error"].is_string() { div.small { (text::message(backup.text("error"))) } }
+                @for warning in backup.items("warnings") { div.small { (text::message(&plain(warning))) } }
             }
         }),
         Column::buttons(move |backup| {

@@ -37,6 +37,7 @@ pub(super) fn backups(records: &[v1::BackupRecord]) -> String {
 
 /// Prints what an operator must know besides the list.
 pub(super) fn say_state(response: &v1::ListBackupsResponse) {
+    say_warnings(response.backups.iter().find(|record| record.state == "completed"));
     if let Some(restore) = &response.restore {
         let time = render::minute(restore.backup_ms);
         render::say(&format!("The site was restored from the backup of {time} UTC, and starts no jobs."));
@@ -45,6 +46,15 @@ pub(super) fn say_state(response: &v1::ListBackupsResponse) {
         render::say(&format!("The next backup is due at {} UTC.", render::minute(response.next_ms)));
     } else if response.backups.is_empty() {
         render::say("Create a backup with `fleetctl backup create --to DIR`.");
+    }
+}
+
+/// Prints the warnings of `records`.
+pub(super) fn say_warnings<'a>(records: impl IntoIterator<Item = &'a v1::BackupRecord>) {
+    for record in records {
+        for warning in &record.warnings {
+            render::say(&render::one_line(&format!("warning: {}: {warning}", record.name)));
+        }
     }
 }
 
