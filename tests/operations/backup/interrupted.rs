@@ -79,6 +79,7 @@ async fn webhooks_ask_for_a_repeat_until_the_release() {
     let (node, _) = restore(&mut cluster, &[&folder, "--passphrase-file", &file], &["--dev"]).await;
     let (operator, port) = (Operator::at(cluster.nodes[node].endpoint()), cluster.nodes[node].http_port);
     operator.until_accepted(&["trigger", "get", "orders"]).await;
+    until_api(port).await;
 
     // A caller cannot tell which names exist.
     for name in ["orders", "unknown"] {
