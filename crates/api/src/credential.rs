@@ -57,7 +57,7 @@ impl fmt::Debug for Credential {
 impl Credential {
     /// Reads the credential file `path`.
     pub fn read(path: &Path) -> Result<Self, Error> {
-        let text = read_private(path)?;
+        let text = read_or_advise(path, "Pass the path of an existing credential with `--credential`.")?;
         Self::parse(&text).map_err(|error| {
             Error::new(error.kind, format!("{} is not a usable credential: {error}", path.display()))
                 .with_next_step("Copy `admin.json` again from the data directory of the fleet's first node.")
@@ -119,14 +119,11 @@ pub fn locate(flag: Option<&Path>, environment: Option<&Path>, home: Option<&Pat
 
 /// Reads a file with a secret. Refuses it if other users can read it.
 pub fn read_private(path: &Path) -> Result<String, Error> {
-    let failed = |source: io::Error| {
-        let kind = match source.kind() {
-            io::ErrorKind::NotFound => ErrorKind::NotFound,
-            io::ErrorKind::PermissionDenied => ErrorKind::PermissionDenied,
-            _ => ErrorKind::InvalidInput,
-        };
-        Error::new(kind, format!("read {}", path.display())).with_source(source)
-    };
+    read_or_advise(path, "Check the path.")
+}
+
+fn read_or_advise(path: &Path, if_missing: &str) -> Result<String, Error> {
+    let failed = |source: io::Error| Error::unreadable(format!("read {}", path.display()), source, if_missing);
     let metadata = fs::metadata(path).map_err(failed)?;
     if platform::readable_by_others(&metadata) {
         return Err(Error::new(ErrorKind::PermissionDenied, format!("{} can be read by other users", path.display()))

@@ -2,6 +2,7 @@
 //! code, the HTTP status, the exit code and whether a retry can help.
 
 use std::fmt;
+use std::io;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -123,6 +124,18 @@ impl Error {
     /// An error of `kind` with `message`.
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
         Self { kind, message: message.into(), next_step: None, retry_after: None, leader_hint: None, source: None }
+    }
+
+    /// The error of `operation`, which cannot read a file that the user has named. `if_missing` is the next step if the
+    /// file does not exist.
+    pub fn unreadable(operation: String, source: io::Error, if_missing: &str) -> Self {
+        let error = match source.kind() {
+            io::ErrorKind::NotFound => Self::new(ErrorKind::NotFound, operation).with_next_step(if_missing),
+            io::ErrorKind::PermissionDenied => Self::new(ErrorKind::PermissionDenied, operation)
+                .with_next_step("Check the owner and the permissions of the file and its directories."),
+            _ => Self::new(ErrorKind::InvalidInput, operation),
+        };
+        error.with_source(source)
     }
 
     /// Adds the next step for the user.

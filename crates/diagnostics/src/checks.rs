@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use fleet_api::pb::v1;
+use fleet_core::Error;
 use fleet_core::time::age;
 
 /// Most keys or outputs that a check names.
@@ -71,6 +72,12 @@ pub fn alerts(metrics: &str) -> v1::Check {
 fn failing(metrics: &str, name: &str) -> Option<String> {
     let failing = samples(metrics, name).filter(|(_, value)| *value > 0.0);
     named(failing.map(|(labels, _)| labels.split('"').nth(1).unwrap_or_default().to_owned()))
+}
+
+/// The result in place of the checks that could not run because of `error`.
+pub(crate) fn not_run(error: &Error) -> v1::Check {
+    let detail = format!("configuration, log outputs, alerts and backups were not checked: {error}");
+    check("configuration", "", Some((detail, "Run `fleetctl doctor` again, and check the node's log.")))
 }
 
 /// A warning with the `finding` and its next step, otherwise `ok` with the text `fine`.

@@ -72,7 +72,7 @@ impl DiagnosticsService {
             }
             checks
         });
-        let mut checks = own.await.unwrap_or_default();
+        let mut checks = own.await.unwrap_or_else(|error| vec![checks::not_run(&error)]);
         // Another check reports nodes that do not respond.
         if !local_only && let Ok(diff) = self.diff(&[]).await {
             checks.push(checks::equal_settings(&diff.differences));

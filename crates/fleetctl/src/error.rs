@@ -7,6 +7,8 @@ use std::process::ExitCode;
 use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind};
 
+use crate::render;
+
 /// A command's failure.
 #[derive(Debug)]
 pub(crate) enum Failure {
@@ -38,7 +40,7 @@ pub(crate) fn report(failure: &Failure) -> ExitCode {
         Failure::Printed(kind) => *kind,
         Failure::Error(error) => {
             // If standard error cannot be written, nothing else can report it.
-            let _ = io::stderr().write_all(text(error).as_bytes());
+            let _ = io::stderr().write_all(render::escaped(&text(error)).as_bytes());
             error.kind
         }
     };

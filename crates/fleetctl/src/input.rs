@@ -7,7 +7,7 @@ use std::time::Duration;
 use fleet_core::limits::{
     CATALOG_BYTES_MAX, EVENT_BYTES_MAX, INPUT_BYTES_MAX, PRIORITY_MAX, PRIORITY_NORMAL, WORKFLOW_FILE_BYTES_MAX,
 };
-use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_core::{Clock, Error, SystemClock};
 use fleet_workflow::source::{self, Position, SyntaxError};
 use fleet_workflow::text;
 use jiff::civil::{DateTime, Time};
@@ -98,12 +98,8 @@ pub(crate) fn read_archive(file: &str) -> Result<Vec<u8>, Error> {
 /// The bytes of a file; `-` is standard input.
 pub(crate) fn read_bounded(path: &str, bytes_max: usize, kind_of_file: &str) -> Result<Vec<u8>, Error> {
     let failed = |source: io::Error| {
-        let kind = match source.kind() {
-            io::ErrorKind::NotFound => ErrorKind::NotFound,
-            io::ErrorKind::PermissionDenied => ErrorKind::PermissionDenied,
-            _ => ErrorKind::InvalidInput,
-        };
-        Error::new(kind, format!("read the {kind_of_file} {path}")).with_source(source)
+        let if_missing = "Check the path. A relative path begins in the current directory.";
+        Error::unreadable(format!("read the {kind_of_file} {path}"), source, if_missing)
     };
     let mut bytes = Vec::new();
     let limit = bytes_max as u64 + 1;
@@ -204,6 +200,8 @@ pub(crate) fn parse_priority(text: &str) -> Result<u32, String> {
 
 #[cfg(test)]
 mod tests {
+    use fleet_core::ErrorKind;
+
     use super::*;
 
     #[test]

@@ -57,7 +57,7 @@ impl Drop for Shown {
 /// Replaces the progress line with `text`. An empty text removes the line.
 pub(crate) fn show(text: &str) {
     if is_visible() {
-        let mut stderr = io::stderr().lock();
+        let (mut stderr, text) = (io::stderr().lock(), crate::render::one_line(text));
         // A progress line is optional, so a failure is ignored.
         let _ = stderr.write_all(format!("\r\x1b[K{text}").as_bytes()).and_then(|()| stderr.flush());
     }

@@ -1,8 +1,12 @@
 //! Prints data on standard output, as a table, JSON or YAML, and messages for people on standard error.
+//!
+//! Invariant: no text reaches a terminal with a control character or a direction mark in it. JSON and YAML have escapes for
+//! them, so their data stays the same.
 
 use std::io::{self, IsTerminal, Write};
 
 use fleet_api::views;
+use fleet_core::text::{is_direction_mark, printable};
 use fleet_core::{Error, ErrorKind};
 use jiff::SignedDuration;
 use serde::Serialize;
@@ -43,7 +47,15 @@ pub(crate) fn item(format: Format, view: &impl Serialize, table: impl FnOnce() -
         Format::Json => value(view)?.to_string(),
         Format::Yaml => format!("---\n{}", yaml(view)?),
     };
-    write(text.as_bytes(), line_end(&text))
+    write(&text, line_end(&text))
+}
+
+/// Prints `view` as JSON or YAML, or the `content` of its file. Only a terminal gets the content with escapes.
+pub(crate) fn file(format: Format, view: &impl Serialize, content: &str) -> Result<(), Error> {
+    if format != Format::Table || io::stdout().is_terminal() {
+        return data(format, view, || content.to_owned());
+    }
+    write_bytes(&[content, line_end(content)].concat().into_bytes()).map(drop)
 }
 
 /// Prints a workflow's output. It is JSON in the table format too.
@@ -53,18 +65,22 @@ pub(crate) fn output(format: Format, value: &Value) -> Result<(), Error> {
 
 /// Prints `text` and a line feed, unless it ends with one.
 pub(crate) fn line(text: &str) -> Result<(), Error> {
-    write(text.as_bytes(), line_end(text)).map(|_| ())
+    write(text, line_end(text)).map(|_| ())
 }
 
 fn line_end(text: &str) -> &'static str {
     if text.ends_with('\n') || text.is_empty() { "" } else { "\n" }
 }
 
-/// Prints `bytes` and `end`. Returns whether the reader still reads.
-pub(crate) fn write(bytes: &[u8], end: &str) -> Result<bool, Error> {
+/// Prints `text` and `end`. Returns whether the reader still reads.
+pub(crate) fn write(text: &str, end: &str) -> Result<bool, Error> {
+    write_bytes(escaped(&[text, end].concat()).as_bytes())
+}
+
+/// The same for bytes that are escaped already, or are no text.
+pub(crate) fn write_bytes(bytes: &[u8]) -> Result<bool, Error> {
     let mut stdout = io::stdout().lock();
-    let written = stdout.write_all(bytes).and_then(|()| stdout.write_all(end.as_bytes()));
-    match written.and_then(|()| stdout.flush()) {
+    match stdout.write_all(bytes).and_then(|()| stdout.flush()) {
         // The reader needs no more, as in `fleetctl job list | head`.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(false),
         Err(source) => Err(Error::new(ErrorKind::Internal, "write to standard output").with_source(source)),
@@ -75,7 +91,7 @@ pub(crate) fn write(bytes: &[u8], end: &str) -> Result<bool, Error> {
 /// Prints a message for people on standard error.
 pub(crate) fn say(text: &str) {
     // If standard error cannot be written, nothing else can report it.
-    let _ = writeln!(io::stderr(), "{text}");
+    let _ = io::stderr().write_all(escaped(&format!("{text}\n")).as_bytes());
 }
 
 /// Below a table, prints the flag for the `next` page of `things`, if there is one.
@@ -87,7 +103,7 @@ pub(crate) fn say_next(format: Format, things: &str, next: &str) {
 
 /// `view` as indented JSON.
 pub(crate) fn json(view: &impl Serialize) -> Result<String, Error> {
-    Ok(format!("{:#}", value(view)?))
+    Ok(escaped(&format!("{:#}", value(view)?)))
 }
 
 fn value(view: &impl Serialize) -> Result<Value, Error> {
@@ -95,8 +111,10 @@ fn value(view: &impl Serialize) -> Result<Value, Error> {
 }
 
 fn yaml(view: &impl Serialize) -> Result<String, Error> {
-    serde_saphyr::to_string(&value(view)?)
-        .map_err(|source| Error::new(ErrorKind::Internal, "write YAML").with_source(source.to_string()))
+    let text = serde_saphyr::to_string(&value(view)?)
+        .map_err(|source| Error::new(ErrorKind::Internal, "write YAML").with_source(source.to_string()))?;
+    // An escape works only within double quotes, which the library does not always write. JSON is YAML with such quotes.
+    if escaped(&text) == text { Ok(text) } else { json(view) }
 }
 
 /// A table with one line per row. At a terminal, long texts are shortened.
@@ -136,9 +154,23 @@ pub(crate) fn list(rows: &[(&str, String)]) -> String {
     lines.join("\n")
 }
 
-/// `text` without control characters, which could change the terminal.
+/// `text` with the escapes of JSON for direction marks, and for control characters other than tabs and line ends.
+pub(crate) fn escaped(text: &str) -> String {
+    let mut safe = String::with_capacity(text.len());
+    for (position, character) in text.char_indices() {
+        let is_layout = matches!(character, '\n' | '\t') || text[position..].starts_with("\r\n");
+        if is_direction_mark(character) || (character.is_control() && !is_layout) {
+            safe.push_str(&format!("\\u{:04x}", u32::from(character)));
+        } else {
+            safe.push(character);
+        }
+    }
+    safe
+}
+
+/// `text` without control characters and direction marks, for a place where its width counts.
 pub(crate) fn plain(text: &str) -> String {
-    text.chars().map(|character| if character.is_control() && character != '\n' { ' ' } else { character }).collect()
+    printable(text)
 }
 
 /// The same on one line.

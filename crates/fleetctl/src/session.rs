@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use fleet_api::credential::{self, Credential};
 use fleet_api::{ApiKey, ClientOptions, FleetClient};
-use fleet_core::{Error, ErrorKind};
+use fleet_core::Error;
 use fleet_rest::{Calls, Transport};
 
 use crate::cli::Global;
@@ -38,12 +38,13 @@ impl Session {
     pub(crate) fn new(global: &Global) -> Result<Self, Error> {
         let home = std::env::var_os("HOME").map(PathBuf::from);
         let has_flag = global.credential != std::env::var_os("FLEET_CREDENTIAL").map(PathBuf::from);
-        let api_key = std::env::var(API_KEY).ok().filter(|key| !key.is_empty() && !has_flag);
-        let api_key: Option<ApiKey> = api_key.map(|key| key.parse()).transpose()?;
+        // A damaged key is refused. The credential file in its place could have more rights.
+        let api_key = std::env::var_os(API_KEY).filter(|key| !key.is_empty() && !has_flag);
+        let api_key: Option<ApiKey> = api_key.map(|key| key.to_string_lossy().parse()).transpose()?;
         // The flag already has the value of the environment variable.
         let path = credential::locate(global.credential.as_deref(), None, home.as_deref());
         let path = path.filter(|_| api_key.is_none());
-        let credential = path.map(|path| Credential::read(&path)).transpose().map_err(explain_missing)?;
+        let credential = path.map(|path| Credential::read(&path)).transpose()?;
         let options = ClientOptions {
             endpoints: global.endpoints.clone(),
             credential,
@@ -92,13 +93,5 @@ impl Session {
             endpoints => format!("waiting for {} endpoints", endpoints.len()),
         };
         progress::during(&label, call).await
-    }
-}
-
-/// `error`, with a next step if the credential's file does not exist.
-fn explain_missing(error: Error) -> Error {
-    match error.kind {
-        ErrorKind::NotFound => error.with_next_step("Pass the path of an existing credential with `--credential`."),
-        _ => error,
     }
 }

@@ -43,7 +43,12 @@ fn execute(command: Command) -> Result<ExitCode, Error> {
         }
         Command::Config(ConfigCommand::Lint(flags)) => Ok(lint(flags)),
         Command::Join(flags) => {
-            run_node(Configuration::load(&flags.node)?, (flags.seeds, flags.token, flags.token_file))
+            let (configuration, settings) = Configuration::load(&flags.node)?;
+            if flags.seeds.iter().all(String::is_empty) && settings.seeds.is_empty() && is_new(&settings) {
+                return Err(Error::new(ErrorKind::InvalidInput, "cannot join: the seed is empty")
+                    .with_next_step("Name a node of the fleet with `--seed HOST:PORT` or FLEET_SEED."));
+            }
+            run_node((configuration, settings), (flags.seeds, flags.token, flags.token_file))
         }
         Command::Ready(flags) => crate::probe::check_ready(resolve(&flags)?.http).map(|()| ExitCode::SUCCESS),
         Command::Restore(mut flags) => {
@@ -70,17 +75,35 @@ fn resolve(flags: &NodeFlags) -> Result<Settings, Error> {
 /// The seeds in the variable of `join`. A new node must not found a second fleet because `start` was used with it. An
 /// existing node ignores it, and so does one whose parent process passes the seeds as flags.
 fn seeds_for_join(settings: &Settings) -> Vec<String> {
-    if settings.stop_on_stdin_close || settings.data_dir.join(identity::FILE_NAME).exists() {
+    if settings.stop_on_stdin_close || !is_new(settings) {
         return Vec::new();
     }
     let seeds = std::env::var(JOIN_VARIABLE).unwrap_or_default();
     seeds.split(',').map(|seed| seed.trim().to_owned()).collect()
 }
 
+/// Whether the data directory belongs to no fleet yet.
+fn is_new(settings: &Settings) -> bool {
+    !settings.data_dir.join(identity::FILE_NAME).exists()
+}
+
+/// Whether a join token is given. The file of a founder may be empty or missing.
+fn has_token(settings: &Settings, (_, token, token_file): &JoinWords) -> bool {
+    let has_content = |file: &PathBuf| file.metadata().is_ok_and(|facts| facts.len() > 0);
+    token.as_ref().is_some_and(|token| !token.0.is_empty())
+        || token_file.as_ref().or(settings.token_file.as_ref()).is_some_and(has_content)
+}
+
 fn run_node((configuration, settings): (Configuration, Settings), join: JoinWords) -> Result<ExitCode, Error> {
     let metrics = telemetry::start_metrics()?;
     let log = telemetry::start_logs(&settings)?;
-    let beginning = beginning(&settings, join);
+    let (has_token, beginning) = (has_token(&settings, &join), beginning(&settings, join));
+    if has_token && matches!(beginning, Beginning::Found) && is_new(&settings) {
+        tracing::warn!(
+            "the join token is ignored, because there are no seeds: this node founds a new fleet; to join one, delete \
+             the data directory and set FLEET_SEEDS or `fleet.seeds`"
+        );
+    }
     configuration.log_warnings();
     let clients = runtime("fleet-client")?;
     let peers = runtime("fleet-peer")?;

@@ -82,7 +82,8 @@ pub(super) async fn silence(alerting: &Alerting, request: v1::SilenceAlertsReque
     let until = match (request.until_ms, request.duration_ms) {
         (0, 0) => now.saturating_add(SILENCE_DEFAULT),
         (0, duration_ms) => now.saturating_add(Duration::from_millis(duration_ms)),
-        (until_ms, _) => Timestamp(until_ms),
+        (until_ms, 0) => Timestamp(until_ms),
+        _ => return Err(invalid("a silence has either a length or an end, not both")),
     };
     super::messages::check_end(until, now)?;
     let silence =

@@ -166,7 +166,8 @@ async fn apply(session: &Session, which: Which, action: v1::JobsAction, options:
                 .with_next_step("Name jobs, select them with a flag such as `--queue`, or add `--all`.")
                 .into());
         }
-        let filter = v1::JobFilter { states: vec![STATE.to_owned()], unresolved: true, ..which.selection.filter()? };
+        let filter =
+            v1::JobFilter { states: vec![STATE.to_owned()], unresolved: true, ..which.selection.filter_to_change()? };
         return change(session, &client, filter, action, options).await;
     }
     if !which.selection.is_empty() {

@@ -135,7 +135,7 @@ fn subscriptions(session: &Session, answer: &v1::ListSubscriptionsResponse) -> R
 
 async fn list(session: &Session, request: v1::ListEventsRequest) -> Result<(), Failure> {
     let response = session.call(session.client().list_events(request)).await?;
-    Ok(render::data(session.format, &Events::from(&response), || {
+    render::data(session.format, &Events::from(&response), || {
         let rows = response.events.iter().map(|kept| {
             let event = views::document(&kept.event);
             let text = |name: &str| event[name].as_str().unwrap_or_default().to_owned();
@@ -144,7 +144,11 @@ async fn list(session: &Session, request: v1::ListEventsRequest) -> Result<(), F
             vec![kept.place.to_string(), at, kept.site.clone(), text("type"), text("source"), text("subject"), data]
         });
         render::columns(&COLUMNS, rows)
-    })?)
+    })?;
+    if session.format == render::Format::Table && response.next < response.last {
+        render::say(&format!("Later events may match: add `--after {}`", response.next));
+    }
+    Ok(())
 }
 
 async fn publish(
@@ -153,8 +157,11 @@ async fn publish(
     data: Option<&str>,
     given: [(&str, Option<String>); 3],
 ) -> Result<(), Failure> {
-    let is_file = event == STDIN || Path::new(event).is_file();
-    let mut members = if is_file { read_event(event)? } else { Map::from_iter([("type".to_owned(), json!(event))]) };
+    let mut members = if is_file(event, data.is_some()) {
+        read_event(event)?
+    } else {
+        Map::from_iter([("type".to_owned(), json!(event))])
+    };
     if let Some(data) = data {
         members.insert("data".to_owned(), read_input(event, Some(data))?);
     }
@@ -168,6 +175,13 @@ async fn publish(
     let response = session.call(session.patient_client().publish_event(request.clone())).await?;
     let published = PublishedEvent::new(&request, &response);
     Ok(render::data(session.format, &published, || event.id().to_owned())?)
+}
+
+/// Whether `event` names a file rather than a type. A mistyped file name must not become the type of an empty event.
+fn is_file(event: &str, has_data: bool) -> bool {
+    let has_form = event == STDIN || event.starts_with("./") || (event.ends_with(".json") && !has_data);
+    // A pipe counts, as in `<(…)`.
+    has_form || Path::new(event).metadata().is_ok_and(|facts| !facts.is_dir())
 }
 
 /// The event, with defaults for missing attributes.

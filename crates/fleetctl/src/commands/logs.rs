@@ -188,7 +188,7 @@ impl Printer {
     /// Whether the reader of the output still reads.
     fn print(&mut self, chunk: &v1::LogChunk) -> Result<bool, Error> {
         match self.format {
-            Format::Table => render::write(self.text(chunk).as_bytes(), ""),
+            Format::Table => render::write(&self.text(chunk), ""),
             format => render::item(format, &views::LogChunk::from(chunk), String::new),
         }
     }

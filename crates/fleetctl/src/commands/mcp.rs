@@ -23,7 +23,7 @@ pub(crate) async fn run(session: &Session, flags: &McpFlags) -> Result<(), Failu
     loop {
         tokio::select! {
             Some(reply) = running.join_next() => {
-                if !reply.ok().flatten().map_or(Ok(true), |reply: String| render::write(reply.as_bytes(), "\n"))? {
+                if !reply.ok().flatten().map_or(Ok(true), |reply: String| render::write(&reply, "\n"))? {
                     return Ok(());
                 }
             }
@@ -37,7 +37,7 @@ pub(crate) async fn run(session: &Session, flags: &McpFlags) -> Result<(), Failu
     // The assistant may have closed its end early.
     while let Some(reply) = running.join_next().await {
         if let Some(reply) = reply.ok().flatten() {
-            render::write(reply.as_bytes(), "\n")?;
+            render::write(&reply, "\n")?;
         }
     }
     Ok(())

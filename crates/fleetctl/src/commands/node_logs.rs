@@ -152,7 +152,7 @@ async fn print_once(
     }
     printer.print(found)?;
     let output: String = chunks.iter().flatten().map(output::section).collect();
-    render::write(output.as_bytes(), "")?;
+    render::write(&output, "")?;
     if found.lines.is_empty() && output.is_empty() {
         render::say("No line matches.");
     } else if found.has_more && flags.tail.is_none() {

@@ -1,14 +1,15 @@
 //! `outbox`: lists and abandons jobs that were sent to other sites.
 
 use clap::Subcommand;
+use clap::builder::NonEmptyStringValueParser;
 use fleet_api::pb::v1;
 use fleet_api::views::{self, AbandonedSite, MovedJob, Outbox};
 
 use crate::commands::confirm_or_refuse;
 use crate::error::Failure;
-use crate::render;
 use crate::session::Session;
 use crate::table::Column;
+use crate::{interruption, render};
 
 /// Page size while abandoning all jobs of a site.
 const PAGE: u32 = 1_000;
@@ -49,7 +50,7 @@ pub(crate) enum Command {
         #[arg(required_unless_present = "site", conflicts_with = "site")]
         job: Option<String>,
         /// Abandon all jobs for this site
-        #[arg(long)]
+        #[arg(long, value_parser = NonEmptyStringValueParser::new())]
         site: Option<String>,
         /// Do not ask for confirmation
         #[arg(long)]
@@ -127,6 +128,7 @@ async fn abandon_all(session: &Session, site: String, yes: bool) -> Result<(), F
         let request = v1::ListOutboxRequest { site: site.clone(), limit: PAGE, after };
         let page = session.call(session.client().list_outbox(request)).await?;
         for job in &page.jobs {
+            interruption::advise(format!("{done} jobs were queued here again. Repeat the command for the others."))?;
             abandon(session, views::job_id(&job.job_id).unwrap_or_default()).await?;
             done += 1;
         }
@@ -134,6 +136,10 @@ async fn abandon_all(session: &Session, site: String, yes: bool) -> Result<(), F
         if after.is_empty() {
             break;
         }
+    }
+    if done == 0 {
+        // A mistyped name has no jobs either.
+        super::site::named(session, &site).await?;
     }
     let text = || format!("{done} jobs were queued here again.");
     Ok(render::data(session.format, &AbandonedSite::new(&site, done), text)?)

@@ -81,6 +81,14 @@ impl Selection {
         })
     }
 
+    /// The same for a change. A list accepts an empty `--workflow`, but an empty variable must not change all jobs.
+    pub(crate) fn filter_to_change(&self) -> Result<v1::JobFilter, Failure> {
+        if self.workflow.as_deref() == Some("") {
+            return Err(invalid("`--workflow` is empty; omit it to change the jobs of all workflows").into());
+        }
+        self.filter()
+    }
+
     /// Whether it has no condition.
     pub(crate) fn is_empty(&self) -> bool {
         self.filter().is_ok_and(|filter| filter == v1::JobFilter::default())
@@ -108,7 +116,7 @@ pub(super) fn flags(filter: &v1::JobFilter) -> String {
 }
 
 /// `value` as one word for a shell.
-fn quoted(value: &str) -> String {
+pub(super) fn quoted(value: &str) -> String {
     let is_plain = |character: char| character.is_ascii_alphanumeric() || "-_./:@%+=,".contains(character);
     if value.chars().all(is_plain) { value.to_owned() } else { format!("'{}'", value.replace('\'', "'\\''")) }
 }
@@ -228,6 +236,7 @@ async fn change_all(
             Ok::<_, Error>(response)
         };
         let label = format!("{} of {count} jobs {done}", total.changed);
+        crate::interruption::advise(format!("At least {label}. Check the others with `fleetctl job list`."))?;
         let response = progress::during_since(&label, start, work).await?;
         total.matched += response.matched;
         total.changed += response.changed;

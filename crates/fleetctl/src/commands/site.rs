@@ -34,6 +34,8 @@ pub(crate) enum Command {
     },
     /// Remove a site from the fleet permanently, for example after it was lost or stolen
     ///
+    /// If a lost site has an encrypted backup, use `fleetd restore` instead. A removed site cannot return.
+    ///
     /// All nodes of the site lose access to the fleet, and its name can be used again. Jobs that it has not accepted
     /// are queued again at the sites that sent them, and may run twice. For jobs that it has accepted, use `fleetctl
     /// outbox abandon --site`.
@@ -69,11 +71,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             Ok(render::data(session.format, &Sites::from(&response), || table(&response.sites))?)
         }
         Command::Get { name } => {
-            let site = sites(session).await?.sites.into_iter().find(|site| site.name == name);
-            let missing = || {
-                Error::new(ErrorKind::NotFound, format!("no site `{name}`")).with_next_step("Run `fleetctl site list`.")
-            };
-            let site = site.ok_or_else(missing)?;
+            let site = named(session, &name).await?;
             Ok(render::data(session.format, &views::Site::from(&site), || details(&site))?)
         }
         Command::Remove { name, yes } => {
@@ -137,6 +135,14 @@ fn recovery(response: &v1::RecoverSiteResponse) -> String {
 
 async fn sites(session: &Session) -> Result<v1::ListSitesResponse, Error> {
     session.call(session.client().list_sites(v1::ListSitesRequest {})).await
+}
+
+/// The site `name`, also if it was removed.
+pub(super) async fn named(session: &Session, name: &str) -> Result<v1::Site, Error> {
+    let site = sites(session).await?.sites.into_iter().find(|site| site.name == name);
+    site.ok_or_else(|| {
+        Error::new(ErrorKind::NotFound, format!("no site `{name}`")).with_next_step("Run `fleetctl site list`.")
+    })
 }
 
 async fn own_site(session: &Session) -> Result<String, Error> {

@@ -9,8 +9,8 @@ use crate::commands::follow::{Shown, completed, follow};
 use crate::commands::workflow::file_of;
 use crate::error::{Failure, invalid};
 use crate::input::read_input;
-use crate::render;
 use crate::session::Session;
+use crate::{interruption, render};
 
 pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Failure> {
     let waits = flags.wait || flags.watch;
@@ -36,8 +36,10 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
     let has_only_reference = !request.reference.is_empty() && request.idempotency_key.is_empty();
     let own_id = has_only_reference.then(|| request.job_id.clone());
     let client = session.patient_client();
+    interruption::advise("The job may exist. Check `fleetctl job list` before you submit it again.".to_owned())?;
     let response = session.call(Box::pin(client.submit(request))).await?;
     let job_id = views::job_id(&response.job_id).unwrap_or_default();
+    interruption::advise(format!("Job {job_id} continues. Run `fleetctl job watch {job_id}` to follow it."))?;
     if own_id.is_some_and(|own_id| own_id != response.job_id) {
         render::say(&format!("No job was added: job {job_id} has this reference."));
     }

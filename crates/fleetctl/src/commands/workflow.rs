@@ -17,8 +17,8 @@ use crate::commands::schedule::{create_or_change, described};
 use crate::commands::validate::line;
 use crate::error::{Failure, invalid};
 use crate::input::{STDIN, read_archive, read_workflow};
-use crate::render;
 use crate::session::Session;
+use crate::{interruption, render};
 
 use importing::{Conflict, resolve};
 
@@ -99,6 +99,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let read = files.iter().map(|file| Ok((file.as_str(), read_workflow(file)?)));
             let read = read.collect::<Result<Vec<_>, Error>>()?;
             check(&read)?;
+            start.check_manual(&read)?;
             let plan = start.plan(session).await?;
             let files: Vec<Vec<u8>> = read.into_iter().map(|(_, bytes)| bytes).collect();
             let deployed = deploy(session, files.clone()).await?;
@@ -112,8 +113,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Get { workflow } => {
             let name = Name::parse(&workflow)?;
             let found = session.call(find(session.client(), &name)).await?;
-            let text = || String::from_utf8_lossy(&found.file).into_owned();
-            Ok(render::data(session.format, &views::Workflow::with_file(&found), text)?)
+            let text = String::from_utf8_lossy(&found.file);
+            Ok(render::file(session.format, &views::Workflow::with_file(&found), &text)?)
         }
         Command::Delete { workflow } => delete(session, &workflow).await,
         Command::Convert(flags) => converting::run(&flags, session.format),
@@ -161,6 +162,19 @@ pub(crate) async fn file_of(session: &Session, given: &str) -> Result<Vec<u8>, E
 }
 
 impl Start {
+    /// Refuses `--trigger manual` for a workflow with a `schedule`, which would start its jobs anyway.
+    fn check_manual(&self, files: &[(&str, Vec<u8>)]) -> Result<(), Error> {
+        if self.trigger.as_deref() != Some("manual") {
+            return Ok(());
+        }
+        let is_scheduled = |file: &[u8]| fleet_import::parse(file).is_ok_and(|one| one.workflow.schedule.is_some());
+        match files.iter().find(|(_, file)| is_scheduled(file)) {
+            Some((name, _)) => Err(invalid(format!("`--trigger manual` does not fit {name}: it has a `schedule`"))
+                .with_next_step("Remove the `schedule` from the workflow, or omit `--trigger`.")),
+            None => Ok(()),
+        }
+    }
+
     /// The settings of the schedules, if there are any. The fleet has checked them.
     async fn plan(self, session: &Session) -> Result<Option<v1::SchedulePlan>, Error> {
         let Some(cron) = self.cron else { return Ok(None) };
@@ -213,6 +227,8 @@ async fn deploy(session: &Session, files: Vec<Vec<u8>>) -> Result<Vec<v1::Deploy
         let bytes: usize = piece.iter().map(Vec::len).sum();
         let is_full = files.peek().is_none_or(|next| bytes + next.len() > DEPLOYMENT_BYTES_MAX);
         if is_full || piece.len() >= DEPLOYMENT_FILES_MAX {
+            let count = deployed.len();
+            interruption::advise(format!("{count} workflows were deployed. Check `fleetctl workflow list`."))?;
             let request = v1::DeployRequest { files: std::mem::take(&mut piece) };
             deployed.extend(session.call(session.client().deploy(request)).await?.workflows);
         }

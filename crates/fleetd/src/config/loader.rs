@@ -7,7 +7,7 @@ use fleet_workflow::{source, text};
 
 use super::file;
 use super::host::HostFacts;
-use super::settings::{NodeFlags, Settings};
+use super::settings::{NodeFlags, RobotAllow, Settings};
 use crate::telemetry::level_filter;
 
 /// The configuration file without `--config`.
@@ -85,6 +85,9 @@ impl Loader {
 
     fn finish(&self, mut document: Document) -> Loaded {
         document.add_variables(&variable, self.flags.dev);
+        if self.flags.dev && file::read(&document).allow.is_some_and(|allow| allow != RobotAllow::default()) {
+            document.warnings.push("robot.allow is ignored, because `--dev` allows everything".to_owned());
+        }
         Loaded { settings: self.resolve(&document), document }
     }
 

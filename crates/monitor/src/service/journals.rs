@@ -31,6 +31,12 @@ pub(super) fn read(
     if request.limit > ROWS_MAX {
         return Err(Error::new(ErrorKind::InvalidInput, format!("limit: it must be at most {ROWS_MAX}")));
     }
+    if !request.workflow.is_empty() && !request.workflow.contains('/') {
+        return Err(Error::new(
+            ErrorKind::InvalidInput,
+            "workflow: it must be NAMESPACE/NAME or NAMESPACE/NAME:VERSION",
+        ));
+    }
     let rows_max = if request.limit == 0 { ROWS_DEFAULT } else { request.limit };
     let timings = Timings::new(request.slower_than_ms.unwrap_or(SLOWER_THAN_MS_DEFAULT), rows_max as usize);
     let since = Timestamp(now.0.saturating_sub(request.within_ms.unwrap_or(DAY_MS)));

@@ -27,7 +27,7 @@ pub(super) async fn submit(Extension(documents): Port, visit: Visit, body: Body)
             ));
         };
         let schema = match document::parameters(DocumentKind::Schema).map(|name| payload.text(name)) {
-            ["", ""] => local_schema(&*documents, id).await,
+            ["", ""] => local_schema(&*documents, id).await?,
             names => {
                 visit.check(READ_RIGHT)?;
                 Some(document::load(&*documents, DocumentKind::Schema, names).await?.content)
@@ -41,17 +41,23 @@ pub(super) async fn submit(Extension(documents): Port, visit: Visit, body: Body)
 }
 
 /// The local schema with this name or `$id`. An id is never downloaded: it need not be the address of its schema.
-async fn local_schema(documents: &dyn Documents, id: &str) -> Option<Value> {
-    let load = async |name: &str| document::load(documents, DocumentKind::Schema, [name, ""]).await.ok();
-    if let Some(schema) = load(id).await {
-        return Some(schema.content);
+async fn local_schema(documents: &dyn Documents, id: &str) -> Result<Option<Value>, Error> {
+    let load = async |name: &str| document::load(documents, DocumentKind::Schema, [name, ""]).await;
+    match load(id).await {
+        Ok(schema) => return Ok(Some(schema.content)),
+        Err(error) if error.kind == ErrorKind::NotFound => {}
+        // A broken schema must not turn the validation off.
+        Err(error) => return Err(error),
     }
     for name in document::local_names(documents, DocumentKind::Schema).await {
-        if let Some(schema) = load(&name).await.filter(|schema| schema.id == id) {
-            return Some(schema.content);
+        match load(&name).await {
+            Ok(schema) if schema.id == id => return Ok(Some(schema.content)),
+            // The node is busy, and this may be the schema.
+            Err(error) if error.kind.is_retryable() => return Err(error),
+            Ok(_) | Err(_) => {}
         }
     }
-    None
+    Ok(None)
 }
 
 /// Checks `data` if there is a schema, and publishes it.

@@ -89,9 +89,9 @@ fn interrupted(error: Error, page: &str) -> Error {
 fn lines(jobs: &[v1::Job], is_compressed: bool) -> Result<Vec<u8>, Error> {
     let mut text = Vec::new();
     for job in jobs {
-        serde_json::to_writer(&mut text, &views::Job::from(job))
+        let line = serde_json::to_string(&views::Job::from(job))
             .map_err(|source| Error::new(ErrorKind::Internal, "write JSON").with_source(source))?;
-        text.push(b'\n');
+        text.extend(render::escaped(&line).bytes().chain([b'\n']));
     }
     if !is_compressed {
         return Ok(text);
@@ -123,7 +123,7 @@ impl Target {
     /// Writes a whole page or nothing. Returns whether someone still reads the output.
     fn write(&mut self, bytes: &[u8]) -> Result<bool, Error> {
         match self {
-            Self::Stdout => render::write(bytes, ""),
+            Self::Stdout => render::write_bytes(bytes),
             Self::File { part, open, length, .. } => {
                 if let Err(source) = open.write_all(bytes) {
                     // The error of the write is reported. If this fails too, the next export starts again.

@@ -10,7 +10,7 @@ use fleet_api::download::Download;
 use fleet_api::pb::v1;
 use fleet_api::views::{self, JobFile, JobFiles};
 use fleet_api::{FleetClient, pages};
-use fleet_core::text::cut;
+use fleet_core::text::{cut, is_direction_mark};
 use fleet_core::{Error, ErrorKind};
 use serde::Serialize;
 
@@ -152,6 +152,7 @@ fn write_new(path: &Path, content: &[u8]) -> io::Result<()> {
 /// A name that stays in its folder, is not hidden, and is not in `taken`. Web pages choose the names of downloads. `taken` is
 /// in lower case, because some file systems ignore the case.
 pub(crate) fn local_name(name: &str, taken: &mut HashSet<String>) -> String {
+    let name = name.replace(is_direction_mark, "_");
     let name = name.replace(|character: char| character.is_control() || r#"/\:*?"<>|"#.contains(character), "_");
     let name = Some(name.trim_start_matches(['.', '-', ' '])).filter(|name| !name.is_empty()).unwrap_or("file");
     let dot = name.rfind('.').filter(|dot| name.len() - dot <= EXTENSION_BYTES_MAX);

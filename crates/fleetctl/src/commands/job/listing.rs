@@ -63,7 +63,7 @@ impl Conditions {
 
     /// The conditions of a change.
     pub(super) fn filter(&self) -> Result<v1::JobFilter, Failure> {
-        Ok(v1::JobFilter { states: self.states.clone(), ..self.selection.filter()? })
+        Ok(v1::JobFilter { states: self.states.clone(), ..self.selection.filter_to_change()? })
     }
 
     /// The request for a list. Older nodes know only `states` and `workflow`.

@@ -103,6 +103,7 @@ pub(super) async fn run(session: &Session, flags: &Flags) -> Result<(), Failure>
     for (number, (step, name)) in (1..).zip(STEPS) {
         let (began, is_wanted) = (Instant::now(), procedure.wants(step));
         render::say(&format!("[{number}/{}] {name}{}", STEPS.len(), if is_wanted { "" } else { ": skipped" }));
+        crate::interruption::advise(procedure.after_interruption(name))?;
         if is_wanted && let Err(error) = Box::pin(procedure.take(step)).await {
             return Err(procedure.give_up(step, name, error).await.into());
         }
@@ -162,10 +163,24 @@ impl Procedure<'_> {
         }
     }
 
+    /// The next step if a signal ends the command at the step `name`.
+    fn after_interruption(&self, name: &str) -> String {
+        format!(
+            "The maintenance stopped at the step `{name}`, so the node may be drained. Repeat this command, or run \
+             `fleetctl node resume {}{}`.",
+            self.target.node,
+            self.site_flag()
+        )
+    }
+
+    fn site_flag(&self) -> String {
+        self.target.site.as_ref().map(|site| format!(" --site {site}")).unwrap_or_default()
+    }
+
     /// Leaves the node drained after `step` has failed with `error`. Returns the error with the state of the node.
     async fn give_up(&self, step: Step, name: &str, error: Error) -> Error {
         let node = &self.target.node;
-        let site = self.target.site.as_ref().map(|site| format!(" --site {site}")).unwrap_or_default();
+        let site = self.site_flag();
         let state = match step {
             Step::Announce => "The node is unchanged.".to_owned(),
             Step::Drain | Step::Resume | Step::Monitor if self.at_node("node drain", json!({})).await.is_err() => {

@@ -13,12 +13,13 @@ use fleet_core::{Error, ErrorKind, JobId, SiteName};
 use serde_json::Value;
 
 use super::items::{Item, Items};
+use crate::commands::selection::quoted;
 use crate::commands::workflow::file_of;
 use crate::error::Failure;
 use crate::input::{parse_moment, parse_priority};
-use crate::progress;
 use crate::render::{self, Format};
 use crate::session::Session;
+use crate::{interruption, progress};
 
 /// Most items in one request.
 const ITEMS_MAX: usize = 500;
@@ -79,7 +80,7 @@ pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failur
     };
     let key = flags.idempotency_key.clone().unwrap_or_else(|| JobId::generate().to_string());
     let mut report = Report { keeps_all: session.format != Format::Table, ..Report::default() };
-    let sent = send_all(session, &client, &flags, workflow, run_id(&flags, &key), &mut report).await;
+    let sent = send_all(session, &client, &flags, workflow, &key, &mut report).await;
     progress::show("");
     sent.map_err(|error| interrupted(error, &report, &key))?;
     report.print(session, &flags.queue)
@@ -90,10 +91,10 @@ async fn send_all(
     client: &FleetClient,
     flags: &AddFlags,
     workflow: Vec<u8>,
-    run: JobId,
+    key: &str,
     report: &mut Report,
 ) -> Result<(), Error> {
-    let mut items = Items::open(&flags.data)?;
+    let (mut items, run) = (Items::open(&flags.data)?, run_id(flags, key));
     let mut batch = Batch::new(&flags.queue, workflow);
     while let Some(Item { line, input }) = items.next()? {
         match input.and_then(|input| job_item(flags, run, line, &input)) {
@@ -101,10 +102,10 @@ async fn send_all(
             Err(reason) => report.add(line, v1::AddedJob { error: reason, ..v1::AddedJob::default() }),
         }
         if batch.is_full() {
-            batch.send(session, client, report).await?;
+            batch.send(session, client, key, report).await?;
         }
     }
-    batch.send(session, client, report).await
+    batch.send(session, client, key, report).await
 }
 
 /// The id from which those of the jobs are derived.
@@ -142,11 +143,12 @@ fn interrupted(error: Error, report: &Report, key: &str) -> Error {
     if report.added == 0 && !error.kind.is_retryable() {
         return error;
     }
-    let next_step = format!(
-        "{} jobs were added. Repeat the command with `--idempotency-key {key}` to add only the others.",
-        report.added
-    );
-    error.with_next_step(next_step)
+    error.with_next_step(how_to_continue(report, key))
+}
+
+fn how_to_continue(report: &Report, key: &str) -> String {
+    let (added, key) = (report.added, quoted(key));
+    format!("{added} jobs were added. Repeat the command with `--idempotency-key {key}` to add only the others.")
 }
 
 /// The items of the next request.
@@ -174,19 +176,26 @@ impl Batch {
     }
 
     /// Sends the items, if there are any, and adds the results to `report`.
-    async fn send(&mut self, session: &Session, client: &FleetClient, report: &mut Report) -> Result<(), Error> {
+    async fn send(
+        &mut self,
+        session: &Session,
+        client: &FleetClient,
+        key: &str,
+        report: &mut Report,
+    ) -> Result<(), Error> {
         if self.lines.is_empty() {
             return Ok(());
         }
         let items = std::mem::take(&mut self.request.items);
         let request = v1::AddJobsRequest { items, ..self.request.clone() };
+        interruption::advise(how_to_continue(report, key))?;
         let response = session.call(client.add_jobs(request)).await?;
         self.bytes = 0;
         for (line, added) in self.lines.drain(..).zip(response.jobs) {
             report.add(line, added);
         }
         progress::show(&format!("{} …", report.summary()));
-        Ok(())
+        interruption::advise(how_to_continue(report, key))
     }
 }
 

@@ -7,6 +7,7 @@ use fleet_api::pb::v1;
 use fleet_core::Error;
 use serde_json::{Value, json};
 
+use crate::error::invalid;
 use crate::input::{milliseconds, parse_duration, parse_moment, parse_priority, read_flag};
 use crate::render::duration;
 
@@ -78,7 +79,7 @@ impl Settings {
             cron: self.cron,
             after_ms: self.after.map(milliseconds),
             at_ms: self.at,
-            on: self.on.map(|on| strategy(&on)),
+            on: self.on.as_deref().map(strategy).transpose()?,
             zone: self.timezone,
             input: input.map(|input| input.to_string().into_bytes()),
             queue: self.queue,
@@ -96,11 +97,13 @@ impl Settings {
 }
 
 /// The event strategy for a type, or the given one.
-fn strategy(on: &str) -> String {
-    match serde_json::from_str::<Value>(on) {
-        Ok(strategy @ Value::Object(_)) => strategy.to_string(),
-        _ => json!({ "one": { "with": { "type": on } } }).to_string(),
+fn strategy(on: &str) -> Result<String, Error> {
+    if !on.trim_start().starts_with('{') {
+        return Ok(json!({ "one": { "with": { "type": on } } }).to_string());
     }
+    let strategy =
+        serde_json::from_str::<Value>(on).map_err(|error| invalid(format!("`--on` is not JSON: {error}")))?;
+    Ok(strategy.to_string())
 }
 
 /// When a schedule starts jobs, in words.

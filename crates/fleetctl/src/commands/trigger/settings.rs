@@ -1,17 +1,16 @@
 //! The flags for the settings of a trigger, and the secret.
 
-use std::fs::File;
-use std::io::{self, Read};
 use std::time::Duration;
 
 use clap::Args;
 use fleet_api::pb::v1;
-use fleet_core::{Error, ErrorKind};
+use fleet_core::{Error, text};
 
-use crate::input::{STDIN, milliseconds, parse_duration};
+use crate::error::invalid;
+use crate::input::{STDIN, milliseconds, parse_duration, read_bounded};
 
-/// Most bytes that are read: the longest secret, a line end, and one more, so that a longer secret is refused and not cut.
-const SECRET_BYTES_MAX: u64 = 4_096 + 3;
+/// The longest secret in UTF-16, with room for a byte-order mark and line ends. The site checks the exact limit.
+const SECRET_FILE_BYTES_MAX: usize = 9 * 1024;
 
 /// The settings of a trigger.
 #[derive(Args, Debug, Default)]
@@ -116,17 +115,9 @@ impl Settings {
 
 /// The secret in `given`: text, `@FILE`, or `-` for standard input. Line ends after it are removed.
 fn read_secret(given: &str) -> Result<String, Error> {
-    let failed = |source: io::Error| Error::new(ErrorKind::InvalidInput, "read the secret").with_source(source);
-    let mut text = String::new();
-    match given.strip_prefix('@') {
-        Some(path) => {
-            File::open(path).and_then(|file| file.take(SECRET_BYTES_MAX).read_to_string(&mut text)).map_err(failed)?;
-        }
-        None if given == STDIN => {
-            io::stdin().lock().take(SECRET_BYTES_MAX).read_to_string(&mut text).map_err(failed)?;
-        }
-        None => return Ok(given.to_owned()),
-    }
+    let Some(file) = given.strip_prefix('@').or((given == STDIN).then_some(STDIN)) else { return Ok(given.to_owned()) };
+    let bytes = read_bounded(file, SECRET_FILE_BYTES_MAX, "secret in")?;
+    let text = text::decode(&bytes).map_err(|error| invalid(format!("cannot read the secret: {error}")))?;
     Ok(text.trim_end_matches(['\r', '\n']).to_owned())
 }
 

@@ -34,7 +34,7 @@ pub(crate) fn run(Flags { file, target }: &Flags, format: Format) -> Result<(), 
     };
     converted.warnings.iter().for_each(|warning| render::say(&line(file, warning)));
     let Some(target) = target.as_deref().filter(|target| *target != STDIN) else {
-        return Ok(render::data(format, &converted.workflow, || converted.yaml().trim_end().to_owned())?);
+        return Ok(render::file(format, &converted.workflow, converted.yaml().trim_end())?);
     };
     let text = if target.ends_with(".json") { format!("{:#}\n", converted.workflow) } else { converted.yaml() };
     File::create_new(target).and_then(|mut new| new.write_all(text.as_bytes())).map_err(|source| {

@@ -13,7 +13,7 @@ const KEEP_MAX: u64 = 90;
 pub(super) fn read(mut backup: Section<'_>) -> Settings {
     let default = Settings::default();
     let to = backup.string("to").map(|text| place(&text));
-    let zone = backup.string("zone").unwrap_or_else(|| "UTC".to_owned());
+    let zone = read_zone(&mut backup).unwrap_or_else(|| "UTC".to_owned());
     let schedule = backup.string("schedule").map(|expression| Schedule::new(expression, zone));
     let has_place = to.is_some();
     let settings = Settings {
@@ -33,6 +33,12 @@ pub(super) fn read(mut backup: Section<'_>) -> Settings {
     }
     backup.finish();
     settings
+}
+
+fn read_zone(backup: &mut Section<'_>) -> Option<String> {
+    let zone = backup.string("zone")?;
+    Schedule::check_zone(&zone).map_err(|problem| backup.problems.push(format!("backup.zone: {problem}"))).ok()?;
+    Some(zone)
 }
 
 fn place(text: &str) -> Result<Place, String> {

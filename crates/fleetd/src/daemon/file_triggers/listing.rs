@@ -56,7 +56,15 @@ pub(super) fn list(watch: &FileWatch) -> Result<Listing, String> {
                     folders.push(entry.path());
                 }
             } else if is_selected(&watch.patterns, &name) {
-                let file = fs::metadata(entry.path()).ok().filter(fs::Metadata::is_file);
+                let file = match fs::metadata(entry.path()) {
+                    Ok(metadata) => Some(metadata).filter(fs::Metadata::is_file),
+                    // The file was removed after it was listed.
+                    Err(error) if error.kind() == ErrorKind::NotFound => None,
+                    Err(error) => {
+                        problem = Some(format!("cannot read {}: {error}", entry.path().display()));
+                        None
+                    }
+                };
                 let path = entry.path().to_str().map(str::to_owned);
                 if path.is_none() {
                     // An event has no such text.
