@@ -118,9 +118,9 @@ fn page(answer: &v1::ListEventsResponse) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use axum::body::{Body, to_bytes};
     use std::time::Duration;
 
+    use axum::body::{Body, to_bytes};
     use fleet_core::ErrorKind;
 
     use super::*;
