@@ -194,7 +194,18 @@ async fn preview(session: &Session, which: Which, retry: v1::RetryOptions) -> Re
 /// Changes the jobs that `which` selects.
 async fn apply(session: &Session, which: Which, action: v1::JobsAction, options: ChangeOptions) -> Result<(), Failure> {
     let client = session.client_at(which.site.as_deref())?;
+<<<<<<< HEAD
     if let Some(filter) = which.filter()? {
+=======
+    if which.jobs.is_empty() {
+        if which.selection.is_empty() && !which.all {
+            return Err(invalid("no job selected")
+                .with_next_step("Name jobs, select them with a flag such as `--queue`, or add `--all`.")
+                .into());
+        }
+        let filter =
+            v1::JobFilter { states: vec![STATE.to_owned()], unresolved: true, ..which.selection.filter_to_change()? };
+>>>>>>> backup
         return change(session, &client, filter, action, options).await;
     }
     if options.per_second.is_some() {
