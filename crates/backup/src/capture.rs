@@ -14,7 +14,8 @@ use fleet_gateway::read_failed;
 use fleet_store::record::{CatalogKey, Payload};
 use fleet_store::state::jobs;
 use fleet_store::state::tables::{
-    APPROVALS, APPROVALS_OF_JOB, AUDIT, BLOB_USES, EVENT_SCHEDULES, NODES, PEERS, POLICIES, SITE,
+    APPROVALS, APPROVALS_OF_JOB, AUDIT, BLOB_USES, EVENT_ORIGINS, EVENT_SCHEDULES, NODES, PEERS, POLICIES,
+    POLICY_SHARES, SITE,
 };
 use fleet_store::{StateRead, StateReader, codec};
 use tokio::runtime::Handle;
@@ -28,11 +29,12 @@ const ROWS_BYTES: usize = 256 * 1024;
 /// References to blobs that are read at once.
 const BLOBS_PER_READ: usize = 256;
 /// The tables of an unencrypted archive: jobs, nodes, moves, events, queues, schedules, approvals, audit log and policies.
-const OPEN_TABLES: [RangeInclusive<u8>; 4] = [
+const OPEN_TABLES: [RangeInclusive<u8>; 5] = [
     SITE.number()..=NODES.number(),
     PEERS.number()..=EVENT_SCHEDULES.number(),
     APPROVALS.number()..=APPROVALS_OF_JOB.number(),
     AUDIT.number()..=POLICIES.number(),
+    EVENT_ORIGINS.number()..=POLICY_SHARES.number(),
 ];
 
 /// Writes the backup `id`, which was started at `created_at`, to `path`. Returns the numbers of its bytes and jobs.

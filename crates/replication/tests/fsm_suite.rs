@@ -38,5 +38,6 @@ mod registry;
 mod schedules;
 mod schedules_model;
 mod subscriptions;
+mod teams;
 mod test_site;
 mod triggers;

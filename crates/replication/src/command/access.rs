@@ -1,7 +1,7 @@
 //! Commands about API keys, users, roles, policies and the audit log.
 
 use fleet_core::{Digest, NodeId};
-use fleet_store::record::{AccessKind, AuditEntry, Payload, PolicyKey, Rate};
+use fleet_store::record::{AccessKind, AuditEntry, Payload, PolicyKey, Rate, Share};
 use serde::{Deserialize, Serialize};
 
 /// A command about access.
@@ -47,4 +47,15 @@ pub enum AccessCommand {
     },
     /// Deletes a policy.
     DeletePolicy(PolicyKey),
+    /// Like `PutPolicy`, for a policy that also limits slots or priorities.
+    PutPolicyWithShare {
+        /// Its namespace and capability.
+        key: PolicyKey,
+        /// Most starts per namespace.
+        quota: Option<Rate>,
+        /// The times at which jobs start.
+        calendar: Option<String>,
+        /// The limits.
+        share: Share,
+    },
 }

@@ -256,6 +256,8 @@ impl Action {
     /// version.
     pub fn version(&self) -> u32 {
         match self {
+            Self::Queue(command) if matches!(**command, QueueCommand::PutLimited { .. }) => TEAMS_VERSION,
+            Self::Access(command) if matches!(**command, AccessCommand::PutPolicyWithShare { .. }) => TEAMS_VERSION,
             Self::Continue { .. } | Self::Queue(_) | Self::Schedule(_) | Self::Trigger(_) | Self::Approval(_) => {
                 CONTINUE_VERSION
             }

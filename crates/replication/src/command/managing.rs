@@ -47,6 +47,17 @@ pub enum QueueCommand {
         /// The decision.
         resolution: Resolution,
     },
+    /// Like `Put`, and replaces the namespaces whose jobs the queue accepts.
+    PutLimited {
+        /// Its name.
+        name: String,
+        /// Its rules.
+        rules: QueueRules,
+        /// Whether it must not exist yet.
+        is_new: bool,
+        /// The namespaces, sorted. Empty: all.
+        namespaces: Vec<String>,
+    },
 }
 
 /// A command about schedules.

@@ -303,6 +303,22 @@ pub enum Refusal {
     /// The site is paused.
     #[error("job {0} cannot start: the site is paused for maintenance")]
     InMaintenance(JobId),
+    /// The queue accepts only jobs of other namespaces.
+    #[error("queue `{queue}` accepts no jobs of namespace `{namespace}`")]
+    QueueLimited {
+        /// The queue.
+        queue: String,
+        /// The namespace of the job.
+        namespace: String,
+    },
+    /// The new namespaces of a queue lack that of a schedule which uses the queue.
+    #[error("queue `{queue}` would refuse the jobs of schedule `{schedule}`")]
+    ScheduleShutOut {
+        /// The queue.
+        queue: String,
+        /// The schedule.
+        schedule: String,
+    },
 }
 
 /// A kind of object that a site manages by name.
@@ -395,6 +411,7 @@ impl Refusal {
             | Self::KeyringStale(_)
             | Self::QueueInUse { .. }
             | Self::QueueOfSchedule { .. }
+            | Self::ScheduleShutOut { .. }
             | Self::ObjectChanged { .. }
             | Self::TriggerDisabled(_) => ErrorKind::FailedPrecondition,
             Self::JobElsewhere { .. }
@@ -421,6 +438,7 @@ impl Refusal {
             | Self::TokenUsedUp(_)
             | Self::TokenSecretWrong(_)
             | Self::TokenOfSite { .. }
+            | Self::QueueLimited { .. }
             | Self::TokenNeeded => ErrorKind::PermissionDenied,
         }
     }
@@ -443,7 +461,10 @@ impl Refusal {
             }
             Self::NameTaken { .. } => Some("Choose another name with --name."),
             Self::JobElsewhere { .. } => Some("Use a node of that site with --endpoint. `job cancel` works here too."),
-            Self::QueueOfSchedule { .. } => {
+            Self::QueueLimited { .. } => {
+                Some("Use another queue, or ask for the namespace in `fleetctl queue set QUEUE --namespaces`.")
+            }
+            Self::QueueOfSchedule { .. } | Self::ScheduleShutOut { .. } => {
                 Some("Give the schedule another queue with `fleetctl schedule set NAME --queue QUEUE`, or delete it.")
             }
             Self::OutboxFull(_) => Some("Submit again later: jobs are sent when the other sites can be reached."),

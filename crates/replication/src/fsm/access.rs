@@ -21,7 +21,10 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &AccessCommand) -> Resul
             let is_removed = scope.transaction.remove(&ACCESS, &(kind.number(), name.clone()))?;
             if is_removed { Ok(Outcome::Done) } else { Err(object(*kind).unknown(name).into()) }
         }
-        AccessCommand::PutPolicy { key, quota, calendar } => policies::put(scope, key, *quota, calendar.clone()),
+        AccessCommand::PutPolicy { key, quota, calendar } => policies::put(scope, key, *quota, calendar.clone(), None),
+        AccessCommand::PutPolicyWithShare { key, quota, calendar, share } => {
+            policies::put(scope, key, *quota, calendar.clone(), Some(share))
+        }
         AccessCommand::DeletePolicy(key) => policies::delete(scope, key),
         AccessCommand::Audit { node, start, batch, entries } => {
             audit(scope, *node, AuditSender { start: *start, batch: *batch }, entries)

@@ -9,7 +9,7 @@ use fleet_core::{JobId, Timestamp};
 use fleet_store::record::approval::ApprovalStep;
 use fleet_store::record::reason::excerpt;
 use fleet_store::record::{
-    Approval, ApprovalRequest, ApprovalVerdict, Decision, Ending, EventPlace, JournalMark, Reason,
+    Approval, ApprovalRequest, ApprovalVerdict, Decision, Ending, EventPlace, JournalMark, OriginKind, Reason,
 };
 use fleet_store::state::tables::{APPROVAL_TIMES, APPROVALS, APPROVALS_OF_JOB, OPEN_APPROVALS};
 use fleet_store::state::{approvals, events as kept, jobs};
@@ -98,8 +98,7 @@ fn publish(scope: &mut Scope<'_, '_>, step: ApprovalStep, id: JobId, approval: &
     let Some(site) = scope.site.founding.as_ref().map(|founding| founding.site.clone()) else { return Ok(()) };
     let place = EventPlace(kept::log(scope.transaction)?.last + 1);
     let event = step.event(id, approval, &site, place, scope.now)?;
-    events::keep(scope, &step.type_name(), None, &event)?;
-    Ok(())
+    events::keep_of_job(scope, (OriginKind::Fleet, approval.job), &step.type_name(), &event)
 }
 
 /// Ends an open approval.

@@ -8,17 +8,20 @@ use fleet_core::limits::{
 };
 use fleet_core::{Digest, JobId, Timestamp};
 use fleet_store::record::{
-    Awaited, Content, EventLog, EventPlace, JobState, KeptEvent, Listening, Reason, TaskMilestone,
+    Awaited, Content, EventLog, EventOrigin, EventPlace, JobState, KeptEvent, Listening, OriginKind, Reason,
+    TaskMilestone,
 };
 use fleet_store::state::events::{self, EVERY_TYPE};
-use fleet_store::state::tables::{EVENT_KEYS, EVENT_LOG, EVENTS, EVENTS_BY_TYPE, LISTENERS, LISTENING, WAKING};
+use fleet_store::state::tables::{
+    EVENT_KEYS, EVENT_LOG, EVENT_ORIGINS, EVENTS, EVENTS_BY_TYPE, LISTENERS, LISTENING, WAKING,
+};
 use fleet_store::{Error, StateRead};
 
 use super::holder::park;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
 use super::{Event, lifecycle};
-use crate::command::{Outcome, Publication};
+use crate::command::{Outcome, Publication, TEAMS_VERSION};
 
 /// Types in the reason of a listening job.
 const TYPES_NAMED_MAX: usize = 4;
@@ -63,6 +66,21 @@ pub(super) fn publish_all(scope: &mut Scope<'_, '_>, publications: &[Publication
         outcome = publish(scope, publication)?;
     }
     Ok(outcome)
+}
+
+/// Stores an event that `job` emitted, or that is about `job`, with its origin.
+pub(super) fn keep_of_job(
+    scope: &mut Scope<'_, '_>,
+    (kind, job): (OriginKind, JobId),
+    type_name: &str,
+    content: &Content,
+) -> Result<(), Halt> {
+    let place = keep(scope, type_name, None, content)?;
+    if scope.site.gate >= TEAMS_VERSION {
+        let origin = EventOrigin { kind, name: job.to_string(), namespace: scope.namespace_of(job)? };
+        scope.transaction.put(&EVENT_ORIGINS, &place.0, &origin)?;
+    }
+    Ok(())
 }
 
 /// Stores an event and wakes its listeners. A repeat from outside is recognized by its `key`.
@@ -120,6 +138,7 @@ fn forget_old(scope: &mut Scope<'_, '_>, log: &mut EventLog) -> Result<(), Error
 
 fn forget_oldest(scope: &mut Scope<'_, '_>, log: &mut EventLog, oldest: KeptEvent) -> Result<(), Error> {
     scope.transaction.remove(&EVENTS, &log.first)?;
+    scope.transaction.remove(&EVENT_ORIGINS, &log.first)?;
     log.bytes = log.bytes.saturating_sub(oldest.weight());
     scope.release_blob(&oldest.content)?;
     if let Some(key) = oldest.key {

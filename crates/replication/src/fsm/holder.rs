@@ -3,7 +3,7 @@
 use fleet_core::Timestamp;
 use fleet_core::limits::JOURNAL_BYTES_MAX;
 use fleet_store::record::journal::journal_full;
-use fleet_store::record::{Ending, JobState, JournalMark, JournalRecord, Reason, Settled, StopCause};
+use fleet_store::record::{Ending, JobState, JournalMark, JournalRecord, OriginKind, Reason, Settled, StopCause};
 
 use super::release::let_go;
 use super::scope::{Halt, Scope};
@@ -40,7 +40,7 @@ pub(super) fn record(scope: &mut Scope<'_, '_>, records: &Records) -> Result<Out
         for record in new {
             transition.append(scope, record)?;
             if let JournalMark::EventEmitted { type_name, .. } = &record.mark {
-                events::keep(scope, type_name, None, &record.event)?;
+                events::keep_of_job(scope, (OriginKind::Job, records.job), type_name, &record.event)?;
             }
             obey(scope, &transition, &record.mark)?;
         }

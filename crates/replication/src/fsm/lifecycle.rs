@@ -9,12 +9,12 @@
 
 use fleet_core::limits::EVENT_RETENTION;
 use fleet_core::{JobId, Timestamp};
-use fleet_store::record::{About, Audience, Ending, EventPlace, Job, JobState, Milestone, TaskMilestone};
+use fleet_store::record::{About, Audience, Ending, EventPlace, Job, JobState, Milestone, OriginKind, TaskMilestone};
 use fleet_store::state::tables::{AUDIENCE, TASK_AUDIENCE};
 use fleet_store::state::{events as kept, jobs};
 use fleet_store::{Error, StateRead, StateTable};
 
-use super::events::keep;
+use super::events::keep_of_job;
 use super::scope::{Halt, Scope};
 use crate::command::Outcome;
 
@@ -58,7 +58,7 @@ pub(super) fn store_events(scope: &mut Scope<'_, '_>) -> Result<(), Halt> {
         let about = About { job, workflow: &spec.workflow, site: &site, error: error.as_ref() };
         let place = EventPlace(kept::log(scope.transaction)?.last + 1);
         let content = milestone.event(&about, place, scope.now)?;
-        keep(scope, &milestone.type_name(), None, &content)?;
+        keep_of_job(scope, (OriginKind::Fleet, job), &milestone.type_name(), &content)?;
     }
     Ok(())
 }

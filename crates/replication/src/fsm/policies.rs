@@ -5,8 +5,8 @@
 use fleet_core::limits::{POLICIES_MAX, POLICY_NAMESPACES_MAX};
 use fleet_store::StateRead;
 use fleet_store::record::policy::applying;
-use fleet_store::record::{Policy, PolicyKey, Rate};
-use fleet_store::state::tables::POLICIES;
+use fleet_store::record::{Policy, PolicyKey, Rate, Share};
+use fleet_store::state::tables::{POLICIES, POLICY_SHARES};
 use fleet_store::state::{access, jobs};
 
 use super::Event;
@@ -19,6 +19,7 @@ pub(super) fn put(
     key: &PolicyKey,
     quota: Option<Rate>,
     calendar: Option<String>,
+    share: Option<&Share>,
 ) -> Result<Outcome, Halt> {
     let known = scope.transaction.get(&POLICIES, key)?;
     if known.is_none() && access::policies(scope.transaction)?.len() >= POLICIES_MAX {
@@ -27,6 +28,10 @@ pub(super) fn put(
     let period = |quota: Option<Rate>| quota.map(|quota| quota.per_ms);
     let counts = known.filter(|known| period(known.quota) == period(quota)).unwrap_or_default();
     scope.transaction.put(&POLICIES, key, &Policy { quota, calendar, ..counts })?;
+    match share {
+        Some(share) => scope.transaction.put(&POLICY_SHARES, key, share)?,
+        None => drop(scope.transaction.remove(&POLICY_SHARES, key)?),
+    }
     scope.emit(Event::PoliciesChanged);
     Ok(Outcome::Done)
 }
@@ -35,6 +40,7 @@ pub(super) fn delete(scope: &mut Scope<'_, '_>, key: &PolicyKey) -> Result<Outco
     if !scope.transaction.remove(&POLICIES, key)? {
         return Ok(Outcome::Unchanged);
     }
+    scope.transaction.remove(&POLICY_SHARES, key)?;
     scope.emit(Event::PoliciesChanged);
     Ok(Outcome::Done)
 }

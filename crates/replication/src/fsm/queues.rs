@@ -1,23 +1,25 @@
 //! Commands about queues, and the acceptance of jobs with terms.
 //!
 //! Invariants: every unfinished job with terms is in an existing queue, and every schedule names one. A reference
-//! belongs to at most one job of a queue, until that job is deleted. Ended jobs keep the name of their queue, also after
-//! its deletion.
+//! belongs to at most one job of a queue and namespace, until that job is deleted. Ended jobs keep the name of their queue,
+//! also after its deletion. A queue accepts the namespaces of all its schedules.
 
 use std::mem::discriminant;
 
 use fleet_core::JobId;
 use fleet_core::limits::{QUEUES_MAX, SCHEDULES_MAX};
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
-use fleet_store::record::{DEFAULT_QUEUE, JobState, Queue, QueueRules, Resolution, Terms};
-use fleet_store::state::tables::{QUEUES, RESOLUTIONS};
+use fleet_store::record::{
+    DEFAULT_QUEUE, JobState, Queue, QueueNamespaces, QueueRules, Resolution, SchedulePlan, Terms,
+};
+use fleet_store::state::tables::{QUEUE_NAMESPACES, QUEUES, RESOLUTIONS};
 use fleet_store::state::{jobs, queues, schedules as stored_schedules};
 
 use super::scope::{Halt, Scope};
 use super::submit::{check_room, create, is_known, submit};
 use super::transition::Transition;
 use super::{Event, continuation, schedules};
-use crate::command::{ManagedObject, Outcome, QueueCommand, Refusal, Submission};
+use crate::command::{ManagedObject, Outcome, QueueCommand, Refusal, Submission, TEAMS_VERSION};
 
 /// Applies a command about queues and their jobs.
 pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &QueueCommand) -> Result<Outcome, Halt> {
@@ -27,6 +29,9 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &QueueCommand) -> Result
         QueueCommand::Delete { name } => delete(scope, name),
         QueueCommand::Submit { submission, terms, kept_records } => accept(scope, submission, terms, *kept_records),
         QueueCommand::Resolve { job, resolution } => resolve(scope, *job, resolution),
+        QueueCommand::PutLimited { name, rules, is_new, namespaces } => {
+            put_limited(scope, name, rules, *is_new, namespaces)
+        }
     }
 }
 
@@ -56,6 +61,47 @@ fn put(scope: &mut Scope<'_, '_>, name: &str, rules: &QueueRules, is_new: bool) 
     write(scope, name, &Queue { rules: rules.clone(), changed_at: scope.now, ..queue })
 }
 
+/// Like [`put`], and replaces the namespaces of the queue. Jobs that it has already accepted stay.
+fn put_limited(
+    scope: &mut Scope<'_, '_>,
+    name: &str,
+    rules: &QueueRules,
+    is_new: bool,
+    namespaces: &[String],
+) -> Result<Outcome, Halt> {
+    if queues::namespaces(scope.transaction, name)? == namespaces {
+        return put(scope, name, rules, is_new);
+    }
+    if is_new && known(scope, name)?.is_some() {
+        return Err(ManagedObject::Queue.exists(name).into());
+    }
+    let max = usize::try_from(SCHEDULES_MAX).unwrap_or(usize::MAX);
+    let is_shut_out = |plan: &SchedulePlan| plan.queue == name && !accepts(namespaces, &plan.spec.workflow.namespace);
+    let all = stored_schedules::list(scope.transaction, None, max)?;
+    if let Some((schedule, _)) = all.into_iter().find(|(_, schedule)| is_shut_out(&schedule.plan)) {
+        return Err(Refusal::ScheduleShutOut { queue: name.to_owned(), schedule }.into());
+    }
+    put(scope, name, rules, is_new)?;
+    match namespaces {
+        [] => drop(scope.transaction.remove(&QUEUE_NAMESPACES, &name.to_owned())?),
+        _ => scope.transaction.put(&QUEUE_NAMESPACES, &name.to_owned(), &QueueNamespaces(namespaces.to_vec()))?,
+    }
+    let queue = known(scope, name)?.unwrap_or_default();
+    write(scope, name, &Queue { changed_at: scope.now, ..queue })
+}
+
+fn accepts(namespaces: &[String], namespace: &str) -> bool {
+    namespaces.is_empty() || namespaces.iter().any(|one| one == namespace)
+}
+
+/// Refuses jobs of `namespace` if `queue` is limited to other ones.
+pub(super) fn check_namespace(scope: &Scope<'_, '_>, queue: &str, namespace: &str) -> Result<(), Halt> {
+    match accepts(&queues::namespaces(scope.transaction, queue)?, namespace) {
+        true => Ok(()),
+        false => Err(Refusal::QueueLimited { queue: queue.to_owned(), namespace: namespace.to_owned() }.into()),
+    }
+}
+
 fn pause(scope: &mut Scope<'_, '_>, name: &str, is_paused: bool) -> Result<Outcome, Halt> {
     let queue = known(scope, name)?.ok_or_else(|| ManagedObject::Queue.unknown(name))?;
     if queue.is_paused == is_paused {
@@ -78,6 +124,7 @@ fn delete(scope: &mut Scope<'_, '_>, name: &str) -> Result<Outcome, Halt> {
     if ![DEFAULT_QUEUE, SCHEDULES_QUEUE].contains(&name) {
         check_no_schedule(scope, name)?;
     }
+    scope.transaction.remove(&QUEUE_NAMESPACES, &name.to_owned())?;
     // Schedules that name no queue need theirs. So it only loses the changes of operators, like the default queue.
     if name == SCHEDULES_QUEUE && !stored_schedules::list(scope.transaction, None, 1)?.is_empty() {
         let (rules, created_at) = (schedules::first_queue_rules(), scope.now);
@@ -117,6 +164,7 @@ pub(super) fn accept(
         };
     }
     known(scope, &terms.queue)?.ok_or_else(|| ManagedObject::Queue.unknown(&terms.queue))?;
+    check_namespace(scope, &terms.queue, &submission.spec.workflow.namespace)?;
     check_reference(scope, submission, terms)?;
     if let Some(length) = kept_records {
         continuation::check(scope, submission, length)?;
@@ -132,7 +180,11 @@ pub(super) fn accept(
 /// Refuses a reference that another job has. A retry takes over the reference of the ended job.
 fn check_reference(scope: &Scope<'_, '_>, submission: &Submission, terms: &Terms) -> Result<(), Halt> {
     let Some(reference) = &terms.reference else { return Ok(()) };
-    let Some(job) = queues::by_reference(scope.transaction, &terms.queue, reference)? else { return Ok(()) };
+    let holder = match scope.site.gate >= TEAMS_VERSION {
+        true => queues::holder(scope.transaction, &terms.queue, &submission.spec.workflow.namespace, reference)?,
+        false => queues::by_reference(scope.transaction, &terms.queue, reference)?,
+    };
+    let Some(job) = holder else { return Ok(()) };
     let has_ended = jobs::job(scope.transaction, job)?.is_none_or(|job| job.state.is_ended());
     if has_ended && submission.spec.retry_of == Some(job) {
         return Ok(());

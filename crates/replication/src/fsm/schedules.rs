@@ -142,7 +142,7 @@ fn check(
     if queue != DEFAULT_QUEUE && !can_be_created && queues::queue(scope.transaction, queue)?.is_none() {
         return Err(ManagedObject::Queue.unknown(queue).into());
     }
-    Ok(())
+    super::queues::check_namespace(scope, queue, &wanted.plan.spec.workflow.namespace)
 }
 
 /// Creates the queue of schedules that name none, if it is missing.

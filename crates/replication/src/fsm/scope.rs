@@ -110,6 +110,11 @@ impl<'a, 'txn> Scope<'a, 'txn> {
         }
     }
 
+    /// The namespace of a stored job; empty if the job was deleted.
+    pub(super) fn namespace_of(&self, job: JobId) -> Result<String, Error> {
+        Ok(jobs::spec(self.transaction, job)?.map(|spec| spec.workflow.namespace).unwrap_or_default())
+    }
+
     /// Writes the result of a job or approval.
     pub(super) fn put_ending(&mut self, id: JobId, ending: &Ending) -> Result<(), Error> {
         let (Ending::Output(content) | Ending::Error(content)) = ending;

@@ -9,25 +9,51 @@ use fleet_store::record::{DEFAULT_QUEUE, Job, JobState, Reason, StopCause, Terms
 use fleet_store::state::index::time_limit;
 use fleet_store::state::queues;
 use fleet_store::state::tables::{
-    FAILED_ATTEMPTS, JOBS_BY_QUEUE, QUEUE_COUNTERS, REFERENCES, RESOLUTIONS, SCHEDULED_JOBS, TERMS, TERMS_USES,
-    TIME_LIMITS,
+    FAILED_ATTEMPTS, JOBS_BY_QUEUE, NAMESPACE_REFERENCES, QUEUE_COUNTERS, REFERENCES, RESOLUTIONS, SCHEDULED_JOBS,
+    TERMS, TERMS_USES, TIME_LIMITS,
 };
 use fleet_store::{Error, StateRead};
 
 use super::schedules;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
+use crate::command::TEAMS_VERSION;
 
 /// Writes the terms of a new job, before its first save.
 pub(super) fn begin(scope: &mut Scope<'_, '_>, id: JobId, job: &mut Job, terms: &Terms) -> Result<(), Error> {
     scope.transaction.put(&TERMS, &id, terms)?;
     if let Some(reference) = &terms.reference {
-        scope.transaction.put(&REFERENCES, &(terms.queue.clone(), reference.clone()), &id)?;
+        take_reference(scope, id, &terms.queue, reference)?;
     }
     if let Some(by) = &terms.schedule {
         scope.transaction.put(&SCHEDULED_JOBS, &(by.schedule.clone(), id), &())?;
     }
     postpone(scope, id, job)
+}
+
+/// Gives a reference to the job `id`, whose specification is stored. A job that it retries loses the reference.
+fn take_reference(scope: &mut Scope<'_, '_>, id: JobId, queue: &str, reference: &str) -> Result<(), Error> {
+    if scope.site.gate < TEAMS_VERSION {
+        return scope.transaction.put(&REFERENCES, &(queue.to_owned(), reference.to_owned()), &id);
+    }
+    let namespace = scope.namespace_of(id)?;
+    if let Some(earlier) = queues::holder(scope.transaction, queue, &namespace, reference)? {
+        free_reference(scope, earlier, queue, reference)?;
+    }
+    scope.transaction.put(&NAMESPACE_REFERENCES, &(reference.to_owned(), queue.to_owned(), namespace), &id)
+}
+
+/// Frees the reference of the job `id`, unless a job that retried it has the reference.
+fn free_reference(scope: &mut Scope<'_, '_>, id: JobId, queue: &str, reference: &str) -> Result<(), Error> {
+    let shared = (queue.to_owned(), reference.to_owned());
+    if scope.transaction.get(&REFERENCES, &shared)? == Some(id) {
+        return scope.transaction.remove(&REFERENCES, &shared).map(drop);
+    }
+    let key = (reference.to_owned(), queue.to_owned(), scope.namespace_of(id)?);
+    if scope.transaction.get(&NAMESPACE_REFERENCES, &key)? == Some(id) {
+        scope.transaction.remove(&NAMESPACE_REFERENCES, &key)?;
+    }
+    Ok(())
 }
 
 /// Postpones the start of a queued job to the time in its terms.
@@ -145,12 +171,8 @@ pub(super) fn forget(scope: &mut Scope<'_, '_>, id: JobId, job: &Job) -> Result<
         scope.transaction.remove(&FAILED_ATTEMPTS, &key)?;
         scope.release_blob(&attempt.error)?;
     }
-    if let Some(reference) = terms.reference {
-        let key = (terms.queue, reference);
-        // A job that retried this one may have its reference.
-        if scope.transaction.get(&REFERENCES, &key)? == Some(id) {
-            scope.transaction.remove(&REFERENCES, &key)?;
-        }
+    if let Some(reference) = &terms.reference {
+        free_reference(scope, id, &terms.queue, reference)?;
     }
     Ok(count)
 }

@@ -1,6 +1,7 @@
 //! Events that a site keeps for its jobs, and the jobs that wait for them.
 
 use fleet_core::{Digest, GroupId, Timestamp};
+use fleet_workflow::cloud_event::CloudEvent;
 use serde::{Deserialize, Serialize};
 
 use super::content::Content;
@@ -16,8 +17,65 @@ pub struct KeptEvent {
     pub jobs: u64,
     /// Identifies repeated publications. Events of jobs have none, because a journal contains each event once.
     pub key: Option<Digest>,
-    /// JSON of an object whose member `cloudEvent` is the event.
+    /// JSON of an [`Envelope`].
     pub content: Content,
+}
+
+/// Who created an event.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EventOrigin {
+    /// The kind of its creator.
+    pub kind: OriginKind,
+    /// The id of the job, or the name of the trigger or client. Empty for alerts and for clients without a credential.
+    pub name: String,
+    /// The namespace of the job, or of the trigger's workflow. Empty if there is none.
+    pub namespace: String,
+}
+
+/// The kind of an event's creator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum OriginKind {
+    /// The fleet itself: the event is about a job, its tasks or approvals, or about an alert.
+    Fleet,
+    /// A trigger.
+    Trigger,
+    /// The task `emit` of a job.
+    Job,
+    /// A client.
+    Client,
+}
+
+impl OriginKind {
+    /// Its name in messages and JSON.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Fleet => "fleet",
+            Self::Trigger => "trigger",
+            Self::Job => "job",
+            Self::Client => "client",
+        }
+    }
+
+    /// The kind with this name.
+    pub fn from_word(word: &str) -> Option<Self> {
+        [Self::Fleet, Self::Trigger, Self::Job, Self::Client].into_iter().find(|kind| kind.as_str() == word)
+    }
+}
+
+/// The content of a stored event, as JSON. The record of an `emit` has this form too. Later releases may only add optional
+/// members.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Envelope {
+    /// The event.
+    pub cloud_event: CloudEvent,
+    /// The site that it comes from, if it is another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
+    /// Its creator, if the leader has named one. The state has the origins of other events in a table.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<EventOrigin>,
 }
 
 /// The stored events: every place from the first to the last.
@@ -87,4 +145,21 @@ pub struct Progress {
     pub epoch: u64,
     /// Place of the last event that was checked.
     pub read: EventPlace,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn envelopes_keep_their_json() {
+        for json in [
+            r#"{"cloudEvent":{"id":"1"}}"#,
+            r#"{"cloudEvent":{"id":"1"},"site":"plant"}"#,
+            r#"{"cloudEvent":{"id":"1"},"origin":{"kind":"trigger","name":"pay","namespace":"shop"}}"#,
+        ] {
+            let envelope: Envelope = serde_json::from_str(json).unwrap();
+            assert_eq!(serde_json::to_string(&envelope).unwrap(), json);
+        }
+    }
 }

@@ -27,6 +27,15 @@ pub struct Policy {
     pub started: BTreeMap<String, u32>,
 }
 
+/// The part of a site's robots that a policy gives to a namespace.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Share {
+    /// Most jobs of the namespace that robots run at the same time.
+    pub slots_max: Option<u32>,
+    /// The highest priority with which its jobs compete.
+    pub priority_max: Option<u8>,
+}
+
 impl Policy {
     /// The starts that count at `now`. A command from just before the counted period may arrive late.
     pub fn started_at(&self, now: Timestamp) -> Option<&BTreeMap<String, u32>> {
@@ -62,10 +71,15 @@ pub fn applying<'a, Rules>(
     capabilities: &'a [String],
 ) -> impl Iterator<Item = &'a (PolicyKey, Rules)> {
     policies.iter().filter(move |((of, capability), _)| {
-        let is_meant = |need: &String| need == capability || need.split(':').next() == Some(capability);
         let has_own = || policies.iter().any(|((of, same), _)| of == namespace && same == capability);
-        (capability == ANY || capabilities.iter().any(is_meant)) && (of == namespace || of == ANY && !has_own())
+        is_needed(capability, capabilities) && (of == namespace || of == ANY && !has_own())
     })
+}
+
+/// Whether a job that needs `capabilities` counts for a policy about `capability`.
+pub fn is_needed(capability: &str, capabilities: &[String]) -> bool {
+    capability == ANY
+        || capabilities.iter().any(|need| need == capability || need.split(':').next() == Some(capability))
 }
 
 #[cfg(test)]

@@ -54,6 +54,10 @@ pub struct QueueRules {
     pub lease_ms: Option<u64>,
 }
 
+/// The only namespaces whose jobs a queue accepts: sorted, and at least one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct QueueNamespaces(pub Vec<String>);
+
 /// A number of starts in a period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rate {
@@ -95,7 +99,7 @@ pub enum RetryStart {
 pub struct Terms {
     /// Its queue.
     pub queue: String,
-    /// Its unique name in the queue.
+    /// Its unique name in the queue and its namespace.
     pub reference: Option<String>,
     /// The value of the queue's key for its input.
     pub key: Option<String>,

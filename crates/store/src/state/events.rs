@@ -7,8 +7,8 @@ use fleet_workflow::machine::TaskMilestone;
 
 use super::schedules;
 use super::sites::SITES_MAX;
-use super::tables::{EVENT_LOG, EVENTS, EVENTS_BY_TYPE, LISTENERS, SUBSCRIPTIONS, TASK_AUDIENCE};
-use crate::record::{Awaited, EventLog, EventPlace, KeptEvent, Subscription};
+use super::tables::{EVENT_LOG, EVENT_ORIGINS, EVENTS, EVENTS_BY_TYPE, LISTENERS, SUBSCRIPTIONS, TASK_AUDIENCE};
+use crate::record::{Awaited, EventLog, EventOrigin, EventPlace, KeptEvent, Subscription};
 use crate::{Error, StateRead};
 
 /// Stands for all types among the awaited ones. No event has it.
@@ -86,6 +86,12 @@ pub fn after(
         events.extend(state.get(&EVENTS, &place)?.map(|event| (place, event)));
     }
     Ok(events)
+}
+
+/// The origin of the event at `place`, if a job emitted it or the state machine created it, from command version 18 on.
+/// The contents of other events name their origins.
+pub fn origin(state: &impl StateRead, place: u64) -> Result<Option<EventOrigin>, Error> {
+    state.get(&EVENT_ORIGINS, &place)
 }
 
 /// At most `limit` jobs that wait for a type of events and were parked before the event at `upto`. The job that was

@@ -5,9 +5,10 @@
 use fleet_core::JobId;
 use fleet_core::limits::{QUEUES_MAX, RETRIES_MAX};
 
-use super::jobs::site;
+use super::jobs::{site, spec};
 use super::tables::{
-    FAILED_ATTEMPTS, JOBS_BY_QUEUE, QUEUE_COUNTERS, QUEUES, REFERENCES, RESOLUTIONS, TERMS, TERMS_USES,
+    FAILED_ATTEMPTS, JOBS_BY_QUEUE, NAMESPACE_REFERENCES, QUEUE_COUNTERS, QUEUE_NAMESPACES, QUEUES, REFERENCES,
+    RESOLUTIONS, TERMS, TERMS_USES,
 };
 use crate::record::{DEFAULT_QUEUE, FailedAttempt, JobState, Queue, QueueCounters, Resolution, Terms, TermsUse};
 use crate::{Error, StateRead};
@@ -57,9 +58,24 @@ pub fn counters(state: &impl StateRead, queue: &str) -> Result<QueueCounters, Er
     }
 }
 
-/// The job of a queue with this reference.
+/// The job of a queue that got this reference before command version 18, when all namespaces shared it.
 pub fn by_reference(state: &impl StateRead, queue: &str, reference: &str) -> Result<Option<JobId>, Error> {
     state.get(&REFERENCES, &(queue.to_owned(), reference.to_owned()))
+}
+
+/// The job of `namespace` that has this reference in a queue.
+pub fn holder(state: &impl StateRead, queue: &str, namespace: &str, reference: &str) -> Result<Option<JobId>, Error> {
+    let key = (reference.to_owned(), queue.to_owned(), namespace.to_owned());
+    if let Some(job) = state.get(&NAMESPACE_REFERENCES, &key)? {
+        return Ok(Some(job));
+    }
+    let Some(job) = by_reference(state, queue, reference)? else { return Ok(None) };
+    Ok(spec(state, job)?.is_some_and(|spec| spec.workflow.namespace == namespace).then_some(job))
+}
+
+/// The only namespaces whose jobs a queue accepts; empty if it accepts all.
+pub fn namespaces(state: &impl StateRead, queue: &str) -> Result<Vec<String>, Error> {
+    Ok(state.get(&QUEUE_NAMESPACES, &queue.to_owned())?.map(|row| row.0).unwrap_or_default())
 }
 
 /// The failed attempts after which a job ran again, oldest first.

@@ -6,10 +6,10 @@ use crate::StateTable;
 use crate::codec::Record;
 use crate::record::{
     AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, BlobUse, Content, DefinitionUse,
-    DocumentCount, DocumentKey, DocumentRow, Ending, EventLog, EventPlace, FailedAttempt, Job, JobSpec, JournalRecord,
-    KeptEvent, Keyring, Listening, Move, NodeRecord, Origin, Outgoing, Parent, Peer, Policy, PolicyKey, Queue,
-    QueueCounters, Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial, Site, SiteRecord, Subscription,
-    Terms, TermsUse, TokenRecord, Trigger, TrustRow,
+    DocumentCount, DocumentKey, DocumentRow, Ending, EventLog, EventOrigin, EventPlace, FailedAttempt, Job, JobSpec,
+    JournalRecord, KeptEvent, Keyring, Listening, Move, NodeRecord, Origin, Outgoing, Parent, Peer, Policy, PolicyKey,
+    Queue, QueueCounters, QueueNamespaces, Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial, Share,
+    Site, SiteRecord, Subscription, Terms, TermsUse, TokenRecord, Trigger, TrustRow,
 };
 
 /// The row about the site.
@@ -105,7 +105,7 @@ pub const TERMS_USES: StateTable<JobId, TermsUse> = StateTable::new(63, "terms_u
 pub const FAILED_ATTEMPTS: StateTable<(JobId, u32), FailedAttempt> = StateTable::new(64, "failed_attempts");
 /// Jobs with terms, by (queue, state, number).
 pub const JOBS_BY_QUEUE: StateTable<(String, u8, u64), JobId> = StateTable::new(65, "jobs_by_queue");
-/// Jobs with a reference, by (queue, reference).
+/// Jobs with a reference from before command version 18, by (queue, reference).
 pub const REFERENCES: StateTable<(String, String), JobId> = StateTable::new(66, "references");
 /// Time limits of jobs, by due time.
 pub const TIME_LIMITS: StateTable<(Timestamp, JobId), ()> = StateTable::new(67, "time_limits");
@@ -147,6 +147,15 @@ pub const POLICIES: StateTable<PolicyKey, Policy> = StateTable::new(104, "polici
 pub const DOCUMENTS: StateTable<DocumentKey, DocumentRow> = StateTable::new(110, "documents");
 /// Number of documents by kind.
 pub const DOCUMENT_COUNTS: StateTable<String, DocumentCount> = StateTable::new(111, "document_counts");
+/// The origins of events that jobs emitted or the state machine created, by place.
+pub const EVENT_ORIGINS: StateTable<u64, EventOrigin> = StateTable::new(125, "event_origins");
+/// Jobs with a reference, by (reference, queue, namespace).
+pub const NAMESPACE_REFERENCES: StateTable<(String, String, String), JobId> =
+    StateTable::new(126, "namespace_references");
+/// The namespaces to which a queue is limited, by its name.
+pub const QUEUE_NAMESPACES: StateTable<String, QueueNamespaces> = StateTable::new(127, "queue_namespaces");
+/// The limits of policies for slots and priorities, by namespace and capability.
+pub const POLICY_SHARES: StateTable<PolicyKey, Share> = StateTable::new(128, "policy_shares");
 
 impl Record for Site {
     const NAME: &'static str = "site";
@@ -250,6 +259,18 @@ impl Record for EventLog {
 
 impl Record for KeptEvent {
     const NAME: &'static str = "event";
+}
+
+impl Record for EventOrigin {
+    const NAME: &'static str = "origin of an event";
+}
+
+impl Record for QueueNamespaces {
+    const NAME: &'static str = "namespaces of a queue";
+}
+
+impl Record for Share {
+    const NAME: &'static str = "share of a policy";
 }
 
 impl Record for EventPlace {

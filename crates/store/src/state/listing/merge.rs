@@ -8,7 +8,7 @@ use fleet_core::limits::PRIORITY_MAX;
 use super::{Filter, ROWS_PER_PAGE_MAX, listed};
 use crate::record::{DEFAULT_QUEUE, JobState};
 use crate::state::index::rank_of_priority;
-use crate::state::tables::{JOB_SPECS, JOBS_BY_STATE, MIRRORS_BY_STATE, REFERENCES};
+use crate::state::tables::{JOB_SPECS, JOBS_BY_STATE, MIRRORS_BY_STATE, NAMESPACE_REFERENCES, REFERENCES};
 use crate::state::{queues, schedules};
 use crate::{Error, StateRead, StateTable};
 
@@ -141,6 +141,12 @@ fn with_reference(state: &impl StateRead, queue: Option<&str>, reference: &str) 
         Some(queue) => queues::by_reference(state, queue, reference)?.into_iter().collect(),
         None => in_all_queues(state, reference)?,
     };
+    let name = reference.to_owned();
+    let rows = match queue {
+        Some(queue) => state.scan(&NAMESPACE_REFERENCES, &(name, queue.to_owned()), None, ROWS_PER_PAGE_MAX)?,
+        None => state.scan(&NAMESPACE_REFERENCES, &name, None, ROWS_PER_PAGE_MAX)?,
+    };
+    found.extend(rows.into_iter().map(|(_, job)| job));
     let mut next = 0;
     while let Some(job) = found.get(next).copied().filter(|_| next < ROWS_PER_PAGE_MAX) {
         found.extend(state.get(&JOB_SPECS, &job)?.and_then(|spec| spec.retry_of));
@@ -149,7 +155,7 @@ fn with_reference(state: &impl StateRead, queue: Option<&str>, reference: &str) 
     Ok(found)
 }
 
-/// The jobs with `reference` in all queues that have references. Reads two rows per queue.
+/// The jobs that got `reference` before command version 18, in all queues. Reads two rows per queue.
 fn in_all_queues(state: &impl StateRead, reference: &str) -> Result<Vec<JobId>, Error> {
     let (mut found, mut after) = (Vec::new(), None);
     for _ in 0..ROWS_PER_PAGE_MAX {

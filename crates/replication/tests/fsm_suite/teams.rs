@@ -1,0 +1,155 @@
+//! Rows that keep teams apart: references per namespace, origins of events, limited queues and shares. No member writes
+//! them before all know command version 18.
+
+use fleet_core::limits::EVENT_RETENTION;
+use fleet_core::{JobId, Timestamp};
+use fleet_replication::command::{
+    AccessCommand, Action, Batch, Command, Next, QueueCommand, Records, Refusal, TEAMS_VERSION,
+};
+use fleet_store::record::{
+    CommandId, Content, EventOrigin, JournalMark, JournalRecord, OriginKind, QueueNamespaces, QueueRules, Share,
+    StopCause, Terms,
+};
+use fleet_store::state::listing::{self, Filter};
+use fleet_store::state::tables::{EVENT_ORIGINS, NAMESPACE_REFERENCES, POLICY_SHARES, REFERENCES};
+use fleet_store::state::{events, queues};
+use fleet_store::{StateRead, codec};
+
+use crate::fsm_suite::queues::{command, delete};
+use crate::fsm_suite::test_site::{TestSite, check_consistency, job_id, put_queue, submission};
+
+const ALL: usize = usize::MAX;
+
+/// A site with the queue `q`, just before its last member is upgraded.
+fn site() -> TestSite {
+    let mut site = TestSite::new();
+    site.must(Action::Gate { version: TEAMS_VERSION - 1 });
+    site.must(put_queue("q"));
+    site
+}
+
+/// Submits job `number` of `namespace` with the reference `a`.
+fn item(number: u8, namespace: &str, retry_of: Option<JobId>) -> Action {
+    let mut submission = submission(number);
+    (submission.spec.workflow.namespace, submission.spec.retry_of) = (namespace.to_owned(), retry_of);
+    let terms = Terms { queue: "q".to_owned(), reference: Some("a".to_owned()), ..Terms::default() };
+    command(QueueCommand::Submit { submission, terms, kept_records: None })
+}
+
+fn taken_by(number: u8) -> Refusal {
+    Refusal::ReferenceTaken { queue: "q".to_owned(), reference: "a".to_owned(), job: job_id(number) }
+}
+
+fn limit(namespaces: &[&str], is_new: bool) -> Action {
+    let namespaces = namespaces.iter().map(|name| (*name).to_owned()).collect();
+    command(QueueCommand::PutLimited { name: "q".to_owned(), rules: QueueRules::default(), is_new, namespaces })
+}
+
+fn with_share() -> Action {
+    let (key, share) = (("a".to_owned(), "*".to_owned()), Share { slots_max: Some(2), priority_max: Some(5) });
+    Action::Access(Box::new(AccessCommand::PutPolicyWithShare { key, quota: None, calendar: None, share }))
+}
+
+fn end_and_forget(site: &mut TestSite, number: u8) {
+    site.must(Action::Stop { job: job_id(number), cause: StopCause::Cancel });
+    site.must(Action::Forget { before: Timestamp(site.now.0 + 10) });
+}
+
+#[test]
+fn reference_of_a_release_stays_with_its_namespace() {
+    let mut site = site();
+    site.must(item(1, "alpha", None));
+    assert_eq!(site.refused(item(2, "beta", None)), taken_by(1), "older members refuse it too");
+    assert!(site.reader().scan(&NAMESPACE_REFERENCES, &(), None, ALL).unwrap().is_empty());
+
+    site.must(Action::Gate { version: TEAMS_VERSION });
+    assert_eq!(site.refused(item(2, "alpha", None)), taken_by(1));
+    site.must(item(2, "beta", None));
+    assert_eq!(site.refused(item(3, "beta", None)), taken_by(2));
+    for queue in [None, Some("q".to_owned())] {
+        let filter = Filter { queue, reference: Some("a".to_owned()), ..Filter::default() };
+        assert_eq!(listing::list(&site.reader(), &filter, None, 9).unwrap().jobs.len(), 2);
+    }
+
+    site.must(Action::Stop { job: job_id(1), cause: StopCause::Cancel });
+    site.must(item(3, "alpha", Some(job_id(1))));
+    site.must(Action::Forget { before: Timestamp(site.now.0 + 10) });
+    assert_eq!(site.refused(item(4, "alpha", None)), taken_by(3), "the retry keeps it");
+    check_consistency(&site.reader());
+    end_and_forget(&mut site, 3);
+    assert_eq!(queues::holder(&site.reader(), "q", "alpha", "a").unwrap(), None);
+    assert_eq!(queues::holder(&site.reader(), "q", "beta", "a").unwrap(), Some(job_id(2)));
+    end_and_forget(&mut site, 2);
+    assert!(site.reader().scan(&NAMESPACE_REFERENCES, &(), None, ALL).unwrap().is_empty());
+    assert!(site.reader().scan(&REFERENCES, &(), None, ALL).unwrap().is_empty());
+}
+
+#[test]
+fn origins_are_stored_from_the_gate_and_expire() {
+    let mut site = site();
+    site.must(Action::Attend);
+    let emit = |site: &mut TestSite, number| {
+        let job = site.submit(number);
+        let mark = JournalMark::EventEmitted { path: "/do/0/e".to_owned(), type_name: "paid".to_owned() };
+        let records = vec![JournalRecord { node: None, mark, event: Content::inline("{}") }];
+        let fence = site.assign(job, 1, 1);
+        site.must(Action::Record(Box::new(Records { job, fence, from: 0, records, next: Next::Continue })));
+    };
+    emit(&mut site, 1);
+    assert_eq!(events::log(&site.reader()).unwrap().last, 2, "the emitted event, and the start of the job");
+    site.must(Action::Gate { version: TEAMS_VERSION });
+    emit(&mut site, 2);
+    let namespace = submission(2).spec.workflow.namespace;
+    let of = |kind| EventOrigin { kind, name: job_id(2).to_string(), namespace: namespace.clone() };
+    let stored = |site: &TestSite| site.reader().scan(&EVENT_ORIGINS, &(), None, ALL).unwrap();
+    assert_eq!(stored(&site), [(3, of(OriginKind::Job)), (4, of(OriginKind::Fleet))]);
+
+    site.now = site.now.saturating_add(EVENT_RETENTION);
+    emit(&mut site, 3);
+    assert_eq!(stored(&site).into_iter().map(|(place, _)| place).collect::<Vec<_>>(), [5]);
+}
+
+#[test]
+fn namespaces_of_a_queue_end_with_it() {
+    let mut site = site();
+    site.must(Action::Gate { version: TEAMS_VERSION });
+    assert!(matches!(site.refused(limit(&["beta"], true)), Refusal::ObjectExists { .. }));
+    site.must(limit(&["beta"], false));
+    site.must(put_queue("q"));
+    let limited = Refusal::QueueLimited { queue: "q".to_owned(), namespace: "alpha".to_owned() };
+    assert_eq!(site.refused(item(1, "alpha", None)), limited);
+    site.must(delete("q"));
+    site.must(put_queue("q"));
+    site.must(item(1, "alpha", None));
+}
+
+#[test]
+fn share_ends_with_the_next_change_of_its_policy() {
+    let key = || ("a".to_owned(), "*".to_owned());
+    for next in
+        [AccessCommand::PutPolicy { key: key(), quota: None, calendar: None }, AccessCommand::DeletePolicy(key())]
+    {
+        let mut site = site();
+        site.must(Action::Gate { version: TEAMS_VERSION });
+        site.must(with_share());
+        assert!(site.reader().get(&POLICY_SHARES, &key()).unwrap().is_some());
+        site.must(Action::Access(Box::new(next)));
+        assert_eq!(site.reader().get(&POLICY_SHARES, &key()).unwrap(), None);
+    }
+}
+
+#[test]
+fn commands_and_rows_of_teams_keep_their_bytes() {
+    let share = [1, 2, 1, 5];
+    let limited = [[0x2c, 5, 1, b'q'].as_slice(), &[0; 17], &[1, 1, 1, b'a']].concat();
+    let policy = [[0x30, 5, 1, b'a', 1, b'*', 0, 0].as_slice(), &share].concat();
+    for (action, end) in [(limit(&["a"], true), limited), (with_share(), policy)] {
+        assert_eq!(action.version(), TEAMS_VERSION);
+        let batch = Batch { commands: vec![Command { id: CommandId(1), at: Timestamp(1), action }] };
+        assert_eq!(batch.encode().unwrap()[4..], end[..]);
+    }
+    let origin = EventOrigin { kind: OriginKind::Job, name: "j".to_owned(), namespace: "a".to_owned() };
+    assert_eq!(codec::encode(&origin).unwrap(), [1, 2, 1, b'j', 1, b'a']);
+    assert_eq!(codec::encode(&QueueNamespaces(vec!["a".to_owned()])).unwrap(), [1, 1, 1, b'a']);
+    assert_eq!(codec::encode(&Share { slots_max: Some(2), priority_max: Some(5) }).unwrap(), [1, 1, 2, 1, 5]);
+}
