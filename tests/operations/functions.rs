@@ -63,6 +63,9 @@ async fn drained_by(admin: &Operator, count: usize, principal: &str) -> String {
     text(&last["caller"]).strip_prefix(&format!("{principal} in job ")).unwrap_or_else(|| panic!("{last}")).to_owned()
 }
 
+/// Stands for a request to a webhook among commands.
+const WEBHOOK: &str = "/hooks/hook";
+
 /// Ways to a job of a playbook. The last command of each creates the job; only operators may run the first one.
 const WAYS: [&[&str]; 9] = [
     &["submit FILE"],
@@ -73,7 +76,7 @@ const WAYS: [&[&str]; 9] = [
     &["schedule create once FILE --every 1s --max-runs 1"],
     &["schedule create daily FILE --every 1d", "schedule trigger daily"],
     &["workflow deploy LISTENER", "event publish alarm"],
-    &["trigger create hook --webhook --auth none --workflow FILE", "event publish io.fleet.trigger.hook"],
+    &["trigger create hook --webhook --auth none --workflow FILE", WEBHOOK],
 ];
 
 /// Changes of an operator's playbooks that other clients may not make.
@@ -93,7 +96,8 @@ const CHANGES: [&str; 9] = [
 async fn only_the_jobs_of_operators_drain_a_node() {
     let cluster = Cluster::start_secured("functions-ways", 2, 4).await;
     // The node that does not lead must name the requester to the leader.
-    let admin = admin(&cluster, 1 - cluster.leader(&[0, 1]).await);
+    let leader = cluster.leader(&[0, 1]).await;
+    let (admin, leader_port) = (admin(&cluster, 1 - leader), cluster.nodes[leader].http_port);
     admin.until_accepted(&words("queue create repairs --workflow fleet/drain")).await;
     let (ops, other) =
         (with_key(&admin, "ops", "--role operator").await, with_key(&admin, "b", "--role operator").await);
@@ -114,7 +118,10 @@ async fn only_the_jobs_of_operators_drain_a_node() {
             refused(caller, &fill(commands[0], &job), 5, "scope").await;
         }
         for command in *commands {
-            ops.until_accepted(&words(&fill(command, &job))).await;
+            match *command {
+                WEBHOOK => assert_eq!(send(leader_port, "POST", WEBHOOK, &[], "{}").await.0, 202),
+                command => ops.until_accepted(&words(&fill(command, &job))).await,
+            }
         }
         job = drained_by(&admin, before + 1, "API key ops").await;
         assert_eq!(output_of(&cluster.client(), &job).await["state"], "draining", "{commands:?}");

@@ -110,7 +110,7 @@ async fn job_events_are_listed_and_reach_listeners() {
     assert_eq!(received["output"][0]["name"], json!(format!("set-only-{job}.test")));
 
     let list = operator.json(&["event", "list", "--jobs", "--after", &none["next"].to_string()]).await;
-    assert_eq!(keys(&list["events"][0]), "place at site event");
+    assert_eq!(keys(&list["events"][0]), "place at site event origin");
     let types = |about: &str| -> Vec<String> {
         let events = list["events"].as_array().expect("events are a list").iter().map(|kept| &kept["event"]);
         events.filter(|event| event["subject"] == about).map(|event| text(&event["type"])).collect()

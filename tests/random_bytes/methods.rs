@@ -138,7 +138,9 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::AlertsSilenceAlerts | Method::AlertsUnsilenceAlerts | Method::AlertsTestAlertReceivers => silence(),
         Method::AlertsNotify | Method::AlertsAnnounce | Method::AlertsOpenIncident => message(),
         Method::AlertsListIncidents | Method::AlertsChangeIncident => incident_step(),
-        Method::FleetPublishEvents => v1::PublishEventsRequest { events: vec![event; 2] }.encode_to_vec(),
+        Method::FleetPublishEvents => {
+            v1::PublishEventsRequest { events: vec![event; 2], sender: text("noise") }.encode_to_vec()
+        }
         Method::FleetListEvents => {
             v1::ListEventsRequest { types: vec![text("noise")], after: 3, limit: 7, own: true }.encode_to_vec()
         }

@@ -13,7 +13,6 @@ use std::time::Duration;
 use fleet_core::limits::EFFECT_RESULT_BYTES_MAX;
 use fleet_core::{Clock, JobId, SystemClock, Timestamp};
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
-use fleet_workflow::cloud_event::ALERT_TYPES;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
 use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
@@ -215,12 +214,11 @@ impl Effects {
             Effect::Process(request) => self.inner.processes.run(context, request, mask).await,
             Effect::Workflow(request) => EffectReport::of(Outcome::Err(no_catalog(request))),
             Effect::Approval(question) => EffectReport::of(Outcome::Err(no_approver(question))),
-            Effect::Emit(event) if event.type_name().starts_with(ALERT_TYPES) => {
-                let detail = format!("types that begin with `{ALERT_TYPES}` belong to alerts");
-                EffectReport::of(Outcome::Err(ErrorObject::standard("authorization", 403, "event not allowed", detail)))
-            }
-            // Nothing is sent from here: the record of the result publishes the event.
-            Effect::Emit(event) => EffectReport::of(Outcome::Ok(event.to_json())),
+            Effect::Emit(event) => EffectReport::of(match event.reservation() {
+                Some(detail) => Outcome::Err(ErrorObject::standard("authorization", 403, "event not allowed", detail)),
+                // Nothing is sent from here: the record of the result publishes the event.
+                None => Outcome::Ok(event.to_json()),
+            }),
             Effect::Secret(_) => {
                 let detail = "the effect contains another effect with secrets";
                 EffectReport::of(Outcome::Err(ErrorObject::standard("runtime", 500, "effect not known", detail)))

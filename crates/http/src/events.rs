@@ -12,11 +12,12 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use fleet_api::pb::v1;
+use fleet_api::views;
+use fleet_core::Error;
 use fleet_core::limits::{HTTP_BODY_BYTES_MAX, HTTP_BODY_TIMEOUT};
-use fleet_core::{Error, Timestamp};
 use fleet_workflow::cloud_event::CloudEvent;
 use futures_util::future::BoxFuture;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::cloud_events::{self, Refusal};
 use super::response::{body_of, failed, json};
@@ -25,10 +26,14 @@ use super::routes::PlainRoutes;
 /// The path of events.
 pub const PATH: &str = "/events";
 
+/// The name of the client of a request, as an extension of it. Empty for a client without a credential.
+#[derive(Clone, Debug, Default)]
+pub struct Publisher(pub String);
+
 /// Publishes and reads the site's events.
 pub trait EventDoor: Send + Sync + 'static {
     /// Publishes all of `events`, or none. Returns the place of the last one when a majority of the site has them on disk.
-    fn publish(&self, events: Vec<CloudEvent>) -> BoxFuture<'_, Result<u64, Error>>;
+    fn publish(&self, events: Vec<CloudEvent>, sender: Publisher) -> BoxFuture<'_, Result<u64, Error>>;
 
     /// Returns stored events.
     fn read(&self, request: v1::ListEventsRequest) -> BoxFuture<'_, Result<v1::ListEventsResponse, Error>>;
@@ -71,7 +76,7 @@ async fn publish(State(door): State<Arc<dyn EventDoor>>, request: Request) -> Re
     let count = events.len();
     let place = match count {
         0 => None,
-        _ => match door.publish(events).await {
+        _ => match door.publish(events, head.extensions.get().cloned().unwrap_or_default()).await {
             Ok(place) => Some(place),
             Err(error) => return failed(&error),
         },
@@ -102,18 +107,9 @@ async fn list(State(door): State<Arc<dyn EventDoor>>, Query(query): Query<Vec<(S
         }
     }
     match door.read(request).await {
-        Ok(answer) => json(StatusCode::OK, &page(&answer)),
+        Ok(answer) => json(StatusCode::OK, &json!(views::Events::from(&answer))),
         Err(error) => failed(&error),
     }
-}
-
-fn page(answer: &v1::ListEventsResponse) -> Value {
-    let event = |kept: &v1::KeptEvent| {
-        let event = serde_json::from_slice::<Value>(&kept.event).unwrap_or_default();
-        let site = (!kept.site.is_empty()).then_some(&kept.site);
-        json!({ "place": kept.place, "at": Timestamp(kept.at_ms).to_string(), "site": site, "event": event })
-    };
-    json!({ "events": answer.events.iter().map(event).collect::<Vec<_>>(), "next": answer.next })
 }
 
 /// The bytes of `body`, at most `bytes_max`.
@@ -143,7 +139,7 @@ mod tests {
     struct Door(Option<ErrorKind>);
 
     impl EventDoor for Door {
-        fn publish(&self, events: Vec<CloudEvent>) -> BoxFuture<'_, Result<u64, Error>> {
+        fn publish(&self, events: Vec<CloudEvent>, _: Publisher) -> BoxFuture<'_, Result<u64, Error>> {
             let result = match self.0 {
                 None => Ok(events.len() as u64),
                 Some(kind) => Err(Error::new(kind, "publish an event").with_retry_after(Duration::from_secs(7))),

@@ -17,6 +17,7 @@ pub mod policies;
 pub mod ports;
 pub mod queue;
 pub mod quotas;
+mod reach;
 mod robot;
 pub mod routing;
 mod scheduler;

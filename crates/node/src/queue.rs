@@ -30,6 +30,13 @@ pub struct ClassKey {
     pub is_exempt: bool,
 }
 
+impl ClassKey {
+    /// The namespace of their workflow.
+    pub fn namespace(&self) -> &str {
+        self.workflow.split('/').next().unwrap_or_default()
+    }
+}
+
 impl Ord for ClassKey {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         let by_priority = other.priority.cmp(&self.priority);

@@ -17,7 +17,7 @@ use fleet_core::limits::PRIORITY_MAX;
 use fleet_core::{JobId, Timestamp};
 use fleet_store::record::{Pause, Queue, Rate};
 
-use crate::policies::{Delay, Policies};
+use crate::policies::{Delay, Policies, UsedSlots};
 use crate::queue::{ClassKey, QueuedJob};
 
 /// Most groups of starts in one period.
@@ -80,6 +80,8 @@ pub struct Quotas {
     jobs: HashMap<JobId, CountedJob>,
     /// The rules of the site for namespaces.
     pub policies: Policies,
+    /// Counted only while a policy limits slots.
+    slots: UsedSlots,
     /// The pause of the site, which may have ended.
     pub pause: Option<Pause>,
 }
@@ -118,9 +120,17 @@ impl Quotas {
         self.jobs.retain(|_, counted| queues.contains_key(&*counted.queue));
     }
 
-    /// Whether no queue has a rule about starts.
+    /// Replaces the policies. The caller must count the running jobs if no policy limited slots before.
+    pub fn set_policies(&mut self, policies: Policies) {
+        if !policies.limit_slots() {
+            self.slots = UsedSlots::default();
+        }
+        self.policies = policies;
+    }
+
+    /// Whether no queue has a rule about starts, and no policy limits slots.
     pub fn is_empty(&self) -> bool {
-        self.queues.is_empty()
+        self.queues.is_empty() && !self.policies.limit_slots()
     }
 
     /// Whether `queue` has a rule about starts.
@@ -128,9 +138,9 @@ impl Quotas {
         self.queues.contains_key(queue)
     }
 
-    /// Whether `job` is counted.
+    /// Whether `job` is counted for its queue, and for all limits of slots.
     pub fn counts(&self, job: JobId) -> bool {
-        self.jobs.contains_key(&job)
+        self.jobs.contains_key(&job) && (self.slots.counts(job) || !self.policies.limit_slots())
     }
 
     /// The end of the pause that lasts at `now`.
@@ -143,9 +153,10 @@ impl Quotas {
         if let Some(until) = self.paused_until(now).filter(|_| class.is_start && !class.is_exempt) {
             return Some(StartRule::Maintenance(until));
         }
-        if class.is_first && !self.policies.is_empty() {
-            let namespace = class.workflow.split('/').next().unwrap_or_default();
-            if let Some(delay) = self.policies.delay(namespace, &class.needs.capabilities, now) {
+        if !self.policies.is_empty() {
+            let (namespace, capabilities) = (class.namespace(), &class.needs.capabilities);
+            let delay = class.is_first.then(|| self.policies.delay(namespace, capabilities, now)).flatten();
+            if let Some(delay) = delay.or_else(|| self.policies.slot_limit(namespace, capabilities, &self.slots)) {
                 return Some(StartRule::Policy(delay));
             }
         }
@@ -170,16 +181,21 @@ impl Quotas {
         rules.per_key_max.filter(|max| with_key.is_some_and(|running| running >= *max)).map(StartRule::PerKey)
     }
 
-    /// The priority of `job` at `now`: higher the longer ago it was submitted, if its queue has such a rule.
+    /// The priority of `job` at `now`: higher the longer ago it was submitted, if its queue has such a rule. A policy
+    /// may limit it.
     pub fn priority(&self, class: &ClassKey, job: &QueuedJob, now: Timestamp) -> u8 {
         let quota = self.queues.get(&*class.queue);
         let aging_ms = quota.and_then(|quota| quota.queue.rules.aging_ms).filter(|aging_ms| *aging_ms > 0);
         let raised = aging_ms.map_or(0, |aging_ms| now.0.saturating_sub(job.created_at.0) / aging_ms);
-        class.priority.saturating_add(u8::try_from(raised).unwrap_or(u8::MAX)).min(PRIORITY_MAX)
+        let priority = class.priority.saturating_add(u8::try_from(raised).unwrap_or(u8::MAX)).min(PRIORITY_MAX);
+        self.policies.priority(class.namespace(), &class.needs.capabilities, priority)
     }
 
     /// Counts `job`, whose assignment is being proposed. A repeat has no effect.
     pub fn begin(&mut self, class: &ClassKey, job: &QueuedJob) {
+        if self.policies.limit_slots() {
+            self.slots.begin(job.job, class.namespace(), &class.needs);
+        }
         let Some(quota) = self.queues.get_mut(&*class.queue) else { return };
         if self.jobs.contains_key(&job.job) {
             return;
@@ -212,6 +228,7 @@ impl Quotas {
 
     /// The robot released `job`, or its assignment was refused.
     pub fn end(&mut self, job: JobId) {
+        self.slots.end(job);
         let Some(counted) = self.jobs.remove(&job) else { return };
         let Some(quota) = self.queues.get_mut(&*counted.queue) else { return };
         quota.running -= 1;
@@ -224,7 +241,7 @@ impl Quotas {
 
     /// Ends the jobs that are not `held` any more.
     pub fn retain(&mut self, held: impl Fn(JobId) -> bool) {
-        let ended: Vec<JobId> = self.jobs.keys().copied().filter(|job| !held(*job)).collect();
+        let ended: Vec<JobId> = self.jobs.keys().copied().chain(self.slots.jobs()).filter(|job| !held(*job)).collect();
         for job in ended {
             self.end(job);
         }

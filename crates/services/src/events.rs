@@ -1,4 +1,7 @@
-//! Events from clients. The called node forwards them to the leader, which checks and stores them.
+//! Events from clients. The called node checks them and names their sender, and the leader stores them.
+//!
+//! Invariant: no client publishes a type of the fleet. The leader accepts events about tasks from nodes, so only the called
+//! node can refuse them.
 
 mod reading;
 mod taking;
@@ -8,12 +11,14 @@ use std::time::Duration;
 
 use fleet_api::pb::v1;
 use fleet_api::pb::v1::fleet_client::FleetClient;
-use fleet_api::status::error_of;
+use fleet_api::status::{error_of, status_of};
 use fleet_core::{Error, ErrorKind, limits};
 use fleet_gateway::Site;
 use fleet_gateway::forward::{answer, until_led};
 use fleet_node::Node;
-use fleet_workflow::cloud_event::{self, ALERT_TYPES, CloudEvent};
+use fleet_store::record::{EventOrigin, OriginKind, TaskMilestone};
+use fleet_trust::caller::PeerIdentity;
+use fleet_workflow::cloud_event::{self, CloudEvent};
 use tonic::{Request, Response, Status};
 
 pub use telling::TASK_EVENTS_WAITING_MAX;
@@ -48,18 +53,22 @@ impl Events {
         Hooks::new(self.site.clone(), self.node.clone(), self.reserve_bytes)
     }
 
-    /// Stores all of `events`, or none, and returns the place of the last one when a majority has them on disk. Waits a few
+    /// Stores all `events` of the client `sender`, or none, and returns the place of the last one when a majority has them on disk. Waits a few
     /// seconds for a leader. Events have ids, so repeated requests are safe.
     ///
     /// # Errors
     /// The leader's error, or `Unavailable` if there is no leader.
-    pub async fn publish(&self, events: &[CloudEvent]) -> Result<u64, Error> {
-        let events: Vec<Vec<u8>> = events.iter().map(|event| event.to_json().to_string().into_bytes()).collect();
+    pub async fn publish(&self, events: &[CloudEvent], sender: String) -> Result<u64, Error> {
+        events.iter().try_for_each(check_type)?;
+        self.send(events, sender).await
+    }
+
+    /// The same without a check of the types.
+    async fn send(&self, events: &[CloudEvent], sender: String) -> Result<u64, Error> {
+        let events = events.iter().map(|event| event.to_json().to_string().into_bytes()).collect();
+        let request = v1::PublishEventsRequest { events, sender };
         until_led(LEADER_WAIT_MAX, || async {
-            let response = match events.as_slice() {
-                [event] => self.one(Request::new(v1::PublishEventRequest { event: event.clone() })).await,
-                _ => self.several(Request::new(v1::PublishEventsRequest { events: events.clone() })).await,
-            };
+            let response = self.to_leader(Request::new(request.clone())).await;
             response.map(|response| response.into_inner().place).map_err(|status| error_of(&status))
         })
         .await
@@ -77,29 +86,59 @@ impl Events {
         &self,
         request: Request<v1::PublishEventRequest>,
     ) -> Result<Response<v1::PublishEventResponse>, Status> {
-        answer(&self.site, request, |r| self.one_here(r), FleetClient::publish_event).await
+        let batch =
+            |one: v1::PublishEventRequest| v1::PublishEventsRequest { events: vec![one.event], sender: String::new() };
+        self.several(request.map(batch)).await
     }
 
     pub(super) async fn several(
         &self,
+        mut request: Request<v1::PublishEventsRequest>,
+    ) -> Result<Response<v1::PublishEventResponse>, Status> {
+        let caller = PeerIdentity::of_request(request.extensions());
+        if !matches!(caller, PeerIdentity::Node(_)) {
+            let checked = read_all(&request.get_ref().events).and_then(|events| events.iter().try_for_each(check_type));
+            checked.map_err(|error| status_of(&error))?;
+            request.get_mut().sender = caller.to_string();
+        }
+        self.to_leader(request).await
+    }
+
+    async fn to_leader(
+        &self,
         request: Request<v1::PublishEventsRequest>,
     ) -> Result<Response<v1::PublishEventResponse>, Status> {
-        answer(&self.site, request, |r| self.several_here(r), FleetClient::publish_events).await
+        answer(&self.site, request, |r| self.store(r), FleetClient::publish_events).await
     }
 
-    async fn one_here(&self, request: v1::PublishEventRequest) -> Result<v1::PublishEventResponse, Error> {
+    async fn store(&self, request: v1::PublishEventsRequest) -> Result<v1::PublishEventResponse, Error> {
         check_reserve(&self.site, self.reserve_bytes)?;
-        let event = read(&request.event)?;
-        let place = self.node.publish(&event).await.map_err(|error| self.site.node_failed(error))?;
-        Ok(v1::PublishEventResponse { place })
+        let with_origin = |event: CloudEvent| origin_of(&event, &request.sender).map(|origin| (event, origin));
+        let events: Vec<_> = read_all(&request.events)?.into_iter().map(with_origin).collect::<Result<_, _>>()?;
+        let stored = match <[_; 1]>::try_from(events) {
+            Ok([(event, origin)]) => self.node.publish(event, origin).await,
+            Err(events) => self.node.publish_all(events).await,
+        };
+        Ok(v1::PublishEventResponse { place: stored.map_err(|error| self.site.node_failed(error))? })
     }
+}
 
-    async fn several_here(&self, request: v1::PublishEventsRequest) -> Result<v1::PublishEventResponse, Error> {
-        check_reserve(&self.site, self.reserve_bytes)?;
-        let events = read_all(&request.events)?;
-        let place = self.node.publish_all(&events).await.map_err(|error| self.site.node_failed(error))?;
-        Ok(v1::PublishEventResponse { place })
+/// Refuses a type that only the fleet publishes.
+fn check_type(event: &CloudEvent) -> Result<(), Error> {
+    event.reservation().map_or(Ok(()), |reason| Err(refused(reason).with_next_step("Use a type of your own.")))
+}
+
+/// The origin of an event that a robot reports about a task, or that the client `sender` publishes.
+fn origin_of(event: &CloudEvent, sender: &str) -> Result<EventOrigin, Error> {
+    if TaskMilestone::of_type(event.type_name()).is_none() {
+        check_type(event)?;
+        return Ok(EventOrigin { kind: OriginKind::Client, name: sender.to_owned(), namespace: String::new() });
     }
+    // The job may be deleted already, but the event names it as `WORKFLOW-JOB.NAMESPACE`.
+    let (json, job) = (event.to_json(), event.subject());
+    let named = json["data"]["workflow"].as_str().and_then(|name| name.rsplit_once(&format!("-{job}.")));
+    let namespace = named.map(|(_, namespace)| namespace.to_owned()).unwrap_or_default();
+    Ok(EventOrigin { kind: OriginKind::Fleet, name: job.to_owned(), namespace })
 }
 
 fn refused(what: impl std::fmt::Display) -> Error {
@@ -116,11 +155,7 @@ fn read(json: &[u8]) -> Result<CloudEvent, Error> {
         return Err(refused(format!("it has {length} bytes, but may have at most {bound}")));
     }
     let members = serde_json::from_slice(json).map_err(|error| refused(format!("it is not a JSON object: {error}")))?;
-    let event = CloudEvent::new(members).map_err(refused)?;
-    if event.type_name().starts_with(ALERT_TYPES) {
-        return Err(refused(format!("types that begin with `{ALERT_TYPES}` belong to alerts")));
-    }
-    Ok(event)
+    CloudEvent::new(members).map_err(refused)
 }
 
 /// The events of a batch.

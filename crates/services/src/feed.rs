@@ -12,15 +12,12 @@ use fleet_replication::fsm::Event;
 use fleet_rest::{Description, Feed, FeedWriter, Kind, Place, Subject};
 use fleet_store::record::Content;
 use fleet_store::state::events;
-use fleet_workflow::cloud_event::ALERT_TYPES;
+use fleet_workflow::cloud_event::{ALERT_TYPES, APPROVAL_TYPES};
 use serde::Serialize;
 use serde_json::Value;
 use tokio::sync::{broadcast, watch};
 
 use crate::fleet::FleetService;
-
-/// The start of the types of events about approvals.
-const APPROVAL: &str = "io.fleet.approval.";
 
 /// Starts to follow the site of `fleet`. The task ends with the feed or the group.
 pub(crate) fn start(site: &Site, fleet: FleetService, nodes: watch::Receiver<Arc<View>>) -> Feed {
@@ -55,8 +52,9 @@ fn render(site: &Site, fleet: &FleetService, subject: Subject) -> Result<Option<
             if let Some(alert) = of_type(ALERT_TYPES) {
                 return Ok(described(Kind::Alert, &alert, None));
             }
-            // Anybody can publish such an event, so only the approval itself is shown.
-            let id = of_type(APPROVAL).and_then(|event| event["data"]["approval"].as_str()?.parse::<JobId>().ok());
+            // Such an event may come from another site, so only the approval itself is shown.
+            let id =
+                of_type(APPROVAL_TYPES).and_then(|event| event["data"]["approval"].as_str()?.parse::<JobId>().ok());
             let approval = id.map_or(Ok(None), |id| fleet.approval_item(id))?;
             approval.and_then(|one| {
                 described(Kind::Approval, &views::Approval::from(&one), Some([one.workflow, one.queue, one.site]))

@@ -193,7 +193,7 @@ impl FleetService {
         let mut request = self.intake.take(request).await?;
         self.admit(&mut request).await?;
         let job = self.node.submit(request).await.map_err(|error| self.site.node_failed(error))?;
-        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec() })
+        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing: false })
     }
 
     async fn log_in_here(&self, request: v1::LogInRequest) -> Result<v1::LogInResponse, Error> {

@@ -15,6 +15,7 @@ use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind};
 use fleet_gateway::keeper::TrustKeeper;
 use fleet_http::EventDoor;
+use fleet_http::events::Publisher;
 use fleet_http::rate::Rates;
 use fleet_node::catalog::Catalog;
 use fleet_node::ports::{SiteTopic, Sites};
@@ -136,7 +137,7 @@ impl ServiceParts {
         let functions = BuiltInFunctions { site, keys, caller: Arc::clone(&caller) };
         let api = limited(fleet_rest::routes(Arc::clone(&caller), feed, pages(caller)), self.request_rate);
         // To add an HTTP route for operators that is no part of the API, add its router to this list.
-        let events = counted(fleet_http::events::routes(events), Method::FleetPublishEvent, &audit);
+        let events = counted(named(fleet_http::events::routes(events)), Method::FleetPublishEvent, &audit);
         let hooks = counted(fleet_http::hooks::routes(hooks), Method::FleetFireTrigger, &audit);
         let http = fleet_http::service([api.clone(), events, hooks]);
         let sites = SitesService::new(links, home).server();
@@ -149,6 +150,15 @@ impl ServiceParts {
 fn with_fallback(routes: Routes, fallback: Scoped<ToMeantSite<Routes>>) -> Routes {
     let fallback = fallback.map_request(|request: axum::extract::Request| request.map(Body::new));
     Routes::from(routes.into_axum_router().fallback_service(fallback))
+}
+
+/// `routes` whose requests have the name of their sender.
+fn named(routes: axum::Router) -> axum::Router {
+    routes.layer(middleware::from_fn(|mut request: axum::extract::Request, next: Next| {
+        let sender = Publisher(PeerIdentity::of_request(request.extensions()).to_string());
+        request.extensions_mut().insert(sender);
+        next.run(request)
+    }))
 }
 
 /// `routes` whose requests are noted like calls of `method`, if they change something.

@@ -130,9 +130,7 @@ impl Call {
             Method::FleetSubscribe => self.site(&self.request::<v1::SubscribeRequest>()?.site),
             Method::CatalogDeploy => self.deploy(self.request()?).await,
             Method::CatalogGetWorkflow => self.namespace(&self.request::<v1::GetWorkflowRequest>()?.namespace),
-            Method::CatalogDeleteWorkflow => {
-                self.own_namespace(&self.request::<v1::DeleteWorkflowRequest>()?.namespace)
-            }
+            Method::CatalogDeleteWorkflow => self.delete_workflow(self.request()?).await,
             // A new method must not pass without its check.
             _ if method.rules().scoping == Scoping::ByObject => Err(self.scope.refusal(method.rules().action)),
             _ => Ok(()),

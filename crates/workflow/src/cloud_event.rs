@@ -14,8 +14,23 @@ pub const EVENT_BYTES_MAX: usize = 64 * 1024;
 /// Maximum length of `type` in bytes. Events are looked up by their type.
 pub const EVENT_TYPE_BYTES_MAX: usize = 512;
 
-/// The start of the types of alerts' events. Clients and jobs cannot publish them, because playbooks act on them.
+/// The start of the types of alerts' events.
 pub const ALERT_TYPES: &str = "fleet.alert.";
+
+/// The start of the types of events about approvals.
+pub const APPROVAL_TYPES: &str = "io.fleet.approval.";
+
+/// The start of the default types of triggers' events.
+pub const TRIGGER_TYPES: &str = "io.fleet.trigger.";
+
+/// The starts of the types that only the fleet publishes, each with the subject of these events.
+const FLEET_TYPES: [(&str, &str); 5] = [
+    (ALERT_TYPES, "alerts"),
+    (APPROVAL_TYPES, "approvals"),
+    (TRIGGER_TYPES, "triggers"),
+    ("io.serverlessworkflow.workflow.", "the fleet's events about jobs"),
+    ("io.serverlessworkflow.task.", "the fleet's events about tasks"),
+];
 
 /// The supported version of the specification.
 const SPEC_VERSION: &str = "1.0";
@@ -76,6 +91,13 @@ impl CloudEvent {
     /// The whole event as JSON.
     pub fn to_json(&self) -> Value {
         Value::Object(self.0.clone())
+    }
+
+    /// Why clients and jobs may not publish it: workflows trust the types that the fleet itself publishes. `None` if they
+    /// may.
+    pub fn reservation(&self) -> Option<String> {
+        let (start, owner) = FLEET_TYPES.into_iter().find(|(start, _)| self.type_name().starts_with(start))?;
+        Some(format!("types that begin with `{start}` belong to {owner}"))
     }
 
     fn text(&self, name: &str) -> &str {
@@ -153,6 +175,22 @@ mod tests {
         assert_eq!(event.to_json().get("subject"), None, "an attribute that is null is not set");
         let text = serde_json::to_string(&event).expect("JSON");
         assert_eq!(serde_json::from_str::<CloudEvent>(&text).expect("an event"), event);
+    }
+
+    #[test]
+    fn only_the_types_of_the_fleet_are_reserved() {
+        let is_reserved = |name: &str| with(json!({"type": name})).expect("it is good").reservation().is_some();
+        let of_tasks = crate::machine::TaskMilestone::ALL.map(crate::machine::TaskMilestone::type_name);
+        assert!(of_tasks.iter().all(|name| is_reserved(name)));
+        assert!(is_reserved(&crate::machine::event_type("workflow", "faulted")));
+        assert!(
+            ["fleet.alert.firing", "io.fleet.approval.granted.v1", "io.fleet.trigger.pay"].into_iter().all(is_reserved)
+        );
+        assert!(
+            !["order.paid", "io.serverlessworkflow.samples.greeted.v1", "io.fleet.bootstrap"]
+                .into_iter()
+                .any(is_reserved)
+        );
     }
 
     #[test]

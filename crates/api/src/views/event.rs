@@ -14,11 +14,29 @@ pub struct Event {
     at: Option<String>,
     site: Option<String>,
     event: Value,
+    /// Who created it; `null` if a node of an earlier release stored it.
+    origin: Option<EventOrigin>,
+}
+
+/// Who created an event.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+struct EventOrigin {
+    /// `fleet`, `trigger`, `job` or `client`.
+    kind: String,
+    /// The id of the job, or the name of the trigger or client.
+    name: Option<String>,
+    /// The namespace of the job, or of the trigger's workflow.
+    namespace: Option<String>,
 }
 
 impl From<&v1::KeptEvent> for Event {
     fn from(kept: &v1::KeptEvent) -> Self {
-        Self { place: kept.place, at: time(kept.at_ms), site: text(&kept.site), event: document(&kept.event) }
+        let origin = kept.origin.as_ref().map(|origin| EventOrigin {
+            kind: origin.kind.clone(),
+            name: text(&origin.name),
+            namespace: text(&origin.namespace),
+        });
+        Self { place: kept.place, at: time(kept.at_ms), site: text(&kept.site), event: document(&kept.event), origin }
     }
 }
 

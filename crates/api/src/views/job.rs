@@ -174,11 +174,14 @@ impl From<&v1::ListJobsResponse> for Jobs {
 #[serde(rename_all = "camelCase")]
 pub struct SubmittedJob {
     job_id: String,
+    /// Present and true if no job was added, because this earlier one has the reference.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    existing: Option<bool>,
 }
 
 impl From<&v1::SubmitResponse> for SubmittedJob {
     fn from(response: &v1::SubmitResponse) -> Self {
-        Self { job_id: job_id(&response.job_id).unwrap_or_default() }
+        Self { job_id: job_id(&response.job_id).unwrap_or_default(), existing: response.existing.then_some(true) }
     }
 }
 

@@ -18,6 +18,8 @@ pub struct Policy {
     quota: Option<u32>,
     period_ms: Option<u64>,
     calendar: Value,
+    slots: Option<u32>,
+    max_priority: Option<u32>,
     started: BTreeMap<String, u64>,
 }
 
@@ -29,6 +31,8 @@ impl From<&v1::Policy> for Policy {
             quota: policy.quota,
             period_ms: policy.quota.map(|_| policy.period_ms),
             calendar: document(policy.calendar.as_bytes()),
+            slots: policy.slots_max,
+            max_priority: policy.priority_max,
             started: counts(&policy.started),
         }
     }

@@ -45,6 +45,9 @@ struct Rules {
     ttl_ms: Option<u64>,
     max_run_time_ms: Option<u64>,
     lease_ms: Option<u64>,
+    /// The only namespaces whose jobs the queue accepts; absent if it accepts all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    namespaces: Option<Vec<String>>,
 }
 
 impl From<v1::QueueRules> for Rules {
@@ -68,6 +71,7 @@ impl From<v1::QueueRules> for Rules {
             ttl_ms: rules.start_within_ms,
             max_run_time_ms: rules.run_max_ms,
             lease_ms: rules.lease_ms,
+            namespaces: Some(rules.namespaces).filter(|namespaces| !namespaces.is_empty()),
         }
     }
 }
@@ -206,6 +210,7 @@ mod tests {
                 start_within_ms: Some(3_600_001),
                 run_max_ms: Some(1_800_000),
                 lease_ms: Some(300_000),
+                namespaces: Vec::new(),
             }),
             paused: true,
             created_ms: 1_000,

@@ -305,7 +305,11 @@ mod tests {
 
     #[test]
     fn schedules_have_the_documented_keys() {
-        let list = v1::ListSchedulesResponse { schedules: vec![schedule()], next: "nightly".to_owned() };
+        let list = v1::ListSchedulesResponse {
+            schedules: vec![schedule()],
+            next: "nightly".to_owned(),
+            definition: Vec::new(),
+        };
         check(Schedules::from(&list), &json!({ "schedules": [expected()], "next": "nightly" }));
         let put = v1::PutScheduleResponse { schedule: Some(schedule()), result: "created".to_owned() };
         check(PutSchedule::from(&put), &json!({ "result": "created", "schedule": expected() }));

@@ -23,10 +23,11 @@ const SOURCE: &str = "/fleetctl";
 const ABOUT_JOBS: [&str; 6] = ["started", "suspended", "resumed", "cancelled", "faulted", "completed"];
 
 /// Columns of the list.
-const COLUMNS: [Column; 7] = [
+const COLUMNS: [Column; 8] = [
     Column::whole("#"),
     Column::whole("AT").hidden(2),
     Column::name("FROM SITE").hidden(4),
+    Column::name("ORIGIN").hidden(5),
     Column::text("TYPE"),
     Column::name("SOURCE").hidden(3),
     Column::name("SUBJECT").hidden(1),
@@ -141,10 +142,30 @@ async fn list(session: &Session, request: v1::ListEventsRequest) -> Result<(), F
             let text = |name: &str| event[name].as_str().unwrap_or_default().to_owned();
             let data = if event["data"].is_null() { String::new() } else { event["data"].to_string() };
             let at = views::time(kept.at_ms).unwrap_or_default();
-            vec![kept.place.to_string(), at, kept.site.clone(), text("type"), text("source"), text("subject"), data]
+            let origin = kept.origin.as_ref().map(origin_in_words).unwrap_or_default();
+            vec![
+                kept.place.to_string(),
+                at,
+                kept.site.clone(),
+                origin,
+                text("type"),
+                text("source"),
+                text("subject"),
+                data,
+            ]
         });
         render::columns(&COLUMNS, rows)
     })?)
+}
+
+/// An origin in a few words, such as `job of shop`.
+fn origin_in_words(origin: &v1::EventOrigin) -> String {
+    match (origin.kind.as_str(), origin.name.as_str()) {
+        ("job", _) => format!("job of {}", origin.namespace),
+        ("trigger", name) => format!("trigger {name}"),
+        ("client", name) if !name.is_empty() => name.to_owned(),
+        (kind, _) => kind.to_owned(),
+    }
 }
 
 async fn publish(

@@ -7,7 +7,7 @@ use fleet_api::pb::v1;
 use fleet_api::views::{Policies, Policy};
 
 use crate::error::Failure;
-use crate::input::{milliseconds, parse_rate, read_flag};
+use crate::input::{milliseconds, parse_priority, parse_rate, read_flag};
 use crate::render;
 use crate::session::Session;
 
@@ -25,11 +25,17 @@ pub(crate) enum Command {
         /// Days and hours on which jobs start, as for schedules: JSON or `@FILE`
         #[arg(long, group = "limits", value_name = "JSON")]
         calendar: Option<String>,
+        /// Most jobs of the namespace that robots run at the same time
+        #[arg(long, group = "limits", value_name = "COUNT")]
+        slots: Option<u32>,
+        /// Highest priority with which the jobs compete: 0 to 20, or low, normal, high, critical
+        #[arg(long, group = "limits", value_parser = parse_priority, value_name = "PRIORITY")]
+        max_priority: Option<u32>,
         /// Start no such job
-        #[arg(long, group = "limits", conflicts_with_all = ["quota", "calendar", "allow"])]
+        #[arg(long, group = "limits", conflicts_with_all = ["quota", "calendar", "slots", "max_priority", "allow"])]
         deny: bool,
         /// Exempt the namespace from the policy for all namespaces
-        #[arg(long, group = "limits", conflicts_with_all = ["quota", "calendar"])]
+        #[arg(long, group = "limits", conflicts_with_all = ["quota", "calendar", "slots", "max_priority"])]
         allow: bool,
     },
     /// List the policies, with the starts in the current period
@@ -51,12 +57,21 @@ pub(crate) struct Jobs {
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     let client = session.client();
     match command {
-        Command::Set { jobs: Jobs { namespace, capability }, quota, calendar, deny, allow: _ } => {
+        Command::Set { jobs: Jobs { namespace, capability }, quota, calendar, slots, max_priority, deny, allow: _ } => {
             let (quota, period) = if deny { Some((0, Duration::from_secs(1))) } else { quota }.unzip();
             let calendar = calendar.map(|calendar| read_flag("calendar", "", &calendar)).transpose()?;
             let calendar = calendar.map(|calendar| calendar.to_string()).unwrap_or_default();
             let period_ms = period.map_or(0, milliseconds);
-            let request = v1::Policy { namespace, capability, quota, period_ms, calendar, ..v1::Policy::default() };
+            let request = v1::Policy {
+                namespace,
+                capability,
+                quota,
+                period_ms,
+                calendar,
+                slots_max: slots,
+                priority_max: max_priority,
+                ..v1::Policy::default()
+            };
             let policy = session.call(client.put_policy(request)).await?;
             render::data(session.format, &Policy::from(&policy), || table(std::slice::from_ref(&policy)))?;
         }
@@ -85,7 +100,17 @@ fn table(policies: &[v1::Policy]) -> String {
         };
         let mut started: Vec<String> = policy.started.iter().map(|(name, count)| format!("{name} {count}")).collect();
         started.sort();
-        vec![policy.namespace.clone(), policy.capability.clone(), quota, started.join(", "), policy.calendar.clone()]
+        let [slots, priority] =
+            [policy.slots_max, policy.priority_max].map(|max| max.map(|max| max.to_string()).unwrap_or_default());
+        vec![
+            policy.namespace.clone(),
+            policy.capability.clone(),
+            quota,
+            started.join(", "),
+            slots,
+            priority,
+            policy.calendar.clone(),
+        ]
     });
-    render::table(&["NAMESPACE", "CAPABILITY", "QUOTA", "STARTED", "CALENDAR"], rows)
+    render::table(&["NAMESPACE", "CAPABILITY", "QUOTA", "STARTED", "SLOTS", "MAX PRIORITY", "CALENDAR"], rows)
 }

@@ -32,13 +32,14 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
         not_before_ms: flags.not_before.unwrap_or_default(),
         deadline_ms: flags.deadline.unwrap_or_default(),
     };
-    // With an idempotency key, the job always has another id. Otherwise, another id means that the reference is in use.
+    // With an idempotency key, the job always has another id. Otherwise, another id means that the reference is in use,
+    // which an older leader does not state.
     let has_only_reference = !request.reference.is_empty() && request.idempotency_key.is_empty();
     let own_id = has_only_reference.then(|| request.job_id.clone());
     let client = session.patient_client();
     let response = session.call(Box::pin(client.submit(request))).await?;
     let job_id = views::job_id(&response.job_id).unwrap_or_default();
-    if own_id.is_some_and(|own_id| own_id != response.job_id) {
+    if response.existing || own_id.is_some_and(|own_id| own_id != response.job_id) {
         render::say(&format!("No job was added: job {job_id} has this reference."));
     }
     if !waits {

@@ -8,6 +8,7 @@ use axum::response::IntoResponse;
 use axum::{Extension, Router};
 use fleet_api::pb::v1;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_http::events::Publisher;
 use fleet_http::hooks::{HookCall, HookRefusal, HookResponse};
 use fleet_http::{Client, EventDoor, FactsSource, HealthFacts, HookDoor, problem};
 use fleet_listener::for_caller;
@@ -142,9 +143,9 @@ impl FactsSource for Standing {
 }
 
 impl EventDoor for Standing {
-    fn publish(&self, events: Vec<CloudEvent>) -> BoxFuture<'_, Result<u64, Error>> {
+    fn publish(&self, events: Vec<CloudEvent>, sender: Publisher) -> BoxFuture<'_, Result<u64, Error>> {
         let door = self.door("publish an event");
-        async move { door?.publish(&events).await }.boxed()
+        async move { door?.publish(&events, sender.0).await }.boxed()
     }
 
     fn read(&self, request: v1::ListEventsRequest) -> BoxFuture<'_, Result<v1::ListEventsResponse, Error>> {

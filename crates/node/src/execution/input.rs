@@ -163,9 +163,9 @@ pub(crate) fn apply_page(
     let (path, at_ms) = (&listener.path, now.0);
     let mut applied = Vec::new();
     let mut read = listener.read;
-    // Without relevant events nothing is journaled. Skipped events about the job itself are journaled as read;
+    // Without relevant events nothing is journaled. Events that the job may not receive are journaled as read;
     // otherwise they would wake the job again and again.
-    let has_unread = !page.events.is_empty() || page.has_own || read == 0;
+    let has_unread = !page.events.is_empty() || page.has_skipped || read == 0;
     for (position, cloud_event) in page.events {
         progress.next_step();
         if !machine.wants(path, position, &cloud_event) {

@@ -8,15 +8,15 @@ use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_store::StateReader;
-use fleet_store::record::{Content, KeptEvent, Milestone, TaskMilestone};
+use fleet_store::record::{Content, Envelope, EventOrigin, KeptEvent, Milestone, TaskMilestone};
 use fleet_store::state::{events, jobs};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::Listener;
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
 use crate::ports::Group;
+use crate::reach::Reach;
 use crate::session::HeldJob;
 use crate::watch::Watchers;
 
@@ -40,14 +40,14 @@ pub(crate) struct Page {
     pub(crate) upto: u64,
     /// Whether more events may follow.
     pub(crate) has_more: bool,
-    /// Whether matching events about the job itself were skipped.
-    pub(crate) has_own: bool,
+    /// Whether matching events were skipped: those about the job itself, or about other teams.
+    pub(crate) has_skipped: bool,
 }
 
 /// Events as stored, in their order.
 pub(crate) struct StoredPage {
-    /// Each with its position.
-    pub(crate) events: Vec<(u64, KeptEvent)>,
+    /// Each with its position, and its origin if the state has it.
+    pub(crate) events: Vec<(u64, KeptEvent, Option<EventOrigin>)>,
     /// The page covers all matching events up to this position.
     pub(crate) upto: u64,
     /// Whether more events may follow.
@@ -65,15 +65,10 @@ impl StoredPage {
         let events = events::after(reader, types, after, PAGE)?;
         let has_more = events.len() == PAGE;
         let upto = if has_more { events.last().map_or(last, |(position, _)| *position) } else { last };
+        let with_origin = |(position, event)| Ok((position, event, events::origin(reader, position)?));
+        let events = events.into_iter().map(with_origin).collect::<Result<_, fleet_store::Error>>()?;
         Ok(Self { events, upto, has_more })
     }
-}
-
-/// The fields read from a stored event.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct StoredEvent {
-    pub(crate) cloud_event: CloudEvent,
 }
 
 impl SiteEvents {
@@ -102,18 +97,22 @@ impl SiteEvents {
         };
         let StoredPage { events: stored, upto, has_more } =
             StoredPage::read(&reader, listener.types.as_ref(), from).map_err(failed)?;
+        let spec = jobs::spec(&reader, held_job.job).map_err(failed)?;
+        let mut reach = Reach::new(spec.map(|spec| spec.workflow.namespace).unwrap_or_default());
         drop(reader);
         let mut events = Vec::with_capacity(stored.len());
-        let mut has_own = false;
-        for (position, event) in stored {
-            let StoredEvent { cloud_event: event } = read_json(&**group, event.content, "read a site event").await?;
-            if is_about(&event, held_job.job) {
-                has_own = true;
+        let mut has_skipped = false;
+        for (position, event, noted) in stored {
+            let Envelope { cloud_event: event, origin, .. } =
+                read_json(&**group, event.content, "read a site event").await?;
+            let is_received = reach.receives(&group.reader()?, noted.or(origin).as_ref()).map_err(failed)?;
+            if is_about(&event, held_job.job) || !is_received {
+                has_skipped = true;
             } else {
                 events.push((position, event));
             }
         }
-        Ok(Some(Page { events, upto, has_more, has_own }))
+        Ok(Some(Page { events, upto, has_more, has_skipped }))
     }
 }
 

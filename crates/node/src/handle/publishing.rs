@@ -2,9 +2,8 @@
 
 use fleet_core::{Digest, SiteName};
 use fleet_replication::command::{Action, Outcome, Publication, Taken};
-use fleet_store::record::{Payload, Progress, Subscription};
+use fleet_store::record::{Envelope, EventOrigin, OriginKind, Payload, Progress, Subscription};
 use fleet_workflow::cloud_event::CloudEvent;
-use serde_json::json;
 
 use super::{Node, unexpected};
 use crate::Error;
@@ -15,9 +14,9 @@ const OPERATION: &str = "publish an event";
 impl Node {
     /// Publishes an event to all jobs of the site that listen for it, now or within the retention of events. Returns
     /// its position when a majority has stored it; for a repeated event, the position of the first one.
-    pub async fn publish(&self, event: &CloudEvent) -> Result<u64, Error> {
+    pub async fn publish(&self, event: CloudEvent, origin: EventOrigin) -> Result<u64, Error> {
         self.check_leading(OPERATION)?;
-        let publication = self.publication(event, None).await?;
+        let publication = self.publication(own(event, origin)).await?;
         self.propose_publishing(Action::Publish(Box::new(publication))).await
     }
 
@@ -25,11 +24,11 @@ impl Node {
     ///
     /// # Errors
     /// `InvalidInput` also if they do not fit into one log entry.
-    pub async fn publish_all(&self, events: &[CloudEvent]) -> Result<u64, Error> {
+    pub async fn publish_all(&self, events: Vec<(CloudEvent, EventOrigin)>) -> Result<u64, Error> {
         self.check_leading(OPERATION)?;
         let mut publications = Vec::with_capacity(events.len());
-        for event in events {
-            publications.push(self.publication(event, None).await?);
+        for (event, origin) in events {
+            publications.push(self.publication(own(event, origin)).await?);
         }
         self.propose_publishing(Action::PublishAll(publications)).await
     }
@@ -41,20 +40,21 @@ impl Node {
         site: &SiteName,
         from: &Subscription,
         upto: Progress,
-        events: &[CloudEvent],
+        events: Vec<(CloudEvent, Option<EventOrigin>)>,
     ) -> Result<bool, Error> {
         let mut publications = Vec::with_capacity(events.len());
-        for event in events {
-            publications.push(self.publication(event, Some(site)).await?);
+        for (cloud_event, origin) in events {
+            publications.push(self.publication(Envelope { cloud_event, site: Some(site.to_string()), origin }).await?);
         }
         let taken = Taken { site: site.clone(), from: from.clone(), upto, events: publications };
         let outcome = self.propose("store events of another site", Action::TakeOver(Box::new(taken))).await?;
         Ok(outcome == Outcome::Done)
     }
 
-    /// Prepares `event` for a command that publishes it together with another change.
+    /// Prepares an `event` of the fleet about the whole site, for a command that publishes it together with another change.
     pub async fn prepare_event(&self, event: &CloudEvent) -> Result<Publication, Error> {
-        self.publication(event, None).await
+        let origin = EventOrigin { kind: OriginKind::Fleet, name: String::new(), namespace: String::new() };
+        self.publication(own(event.clone(), origin)).await
     }
 
     async fn propose_publishing(&self, action: Action) -> Result<u64, Error> {
@@ -64,16 +64,16 @@ impl Node {
         }
     }
 
-    async fn publication(&self, event: &CloudEvent, site: Option<&SiteName>) -> Result<Publication, Error> {
-        // The same format as the record of an emitted event, so that both are read alike.
-        let content = match site {
-            None => json!({ "cloudEvent": event }),
-            Some(site) => json!({ "cloudEvent": event, "site": site }),
-        };
-        let content = serde_json::to_vec(&content).map_err(Error::json(OPERATION))?;
+    async fn publication(&self, envelope: Envelope) -> Result<Publication, Error> {
+        let event = &envelope.cloud_event;
+        let content = serde_json::to_vec(&envelope).map_err(Error::json(OPERATION))?;
         let content = self.group().put_content(Payload::from(content)).await?;
         // Neither text contains control characters, so the keys of different pairs differ.
         let key = Digest::of(format!("{}\n{}", event.source(), event.id()).as_bytes());
         Ok(Publication { type_name: event.type_name().to_owned(), key, content })
     }
+}
+
+fn own(cloud_event: CloudEvent, origin: EventOrigin) -> Envelope {
+    Envelope { cloud_event, site: None, origin: Some(origin) }
 }

@@ -5,7 +5,9 @@ use std::time::Duration;
 use fleet_core::{Clock, JobId, Timestamp};
 use fleet_replication::command::{Action, ScheduleCommand};
 use fleet_store::record::approval::ApprovalStep;
-use fleet_store::record::{CatchUp, Content, DEFAULT_QUEUE, Milestone, Overlap, Schedule, SchedulePlan, Timing};
+use fleet_store::record::{
+    CatchUp, Content, DEFAULT_QUEUE, EventOrigin, Milestone, OriginKind, Overlap, Schedule, SchedulePlan, Timing,
+};
 use fleet_store::state::{jobs, schedules};
 use fleet_workflow::cloud_event::CloudEvent;
 use serde_json::{Value, json};
@@ -121,6 +123,10 @@ fn on(type_name: &str) -> Timing {
     Timing::On { types: vec![type_name.to_owned()], strategy }
 }
 
+fn client() -> EventOrigin {
+    EventOrigin { kind: OriginKind::Client, name: "shop".to_owned(), namespace: String::new() }
+}
+
 #[tokio::test(start_paused = true)]
 async fn each_event_starts_one_job_with_the_event() {
     let fleet = Fleet::start(2, &[2]).await;
@@ -131,7 +137,7 @@ async fn each_event_starts_one_job_with_the_event() {
         let event = CloudEvent::new(event.as_object().unwrap().clone()).unwrap();
         let leader = 1 + number % 2;
         fleet.log.elect(id(leader));
-        let place = fleet.node(leader).publish(&event).await.unwrap();
+        let place = fleet.node(leader).publish(event.clone(), client()).await.unwrap();
         if type_name == "paid" {
             places.push((place, event));
         }
@@ -169,7 +175,7 @@ async fn schedule_ignores_approvals_of_its_own_jobs() {
             "specversion": "1.0", "id": id, "source": "/fleet", "type": type_name, "subject": subject,
         });
         let event = CloudEvent::new(event.as_object().unwrap().clone()).unwrap();
-        JobId::of_tick(ID, fleet.node(1).publish(&event).await.unwrap())
+        JobId::of_tick(ID, fleet.node(1).publish(event, client()).await.unwrap())
     };
     let other = JobId::from_bytes([7; 16]);
     let first = publish(1, other).await;

@@ -46,6 +46,10 @@ struct Limits {
     period_ms: Option<u64>,
     /// The times at which jobs start, as for schedules. The default is always.
     calendar: Option<Map<String, Value>>,
+    /// Most jobs of a namespace that robots run at the same time. The default is any number.
+    slots: Option<u32>,
+    /// The highest priority with which the jobs compete, 0 to 20. The default is their own.
+    max_priority: Option<u32>,
 }
 
 async fn set(calls: Calls, limits: Limits) -> Result<Policy, Error> {
@@ -55,6 +59,8 @@ async fn set(calls: Calls, limits: Limits) -> Result<Policy, Error> {
         quota: limits.quota,
         period_ms: limits.period_ms.unwrap_or_default(),
         calendar: limits.calendar.map(|calendar| Value::Object(calendar).to_string()).unwrap_or_default(),
+        slots_max: limits.slots,
+        priority_max: limits.max_priority,
         ..v1::Policy::default()
     };
     Ok(Policy::from(&calls.fleet(FleetClient::put_policy, policy).await?))

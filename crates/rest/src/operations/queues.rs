@@ -77,6 +77,8 @@ struct Rules {
     max_run_time_ms: Option<u64>,
     /// Longest time that a disconnected robot may continue a job.
     lease_ms: Option<u64>,
+    /// The only namespaces whose jobs the queue accepts. An empty list means all.
+    namespaces: Option<Vec<String>>,
 }
 
 impl From<Rules> for v1::QueueRules {
@@ -100,6 +102,7 @@ impl From<Rules> for v1::QueueRules {
             start_within_ms: rules.ttl_ms,
             run_max_ms: rules.max_run_time_ms,
             lease_ms: rules.lease_ms,
+            namespaces: rules.namespaces.unwrap_or_default(),
         }
     }
 }
@@ -120,6 +123,7 @@ enum Clearable {
     TtlMs,
     MaxRunTimeMs,
     LeaseMs,
+    Namespaces,
 }
 
 impl Clearable {
@@ -138,6 +142,7 @@ impl Clearable {
             Self::TtlMs => "start_within_ms",
             Self::MaxRunTimeMs => "run_max_ms",
             Self::LeaseMs => "lease_ms",
+            Self::Namespaces => "namespaces",
         };
         field.to_owned()
     }
@@ -180,7 +185,9 @@ struct Change {
 }
 
 async fn set(calls: Calls, change: Change) -> Result<Queue, Error> {
-    let clear = change.clear.into_iter().map(Clearable::field).collect();
+    let is_emptied = change.rules.namespaces.as_ref().is_some_and(Vec::is_empty);
+    let clear =
+        change.clear.into_iter().chain(is_emptied.then_some(Clearable::Namespaces)).map(Clearable::field).collect();
     let request = v1::PutQueueRequest { name: change.queue, rules: Some(change.rules.into()), clear, create: false };
     Ok(Queue::from(&calls.fleet(FleetClient::put_queue, request).await?))
 }

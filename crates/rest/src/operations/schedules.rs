@@ -118,7 +118,8 @@ struct Page {
 }
 
 async fn list(calls: Calls, page: Page) -> Result<Schedules, Error> {
-    let request = v1::ListSchedulesRequest { name: String::new(), page: page.page, limit: page.limit };
+    let request =
+        v1::ListSchedulesRequest { name: String::new(), page: page.page, limit: page.limit, definition: false };
     Ok(Schedules::from(&calls.fleet(FleetClient::list_schedules, request).await?))
 }
 

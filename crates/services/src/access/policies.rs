@@ -3,13 +3,13 @@
 use std::ops::RangeInclusive;
 
 use fleet_api::pb::v1;
-use fleet_core::limits::OBJECT_NAME_BYTES_MAX;
+use fleet_core::limits::{OBJECT_NAME_BYTES_MAX, PRIORITY_MAX};
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
-use fleet_gateway::{Site, not_found, read_failed};
-use fleet_replication::command::AccessCommand;
+use fleet_gateway::{Site, check_gate, not_found, read_failed};
+use fleet_replication::command::{AccessCommand, TEAMS_VERSION};
 use fleet_schedule::Calendar;
 use fleet_store::record::policy::ANY;
-use fleet_store::record::{PolicyKey, Rate};
+use fleet_store::record::{PolicyKey, Rate, Share};
 use fleet_store::state::access;
 
 use super::change;
@@ -23,13 +23,28 @@ const PERIOD_MS: RangeInclusive<u64> = 1_000..=366 * 86_400_000;
 /// Every start of a job reads the policies.
 const CALENDAR_BYTES_MAX: usize = 4 * 1024;
 
+/// Refuses limits for slots and priorities during an upgrade. The called node checks this, because an older leader would
+/// ignore them.
+pub(crate) fn check_supported(site: &Site, policy: &v1::Policy) -> Result<(), Error> {
+    if policy.slots_max.is_none() && policy.priority_max.is_none() {
+        return Ok(());
+    }
+    check_gate(&site.reader()?, TEAMS_VERSION, "limits slots and priorities", "set a policy")
+}
+
 /// Creates or replaces a policy.
 pub(crate) async fn set(site: &Site, policy: v1::Policy) -> Result<v1::Policy, Error> {
     check(&policy).map_err(|reason| Error::new(ErrorKind::InvalidInput, format!("set a policy: {reason}")))?;
     let quota = policy.quota.map(|count| Rate { count, per_ms: policy.period_ms });
     let calendar = Some(policy.calendar).filter(|calendar| !calendar.is_empty());
     let key = (policy.namespace, policy.capability);
-    change(site, AccessCommand::PutPolicy { key: key.clone(), quota, calendar }).await?;
+    let priority_max = policy.priority_max.and_then(|priority| u8::try_from(priority).ok());
+    let share = Share { slots_max: policy.slots_max, priority_max };
+    let command = match share == Share::default() {
+        true => AccessCommand::PutPolicy { key: key.clone(), quota, calendar },
+        false => AccessCommand::PutPolicyWithShare { key: key.clone(), quota, calendar, share },
+    };
+    change(site, command).await?;
     find(site, &key).await
 }
 
@@ -55,6 +70,12 @@ fn check(policy: &v1::Policy) -> Result<(), String> {
     if quota.is_some() && !PERIOD_MS.contains(period_ms) {
         return Err("the period of a quota must be from a second to 366 days".to_owned());
     }
+    if policy.slots_max == Some(0) {
+        return Err("allow at least one slot, or deny the jobs with a quota of 0".to_owned());
+    }
+    if policy.priority_max.is_some_and(|priority| priority > PRIORITY_MAX.into()) {
+        return Err(format!("the highest priority must be 0 to {PRIORITY_MAX}"));
+    }
     if calendar.len() > CALENDAR_BYTES_MAX {
         return Err(format!("its calendar has at most {CALENDAR_BYTES_MAX} bytes"));
     }
@@ -67,14 +88,17 @@ fn check(policy: &v1::Policy) -> Result<(), String> {
 
 /// All policies with their counts.
 pub(crate) async fn list(site: &Site) -> Result<v1::ListPoliciesResponse, Error> {
-    let (rows, now) = (access::policies(&site.current_reader().await?).map_err(read_failed)?, SystemClock.now());
-    let policies = rows.into_iter().map(|((namespace, capability), policy)| v1::Policy {
+    let rows = access::policies_with_shares(&site.current_reader().await?).map_err(read_failed)?;
+    let now = SystemClock.now();
+    let policies = rows.into_iter().map(|((namespace, capability), policy, share)| v1::Policy {
         namespace,
         capability,
         quota: policy.quota.map(|quota| quota.count),
         period_ms: policy.quota.map_or(0, |quota| quota.per_ms),
         started: policy.started_at(now).cloned().into_iter().flatten().collect(),
         calendar: policy.calendar.unwrap_or_default(),
+        slots_max: share.slots_max,
+        priority_max: share.priority_max.map(u32::from),
     });
     Ok(v1::ListPoliciesResponse { policies: policies.collect() })
 }
@@ -97,5 +121,9 @@ async fn find(site: &Site, (namespace, capability): &PolicyKey) -> Result<v1::Po
 pub(crate) fn described(policy: &v1::Policy) -> String {
     let quota =
         policy.quota.map_or_else(|| "no quota".to_owned(), |count| format!("{count} per {} ms", policy.period_ms));
-    format!("{} {}: {quota} {}", policy.namespace, policy.capability, policy.calendar).trim_end().to_owned()
+    let slots = policy.slots_max.map(|max| format!(", {max} slots")).unwrap_or_default();
+    let priority = policy.priority_max.map(|max| format!(", priority up to {max}")).unwrap_or_default();
+    format!("{} {}: {quota}{slots}{priority} {}", policy.namespace, policy.capability, policy.calendar)
+        .trim_end()
+        .to_owned()
 }

@@ -10,13 +10,11 @@ use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
 use fleet_gateway::forward::answer;
 use fleet_gateway::{check_gate, read_failed};
 use fleet_replication::command::Action;
-use fleet_store::record::{Audience, Milestone, TaskMilestone};
+use fleet_store::record::{Audience, Envelope, EventOrigin, Milestone, TaskMilestone};
 use fleet_store::state::events;
 use fleet_store::state::tables::{AUDIENCE, TASK_AUDIENCE};
 use fleet_store::{StateRead, StateTable};
-use fleet_workflow::cloud_event::CloudEvent;
 use prost::Message;
-use serde::Deserialize;
 use tonic::{Request, Response, Status};
 
 use super::Events;
@@ -29,16 +27,6 @@ const PAGE_DEFAULT: u32 = 50;
 const BYTES_OVER_LINK_MAX: usize = 64 * 1024;
 /// The time after which the request for events about jobs is renewed in the log. So frequent lists cause few writes.
 const RENEWED_EVERY: Duration = Duration::from_secs(60 * 60);
-
-/// The stored form of an event.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Kept {
-    cloud_event: CloudEvent,
-    /// The site that the event comes from, if it is another one.
-    #[serde(default)]
-    site: String,
-}
 
 impl Events {
     pub(crate) async fn list(
@@ -65,13 +53,14 @@ impl Events {
         let last = events::log(&reader).map_err(read_failed)?.last;
         let types = (!types.is_empty()).then_some(&types);
         let kept = events::after(&reader, types, request.after, limit).map_err(read_failed)?;
+        let origins: Result<Vec<_>, _> = kept.iter().map(|(place, _)| events::origin(&reader, *place)).collect();
         drop(reader);
         let is_whole = kept.len() < limit;
         let bytes_max = if request.own { BYTES_OVER_LINK_MAX } else { PAGE_BYTES_MAX };
         let (mut found, mut next, mut bytes) = (Vec::with_capacity(kept.len()), request.after, 0);
         let contents = Contents::new(self.site.clone());
-        for (place, event) in kept {
-            let event = shown(place, event.at, &contents.read(event.content).await?)?;
+        for ((place, event), origin) in kept.into_iter().zip(origins.map_err(read_failed)?) {
+            let event = shown(place, event.at, origin, &contents.read(event.content).await?)?;
             bytes += event.encoded_len();
             if bytes > bytes_max && !found.is_empty() {
                 return Ok(self.page(found, next, last));
@@ -109,9 +98,15 @@ impl Events {
     }
 }
 
-/// The response form of an event, from its stored JSON.
-fn shown(place: u64, at: Timestamp, json: &[u8]) -> Result<v1::KeptEvent, Error> {
-    let Kept { cloud_event, site } = serde_json::from_slice(json)
+/// The response form of an event, from its stored JSON and the origin that the state has `noted`.
+fn shown(place: u64, at: Timestamp, noted: Option<EventOrigin>, json: &[u8]) -> Result<v1::KeptEvent, Error> {
+    let Envelope { cloud_event, site, origin } = serde_json::from_slice(json)
         .map_err(|source| Error::new(ErrorKind::Internal, "read an event of the site").with_source(source))?;
-    Ok(v1::KeptEvent { place, at_ms: at.0, event: cloud_event.to_json().to_string().into_bytes(), site })
+    let origin = noted.or(origin).map(|EventOrigin { kind, name, namespace }| v1::EventOrigin {
+        kind: kind.as_str().to_owned(),
+        name,
+        namespace,
+    });
+    let event = cloud_event.to_json().to_string().into_bytes();
+    Ok(v1::KeptEvent { place, at_ms: at.0, event, site: site.unwrap_or_default(), origin })
 }

@@ -15,7 +15,7 @@ use fleet_gateway::forward::answer;
 use fleet_gateway::read_failed;
 use fleet_node::ports::Sites;
 use fleet_replication::command::Action;
-use fleet_store::record::{EventPlace, Progress, Subscription};
+use fleet_store::record::{EventOrigin, EventPlace, OriginKind, Progress, Subscription};
 use fleet_store::state::events;
 use fleet_workflow::cloud_event::{CloudEvent, EVENT_TYPE_BYTES_MAX};
 use futures_util::future::join_all;
@@ -30,6 +30,8 @@ const ASK_EVERY: Duration = Duration::from_secs(1);
 const ASKED_MAX: u32 = 100;
 /// The size after which events are split into several commands, because a command must fit a log entry.
 const COMMAND_BYTES_MAX: usize = 64 * 1024;
+/// The size that counts for the origin of an event.
+const ORIGIN_BYTES: usize = 256;
 /// The number of places after which the position is stored even if no event was new. Storing each position would cause a
 /// commit per second.
 const REREAD_MAX: u64 = 100;
@@ -94,8 +96,11 @@ impl Events {
     }
 
     async fn try_taking(&self, others: &OtherSites, site: &str, subscription: Subscription) {
-        if let Err(error) = self.take_from(others, site, subscription).await {
-            tracing::debug!(site, %error, "no events were copied");
+        match self.take_from(others, site, subscription).await {
+            Ok(()) => {}
+            // Sites are often disconnected.
+            Err(error) if error.kind.is_retryable() => tracing::debug!(site, %error, "no events were copied"),
+            Err(error) => tracing::warn!(site, %error, "cannot copy events of another site"),
         }
     }
 
@@ -142,19 +147,24 @@ impl Events {
     ) -> Result<Subscription, Error> {
         let read = |kept: &v1::KeptEvent| {
             let event = serde_json::from_slice(&kept.event).map_err(|error| error.to_string());
-            event.and_then(CloudEvent::new).map_err(|what| {
+            event.and_then(CloudEvent::new).map(|event| (event, kept.origin.clone().map(origin_of))).map_err(|what| {
                 Error::new(ErrorKind::Internal, format!("copy event {} of site {site}: {what}", kept.place))
             })
         };
-        let events: Vec<CloudEvent> = events.iter().map(read).collect::<Result<_, _>>()?;
+        let events = events.iter().map(read).collect::<Result<_, _>>()?;
         let is_taken =
-            self.node.take_over(site, &from, upto, &events).await.map_err(|error| self.site.node_failed(error))?;
+            self.node.take_over(site, &from, upto, events).await.map_err(|error| self.site.node_failed(error))?;
         if !is_taken {
             let message = format!("copy events of site {site}: the subscription changed during the request");
             return Err(Error::new(ErrorKind::FailedPrecondition, message));
         }
         Ok(Subscription { progress: Some(upto), ..from })
     }
+}
+
+/// The origin that another site names. A kind of a later release counts as the fleet, whose events the fewest jobs receive.
+fn origin_of(v1::EventOrigin { kind, name, namespace }: v1::EventOrigin) -> EventOrigin {
+    EventOrigin { kind: OriginKind::from_word(&kind).unwrap_or(OriginKind::Fleet), name, namespace }
 }
 
 /// Whether to store the position `next` although no event was new.
@@ -167,7 +177,7 @@ fn is_far(subscription: &Subscription, next: u64) -> bool {
 fn first_part(events: &[v1::KeptEvent]) -> Option<usize> {
     let mut bytes = 0;
     let fits = |event: &&v1::KeptEvent| {
-        bytes += event.event.len();
+        bytes += event.event.len() + event.origin.as_ref().map_or(0, |_| ORIGIN_BYTES);
         bytes <= COMMAND_BYTES_MAX
     };
     (!events.is_empty()).then(|| events.iter().take_while(fits).count().max(1))

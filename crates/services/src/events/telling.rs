@@ -16,7 +16,7 @@ impl Events {
     pub async fn tell(self, mut told: mpsc::Receiver<CloudEvent>) {
         let mut events = Vec::with_capacity(EVENTS_PER_BATCH_MAX);
         while told.recv_many(&mut events, EVENTS_PER_BATCH_MAX).await > 0 {
-            if let Err(error) = self.publish(&events).await {
+            if let Err(error) = self.send(&events, String::new()).await {
                 tracing::warn!(error = %fleet_core::error::chain(&error), "events about tasks dropped");
                 counter!("fleet_task_events_dropped_total").increment(events.len() as u64);
             }

@@ -135,7 +135,7 @@ impl FleetService {
             self.node.retry(id, new_job).await.map_err(|error| self.site.node_failed(error))?;
         }
         self.note_retry(&reader, id, new_job).await;
-        Ok(v1::SubmitResponse { job_id: new_job.as_bytes().to_vec() })
+        Ok(v1::SubmitResponse { job_id: new_job.as_bytes().to_vec(), existing: false })
     }
 
     /// Runs the ended job `id` with `terms` again as `new_job`, in the same queue. `continued` is the submission and the

@@ -147,7 +147,7 @@ fn claimable(reader: &StateReader, request: &v1::ClaimJobRequest) -> Result<Vec<
             COMPARED_MAX,
         )
     };
-    let (policies, now) = (Policies::new(access::policies(reader)?), SystemClock.now());
+    let (policies, now) = (Policies::new(access::policies_with_shares(reader)?), SystemClock.now());
     let is_paused = pause::at(reader, now)?.is_some();
     let mut found = Vec::new();
     for job in waiting {
@@ -164,7 +164,12 @@ fn claimable(reader: &StateReader, request: &v1::ClaimJobRequest) -> Result<Vec<
         let may_start = !queues::queue(reader, &queue)?.is_some_and(|queue| queue.is_paused)
             && (row.attempt > 0 || policies.delay(namespace, &spec.capabilities, now).is_none());
         if may_start && (request.queue.is_empty() || request.queue == queue) {
-            found.push((Reverse(row.priority), row.number, job, row.attempt));
+            found.push((
+                Reverse(policies.priority(namespace, &spec.capabilities, row.priority)),
+                row.number,
+                job,
+                row.attempt,
+            ));
         }
         if found.len() == wanted {
             break;

@@ -5,10 +5,11 @@ mod rules;
 use fleet_api::pb::v1;
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock, limits};
 use fleet_gateway::{Site, check_gate, not_found, read_failed};
+use fleet_node::catalog::WorkflowRow;
 use fleet_node::{JobRequest, Node};
-use fleet_replication::command::{Action, CONTINUE_VERSION, QueueCommand, Refusal};
+use fleet_replication::command::{Action, CONTINUE_VERSION, QueueCommand, Refusal, TEAMS_VERSION};
 use fleet_runtime::Workflows;
-use fleet_store::record::{DEFAULT_QUEUE, JobState, Queue, QueueRules, Terms};
+use fleet_store::record::{DEFAULT_QUEUE, JobState, Queue, QueueRules, Terms, WorkflowName};
 use fleet_store::state::queue::{QueuePlace, heads};
 use fleet_store::state::tables::JOBS_BY_QUEUE;
 use fleet_store::state::{jobs as state, queues};
@@ -33,6 +34,15 @@ pub(super) fn has_terms(request: &v1::SubmitRequest) -> bool {
 }
 
 impl FleetService {
+    /// Refuses to limit a queue to namespaces during an upgrade. The called node checks this, because an older leader would
+    /// ignore them.
+    pub(super) fn check_queue_supported(&self, request: &v1::PutQueueRequest) -> Result<(), Error> {
+        if request.rules.as_ref().is_none_or(|rules| rules.namespaces.is_empty()) {
+            return Ok(());
+        }
+        check_gate(&self.site.reader()?, TEAMS_VERSION, "limits queues to namespaces", "change a queue")
+    }
+
     pub(super) async fn put_queue_here(self, request: v1::PutQueueRequest) -> Result<v1::Queue, Error> {
         let v1::PutQueueRequest { name, rules: asked, clear, create } = request;
         let reader = self.site.current_reader().await?;
@@ -42,8 +52,16 @@ impl FleetService {
         } else {
             queue(&reader, &name)?.rules
         };
-        let rules = rules::changed(known, &asked.unwrap_or_default(), &clear)?;
-        let command = QueueCommand::Put { name: name.clone(), rules, is_new: create };
+        let asked = asked.unwrap_or_default();
+        let rules = rules::changed(known, &asked, &clear)?;
+        let limited_to = queues::namespaces(&reader, &name).map_err(read_failed)?;
+        // A new queue has no namespaces unless the request names some, also if a queue with its name exists.
+        let namespaces = rules::namespaces(&name, &asked.namespaces, &clear)?.or_else(|| create.then(Vec::new));
+        rules::check_workflow(&rules, namespaces.as_ref().unwrap_or(&limited_to))?;
+        let command = match namespaces.filter(|namespaces| *namespaces != limited_to) {
+            Some(namespaces) => QueueCommand::PutLimited { name: name.clone(), rules, is_new: create, namespaces },
+            None => QueueCommand::Put { name: name.clone(), rules, is_new: create },
+        };
         self.propose_about_queue(reader, command).await.map_err(|error| match error.kind {
             ErrorKind::Conflict => error.with_next_step(format!("Change it with `fleetctl queue set {name}`.")),
             _ => error,
@@ -106,9 +124,10 @@ impl FleetService {
         let Queue { rules, is_paused, created_at, changed_at } = queue(reader, name)?;
         let counters = queues::counters(reader, name).map_err(read_failed)?;
         let count = |state: JobState| counters.jobs[usize::from(state.number())];
+        let namespaces = queues::namespaces(reader, name).map_err(read_failed)?;
         Ok(v1::Queue {
             name: name.to_owned(),
-            rules: Some(rules::message(&rules)),
+            rules: Some(v1::QueueRules { namespaces, ..rules::message(&rules) }),
             paused: is_paused,
             created_ms: created_at.0,
             changed_ms: changed_at.0,
@@ -144,7 +163,8 @@ impl FleetService {
         Ok(job.site.is_none_or(|site| site.as_str() == self.site.name()))
     }
 
-    /// Accepts a job with terms. For a reference that is in use, returns the job that has it.
+    /// Accepts a job with terms. For a reference that is in use, returns the job that has it, if that job runs the same
+    /// workflow.
     pub(super) async fn submit_with_terms(self, mut request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
         let rules = self.rules_of(&request.queue)?;
         let file = std::mem::take(&mut request.workflow);
@@ -152,8 +172,13 @@ impl FleetService {
         let (mut job, terms) =
             taken.into_iter().next().ok_or_else(|| Error::new(ErrorKind::Internal, "submit a job"))??;
         self.admit(&mut job).await?;
-        let (job, _) = accept(&self.node, &self.site, job, terms).await?;
-        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec() })
+        let wanted = job.spec.workflow.name.clone();
+        let (job, earlier) = accept(&self.node, &self.site, job, terms).await?;
+        if let Some(other) = earlier.as_ref().filter(|earlier| earlier.name != wanted) {
+            let message = format!("submit: job {job} has this reference, but runs another workflow, {other}");
+            return Err(Error::new(ErrorKind::Conflict, message).with_next_step("Use another reference or queue."));
+        }
+        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing: earlier.is_some() })
     }
 
     /// The rules of a queue, if the site can accept jobs with terms. An empty name means the default queue.
@@ -168,6 +193,13 @@ impl FleetService {
         let (namespace, name, version) =
             workflow_name(workflow).map_err(|reason| Error::new(ErrorKind::InvalidInput, reason))?;
         Workflows::new(self.catalogs.catalog().clone(), self.intake.clone()).file(namespace, name, version).await
+    }
+
+    /// The deployed versions of a workflow, the highest first.
+    pub(crate) fn deployed_versions(&self, namespace: &str, name: &str) -> Vec<WorkflowRow> {
+        let mut rows = self.catalogs.catalog().workflows(Some(namespace));
+        rows.retain(|row| row.name.name == name);
+        rows
     }
 
     /// The file of the workflow that a queue names.
@@ -256,7 +288,9 @@ async fn add(node: Node, site: Site, taken: Result<(JobRequest, Terms), Error>) 
         Err(error) => Err(error),
     };
     match accepted {
-        Ok((job, existing)) => Ok(v1::AddedJob { job_id: job.as_bytes().to_vec(), error: String::new(), existing }),
+        Ok((job, earlier)) => {
+            Ok(v1::AddedJob { job_id: job.as_bytes().to_vec(), error: String::new(), existing: earlier.is_some() })
+        }
         Err(error) if error.kind.is_retryable() => Err(error),
         Err(error) => {
             let message = error.message.strip_prefix("submit: ").unwrap_or(&error.message);
@@ -265,12 +299,33 @@ async fn add(node: Node, site: Site, taken: Result<(JobRequest, Terms), Error>) 
     }
 }
 
-/// Proposes a job. Returns its id, or that of the earlier job with its reference and true.
-async fn accept(node: &Node, site: &Site, job: JobRequest, terms: Terms) -> Result<(JobId, bool), Error> {
-    match node.submit_with_terms(job, terms).await {
-        Ok(job) => Ok((job, false)),
-        Err(fleet_node::Error::Refused { refusal: Refusal::ReferenceTaken { job, .. }, .. }) => Ok((job, true)),
-        Err(error) => Err(site.node_failed(error)),
+/// Proposes a job. Returns its id, or the id and the workflow of the earlier job of its namespace with its reference.
+async fn accept(
+    node: &Node,
+    site: &Site,
+    job: JobRequest,
+    terms: Terms,
+) -> Result<(JobId, Option<WorkflowName>), Error> {
+    let namespace = job.spec.workflow.namespace.clone();
+    let (earlier, queue, reference) = match node.submit_with_terms(job, terms).await {
+        Ok(job) => return Ok((job, None)),
+        Err(fleet_node::Error::Refused { refusal: Refusal::ReferenceTaken { job, queue, reference }, .. }) => {
+            (job, queue, reference)
+        }
+        Err(error) => return Err(site.node_failed(error)),
+    };
+    match state::spec(&site.reader()?, earlier).map_err(read_failed)? {
+        Some(spec) if spec.workflow.namespace == namespace => Ok((earlier, Some(spec.workflow))),
+        // All namespaces share the references of a queue until the site is upgraded.
+        Some(_) => {
+            let message = format!("submit: another namespace uses the reference `{reference}` in queue `{queue}`");
+            Err(Error::new(ErrorKind::Conflict, message)
+                .with_next_step("Use another reference or queue, or upgrade fleetd on all nodes of the site."))
+        }
+        None => {
+            let message = format!("submit: the job with the reference `{reference}` was just deleted");
+            Err(Error::new(ErrorKind::Unavailable, message).with_next_step("Try again."))
+        }
     }
 }
 

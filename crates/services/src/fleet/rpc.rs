@@ -229,6 +229,7 @@ impl Fleet for FleetService {
     }
 
     async fn put_policy(&self, request: Request<v1::Policy>) -> Result<Response<v1::Policy>, Status> {
+        policies::check_supported(&self.site, request.get_ref()).map_err(|error| status_of(&error))?;
         let response = answer(&self.site, request, |r| policies::set(&self.site, r), FleetClient::put_policy).await?;
         Ok(audit::about(response, policies::described))
     }
@@ -339,6 +340,7 @@ impl Fleet for FleetService {
     }
 
     async fn put_queue(&self, request: Request<v1::PutQueueRequest>) -> Result<Response<v1::Queue>, Status> {
+        self.check_queue_supported(request.get_ref()).map_err(|error| status_of(&error))?;
         let here = self.clone();
         answer(&self.site, request, |r| here.put_queue_here(r), FleetClient::put_queue).await
     }
@@ -431,6 +433,10 @@ impl Fleet for FleetService {
         &self,
         request: Request<v1::FireTriggerRequest>,
     ) -> Result<Response<v1::FireTriggerResponse>, Status> {
+        // Only a node that has checked the secret of a webhook waits for its job.
+        if !request.get_ref().job_id.is_empty() {
+            PeerIdentity::of_request(request.extensions()).require_node().map_err(|error| status_of(&error))?;
+        }
         let here = self.clone();
         answer(&self.site, request, |r| here.fire_trigger_here(r), FleetClient::fire_trigger).await
     }

@@ -229,12 +229,7 @@ impl FleetService {
             return Err(not_found("queue", queue).with_next_step(next_step));
         }
         let (mut spec, definition) = match changed.filter(|_| request.workflow.is_empty()) {
-            Some(existing) => {
-                let digest = existing.plan.spec.definition;
-                let definition = jobs::definition(reader, digest).map_err(read_failed)?;
-                let missing = || Error::new(ErrorKind::Internal, format!("definition {digest} is missing"));
-                (existing.plan.spec.clone(), definition.ok_or_else(missing)?)
-            }
+            Some(existing) => (existing.plan.spec.clone(), definition_of(reader, &existing.plan.spec)?),
             None => self.job_of(request.workflow.clone()).await?,
         };
         self.take_over(&mut spec)?;
@@ -312,9 +307,14 @@ impl FleetService {
             let schedule = find(&reader, &request.name)?;
             let mut message = self.schedule_message(&reader, request.name, &schedule)?;
             // Only here, because inputs may be large.
-            let input = Contents::new(self.site.clone()).read(schedule.plan.input).await?;
+            let contents = Contents::new(self.site.clone());
+            let definition = match request.definition {
+                true => contents.read(definition_of(&reader, &schedule.plan.spec)?).await?,
+                false => Vec::new(),
+            };
+            let input = contents.read(schedule.plan.input).await?;
             message.plan.get_or_insert_default().input = Some(input);
-            return Ok(v1::ListSchedulesResponse { schedules: vec![message], next: String::new() });
+            return Ok(v1::ListSchedulesResponse { schedules: vec![message], next: String::new(), definition });
         }
         let refused = |message: String| Error::new(ErrorKind::InvalidInput, format!("list schedules: {message}"));
         let limit = page_items(request.limit, PAGE_ITEMS_MAX, "schedules").map_err(refused)?;
@@ -325,11 +325,11 @@ impl FleetService {
             let message = self.schedule_message(&reader, name, &schedule)?;
             if found.len() == limit || !room.takes(message.encoded_len()) {
                 let next = found.last().map(|last| last.name.clone()).unwrap_or_default();
-                return Ok(v1::ListSchedulesResponse { schedules: found, next });
+                return Ok(v1::ListSchedulesResponse { schedules: found, next, definition: Vec::new() });
             }
             found.push(message);
         }
-        Ok(v1::ListSchedulesResponse { schedules: found, next: String::new() })
+        Ok(v1::ListSchedulesResponse { schedules: found, ..v1::ListSchedulesResponse::default() })
     }
 
     pub(super) async fn control_schedule_here(
@@ -441,6 +441,11 @@ fn next_after(
     // The end of a running job determines the next tick. Without one, the delay starts now.
     let is_running = !schedules::running(reader, name, 1).map_err(read_failed)?.is_empty();
     Ok((!is_running).then(|| Timestamp(now.0.saturating_add(delay_ms))))
+}
+
+fn definition_of(reader: &StateReader, spec: &JobSpec) -> Result<Content, Error> {
+    let definition = jobs::definition(reader, spec.definition).map_err(read_failed)?;
+    definition.ok_or_else(|| Error::new(ErrorKind::Internal, format!("definition {} is missing", spec.definition)))
 }
 
 fn find(reader: &StateReader, name: &str) -> Result<Schedule, Error> {

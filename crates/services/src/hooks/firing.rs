@@ -7,7 +7,9 @@ use fleet_core::limits::{EVENT_BYTES_MAX, PURGED_ROWS_PER_ENTRY_MAX};
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock};
 use fleet_gateway::{not_found, read_failed};
 use fleet_replication::command::{Action, Outcome, Publication, TriggerCommand};
-use fleet_store::record::{Ending, EventPlace, OccurrenceResult, Schedule, SeenFile, Timing, Trigger};
+use fleet_store::record::{
+    Ending, Envelope, EventOrigin, EventPlace, OccurrenceResult, OriginKind, Schedule, SeenFile, Timing, Trigger,
+};
 use fleet_store::state::tables::EVENT_KEYS;
 use fleet_store::state::{jobs, schedules, triggers};
 use fleet_store::{StateRead, StateReader};
@@ -94,7 +96,11 @@ impl Hooks {
         let is_direct = schedule.is_some_and(|schedule| starts_directly(schedule, trigger));
         let event = published(name, event, request.event.len(), is_direct)?;
         let contents = Contents::new(self.site.clone());
-        let content = contents.store(json!({ "cloudEvent": event }).to_string().into_bytes().into()).await?;
+        let namespace = schedule.map(|schedule| schedule.plan.spec.workflow.namespace.clone()).unwrap_or_default();
+        let origin = Some(EventOrigin { kind: OriginKind::Trigger, name: name.clone(), namespace });
+        let content = contents
+            .store(json!(Envelope { cloud_event: event, site: None, origin }).to_string().into_bytes().into())
+            .await?;
         let input = match is_direct {
             true => Some(contents.store([b"[".as_slice(), &request.event, b"]"].concat().into()).await?),
             false => None,
@@ -216,7 +222,7 @@ fn event_of(request: &v1::FireTriggerRequest) -> Result<Map<String, Value>, Erro
     })
 }
 
-/// The event for all jobs of the site. If it is too large for them, only the job that it starts directly gets the body.
+/// The event for the jobs that listen. If it is too large for them, only the job that it starts directly gets the body.
 fn published(name: &str, mut event: Map<String, Value>, bytes: usize, is_direct: bool) -> Result<CloudEvent, Error> {
     if bytes > EVENT_BYTES_MAX {
         if !is_direct {

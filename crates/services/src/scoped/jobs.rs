@@ -48,9 +48,19 @@ impl Call {
         }
     }
 
+    /// Checks the workflows that the `jobs` run, before they run again.
+    async fn retried(&self, jobs: &[String]) -> Result<(), Error> {
+        for job in jobs.iter().filter(|_| !self.scope.namespaces.is_empty()) {
+            let request = v1::GetJobRequest { job: job.clone(), brief: true, definition: true, ..Default::default() };
+            self.stored(self.read::<v1::Job>(Method::FleetGetJob, request).await?.definition).await?;
+        }
+        Ok(())
+    }
+
     pub(super) async fn retry(&self) -> Answer {
         let mut request: v1::RetryJobRequest = self.request()?;
         request.job = self.job(&request.job).await?;
+        self.retried(std::slice::from_ref(&request.job)).await?;
         self.separate(request.from.as_mut().map_or(&mut request.new_job_id, |from| &mut from.new_job_id));
         Ok(self.pass(&request.encode_to_vec()).await)
     }
@@ -93,9 +103,13 @@ impl Call {
     pub(super) async fn change_jobs(&self) -> Answer {
         let mut request: v1::ChangeJobsRequest = self.request()?;
         bulk::check(&request)?;
+        let is_retry = request.action() == v1::JobsAction::Retry;
         if !request.jobs.is_empty() {
             for name in &mut request.jobs {
                 *name = self.job(name).await?;
+            }
+            if is_retry {
+                self.retried(&request.jobs).await?;
             }
             return Ok(self.pass(&request.encode_to_vec()).await);
         }
@@ -117,6 +131,9 @@ impl Call {
         if is_count || request.jobs.is_empty() {
             let counted = v1::ChangeJobsResponse { matched: request.jobs.len() as u64, next, ..Default::default() };
             return Ok(good(&counted.encode_to_vec()));
+        }
+        if is_retry {
+            self.retried(&request.jobs).await?;
         }
         self.edited(&request.encode_to_vec(), |changed: &mut v1::ChangeJobsResponse| changed.next = next).await
     }

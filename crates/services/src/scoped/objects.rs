@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use fleet_api::methods::Method;
 use fleet_api::pb::v1;
 use fleet_core::{Error, ErrorKind};
+use fleet_node::catalog::latest;
 use fleet_runtime::Targets;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use prost::Message;
@@ -28,6 +29,14 @@ impl Call {
             self.descendants(targets.clone()).await?;
         }
         Ok(Some(targets))
+    }
+
+    /// Checks the workflows that the stored `definition` of a job or schedule runs. Its author may have had a wider scope.
+    pub(super) async fn stored(&self, definition: Vec<u8>) -> Result<(), Error> {
+        if self.scope.namespaces.is_empty() || definition.is_empty() {
+            return Ok(());
+        }
+        self.descendants(self.sources.service.intake.targets(definition).await?).await
     }
 
     /// Checks the namespaces of all workflows that `first` runs, also through others.
@@ -82,6 +91,24 @@ impl Call {
         Ok(())
     }
 
+    /// Accepted jobs may run the latest version of the workflow later. So the version that becomes the latest must be in the
+    /// scope too.
+    pub(super) async fn delete_workflow(&self, request: v1::DeleteWorkflowRequest) -> Result<(), Error> {
+        let v1::DeleteWorkflowRequest { namespace, name, version } = request;
+        self.own_namespace(&namespace)?;
+        let mut versions = self.sources.service.deployed_versions(&namespace, &name);
+        if latest(&versions).is_none_or(|row| row.name.version != version) {
+            return Ok(());
+        }
+        versions.retain(|row| row.name.version != version);
+        let Some(next) = latest(&versions) else { return Ok(()) };
+        let Some(targets) = self.deployed(&next.name.to_string()).await? else { return Ok(()) };
+        self.descendants(targets).await.map_err(|mut error| {
+            error.message = format!("{} would become the latest version: {}", next.name, error.message);
+            error.with_next_step(format!("Delete {} first.", next.name))
+        })
+    }
+
     pub(super) async fn list_workflows(&self) -> Answer {
         let is_own = |workflow: &v1::Workflow| self.scope.has_namespace(&workflow.namespace);
         self.edited(&self.message, |page: &mut v1::ListWorkflowsResponse| page.workflows.retain(is_own)).await
@@ -103,8 +130,25 @@ impl Call {
         if !name.is_empty() {
             self.queue(&name)?;
         }
-        let is_own = |queue: &v1::Queue| self.scope.has_queue(&queue.name);
-        self.edited(&self.message, |page: &mut v1::ListQueuesResponse| page.queues.retain(is_own)).await
+        let mut is_hidden = false;
+        let edit = |page: &mut v1::ListQueuesResponse| {
+            page.queues.retain_mut(|queue| self.show_queue(queue));
+            is_hidden = page.queues.is_empty();
+        };
+        let response = self.edited(&self.message, edit).await?;
+        self.require(name.is_empty() || !is_hidden, "queue", &name).map(|()| response)
+    }
+
+    /// Whether the caller may see `queue`. Removes the rules that describe the workflow of another team.
+    fn show_queue(&self, queue: &mut v1::Queue) -> bool {
+        if !self.scope.queues.is_empty() {
+            return self.scope.has_queue(&queue.name);
+        }
+        let Some(rules) = &mut queue.rules else { return true };
+        if rules.workflow.as_ref().is_some_and(|workflow| !self.scope.has_namespace(workflow)) {
+            (rules.workflow, rules.key) = (None, None);
+        }
+        rules.namespaces.is_empty() || rules.namespaces.iter().any(|namespace| self.scope.has_namespace(namespace))
     }
 
     fn has_schedule(&self, schedule: &v1::Schedule) -> bool {
@@ -125,11 +169,21 @@ impl Call {
         Ok(!found.schedules.is_empty())
     }
 
+    /// Checks the workflows that the jobs of the existing schedule `name` run.
+    async fn schedule_jobs(&self, name: &str) -> Result<(), Error> {
+        let request = v1::ListSchedulesRequest { name: name.to_owned(), definition: true, ..Default::default() };
+        let found: v1::ListSchedulesResponse = self.read(Method::FleetListSchedules, request).await?;
+        self.stored(found.definition).await
+    }
+
     pub(super) async fn put_schedule(&self, request: v1::PutScheduleRequest) -> Result<(), Error> {
         let exists = self.schedule(&request.name).await?;
         // The schedules of deployed workflows have such names.
         if !exists && request.name.contains('/') {
             self.namespace(&request.name)?;
+        }
+        if exists && request.workflow.is_empty() {
+            self.schedule_jobs(&request.name).await?;
         }
         let targets = self.file(&request.workflow).await?;
         let (site, of_file) = targets.map(|targets| (targets.site, targets.schedule_queue)).unwrap_or_default();
@@ -148,7 +202,10 @@ impl Call {
 
     pub(super) async fn control_schedule(&self) -> Answer {
         let mut request: v1::ControlScheduleRequest = self.request()?;
-        self.schedule(&request.name).await?;
+        let starts_jobs = matches!(request.action(), v1::ScheduleAction::Trigger | v1::ScheduleAction::Resume);
+        if self.schedule(&request.name).await? && starts_jobs {
+            self.schedule_jobs(&request.name).await?;
+        }
         self.separate(&mut request.job_id);
         Ok(self.pass(&request.encode_to_vec()).await)
     }

@@ -157,6 +157,7 @@ fn rules(visit: &Visit, rules: &Value) -> Markup {
     let percent = |key: &str| html! { @if let Some(percent) = rules[key].as_u64() { (percent) " %" } };
     let mut facts = vec![
         ("Workflow", workflow_link(visit, rules.text("workflow"))),
+        ("Namespaces", member("namespaces")),
         ("Limits", html! { (limits(rules)) }),
         ("At a time per workflow", member("perWorkflow")),
         ("Key", member("key")),

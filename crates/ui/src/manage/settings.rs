@@ -118,13 +118,15 @@ async fn tokens(visit: &Visit) -> Markup {
     section("Join tokens", action::button_of("add_machine", visit, &[], Look::Small), table)
 }
 
-/// The quota and the calendar of a policy in words.
+/// The limits of a policy in words.
 fn limits(policy: &Value) -> String {
     let quota = policy["quota"].as_u64();
     let quota =
         quota.map(|most| format!("{} in {}", text::count(most, "start"), time::took(policy.number("periodMs"))));
     let calendar = policy["calendar"].is_object().then(|| format!("calendar {}", policy["calendar"]));
-    quota.into_iter().chain(calendar).collect::<Vec<_>>().join(", ")
+    let slots = policy["slots"].as_u64().map(|most| text::count(most, "slot"));
+    let priority = policy["maxPriority"].as_u64().map(|highest| format!("priority up to {highest}"));
+    quota.into_iter().chain(slots).chain(priority).chain(calendar).collect::<Vec<_>>().join(", ")
 }
 
 async fn policies(visit: &Visit) -> Markup {

@@ -186,7 +186,14 @@ pub(super) fn deployed() -> v1::DeployedWorkflow {
 }
 
 pub(super) fn event() -> v1::KeptEvent {
-    v1::KeptEvent { place: 8, at_ms: 1_000, event: br#"{"type": "paid", "id": "1"}"#.to_vec(), site: text("plant-07") }
+    let origin = Some(v1::EventOrigin { kind: text("trigger"), name: text("pay"), namespace: text("shop") });
+    v1::KeptEvent {
+        origin,
+        place: 8,
+        at_ms: 1_000,
+        event: br#"{"type": "paid", "id": "1"}"#.to_vec(),
+        site: text("plant-07"),
+    }
 }
 
 pub(super) fn subscription() -> v1::Subscription {

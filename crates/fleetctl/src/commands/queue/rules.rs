@@ -9,7 +9,7 @@ use crate::input::{milliseconds, parse_priority, parse_rate, parse_seconds};
 use crate::render::duration;
 
 /// The flags whose rules can be removed, with the field of the protocol.
-pub(super) const CLEARABLE: [(&str, &str); 12] = [
+pub(super) const CLEARABLE: [(&str, &str); 13] = [
     ("workflow", "workflow"),
     ("retries", "retries"),
     ("concurrency", "running_max"),
@@ -22,6 +22,7 @@ pub(super) const CLEARABLE: [(&str, &str); 12] = [
     ("ttl", "start_within_ms"),
     ("max-run-time", "run_max_ms"),
     ("lease", "lease_ms"),
+    ("namespaces", "namespaces"),
 ];
 
 /// The rules of a queue. A time without a unit is in seconds.
@@ -88,6 +89,9 @@ pub(crate) struct RuleFlags {
         value_name = "DURATION"
     )]
     lease: Option<Duration>,
+    /// Accept only jobs of these namespaces, separated by commas
+    #[arg(long, value_delimiter = ',', value_name = "NAMES")]
+    namespaces: Vec<String>,
 }
 
 impl RuleFlags {
@@ -113,6 +117,7 @@ impl RuleFlags {
             start_within_ms: ms(self.ttl),
             run_max_ms: ms(self.max_run_time),
             lease_ms: ms(self.lease),
+            namespaces: self.namespaces,
         }
     }
 }
@@ -132,6 +137,7 @@ pub(super) fn rows(rules: &v1::QueueRules) -> Vec<(&'static str, String)> {
         rules.rate_count.zip(rules.rate_per_ms).map(|(count, per)| format!("{count} starts per {}", duration(per)));
     let rows = [
         ("workflow", rules.workflow.clone()),
+        ("namespaces", Some(rules.namespaces.join(", ")).filter(|names| !names.is_empty())),
         ("retries", retries(rules)),
         ("concurrency", number(rules.running_max)),
         ("per workflow", number(rules.per_workflow_max)),
@@ -179,7 +185,7 @@ mod tests {
         let rules = parse(
             "--workflow a/b --retries 3 --retry-delay 60s --backoff 1.5 --retry-max-delay 1h --retry-jitter 10 \
              --retry-from beginning --concurrency 5 --per-workflow 2 --key .customer --per-key 1 --rate 100/min \
-             --priority high --aging 10m --ttl 1h --max-run-time 30m --lease 5m",
+             --priority high --aging 10m --ttl 1h --max-run-time 30m --lease 5m --namespaces a,c",
         );
         let expected = v1::QueueRules {
             workflow: Some("a/b".to_owned()),
@@ -200,6 +206,7 @@ mod tests {
             start_within_ms: Some(3_600_000),
             run_max_ms: Some(1_800_000),
             lease_ms: Some(300_000),
+            namespaces: vec!["a".to_owned(), "c".to_owned()],
         };
         assert_eq!(rules, expected);
     }

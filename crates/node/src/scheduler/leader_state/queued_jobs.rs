@@ -24,17 +24,21 @@ const ASSIGNMENTS_MAX: usize = 512;
 
 impl LeaderState {
     pub(super) fn read_policies(&mut self, reader: &StateReader) -> Result<(), Error> {
-        self.quotas.policies = Policies::new(access::policies(reader).map_err(Error::store("read the policies"))?);
+        let was_counting = self.quotas.policies.limit_slots();
+        let rows = access::policies_with_shares(reader).map_err(Error::store("read the policies"))?;
+        self.quotas.set_policies(Policies::new(rows));
         self.quotas.pause = pause::stored(reader).map_err(Error::store("read the pause"))?;
-        Ok(())
+        if was_counting || !self.quotas.policies.limit_slots() { Ok(()) } else { self.count_held(reader) }
     }
 
     /// Reads the rules of the queues, and counts the running jobs for them.
     pub(super) fn read_queues(&mut self, reader: &StateReader) -> Result<(), Error> {
         self.quotas.set_rules(queues::all(reader).map_err(Error::store("read the queues"))?);
-        if self.quotas.is_empty() {
-            return Ok(());
-        }
+        if self.quotas.is_empty() { Ok(()) } else { self.count_held(reader) }
+    }
+
+    /// Counts exactly the jobs that robots have, or are about to get.
+    fn count_held(&mut self, reader: &StateReader) -> Result<(), Error> {
         let (sessions, proposing) = (&self.sessions, &self.proposing);
         self.quotas.retain(|job| sessions.claim(job).is_some() || proposing.contains_key(&job));
         // In the order of their assignments, because rates depend on the times.

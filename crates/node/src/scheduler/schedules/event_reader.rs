@@ -10,16 +10,19 @@ use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_replication::command::{Action, Outcome, Refusal, ScheduleCommand};
 use fleet_store::StateReader;
 use fleet_store::record::approval::ApprovalStep;
-use fleet_store::record::{Content, EventPlace, Milestone, Payload, Schedule, TaskMilestone, Timing};
-use fleet_store::state::{children, events, queues, schedules};
+use fleet_store::record::{
+    Content, Envelope, EventOrigin, EventPlace, Milestone, OriginKind, Payload, Schedule, TaskMilestone, Timing,
+};
+use fleet_store::state::{children, events, queues, schedules, triggers};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::consumption::Consumption;
 use fleet_workflow::machine::on_big_stack;
 use tokio::sync::Notify;
 
 use super::RETRY_AFTER;
-use crate::execution::site_events::{StoredEvent, StoredPage};
+use crate::execution::site_events::StoredPage;
 use crate::ports::Group;
+use crate::reach::Reach;
 
 /// A proposal ends with the page of events, or with the job that exceeds this size, bytes.
 const PROPOSAL_BYTES: u64 = 32 * 1024;
@@ -68,14 +71,23 @@ async fn advance(group: &dyn Group, name: &str, position: &mut Option<Position>)
         None => open(&schedule).await?,
     };
     let page = StoredPage::read(&group.reader()?, current.consumption.types(), current.read).map_err(failed)?;
-    let mut events = Vec::with_capacity(page.events.len());
-    for (place, event) in page.events {
-        let event = read_event(group.read_content(event.content).await?.as_slice())?;
-        let is_own = match subject_of(&event) {
+    let mut reach = Reach::new(schedule.plan.spec.workflow.namespace.clone());
+    let trigger = triggers::trigger(&group.reader()?, name).map_err(failed)?;
+    let own_type = trigger.filter(|trigger| trigger.schedule == Some(schedule.id)).map(|trigger| trigger.event_type);
+    let (mut events, mut has_foreign) = (Vec::with_capacity(page.events.len()), false);
+    for (place, kept, noted) in page.events {
+        let Envelope { cloud_event: event, site, origin } =
+            read_event(group.read_content(kept.content).await?.as_slice())?;
+        let origin = noted.or(origin);
+        let is_caused = match subject_of(&event) {
             Some(job) => has_caused(&group.reader()?, name, job)?,
             None => false,
         };
-        if !is_own {
+        if own_type.as_ref() == Some(&kept.type_name) {
+            let is_own = site.is_none() && is_from_trigger(name, origin.as_ref(), &event, kept.key.is_some());
+            has_foreign |= !is_own;
+            events.extend(is_own.then_some((place, event)));
+        } else if !is_caused && reach.receives(&group.reader()?, origin.as_ref()).map_err(failed)? {
             events.push((place, event));
         }
     }
@@ -85,7 +97,9 @@ async fn advance(group: &dyn Group, name: &str, position: &mut Option<Position>)
     })
     .await?;
     let has_more = page.has_more || is_cut;
-    if !inputs.is_empty() || current.settled - current.committed.0 >= READ_MAX {
+    // A trigger starts no job while its schedule has unread events of its type.
+    let blocks_trigger = has_foreign && current.settled > current.committed.0;
+    if !inputs.is_empty() || blocks_trigger || current.settled - current.committed.0 >= READ_MAX {
         let mut jobs = Vec::with_capacity(inputs.len());
         for (place, input) in inputs {
             jobs.push((EventPlace(place), group.put_content(Payload::from(input)).await?));
@@ -185,13 +199,20 @@ fn event_at(reader: &StateReader, place: u64) -> Result<Option<CloudEvent>, Erro
     let found = events::after(reader, None, place.saturating_sub(1), 1).map_err(failed)?;
     let event = found.into_iter().find(|(at, _)| *at == place).map(|(_, event)| event.content);
     let Some(Content::Inline(json)) = event else { return Ok(None) };
-    read_event(json.as_slice()).map(Some)
+    read_event(json.as_slice()).map(|envelope| Some(envelope.cloud_event))
 }
 
-fn read_event(json: &[u8]) -> Result<CloudEvent, Error> {
-    let event: StoredEvent = serde_json::from_slice(json)
-        .map_err(|source| Error::new(ErrorKind::Internal, "read an event").with_source(source))?;
-    Ok(event.cloud_event)
+fn read_event(json: &[u8]) -> Result<Envelope, Error> {
+    serde_json::from_slice(json).map_err(|source| Error::new(ErrorKind::Internal, "read an event").with_source(source))
+}
+
+/// Whether the trigger `name` created `event`. An older leader noted no `origin`; its events have the source of the trigger,
+/// and a key, which those of `emit` lack.
+fn is_from_trigger(name: &str, origin: Option<&EventOrigin>, event: &CloudEvent, has_key: bool) -> bool {
+    match origin {
+        Some(origin) => origin.kind == OriginKind::Trigger && origin.name == name,
+        None => has_key && event.source().strip_prefix("/triggers/") == Some(name),
+    }
 }
 
 /// The job of an event that the fleet created: about a job, its tasks or its approvals.

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use fleet_api::pb::v1;
 use fleet_core::{Error, ErrorKind, limits};
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
-use fleet_store::record::{QueueRules, Rate, Retries, RetryStart};
+use fleet_store::record::{DEFAULT_QUEUE, QueueRules, Rate, Retries, RetryStart};
 use fleet_workflow::expr::{self, Names};
 use fleet_workflow::machine::INTERPRETER_VERSION;
 
@@ -16,6 +16,11 @@ const SECOND_MS: u64 = 1_000;
 const DAY_MS: u64 = 24 * 60 * 60 * SECOND_MS;
 /// Largest `running_max`, `per_workflow_max`, `per_key_max` and `rate_count`.
 const COUNT_MAX: u32 = 100_000;
+
+/// Most namespaces of a queue.
+const NAMESPACES_MAX: usize = 32;
+/// The name of the rule that limits a queue to namespaces.
+const NAMESPACES: &str = "namespaces";
 
 /// The retries of a new queue.
 const RETRIES_DEFAULT: Retries = Retries {
@@ -93,6 +98,37 @@ pub(super) fn changed(mut rules: QueueRules, asked: &v1::QueueRules, clear: &[St
     Ok(rules)
 }
 
+/// The namespaces of the queue `name` after a request, sorted; `None` if the request leaves them.
+pub(super) fn namespaces(name: &str, asked: &[String], clear: &[String]) -> Result<Option<Vec<String>>, Error> {
+    if asked.is_empty() {
+        return Ok(clear.iter().any(|rule| rule == NAMESPACES).then(Vec::new));
+    }
+    if name == DEFAULT_QUEUE {
+        return Err(refused("the default queue cannot be limited to namespaces, because it has all child jobs")
+            .with_next_step("Limit another queue, or limit a namespace with `fleetctl policy set`."));
+    }
+    if let Some(wrong) = asked.iter().find(|namespace| !is_name(&namespace.to_ascii_lowercase())) {
+        return Err(refused(format!("`{}` is not the name of a namespace", wrong.escape_debug())));
+    }
+    let mut namespaces = asked.to_vec();
+    namespaces.sort_unstable();
+    namespaces.dedup();
+    if namespaces.len() > NAMESPACES_MAX {
+        return Err(refused(format!("a queue has at most {NAMESPACES_MAX} namespaces")));
+    }
+    Ok(Some(namespaces))
+}
+
+/// Refuses `rules` whose workflow is outside the `namespaces` of their queue.
+pub(super) fn check_workflow(rules: &QueueRules, namespaces: &[String]) -> Result<(), Error> {
+    let Some(workflow) = rules.workflow.as_deref().filter(|_| !namespaces.is_empty()) else { return Ok(()) };
+    if namespaces.iter().any(|namespace| workflow.split('/').next() == Some(namespace.as_str())) {
+        return Ok(());
+    }
+    Err(refused(format!("the queue would accept no jobs of its own workflow `{workflow}`"))
+        .with_next_step("Add the namespace of the workflow to `--namespaces`."))
+}
+
 /// Removes the rule `name`.
 fn remove(rules: &mut QueueRules, name: &str) -> Result<(), Error> {
     match name {
@@ -108,6 +144,7 @@ fn remove(rules: &mut QueueRules, name: &str) -> Result<(), Error> {
         "start_within_ms" => rules.start_within_ms = None,
         "run_max_ms" => rules.run_max_ms = None,
         "lease_ms" => rules.lease_ms = None,
+        NAMESPACES => {}
         other => return Err(refused(format!("a queue has no rule `{other}` that can be removed"))),
     }
     Ok(())
@@ -193,6 +230,7 @@ pub(super) fn message(rules: &QueueRules) -> v1::QueueRules {
         start_within_ms: rules.start_within_ms,
         run_max_ms: rules.run_max_ms,
         lease_ms: rules.lease_ms,
+        namespaces: Vec::new(),
     }
 }
 
@@ -221,6 +259,7 @@ mod tests {
             start_within_ms: Some(365 * DAY_MS),
             run_max_ms: Some(SECOND_MS),
             lease_ms: Some(DAY_MS),
+            namespaces: Vec::new(),
         }
     }
 

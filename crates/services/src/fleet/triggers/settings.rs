@@ -5,7 +5,7 @@ use fleet_api::pb::v1;
 use fleet_core::limits::WEBHOOK_BODY_BYTES_MAX;
 use fleet_core::{Digest, Error, ErrorKind, Timestamp};
 use fleet_store::record::{FileWatch, Payload, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth};
-use fleet_workflow::cloud_event::{ALERT_TYPES, EVENT_TYPE_BYTES_MAX};
+use fleet_workflow::cloud_event::{ALERT_TYPES, APPROVAL_TYPES, EVENT_TYPE_BYTES_MAX, TRIGGER_TYPES};
 use uuid::Uuid;
 
 use crate::fleet::{NAME_BYTES_MAX, is_name};
@@ -17,7 +17,7 @@ const STABLE_MS: u64 = 2_000;
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 /// The types of the site's own events begin with these.
-const RESERVED_TYPES: [&str; 3] = ["io.serverlessworkflow.", "io.fleet.approval.", ALERT_TYPES];
+const RESERVED_TYPES: [&str; 3] = ["io.serverlessworkflow.", APPROVAL_TYPES, ALERT_TYPES];
 
 fn refused(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidInput, message)
@@ -164,7 +164,7 @@ fn check_limits(changes: &v1::TriggerSettings) -> Result<(), Error> {
 }
 
 fn event_type(name: &str, given: Option<String>) -> Result<String, Error> {
-    let event_type = given.filter(|given| !given.is_empty()).unwrap_or_else(|| format!("io.fleet.trigger.{name}"));
+    let event_type = given.filter(|given| !given.is_empty()).unwrap_or_else(|| format!("{TRIGGER_TYPES}{name}"));
     // Schedules find their events by such types without a search.
     let is_literal = event_type.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-:/".contains(&byte));
     if !is_literal || event_type.len() > EVENT_TYPE_BYTES_MAX {

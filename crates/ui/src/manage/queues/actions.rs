@@ -13,7 +13,7 @@ use crate::visit::Visit;
 /// Refused items whose errors are shown.
 const ERRORS_MAX: usize = 10;
 /// The rules that `clear` takes by their own name.
-const REMOVABLE: [&str; 11] = [
+const REMOVABLE: [&str; 12] = [
     "workflow",
     "priority",
     "retries",
@@ -25,6 +25,7 @@ const REMOVABLE: [&str; 11] = [
     "ttlMs",
     "maxRunTimeMs",
     "leaseMs",
+    "namespaces",
 ];
 const MORE_RULES: &[&str] = &[
     "retryDelayMs",
@@ -40,6 +41,7 @@ const MORE_RULES: &[&str] = &[
     "ttlMs",
     "maxRunTimeMs",
     "leaseMs",
+    "namespaces",
 ];
 
 pub(super) const CREATE: Action = Action {

@@ -14,7 +14,7 @@ pub(super) const REVOKE_TOKEN: Action = Action {
     ..Action::new("token_revoke", "token revoke", ["Revoke", "Revoke the token", "The token is revoked"])
 };
 pub(super) const SET_POLICY: Action = Action {
-    fields: &["namespace", "capability", "quota", "periodMs", "calendar"],
+    fields: &["namespace", "capability", "quota", "periodMs", "calendar", "slots", "maxPriority"],
     ..Action::new("policy_set", "policy set", ["Set a policy", "Create or replace the policy", "The policy is set"])
 };
 pub(super) const DELETE_POLICY: Action = Action {
