@@ -1,0 +1,10 @@
+//! Two teams share a fleet, each with a namespace and keys that are limited to it. Team alpha tries every way in which
+//! data enters or leaves a job of team beta.
+
+mod calls;
+mod children;
+mod events;
+mod fixture;
+mod queues;
+mod references;
+mod tasks;

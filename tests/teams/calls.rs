@@ -1,0 +1,242 @@
+//! Every RPC, which team alpha calls about the objects of team beta. An RPC without a row fails the test.
+
+use bytes::Bytes;
+use fleet_api::methods::Method;
+use fleet_api::pb::v1;
+use fleet_api::status::error_of;
+use fleet_api::tls::{ALPN_CLIENT, ClientTls, Trust};
+use fleet_core::{Error, ErrorKind, JobId};
+use http_body_util::{BodyExt, Full};
+use prost::Message;
+use serde_json::json;
+use tonic::Status;
+use tonic::body::Body;
+use tonic::codegen::Service;
+use tonic::codegen::http::Request;
+use tonic::transport::Channel;
+
+use super::fixture::{PRIVATE, Teams, submitted};
+use crate::harness::raw;
+use crate::harness::tool::words;
+
+/// The methods about the whole site, and those between nodes. A team may not call them at all.
+const CLOSED: &str = "
+    FleetDrainNode FleetRemoveNode FleetRemoveSite FleetRecoverSite FleetCreateToken FleetListTokens
+    FleetRevokeToken FleetCreateKey FleetListKeys FleetRevokeKey FleetRotateKey FleetPutRole FleetDeleteRole
+    FleetPutUser FleetListUsers FleetPutPolicy FleetListPolicies FleetDeletePolicy FleetListAudit FleetVerifyAudit
+    FleetPublishEvent FleetPublishEvents FleetListEvents FleetSubscribe FleetListSubscriptions FleetPutTrigger
+    FleetListTriggers FleetControlTrigger FleetFireTrigger OutboxList OutboxAbandon OutboxRecall AlertsListAlerts
+    AlertsListAlertRules AlertsGetAlertSamples AlertsSilenceAlerts AlertsUnsilenceAlerts AlertsTestAlertReceivers
+    AlertsNotify AlertsAnnounce AlertsOpenIncident AlertsListIncidents AlertsChangeIncident BackupCreateBackup
+    BackupExportBackup BackupGetBackupPart BackupEndBackupExport BackupPutBackupPart BackupVerifyBackup
+    BackupImportBackup BackupGetBackupTask BackupListBackups BackupListBackupFiles BackupReleaseRestore
+    DiagnosticsGetConfig DiagnosticsGetConfigDiff DiagnosticsReloadConfig DiagnosticsGetNodeDiagnostics
+    LogsListNodeLogs LogsArchiveLogs MaintenanceStartPause MaintenanceEndPause MaintenanceRestartNode
+    MaintenanceIsolateNode MonitorGetReport MonitorGetSecurityReport MonitorGetPerformance MonitorListStreams
+    SecretsSetSecret SecretsRotateSecret SecretsListSecrets SecretsDeleteSecret PeerGroup PeerHeartbeats PeerWork
+    PeerRenewCertificate PeerRenewCertificateFor PeerGetKeyring PeerReadOutput PeerKeepOutput PeerKeepAudit
+    PeerKeepFile PeerFindFiles PeerReadFile CatalogSyncAsk SitesLink SitesRelay SitesDeliver SitesGetKnownSites
+    SecretValuesOpenSecret";
+
+/// What alpha gets for a request.
+enum Row {
+    /// A refusal, because the request names an object of beta.
+    Foreign(Vec<u8>),
+    /// A response without the objects of beta, which a caller without a scope gets.
+    Filtered(Vec<u8>),
+    /// A response without data of any team.
+    Shared(Vec<u8>),
+    /// An error, because the request must prove a right of its own.
+    Unproven,
+}
+
+/// The objects of beta. Its queue, its schedule and its workflow are called `bills`.
+struct Objects {
+    /// A job that waits for an approval.
+    job: String,
+    workflow: Vec<u8>,
+}
+
+pub(super) async fn connect(teams: &Teams) -> Channel {
+    let endpoint = teams.cluster.nodes[teams.node].endpoint();
+    raw::channel(&ClientTls::new(Trust::Shown), ALPN_CLIENT, &endpoint).await.expect("anyone may connect")
+}
+
+/// Calls `method` with an API key, and returns the bytes of the response as text.
+pub(super) async fn call(channel: &Channel, method: Method, key: &str, message: &[u8]) -> Result<String, Error> {
+    let mut channel = channel.clone();
+    std::future::poll_fn(|context| channel.poll_ready(context)).await.expect("the node is up");
+    let request = Request::post(format!("http://node{}", method.path()))
+        .header("content-type", raw::GRPC)
+        .header("te", "trailers")
+        .header("authorization", format!("Bearer {key}"))
+        .body(Body::new(Full::new(Bytes::from(raw::frame(message)))))
+        .expect("it is a request");
+    let (head, body) = channel.call(request).await.expect("the node responds").into_parts();
+    let body = tokio::time::timeout(raw::RESPONSE_BOUND, body.collect()).await.expect("the response ends");
+    let body = body.map_err(|status| error_of(&status))?;
+    let status = Status::from_header_map(&head.headers).or_else(|| body.trailers().and_then(Status::from_header_map));
+    match status.expect("the response has a status") {
+        status if status.code() == tonic::Code::Ok => Ok(String::from_utf8_lossy(&body.to_bytes()).into_owned()),
+        status => Err(error_of(&status)),
+    }
+}
+
+fn foreign(request: &impl Message) -> Row {
+    Row::Foreign(request.encode_to_vec())
+}
+
+fn new_id() -> Vec<u8> {
+    JobId::generate().as_bytes().to_vec()
+}
+
+fn about_jobs(method: Method, beta: &Objects) -> Option<Vec<Row>> {
+    let (job, workflow) = (beta.job.clone(), beta.workflow.clone());
+    Some(vec![match method {
+        Method::FleetSubmit => foreign(&v1::SubmitRequest { job_id: new_id(), workflow, ..Default::default() }),
+        Method::FleetGetJob => foreign(&v1::GetJobRequest { job, ..Default::default() }),
+        Method::FleetListJobs => {
+            Row::Filtered(v1::ListJobsRequest { contents: true, ..Default::default() }.encode_to_vec())
+        }
+        Method::FleetWatchJob => foreign(&v1::WatchJobRequest { job, ..Default::default() }),
+        Method::FleetGetJournal => foreign(&v1::GetJournalRequest { job, ..Default::default() }),
+        Method::FleetGetLogs => foreign(&v1::GetLogsRequest { job, ..Default::default() }),
+        Method::FleetGetLiveLogs => foreign(&v1::GetLiveLogsRequest { job, ..Default::default() }),
+        Method::FleetListJobFiles => foreign(&v1::ListJobFilesRequest { job, ..Default::default() }),
+        Method::FleetGetJobFile => foreign(&v1::GetJobFileRequest { job, file: "1.1".to_owned(), offset: 0 }),
+        Method::FleetControlJob => {
+            foreign(&v1::ControlJobRequest { job, action: v1::JobAction::Cancel.into(), ..Default::default() })
+        }
+        Method::FleetRetryJob => foreign(&v1::RetryJobRequest { job, new_job_id: new_id(), ..Default::default() }),
+        Method::FleetChangeJobs => foreign(&v1::ChangeJobsRequest {
+            jobs: vec![job],
+            action: v1::JobsAction::Cancel.into(),
+            ..Default::default()
+        }),
+        Method::FleetListApprovals => {
+            let one = foreign(&v1::ListApprovalsRequest { approval: job, ..Default::default() });
+            return Some(vec![one, Row::Filtered(Vec::new())]);
+        }
+        Method::FleetDecideApproval => foreign(&v1::DecideApprovalRequest { approval: job, ..Default::default() }),
+        Method::FleetClaimJob => {
+            let namespaces = vec!["beta".to_owned()];
+            foreign(&v1::ClaimJobRequest { worker: "pc".to_owned(), namespaces, ..Default::default() })
+        }
+        Method::FleetControlLease => foreign(&v1::ControlLeaseRequest { job, ..Default::default() }),
+        _ => return None,
+    }])
+}
+
+fn about_objects(method: Method, beta: &Objects) -> Option<Vec<Row>> {
+    let (namespace, name, workflow) = ("beta".to_owned(), "bills".to_owned(), beta.workflow.clone());
+    let version = "1.0.0".to_owned();
+    Some(vec![match method {
+        Method::FleetPutQueue => foreign(&v1::PutQueueRequest { name, ..Default::default() }),
+        Method::FleetListQueues | Method::CatalogListWorkflows => Row::Filtered(Vec::new()),
+        Method::FleetControlQueue => foreign(&v1::ControlQueueRequest { name, action: v1::QueueAction::Pause.into() }),
+        Method::FleetAddJobs => {
+            let items = vec![v1::JobItem { job_id: new_id(), ..Default::default() }];
+            let request = v1::AddJobsRequest { queue: name, items, ..Default::default() };
+            return Some(vec![foreign(&request), foreign(&v1::AddJobsRequest { workflow, ..request })]);
+        }
+        Method::FleetPutSchedule => {
+            let new = v1::PutScheduleRequest { name: "new".to_owned(), workflow, create: true, ..Default::default() };
+            return Some(vec![foreign(&new), foreign(&v1::PutScheduleRequest { name, ..Default::default() })]);
+        }
+        Method::FleetListSchedules => {
+            let one = foreign(&v1::ListSchedulesRequest { name, definition: true, ..Default::default() });
+            return Some(vec![one, Row::Filtered(Vec::new())]);
+        }
+        Method::FleetControlSchedule => {
+            foreign(&v1::ControlScheduleRequest { name, action: v1::ScheduleAction::Trigger.into(), job_id: new_id() })
+        }
+        Method::FleetListTicks => foreign(&v1::ListTicksRequest { schedule: name, ..Default::default() }),
+        Method::CatalogDeploy => foreign(&v1::DeployRequest { files: vec![workflow] }),
+        Method::CatalogGetWorkflow => foreign(&v1::GetWorkflowRequest { namespace, name, version }),
+        Method::CatalogDeleteWorkflow => foreign(&v1::DeleteWorkflowRequest { namespace, name, version }),
+        _ => return None,
+    }])
+}
+
+fn about_the_fleet(method: Method) -> Option<Vec<Row>> {
+    Some(vec![match method {
+        Method::FleetListNodes
+        | Method::FleetListSites
+        | Method::FleetListRoles
+        | Method::FleetGetProvider
+        | Method::FleetGetCaller
+        | Method::FleetGetStatus
+        | Method::FleetRunDoctor
+        | Method::CatalogCheckFiles
+        | Method::AlertsGetAnnouncement
+        | Method::MaintenanceGetPause
+        | Method::MaintenanceGetCommandVersions => Row::Shared(Vec::new()),
+        Method::MaintenanceGetNodeProcess | Method::MaintenanceGetNodeLoad | Method::MaintenanceGetNodeChecks => {
+            Row::Shared(v1::NamedNode { node: "node-1".to_owned() }.encode_to_vec())
+        }
+        Method::MonitorGetHealth => Row::Shared(v1::GetHealthRequest { all: true }.encode_to_vec()),
+        Method::FleetLogIn | Method::FleetLogOut | Method::AdmissionJoin => Row::Unproven,
+        _ => return None,
+    }])
+}
+
+fn is_closed(method: Method) -> bool {
+    CLOSED.split_whitespace().any(|name| name == format!("{method:?}"))
+}
+
+fn rows(method: Method, beta: &Objects) -> Option<Vec<Row>> {
+    about_jobs(method, beta).or_else(|| about_objects(method, beta)).or_else(|| about_the_fleet(method))
+}
+
+#[test]
+fn every_rpc_has_a_row() {
+    let beta = Objects { job: String::new(), workflow: Vec::new() };
+    let wrong: Vec<_> =
+        Method::ALL.iter().filter(|method| is_closed(**method) == rows(**method, &beta).is_some()).collect();
+    assert!(wrong.is_empty(), "these methods need exactly one row: {wrong:?}");
+}
+
+async fn create_objects(teams: &Teams) -> Objects {
+    let file = teams.file("beta/bills", &json!({ "call": "approval", "with": { "title": PRIVATE } }));
+    teams.beta.must(&["workflow", "deploy", &file]).await;
+    teams.admin.must(&words("queue create bills --workflow beta/bills")).await;
+    teams.beta.must(&words("schedule create bills beta/bills --every 1d --queue bills")).await;
+    let job = submitted(&teams.beta, &format!(r#"submit {file} --queue bills --input {{"iban":"{PRIVATE}"}}"#)).await;
+    teams.until(&job, "awaiting_approval").await;
+    Objects { job, workflow: std::fs::read(file).expect("it exists") }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_rpc_reaches_another_team() {
+    let teams = Teams::start("teams-calls", 2).await;
+    let (beta, channel) = (create_objects(&teams).await, connect(&teams).await);
+    let unlimited = teams.admin.create_key("ops", &words("--role operator")).await;
+    for method in Method::ALL.iter().copied() {
+        let as_alpha = async |message: &[u8]| call(&channel, method, &teams.alpha_key, message).await;
+        let without_beta = async |message: &[u8]| {
+            let response = as_alpha(message).await.unwrap_or_else(|error| panic!("{method:?}: {error}"));
+            assert!(!response.contains("beta") && !response.contains(&beta.job), "{method:?}: {response}");
+        };
+        if is_closed(method) {
+            let kind = as_alpha(&[]).await.expect_err(method.path()).kind;
+            assert_eq!(kind, ErrorKind::PermissionDenied, "{method:?}");
+        }
+        for row in rows(method, &beta).unwrap_or_default() {
+            match row {
+                Row::Foreign(message) => {
+                    let error = as_alpha(&message).await.expect_err(method.path());
+                    assert!(error.message.contains("outside your scope"), "{method:?}: {error}");
+                }
+                Row::Filtered(message) => {
+                    without_beta(&message).await;
+                    let whole = call(&channel, method, &unlimited, &message).await.expect(method.path());
+                    assert!(whole.contains("beta"), "{method:?}: {whole}");
+                }
+                Row::Shared(message) => without_beta(&message).await,
+                Row::Unproven => drop(as_alpha(&[]).await.expect_err(method.path())),
+            }
+        }
+    }
+    let jobs = teams.beta.json(&words("job list")).await["jobs"].take();
+    assert!(jobs.as_array().is_some_and(|jobs| jobs.len() == 1) && jobs[0]["state"] == "awaiting_approval", "{jobs}");
+}

@@ -1,0 +1,69 @@
+//! Child jobs: a team starts no workflow of another team, also not through a workflow or a job of somebody else.
+
+use fleet_api::methods::Method;
+use fleet_api::pb::v1;
+use prost::Message;
+use serde_json::json;
+
+use super::calls::{call, connect};
+use super::fixture::{Teams, listed, refused, run, submitted};
+use crate::harness::tool::words;
+
+const OUTSIDE: &str = "namespace `beta` is outside your scope";
+
+/// A fleet in which an administrator has deployed `alpha/gateway`, which runs `beta/pay`.
+async fn with_gateway(name: &str) -> (Teams, String) {
+    let teams = Teams::start(name, 1).await;
+    let gateway = teams.file("alpha/gateway", &run("beta/pay"));
+    teams.admin.must(&["workflow", "deploy", &teams.echo("beta/pay"), &gateway]).await;
+    (teams, gateway)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn team_reuses_no_parent_of_a_wider_scope() {
+    let (teams, gateway) = with_gateway("teams-parents").await;
+    let job = submitted(&teams.admin, &format!("submit {gateway}")).await;
+    teams.until(&job, "completed").await;
+    teams.admin.must(&words(&format!("schedule create daily {gateway} --every 1d"))).await;
+    teams.admin.must(&words("queue create bills --workflow alpha/gateway")).await;
+    teams.alpha.must(&words("schedule pause daily")).await;
+    for line in [
+        "submit alpha/gateway",
+        &format!("submit {}", teams.file("alpha/outer", &run("alpha/gateway"))),
+        "queue add bills --data {}",
+        &format!("job retry {job}"),
+        r#"schedule set daily --input {"amount":9999}"#,
+        "schedule trigger daily",
+        "schedule resume daily",
+    ] {
+        refused(&teams.alpha, line, OUTSIDE).await;
+    }
+    let all = v1::ChangeJobsRequest { action: v1::JobsAction::Retry.into(), ..Default::default() };
+    let filter = Some(v1::JobFilter { workflow: "alpha/gateway".to_owned(), ..Default::default() });
+    for request in
+        [v1::ChangeJobsRequest { jobs: vec![job.clone()], ..all.clone() }, v1::ChangeJobsRequest { filter, ..all }]
+    {
+        let (channel, message) = (connect(&teams).await, request.encode_to_vec());
+        let error =
+            call(&channel, Method::FleetChangeJobs, &teams.alpha_key, &message).await.expect_err("it is refused");
+        assert!(error.message.contains(OUTSIDE), "{error}");
+    }
+    assert_eq!(listed(&teams.beta, "--workflow beta/pay").await.len(), 1);
+    teams.until(&submitted(&teams.admin, &format!("job retry {job}")).await, "completed").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn deletion_uncovers_no_parent_of_a_wider_scope() {
+    let (teams, _) = with_gateway("teams-versions").await;
+    teams.alpha.must(&["workflow", "deploy", &teams.echo("alpha/gateway:2.0.0")]).await;
+    let listen = json!({ "listen": { "to": { "one": { "with": { "type": "go" } } } } });
+    let later = json!({ "do": [{ "wait": listen }, { "run": run("alpha/gateway") }] });
+    let job = teams.submit(&teams.alpha, "alpha/later", &later).await;
+    refused(&teams.alpha, "workflow delete alpha/gateway:2.0.0", OUTSIDE).await;
+    teams.admin.must(&words("event publish go")).await;
+    teams.until(&job, "completed").await;
+    assert_eq!(listed(&teams.beta, "--workflow beta/pay").await.len(), 0);
+    for version in ["1.0.0", "2.0.0"] {
+        teams.alpha.must(&["workflow", "delete", &format!("alpha/gateway:{version}")]).await;
+    }
+}

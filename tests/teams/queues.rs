@@ -1,0 +1,97 @@
+//! Queues and slots: one team neither blocks the queues of another, nor sees their details.
+
+use serde_json::{Value, json};
+
+use super::fixture::{Teams, refused, submitted};
+use crate::harness::cluster::Cluster;
+use crate::harness::recorder::Recorder;
+use crate::harness::tool::{send, words};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn queue_accepts_only_its_namespaces() {
+    let teams = Teams::start("teams-queues", 1).await;
+    let (of_alpha, of_beta) = (teams.echo("alpha/order"), teams.echo("beta/order"));
+    teams.admin.must(&words("queue create bills --concurrency 1")).await;
+    let earlier = submitted(&teams.alpha, &format!("submit {of_alpha} --queue bills")).await;
+    teams.until(&earlier, "completed").await;
+    teams.alpha.must(&words(&format!("schedule create daily {of_alpha} --every 1d --queue bills"))).await;
+    refused(&teams.admin, "queue set bills --namespaces beta", "would refuse the jobs of schedule `daily`").await;
+    teams.alpha.must(&words("schedule delete daily --yes")).await;
+    teams.admin.must(&words("queue set bills --namespaces beta")).await;
+    teams.admin.must(&words("queue set bills --retries 1")).await;
+    assert_eq!(teams.beta.json(&words("queue get bills")).await["rules"]["namespaces"], json!(["beta"]));
+
+    for line in [
+        format!("submit {of_alpha} --queue bills"),
+        format!("queue add bills --workflow {of_alpha} --data {{}}"),
+        format!("schedule create daily {of_alpha} --every 1d --queue bills"),
+        format!("job retry {earlier}"),
+    ] {
+        refused(&teams.alpha, &line, "accepts no jobs of namespace `alpha`").await;
+    }
+    refused(&teams.alpha, "queue set bills --namespaces alpha", "outside your scope").await;
+    refused(&teams.admin, "queue set bills --workflow alpha/order", "no jobs of its own workflow").await;
+    refused(&teams.admin, "queue set default --namespaces beta", "child jobs").await;
+    teams.until(&submitted(&teams.beta, &format!("submit {of_beta} --queue bills")).await, "completed").await;
+
+    let key = teams.admin.create_key("ops", &words("--role operator")).await;
+    let (status, queue) =
+        send(teams.port(), "PATCH", "/api/v1/queues/bills", &[("X-API-Key", &key)], r#"{"namespaces": []}"#).await;
+    assert_eq!((status, &queue["rules"]["namespaces"]), (200, &Value::Null), "{queue}");
+    teams.alpha.must(&words(&format!("submit {of_alpha} --queue bills"))).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn queues_hide_the_details_of_other_teams() {
+    let teams = Teams::start("teams-queue-list", 1).await;
+    teams.admin.must(&words("queue create bills --workflow beta/pay --key .iban")).await;
+    teams.admin.must(&words("queue create orders --workflow alpha/order --key .customer")).await;
+    let shown = teams.alpha.json(&words("queue list")).await.to_string();
+    assert!(["bills", "alpha/order", ".customer"].iter().all(|part| shown.contains(part)), "{shown}");
+    for shown in [shown, teams.alpha.must(&words("queue get bills")).await] {
+        assert!(!shown.contains("beta") && !shown.contains("iban"), "{shown}");
+    }
+    teams.admin.must(&words("queue set bills --namespaces beta")).await;
+    assert!(!teams.alpha.must(&words("queue list")).await.contains("bills"));
+    refused(&teams.alpha, "queue get bills", "outside your scope").await;
+    assert_eq!(teams.beta.json(&words("queue get bills")).await["rules"]["key"], ".iban");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn policy_limits_the_slots_of_a_namespace() {
+    let (teams, recorder) = (Teams::start("teams-slots", 1).await, Recorder::start().await);
+    let busy = json!({ "call": "http", "with": { "method": "post", "endpoint": format!("{}/busy?ms=600000", recorder.url()) } });
+    let line = format!("submit {} --priority 20", teams.file("alpha/busy", &busy));
+    // A job that runs already counts too.
+    let mut jobs = vec![submitted(&teams.alpha, &line).await];
+    recorder.until_requested("busy").await;
+    teams.admin.must(&words("policy set alpha --slots 2")).await;
+    for _ in 0..5 {
+        jobs.push(submitted(&teams.alpha, &line).await);
+    }
+    recorder.until_repeated("busy", 1).await;
+    teams.until(&submitted(&teams.beta, &format!("submit {}", teams.echo("beta/order"))).await, "completed").await;
+    teams.until_reason(&jobs[2], "all the slots that a policy allows (2)").await;
+    teams.alpha.must(&["job", "cancel", &jobs[0]]).await;
+    recorder.until_repeated("busy", 2).await;
+    teams.until_reason(&jobs[3], "all the slots").await;
+    assert_eq!(recorder.of_step("busy").len(), 3);
+    teams.admin.must(&words("policy delete alpha")).await;
+    recorder.until_repeated("busy", 4).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn policy_limits_the_priority_of_a_namespace() {
+    let (teams, recorder) =
+        (Teams::of(Cluster::start_secured("teams-priority", 1, 1).await).await, Recorder::start().await);
+    let post = |step: &str| json!({ "call": "http", "with": { "method": "post", "endpoint": format!("{}/{step}", recorder.url()) } });
+    let policy = teams.admin.json(&words("policy set alpha --max-priority 5")).await;
+    assert_eq!((&policy["maxPriority"], &policy["slots"]), (&json!(5), &Value::Null));
+    teams.admin.must(&words("queue pause default")).await;
+    let first =
+        submitted(&teams.alpha, &format!("submit {} --priority 20", teams.file("alpha/a", &post("alpha")))).await;
+    teams.submit(&teams.beta, "beta/b", &post("beta")).await;
+    teams.admin.must(&words("queue resume default")).await;
+    teams.until(&first, "completed").await;
+    assert_eq!(recorder.requests().into_iter().map(|request| request.step).collect::<Vec<_>>(), ["beta", "alpha"]);
+}

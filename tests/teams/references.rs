@@ -1,0 +1,131 @@
+//! References, idempotency keys and job ids: one team never takes those of another, and no conflict looks like success.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use fleet_api::methods::Method;
+use fleet_api::pb::v1;
+use fleet_core::{ErrorKind, JobId, SiteName};
+use prost::Message;
+use serde_json::{Value, json};
+
+use super::calls::{call, connect};
+use super::fixture::{Teams, listed, refused, submitted};
+use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::jobs::read;
+use crate::harness::node::binary;
+use crate::harness::tool::{Operator, text, until_api, words};
+use crate::harness::wait::until;
+
+/// Adds the item with the reference `INV-1` to the queue `invoices`. Returns the numbers of added and existing items.
+async fn add(caller: &Operator, file: &str) -> (Value, Value) {
+    let line = format!(r#"queue add invoices --workflow {file} --data {{"id":"INV-1"}} --reference-field id"#);
+    let mut result = caller.json(&words(&line)).await;
+    (result["added"].take(), result["existing"].take())
+}
+
+fn counts(added: u64, existing: u64) -> (Value, Value) {
+    (added.into(), existing.into())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_namespace_has_its_own_references() {
+    let teams = Teams::start("teams-references", 1).await;
+    teams.admin.must(&words("queue create invoices")).await;
+    let mut jobs = Vec::new();
+    for (team, caller) in [("alpha", &teams.alpha), ("beta", &teams.beta)] {
+        let file = teams.echo(&format!("{team}/order"));
+        let line = format!(r#"submit {file} --queue default --reference 1001 --input {{"team":"{team}"}}"#);
+        let job = submitted(caller, &line).await;
+        assert_eq!(teams.output(&job).await, json!({ "team": team }));
+        assert_eq!(caller.json(&words(&line)).await, json!({ "jobId": job, "existing": true }));
+        assert_eq!([add(caller, &file).await, add(caller, &file).await], [counts(1, 0), counts(0, 1)]);
+        assert_eq!(listed(caller, "--reference INV-1").await.len(), 1);
+        jobs.push(job);
+    }
+    assert_eq!(listed(&teams.admin, "--reference 1001").await.len(), 2);
+    assert_eq!(listed(&teams.admin, "--reference INV-1 --queue invoices").await.len(), 2);
+
+    let retry = submitted(&teams.beta, &format!("job retry {}", jobs[1])).await;
+    assert_eq!(
+        submitted(&teams.beta, &format!("submit {} --queue default --reference 1001", teams.echo("beta/order"))).await,
+        retry
+    );
+    let other = format!("submit {} --queue default --reference 1001", teams.echo("beta/refund"));
+    refused(&teams.beta, &other, "runs another workflow, beta/order").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn keys_and_ids_of_other_jobs_are_conflicts() {
+    let teams = Teams::start("teams-keys", 1).await;
+    let (of_alpha, of_beta) = (teams.echo("alpha/order"), teams.echo("beta/order"));
+    let (key, client) = (teams.alpha_key.as_str(), teams.cluster.client());
+    let channel = connect(&teams).await;
+    let submit_as = async |job: JobId| {
+        let workflow = std::fs::read(&of_alpha).expect("it exists");
+        let request = v1::SubmitRequest { job_id: job.as_bytes().to_vec(), workflow, ..Default::default() };
+        let message = request.encode_to_vec();
+        call(&channel, Method::FleetSubmit, key, &message).await
+    };
+    // Alpha asks for the id that the next key of beta stands for.
+    let derived = JobId::from_idempotency_key(&SiteName::default(), "beta", "k");
+    submit_as(derived).await.expect("alpha gets another id");
+    let first = submitted(&teams.beta, &format!("submit {of_beta} --idempotency-key k")).await;
+    assert_eq!(first, derived.to_string());
+    assert_ne!(submitted(&teams.alpha, &format!("submit {of_alpha} --idempotency-key k")).await, first);
+    for change in [r#"--input {"a":1}"#, "--queue default --reference r", "--priority 1"] {
+        let output = teams.beta.run(&words(&format!("submit {of_beta} --idempotency-key k {change}"))).await;
+        assert!(output.code != Some(0) && output.stderr.contains(&first), "{change}: {output:?}");
+    }
+
+    let job = submitted(&teams.beta, &format!("submit {of_beta}")).await;
+    assert_eq!(submit_as(job.parse().expect("an id")).await.expect_err("it is taken").kind, ErrorKind::Conflict);
+    assert_eq!(read(&client, &job).await.expect("it exists").workflow, "beta/order:1.0.0");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the fleetd of release 69654e6f in FLEET_EARLIER_FLEETD"]
+async fn references_and_events_survive_an_upgrade() {
+    let earlier = PathBuf::from(std::env::var_os("FLEET_EARLIER_FLEETD").expect("FLEET_EARLIER_FLEETD is set"));
+    let mut cluster = Cluster::new_secured("teams-upgrade", 4);
+    for node in 0..2 {
+        let token = if node == 0 { None } else { Some(cluster.token(1).await) };
+        cluster.prepare_node(token);
+        cluster.nodes[node].program.clone_from(&earlier);
+        cluster.start_node(node);
+        cluster.wait_until_serving(node).await;
+    }
+    let mut teams = Teams::of(cluster).await;
+    let (of_alpha, of_beta) = (teams.echo("alpha/order"), teams.echo("beta/order"));
+    teams.admin.must(&words("queue create invoices")).await;
+    teams.create_webhook("pay", &format!("--workflow {of_beta}")).await;
+    teams.call_webhook("pay", "before").await;
+    assert_eq!(add(&teams.alpha, &of_alpha).await, counts(1, 0));
+
+    // The leader comes first, so that it serves while the other node has the earlier release.
+    upgrade(&mut teams, 0).await;
+    assert_eq!(add(&teams.alpha, &of_alpha).await, counts(0, 1));
+    let line = format!("submit {of_beta} --queue invoices --reference INV-1");
+    refused(&teams.beta, &line, "another namespace uses the reference").await;
+    teams.call_webhook("pay", "during").await;
+
+    upgrade(&mut teams, 1).await;
+    until("the site to use the new release", START_BOUND, || async { teams.beta.try_run(&words(&line)).await }).await;
+    assert_eq!([add(&teams.alpha, &of_alpha).await, add(&teams.beta, &of_beta).await], [counts(0, 1), counts(0, 1)]);
+    assert_eq!(listed(&teams.admin, "--queue invoices").await.len(), 2);
+    let job = text(&teams.call_webhook("pay", "after").await["jobId"]);
+    assert_eq!(teams.output(&job).await[0]["data"]["body"], "after");
+    let page = teams.admin.json(&words("event list --type io.fleet.trigger.pay")).await;
+    let events = page["events"].as_array().expect("a list").iter();
+    let seen: Vec<Value> = events.map(|one| json!([one["event"]["data"]["body"], one["origin"]["kind"]])).collect();
+    assert_eq!(json!(seen), json!([["before", null], ["during", "trigger"], ["after", "trigger"]]));
+}
+
+async fn upgrade(teams: &mut Teams, node: usize) {
+    assert_eq!(teams.cluster.nodes[node].terminate(Duration::from_secs(40)).await, Some(0));
+    teams.cluster.nodes[node].program = binary("fleetd");
+    teams.cluster.start_node(node);
+    teams.cluster.wait_until_serving(node).await;
+    assert_eq!(teams.cluster.leader(&[0, 1]).await, 0, "a site of two nodes has one voter");
+    until_api(teams.cluster.nodes[node].http_port).await;
+}
