@@ -1,7 +1,12 @@
 //! Events: nobody forges those of the fleet, and those about a team stay with the team.
 
+use fleet_api::methods::Method;
+use fleet_api::pb::v1;
+use fleet_core::{ErrorKind, JobId};
+use prost::Message;
 use serde_json::{Value, json};
 
+use super::calls::{call, connect};
 use super::fixture::{PRIVATE, Teams, emit, listed, refused, submitted};
 use crate::cluster::transfers::two_sites;
 use crate::harness::jobs::JOB_BOUND;
@@ -68,6 +73,19 @@ async fn only_the_fleet_publishes_its_types() {
     }
     teams.admin.with_key(&key).must(&words("event publish order.paid")).await;
     assert_eq!(events(&teams.admin, "order.paid").await[0]["origin"]["name"], "API key scanner");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn caller_of_webhooks_reads_no_other_job() {
+    let teams = Teams::start("teams-fire", 1).await;
+    teams.admin.must(&words("role create sender --allow trigger.fire")).await;
+    let key = teams.admin.create_key("shop", &words("--role sender")).await;
+    let job = teams.submit(&teams.beta, "beta/pay", &json!({ "set": { "iban": PRIVATE } })).await;
+    teams.until(&job, "completed").await;
+    let job_id = job.parse::<JobId>().expect("an id").as_bytes().to_vec();
+    let request = v1::FireTriggerRequest { job_id, wait_ms: 1, ..Default::default() }.encode_to_vec();
+    let response = call(&connect(&teams).await, Method::FleetFireTrigger, &key, &request).await;
+    assert_eq!(response.expect_err("it is refused").kind, ErrorKind::PermissionDenied);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
