@@ -43,6 +43,14 @@ node:
   # need an API key of the first site, and a machine stolen elsewhere cannot make such changes. Use the same value on all nodes of a site.
   trust-sites: true
 
+# Rules for other sites. Use the same values on all nodes of a site.
+sites:
+  # Other sites whose workflows and jobs get the secrets of this site, and that may replace or delete its workflows, or ["*"] for all.
+  # null: the first site.
+  trusted: null
+  # Other sites that may send jobs here, and whose clients may read and change this site (`--site`), or ["*"] for all.
+  admitted: ["*"]
+
 health:
   # A second address with only /health, /ready and /metrics, such as 0.0.0.0:8001. (--robot-http, FLEET_ROBOT_HTTP)
   listen: null

@@ -14,3 +14,4 @@ mod operator;
 mod random_bytes;
 mod releases;
 mod robots;
+mod teams;

@@ -136,7 +136,10 @@ async fn workflow_commands_manage_the_catalog() {
     let list = operator.json(&["workflow", "list"]).await;
     let row = &list["workflows"][0];
     let keys: Vec<_> = row.as_object().expect("an object").keys().map(String::as_str).collect();
-    assert_eq!(keys, ["workflow", "namespace", "name", "version", "digest", "bytes", "deployedAt", "deployedBy"]);
+    assert_eq!(
+        keys,
+        ["workflow", "namespace", "name", "version", "digest", "bytes", "deployedAt", "deployedBy", "sites", "trusted"]
+    );
     assert_eq!((&row["version"], &row["deployedBy"]), (&"2.0.0".into(), &"node-1".into()));
 
     let got = operator.run(&["workflow", "get", "shop/count:1.0.0"]).await;

@@ -14,7 +14,8 @@ use crate::harness::workflows;
 
 const BOUND: Duration = Duration::from_secs(60);
 const JOB_KEYS: &str = "jobId retryOf parent workflow site state reason node attempt createdAt startedAt endedAt \
-    input output error tasks queue reference schedule notBefore deadline failures failedAttempts openApprovals resolution";
+    input output error tasks queue reference schedule notBefore deadline failures failedAttempts openApprovals resolution \
+    principal";
 const TASK_KEYS: &str = "task name state runs attempt node startedAt endedAt input output error";
 
 /// A workflow with one task that fails.

@@ -109,7 +109,8 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::FleetRevokeKey => v1::RevokeKeyRequest { key_id: text("0123456789abcdef") }.encode_to_vec(),
         Method::FleetRotateKey => v1::RotateKeyRequest { key_id: job, ..Default::default() }.encode_to_vec(),
         Method::FleetPutRole => {
-            v1::PutRoleRequest { name: text("noise"), actions: vec![text("job.get")] }.encode_to_vec()
+            v1::PutRoleRequest { name: text("noise"), actions: vec![text("job.get")], deployed_only: None }
+                .encode_to_vec()
         }
         Method::FleetDeleteRole => v1::DeleteRoleRequest { name: text("silence") }.encode_to_vec(),
         Method::FleetPutUser => v1::PutUserRequest { name: text("nobody"), ..Default::default() }.encode_to_vec(),

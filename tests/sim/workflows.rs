@@ -203,6 +203,7 @@ pub(crate) fn submission(job: JobId, number: usize, priority: u8, site: SiteName
         lost_max: 5,
         finish_within_ms: None,
         retry_of: None,
+        principal: None,
     };
     Submission {
         job,

@@ -19,6 +19,9 @@ const WITH_SECRETS: [&str; 3] = ["secret.*", "trigger.set", "lease.*"];
 /// Actions that the jobs of an admin may do. They use only the place in the settings of the site, and return no keys.
 const ADMIN_JOBS: [&str; 2] = ["backup.create", "backup.verify"];
 
+/// The word among the actions of a role whose holders may run only deployed workflows. It is no action, so it allows nothing.
+pub const DEPLOYED_ONLY: &str = "only:deployed";
+
 /// A role that every site has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {

@@ -25,6 +25,10 @@ const COMMAND_BYTES_MAX: u64 = ENTRY_BYTES_MAX as u64 / 2;
 /// Imports the jobs, oldest first. Returns the number of those that were missing or incomplete.
 pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<u64, Error> {
     let state = backup.state()?;
+    if fleet_gateway::has_principals(&state)? {
+        let version = fleet_replication::command::TEAMS_VERSION;
+        fleet_gateway::check_gate(&context.site.reader()?, version, "can read these jobs", "import a backup")?;
+    }
     let ended = blocking(move || {
         let mut ended = Vec::new();
         each_job(&state, |id, job| {

@@ -98,15 +98,15 @@ impl Unpacked {
 fn remove_principals(state: &mut StateTransaction<'_>) -> Result<(), fleet_store::Error> {
     let mut after = None;
     while let Some((job, mut spec)) = state.scan(&JOB_SPECS, &(), after.as_ref(), 1)?.pop() {
-        if spec.principal().is_some() {
-            spec.set_principal(None);
+        if spec.mandate().is_some() {
+            spec.set_mandate(None);
             state.put(&JOB_SPECS, &job, &spec)?;
         }
         after = Some(job);
     }
     let mut after = None;
     while let Some((name, mut schedule)) = state.scan(&SCHEDULES, &(), after.as_ref(), 1)?.pop() {
-        schedule.plan.spec.set_principal(None);
+        schedule.plan.spec.set_mandate(None);
         state.put(&SCHEDULES, &name, &schedule)?;
         after = Some(name);
     }

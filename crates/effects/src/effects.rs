@@ -29,7 +29,8 @@ use crate::http::tls::TlsClient;
 use crate::messages::Messages;
 use crate::process::{OutputReceiver, Processes};
 use crate::resource::Resources;
-use crate::secrets::{Mask, SecretProvider, SecretService, Secrets};
+use crate::secret_guard::SecretGuard;
+use crate::secrets::{Mask, SecretProvider, SecretService, Secrets, not_served};
 use crate::tools::{InstalledTools, Tools};
 
 /// Settings of [`Effects`].
@@ -49,6 +50,8 @@ pub struct Options {
     pub secrets: Vec<Arc<dyn SecretProvider>>,
     /// Sources on other machines, in order of precedence, for the names that `secrets` lack.
     pub secret_services: Vec<Arc<dyn SecretService>>,
+    /// Decides which jobs get secrets, from any source. Without it, all do.
+    pub secret_guard: Option<Arc<dyn SecretGuard>>,
     /// Certificate authorities trusted in addition to the public ones and those of the system, PEM.
     pub extra_authorities_pem: Vec<u8>,
     /// Files with certificates for connections to servers.
@@ -99,6 +102,7 @@ impl Default for Options {
             nearby_files: false,
             secrets: Vec::new(),
             secret_services: Vec::new(),
+            secret_guard: None,
             extra_authorities_pem: Vec::new(),
             tls: TlsFiles::default(),
             proxies: Proxies::default(),
@@ -130,6 +134,7 @@ struct Inner {
     tools: Tools,
     functions: Option<Functions>,
     secrets: Secrets,
+    guard: Option<Arc<dyn SecretGuard>>,
     allowed: BTreeSet<String>,
     http_timeout: Duration,
 }
@@ -147,12 +152,24 @@ impl Effects {
         let processes = Processes::new(&options, http.clone());
         let tools = Tools::new(&options, http.clone());
         let servers = options.tools.words();
+        let guard = options.secret_guard.clone();
         let Options { allowed, http_timeout, secrets, secret_services, nearby_files, functions, .. } = options;
         let secrets = Secrets::new(secrets, secret_services, &allowed);
         let resources =
             Resources { http: http.clone(), allowed: allowed.iter().cloned().chain(servers).collect(), nearby_files };
-        let inner =
-            Inner { http, grpc, messages, resources, processes, tools, functions, secrets, allowed, http_timeout };
+        let inner = Inner {
+            http,
+            grpc,
+            messages,
+            resources,
+            processes,
+            tools,
+            functions,
+            secrets,
+            guard,
+            allowed,
+            http_timeout,
+        };
         Ok(Self { inner: Arc::new(inner) })
     }
 
@@ -167,7 +184,13 @@ impl Effects {
         let Effect::Secret(sealed) = effect else {
             return Box::pin(self.run_open(context, effect, &Mask::default())).await;
         };
-        let open = self.inner.secrets.open(context.job, sealed);
+        let job = context.job;
+        let open = async {
+            if let (Some(guard), Some(name)) = (&self.inner.guard, sealed.names().into_iter().next()) {
+                guard.check(job).await.map_err(|error| not_served(name, &error))?;
+            }
+            self.inner.secrets.open(job, sealed).await
+        };
         match while_allowed(context.clone(), context.deadline, open).await {
             Ok(Ok((effect, mask))) => {
                 let mut report = Box::pin(self.run_open(context, &effect, &mask)).await;

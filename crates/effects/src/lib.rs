@@ -23,6 +23,7 @@ mod platform;
 mod process;
 mod resource;
 mod rpc;
+mod secret_guard;
 mod secrets;
 mod tools;
 
@@ -39,5 +40,6 @@ pub use http::json_client::{JsonClient, node_client};
 pub use http::proxy::{Proxies, Proxy};
 pub use http::public_client::PublicClient;
 pub use process::{OutputReceiver, ProcessRun, engine_variables};
+pub use secret_guard::SecretGuard;
 pub use secrets::{SecretFiles, SecretProvider, SecretService, SecretVariables};
 pub use tools::InstalledTools;

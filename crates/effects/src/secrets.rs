@@ -174,7 +174,7 @@ impl Secrets {
 }
 
 /// The error of an effect for a failed service. An outage is a `communication` error, so that retry policies apply.
-fn not_served(name: &str, error: &Error) -> ErrorObject {
+pub(crate) fn not_served(name: &str, error: &Error) -> ErrorObject {
     let next_step = error.next_step.as_ref().map(|step| format!(". {step}")).unwrap_or_default();
     let detail = format!("cannot read the secret `{name}`: {}{next_step}", chain(error));
     if error.kind.is_retryable() {

@@ -140,11 +140,11 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
     recovery::carry_out(store, identity.group_id, directory).await?;
     let group = parts::open_group(&identity, store, &peers, peer).await?;
     let site = Site::new(group, store.clone(), peers.clone(), identity.site.as_str());
-    let catalog = catalog::open(store, &tls).await?;
+    let site_rules = parts::site_rules(settings, &identity);
+    let catalog = catalog::open(store, &tls, site_rules.clone()).await?;
     let trust = TrustKeeper::new(identity.node_id, enrolled.sealing_key, tls.trust.validity.clone());
     let interpreter = InterpreterPort::default();
-    let intake = Intake::new(identity.site.clone(), interpreter.clone());
-    let workflows = Workflows::new(catalog.clone(), intake);
+    let workflows = Workflows::new(catalog.clone(), Intake::new(identity.site.clone(), interpreter.clone()));
     let effects = parts::open_effects(settings, directory, &site, &trust, workflows).await?;
     let (gossip_keys, seeds) = (watch::Sender::new(identity.keyring()), seeds::configured(settings, beginning));
     let (sites, home) = between_sites::links(&site, &membership, &identity, &tls.trust, seeds);
@@ -176,6 +176,7 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
         links,
         links_wanted: settings.actor_links,
         sites,
+        site_rules,
         home,
         reserve_bytes: settings.reserve_bytes,
         standing: standing.clone(),

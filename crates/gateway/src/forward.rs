@@ -10,6 +10,7 @@ use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_replication::Status;
 use fleet_trust::caller::PeerIdentity;
 use fleet_trust::principal::Requester;
+use fleet_trust::sender::Sender;
 use futures_util::future::{Either, select};
 use tokio::time::Instant;
 use tonic::metadata::{MetadataMap, MetadataValue};
@@ -94,7 +95,7 @@ fn check_method(method: Option<&Method>) -> Result<(), Error> {
 }
 
 /// The forwarded form of `request`: its message, with a deadline that is not later than the client's. If the leader must verify
-/// the caller itself, it includes the caller's API key. It names the [`Requester`] in the extensions of `request`.
+/// the caller itself, it includes the caller's API key. It names the [`Requester`] and the [`Sender`] in the extensions of `request`.
 pub fn passed_on<T>(request: Request<T>) -> Request<T> {
     let (metadata, extensions, message) = request.into_parts();
     Request::from_parts(onward_headers(&metadata, &extensions), Extensions::new(), message)
@@ -106,6 +107,9 @@ fn onward_headers(metadata: &MetadataMap, extensions: &Extensions) -> MetadataMa
     let mut onward = Request::new(());
     if let Some(requester) = extensions.get::<Requester>() {
         requester.pass_on(onward.metadata_mut());
+    }
+    if let Some(sender) = extensions.get::<Sender>() {
+        sender.pass_on(onward.metadata_mut());
     }
     onward.metadata_mut().insert(FORWARDED, MetadataValue::from_static("1"));
     if let Some(PeerIdentity::Key(holder)) = caller

@@ -190,6 +190,14 @@ pub fn check_gate(state: &StateReader, version: u32, can: &str, operation: &str)
         .with_next_step("Upgrade fleetd on all nodes, and start or remove nodes that are down."))
 }
 
+/// Whether all nodes of the site can read the principal of a job.
+///
+/// # Errors
+/// If the store failed.
+pub fn has_principals(state: &StateReader) -> Result<bool, Error> {
+    Ok(jobs::site(state).map_err(read_failed)?.gate >= fleet_replication::command::TEAMS_VERSION)
+}
+
 /// The error for an object that does not exist.
 pub fn not_found(what: &str, name: &str) -> Error {
     Error::new(ErrorKind::NotFound, format!("{what} `{name}` does not exist"))

@@ -10,6 +10,7 @@ use fleet_core::{ErrorKind, Timestamp};
 use fleet_store::record::{AuditEntry, NodeRecord};
 
 use crate::history::DAY_MS;
+use crate::risks::{NodeRisks, SiteRisks};
 
 /// The age from which a key should be replaced.
 const KEY_AGE_DAYS_MAX: u64 = 90;
@@ -21,8 +22,6 @@ const EXPIRY_DAYS_MIN: u64 = 14;
 const REFUSED_DAYS: u64 = 7;
 /// Most findings of one topic.
 const FINDINGS_MAX: usize = 50;
-/// Beginnings of the capabilities with which a job can do everything that the node's user can, or read every secret.
-const BROAD_CAPABILITIES: [&str; 4] = ["shell", "script:", "container", "secret:*"];
 
 /// The facts about a site.
 #[derive(Debug, Default)]
@@ -39,6 +38,8 @@ pub struct Facts {
     pub health: Vec<v1::NodeHealth>,
     /// The latest entries of its audit log.
     pub audit: Vec<AuditEntry>,
+    /// Its risky objects.
+    pub risks: SiteRisks,
     /// The time of the report.
     pub now: Timestamp,
 }
@@ -53,7 +54,7 @@ impl Facts {
             ("key age", self.old_keys(), format!("no key is older than {KEY_AGE_DAYS_MAX} days or unused")),
             ("expiry", self.expiring(), format!("no key or certificate expires within {EXPIRY_DAYS_MIN} days")),
             ("encryption", self.unencrypted(), "all HTTP addresses have TLS or are local".to_owned()),
-            ("permissions", self.broad(), "no API key or node has broad permissions".to_owned()),
+            ("permissions", self.broad(), "no API key or user has broad permissions".to_owned()),
             ("refused calls", self.refused(), format!("no call was refused in {REFUSED_DAYS} days")),
         ];
         let mut findings = Vec::new();
@@ -73,8 +74,29 @@ impl Facts {
                 next_step,
             }));
         }
+        findings.extend(self.node_risks().chain(self.risks.checks(true)));
         findings.sort_by_key(|finding| finding.result == "ok");
         findings
+    }
+
+    /// The risks that each node has reported. For a node that has not, the site knows only its capabilities.
+    fn node_risks(&self) -> impl Iterator<Item = v1::Check> {
+        self.nodes.iter().map(|node| &node.profile).flat_map(|profile| {
+            if let Some(health) = self.health.iter().find(|node| node.node == profile.name && !node.risks.is_empty()) {
+                return health.risks.clone();
+            }
+            let known = NodeRisks { capabilities: profile.capabilities.clone(), ..NodeRisks::default() };
+            let mut checks = known.checks(&profile.name);
+            let unchecked = checks.first().cloned().map(|check| v1::Check {
+                result: "warn".to_owned(),
+                detail: "its settings were not checked".to_owned(),
+                next_step: "Start or upgrade its fleetd.".to_owned(),
+                ..check
+            });
+            checks.retain(|check| check.result != "ok");
+            checks.extend(unchecked);
+            checks
+        })
     }
 
     fn valid_keys(&self) -> impl Iterator<Item = &v1::Key> {
@@ -155,14 +177,6 @@ impl Facts {
                 format!("user `{}` may do everything", user.name),
                 "Check that this person needs the role `admin`.",
             );
-        }
-        for profile in self.nodes.iter().map(|node| &node.profile) {
-            let mut allowed = profile.capabilities.clone();
-            allowed.retain(|word| BROAD_CAPABILITIES.iter().any(|broad| word.starts_with(broad)));
-            if !allowed.is_empty() {
-                let detail = format!("jobs may use {}", allowed.join(", "));
-                add(&profile.name, detail, "Limit `robot.allow` to what its jobs need.");
-            }
         }
         problems
     }

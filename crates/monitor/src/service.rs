@@ -3,6 +3,7 @@
 mod health;
 mod journals;
 mod recording;
+mod risks;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -24,6 +25,7 @@ use crate::history::Minutes;
 use crate::history::report::{self, Kind};
 use crate::machine::{Resources, tenths};
 use crate::observer::Observer;
+use crate::risks::NodeRisks;
 use crate::{gauges, security, streams};
 
 /// Long reads that run at the same time. Further requests wait.
@@ -67,6 +69,12 @@ pub trait Surroundings: Send + Sync + 'static {
     fn certificate_end(&self) -> Option<Timestamp>;
     /// The API keys and users of the site. Only the leader can read them.
     fn credentials(&self) -> BoxFuture<'_, Result<Credentials, Error>>;
+    /// The settings of this node that can be risks.
+    fn risks(&self) -> NodeRisks;
+    /// The names of the stored secrets that all namespaces may use.
+    fn open_secrets(&self) -> Result<Vec<String>, Error>;
+    /// The deployed versions that no site has signed.
+    fn unsigned_workflows(&self) -> Vec<String>;
 }
 
 /// The monitor of one node. A cheap handle.
@@ -128,7 +136,7 @@ impl Monitor {
     }
 
     async fn security_report(&self) -> Result<v1::SecurityReport, Error> {
-        let ((keys, users), health) = (self.surroundings.credentials().await?, self.health_of_all().await?);
+        let (credentials, health) = (self.surroundings.credentials().await?, self.health_of_all().await?);
         self.read(move |monitor| {
             let state = monitor.site.reader()?;
             let after = access::audit_log(&state).map_err(read_failed)?.last.saturating_sub(AUDIT_ENTRIES_MAX as u64);
@@ -136,7 +144,8 @@ impl Monitor {
             let audit = rows.into_iter().map(|(_, row)| row.entry).collect();
             let is_dev = jobs::site(&state).map_err(read_failed)?.founding.is_some_and(|founding| founding.dev);
             let (nodes, now) = (monitor.site.nodes()?, SystemClock.now());
-            let facts = security::Facts { is_dev, keys, users, nodes, health, audit, now };
+            let (risks, (keys, users)) = (monitor.site_risks(&credentials)?, credentials);
+            let facts = security::Facts { is_dev, keys, users, nodes, health, audit, risks, now };
             Ok(v1::SecurityReport { findings: facts.findings() })
         })
         .await

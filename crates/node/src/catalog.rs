@@ -18,6 +18,9 @@
 //!   has the deleted entry has lost its access to the fleet; if there are too many, the oldest. A replica that removed
 //!   a deletion does not accept it again, so differing clocks do no harm.
 //!
+//! One exception: a site keeps the workflows that it trusts when an untrusted site replaces or deletes them (`trust`). The
+//! replicas of these sites then differ in those entries.
+//!
 //! Decisions are pure: `replica` computes changes, `exchange` the messages between two replicas. `handle` applies
 //! changes to the store, `comparison` compares with another replica step by step, `driver` syncs the nodes of a site,
 //! `site_sync` the sites.
@@ -31,8 +34,12 @@ mod handle_tests;
 mod message;
 mod replica;
 mod row;
+mod signatures;
 mod site_sync;
 mod sums;
+mod trust;
+#[cfg(test)]
+mod trust_tests;
 mod version;
 
 pub use comparison::{Comparison, ComparisonStep};
@@ -40,3 +47,4 @@ pub use driver::{CatalogPeers, SyncPolicy, run};
 pub use handle::{Catalog, Deployed, WorkflowRow, latest, order};
 pub use row::{NoSignatureVerifier, SignatureVerifier, signed_bytes};
 pub use site_sync::SiteCatalogSync;
+pub use trust::{CatalogTrust, DeploymentKeys, FileFacts};

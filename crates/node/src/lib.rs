@@ -23,6 +23,7 @@ mod scheduler;
 pub mod schedules;
 pub mod session;
 pub mod site_link;
+pub mod site_rules;
 mod supervisor;
 mod tasks;
 #[cfg(test)]

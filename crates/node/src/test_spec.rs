@@ -15,5 +15,6 @@ pub(crate) fn job_spec() -> JobSpec {
         lost_max: 5,
         finish_within_ms: None,
         retry_of: None,
+        principal: None,
     }
 }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use fleet_api::pb::v1;
 use fleet_core::{Digest, Error, ErrorKind, JobId, SiteName, limits};
 use fleet_node::JobRequest;
+use fleet_node::catalog::FileFacts;
 use fleet_store::record::{JobSpec, Payload, WorkflowName};
 use fleet_workflow::dsl::document::{FleetSettings, OnDisconnect};
 use fleet_workflow::machine::INTERPRETER_VERSION;
@@ -87,6 +88,23 @@ impl Intake {
         check_file(file)?;
         let file = file.to_vec();
         self.heavily(file.len(), move |intake| intake.definition(&file).map(|known| known.name.clone())).await
+    }
+
+    /// The digest of the definition in the file with the digest `of`. `load` reads the file if it was not checked recently.
+    /// `None` if there is no such file, or if it is invalid.
+    pub(crate) async fn definition_digest(
+        &self,
+        of: Digest,
+        load: impl FnOnce() -> Result<Option<Vec<u8>>, Error>,
+    ) -> Result<Option<Digest>, Error> {
+        if let Some(known) = self.kept.get(of) {
+            return Ok(Some(known.digest));
+        }
+        let Some(file) = load()?.filter(|file| Digest::of(file) == of) else { return Ok(None) };
+        match self.heavily(file.len(), move |intake| intake.definition(&file).map(|known| known.digest)).await {
+            Err(error) if matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(None),
+            digest => digest.map(Some),
+        }
     }
 
     /// `file` as the catalog stores it. A file of another system is converted, so that its jobs do not depend on the
@@ -178,6 +196,7 @@ impl Intake {
             lost_max: settings.max_lost.unwrap_or(limits::LOST_MAX_DEFAULT),
             finish_within_ms: finish_within_ms(settings),
             retry_of: None,
+            principal: None,
         })
     }
 
@@ -221,6 +240,16 @@ impl Intake {
             json: Payload::from(json),
         })
     }
+}
+
+/// What the workflow in `file` declares; `None` if it is invalid. This may take long.
+pub fn describe(file: &[u8]) -> Option<FileFacts> {
+    let workflow = fleet_import::parse(file).ok()?.workflow;
+    let has_secrets = fleet_workflow::needs(&workflow).iter().any(|word| word.starts_with(fleet_workflow::SECRET_WORD));
+    let document = &workflow.document;
+    let (namespace, name, version) = (document.namespace.clone(), document.name.clone(), document.version.clone());
+    let needs_trust = has_secrets || !Targets::of(&workflow).functions.is_empty();
+    Some(FileFacts { name: WorkflowName { namespace, name, version }, needs_trust })
 }
 
 fn refused(message: String) -> Error {

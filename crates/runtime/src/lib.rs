@@ -15,7 +15,7 @@ mod workflows;
 
 pub use effects::EffectsPort;
 pub use fleet_effects::JsonClient;
-pub use intake::{Intake, Targets};
+pub use intake::{Intake, Targets, describe};
 pub use interpreter::InterpreterPort;
 pub use job_files::JobFiles;
 pub use job_logs::JobLogs;

@@ -1,10 +1,11 @@
-//! The workflows that jobs start as child jobs, from this node's copy of the catalog.
+//! The deployed workflows of jobs and child jobs, from this node's copy of the catalog.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
-use fleet_node::catalog::Catalog;
-use fleet_store::record::ChildJob;
+use fleet_node::catalog::{Catalog, WorkflowRow};
+use fleet_store::record::{ChildJob, JobPrincipal, JobSpec};
 use fleet_workflow::machine::effect::WorkflowRequest;
 use fleet_workflow::machine::event::ErrorObject;
 
@@ -13,17 +14,52 @@ use crate::Intake;
 /// Time for a missing workflow to arrive from another node: copies are compared every second while there are changes.
 const ARRIVES_WITHIN: Duration = Duration::from_secs(3);
 
+/// Tells whether all nodes of the site can read the principal of a job.
+type HasPrincipals = dyn Fn() -> Result<bool, Error> + Send + Sync;
+
 /// Finds workflows. A cheap handle.
 #[derive(Clone)]
 pub struct Workflows {
     catalog: Catalog,
     intake: Intake,
+    has_principals: Option<Arc<HasPrincipals>>,
 }
 
 impl Workflows {
     /// The workflows of `catalog`, checked by `intake`.
     pub fn new(catalog: Catalog, intake: Intake) -> Self {
-        Self { catalog, intake }
+        Self { catalog, intake, has_principals: None }
+    }
+
+    /// The same, for a robot: its child jobs get a principal once the site `has_principals`.
+    #[must_use]
+    pub fn with_principals(self, has_principals: impl Fn() -> Result<bool, Error> + Send + Sync + 'static) -> Self {
+        Self { has_principals: Some(Arc::new(has_principals)), ..self }
+    }
+
+    /// The deployed version with the definition of `spec`, if this node has one.
+    ///
+    /// # Errors
+    /// If the store failed.
+    pub async fn deployment(&self, spec: &JobSpec) -> Result<Option<WorkflowRow>, Error> {
+        let Some(row) = self.catalog.version(&spec.workflow) else { return Ok(None) };
+        let digest = self.intake.definition_digest(row.digest, || self.catalog.file(&row.name)).await?;
+        Ok((digest == Some(spec.definition)).then_some(row))
+    }
+
+    /// Like [`Self::deployment`], but waits briefly for a version that another node has just deployed.
+    ///
+    /// # Errors
+    /// If the store failed.
+    pub async fn awaited_deployment(&self, spec: &JobSpec) -> Result<Option<WorkflowRow>, Error> {
+        let name = &spec.workflow;
+        if self.catalog.version(name).is_none()
+            && let Err(error) = self.file(&name.namespace, &name.name, Some(&name.version)).await
+            && error.kind != ErrorKind::NotFound
+        {
+            return Err(error);
+        }
+        self.deployment(spec).await
     }
 
     /// The job `job`, which runs the workflow named by `request`.
@@ -31,7 +67,13 @@ impl Workflows {
         let found = async {
             let WorkflowRequest { namespace, name, version, .. } = &request;
             let file = self.file(namespace, name, version.as_deref()).await?;
-            self.intake.child(file, job, request.clone()).await
+            let mut child = self.intake.child(file, job, request.clone()).await?;
+            if self.has_principals.as_ref().map_or(Ok(false), |has| has())? {
+                let may_use_secrets = self.deployment(&child.spec).await?.is_some_and(|row| row.is_trusted);
+                // The log adds the name of the parent's principal.
+                child.spec.principal = Some(JobPrincipal { name: String::new(), may_use_secrets });
+            }
+            Ok::<_, Error>(child)
         };
         found.await.map_err(|error| not_begun(&request, &error))
     }

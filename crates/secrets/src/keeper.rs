@@ -98,6 +98,15 @@ impl SecretKeeper {
         self.cipher(&state)?.decrypt(name, &secret.namespaces, &secret.encrypted).map(Some)
     }
 
+    /// The names of the secrets that all namespaces may use, from this node's copy of the state.
+    ///
+    /// # Errors
+    /// If the store failed.
+    pub fn for_all_namespaces(&self) -> Result<Vec<String>, Error> {
+        let all = self.all(&self.site.reader()?)?.into_iter();
+        Ok(all.filter(|secret| secret.namespaces == [rules::ALL_NAMESPACES]).map(|secret| secret.name).collect())
+    }
+
     /// Whether this node's copy of the state, which may be old, has the secret `name`.
     pub(crate) fn is_known_here(&self, name: &str) -> Result<bool, Error> {
         Ok(documents::get::<Secret>(&self.site.reader()?, name)?.is_some())

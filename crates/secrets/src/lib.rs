@@ -6,12 +6,14 @@
 //! Invariant: no client receives a value, and no error or log contains one.
 
 pub mod cipher;
+mod guard;
 mod keeper;
 pub mod rules;
 mod service;
 mod stored;
 pub mod vault;
 
+pub use guard::AuthorGuard;
 pub use keeper::SecretKeeper;
 pub use stored::StoredSecrets;
 

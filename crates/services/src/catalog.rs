@@ -73,10 +73,7 @@ impl CatalogService {
             let file = self.intake.standard(fleet_workflow::source::portable(file)).await;
             let file = file.map_err(|error| at_file(error, position, count))?;
             let name = self.intake.check(&file).await.map_err(|error| at_file(error, position, count))?;
-            self.fleet
-                .check_deployment(&name.namespace, &file)
-                .await
-                .map_err(|error| at_file(error, position, count))?;
+            self.fleet.check_deployment(&name, &file).await.map_err(|error| at_file(error, position, count))?;
             schedules.push(scheduling::read(&file).await.map_err(|error| at_file(error, position, count))?);
             files.push((name, file));
         }
@@ -123,7 +120,12 @@ impl CatalogService {
         while let Some(row) = rows.peek() {
             let mut workflow = self.view(row);
             if request.with_files {
-                workflow.file = self.catalog.file(&row.name)?.unwrap_or_default();
+                // A version that was deleted in the meantime must not be exported as an empty file.
+                let Some(file) = self.catalog.file(&row.name)? else {
+                    rows.next();
+                    continue;
+                };
+                workflow.file = file;
             }
             if workflows.len() >= limit || !room.takes(workflow.encoded_len()) {
                 break;
@@ -144,10 +146,11 @@ impl CatalogService {
 
     async fn delete_here(&self, request: v1::DeleteWorkflowRequest) -> Result<v1::DeleteWorkflowResponse, Error> {
         let v1::DeleteWorkflowRequest { namespace, name, version } = request;
-        if let Ok((_, file)) = self.catalog.workflow(&namespace, &name, Some(&version)) {
-            self.fleet.check_deletion(&namespace, &file).await?;
+        let name = WorkflowName { namespace, name, version };
+        if let Some(file) = self.catalog.file(&name)? {
+            self.fleet.check_replacement(&name.namespace, &file).await?;
         }
-        self.catalog.delete(WorkflowName { namespace, name, version }).await?;
+        self.catalog.delete(name).await?;
         Ok(v1::DeleteWorkflowResponse {})
     }
 
@@ -161,6 +164,8 @@ impl CatalogService {
             deployed_ms: row.deployed_at.0,
             deployed_by: self.node_name(row.deployed_by),
             file: Vec::new(),
+            sites: row.sites.iter().map(ToString::to_string).collect(),
+            untrusted: !row.is_trusted,
         }
     }
 

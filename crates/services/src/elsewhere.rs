@@ -24,6 +24,7 @@ use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_gateway::forward::{TIMEOUT_HEADER, parse_timeout};
 use fleet_node::ports::{SiteTopic, Sites};
 use fleet_trust::caller::PeerIdentity;
+use fleet_trust::sender::Sender;
 use prost::Message;
 use tonic::body::Body;
 use tonic::codegen::http::{HeaderMap, Request, Response};
@@ -31,7 +32,7 @@ use tonic::server::NamedService;
 use tower::Service;
 
 pub(crate) use calls::ClientCalls;
-use message::{Call, good, only_message, write};
+use message::{Call, good, is_unknown_format, named, only_message, write};
 use rules::method_of;
 
 /// The method with a streamed response, which the called node creates itself.
@@ -46,12 +47,19 @@ const PATIENCE: Duration = Duration::from_millis(4_500);
 #[derive(Clone)]
 pub(super) struct OtherSites {
     sites: Arc<dyn Sites>,
+    /// The client that changes name.
+    sender: Option<Sender>,
 }
 
 impl OtherSites {
     /// Over the links of `sites`.
     pub(super) fn new(sites: Arc<dyn Sites>) -> Self {
-        Self { sites }
+        Self { sites, sender: None }
+    }
+
+    /// The same for the client `sender`.
+    pub(super) fn for_sender(&self, sender: Sender) -> Self {
+        Self { sites: Arc::clone(&self.sites), sender: Some(sender) }
     }
 
     /// Calls `method` at `site` with `request`, and returns the response that a client of that site would get.
@@ -77,7 +85,17 @@ impl OtherSites {
     }
 
     async fn ask_bytes(&self, site: &SiteName, call: &Call<'_>, patience: Duration) -> Result<Bytes, Error> {
-        let asked = self.sites.ask(site.clone(), SiteTopic::Client, write(call));
+        let ask = |message| self.sites.ask(site.clone(), SiteTopic::Client, message);
+        let asked = async {
+            let message = write(call);
+            if let Some(sender) = self.sender.as_ref().filter(|_| call.method.rules().is_mutating) {
+                match ask(named(sender, &message)?).await {
+                    Err(error) if is_unknown_format(&error) => {}
+                    answer => return answer,
+                }
+            }
+            ask(message).await
+        };
         match tokio::time::timeout(patience, asked).await {
             Ok(answer) => Ok(answer?.0),
             Err(_) => {
@@ -158,6 +176,7 @@ async fn pass_on(others: &OtherSites, site: &SiteName, request: Request<Body>) -
     let method = method_of(request.uri().path())?;
     let timeout = request.headers().get(TIMEOUT_HEADER).and_then(|value| parse_timeout(value.to_str().ok()?));
     let caller = PeerIdentity::of_request(request.extensions());
+    let others = others.for_sender(Sender::of_identity(&caller));
     let key = match &caller {
         PeerIdentity::Key(holder) => Some(holder.key.as_str()),
         PeerIdentity::Admin(_) if method.rules().is_proven => {

@@ -6,6 +6,7 @@ mod jobs;
 mod leases;
 mod pause;
 mod playbooks;
+mod principals;
 mod queue_reasons;
 mod queues;
 mod rpc;
@@ -35,6 +36,7 @@ use fleet_store::record::{JobState, NodeRecord, NodeStanding};
 use fleet_store::state::{jobs as state, sites};
 use fleet_trust::identity::Identity;
 use fleet_trust::principal::Requester;
+use fleet_trust::sender::Sender;
 use tokio::sync::watch as tokio_watch;
 
 use super::access::provider::Provider;
@@ -51,6 +53,8 @@ pub(crate) struct FleetService {
     shared: Arc<Shared>,
     /// The sender of the current request, for methods that can concern playbooks.
     requester: Requester,
+    /// The same client, for methods that create jobs or call other sites.
+    sender: Sender,
 }
 
 impl Deref for FleetService {
@@ -181,7 +185,7 @@ impl FleetService {
             provider,
             further_checks,
         };
-        Self { shared: Arc::new(shared), requester: Requester::Unknown }
+        Self { shared: Arc::new(shared), requester: Requester::Unknown, sender: Sender::default() }
     }
 
     async fn submit_here(self, request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {

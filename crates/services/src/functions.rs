@@ -71,7 +71,7 @@ impl BuiltInFunctions {
 
 /// The mandate of the job or schedule with `spec`, if it has one.
 pub(crate) fn mandate_of(spec: &JobSpec) -> Result<Option<Mandate>, Error> {
-    let read = spec.principal().map(serde_json::from_str).transpose();
+    let read = spec.mandate().map(serde_json::from_str).transpose();
     read.map_err(|source| Error::new(ErrorKind::Internal, "read the principal of a playbook").with_source(source))
 }
 

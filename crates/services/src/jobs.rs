@@ -383,6 +383,7 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
         retry_of: spec.retry_of.map(|job| job.as_bytes().to_vec()).unwrap_or_default(),
         parent: parent.map(|parent| parent.job.as_bytes().to_vec()).unwrap_or_default(),
         workflow: spec.workflow.to_string(),
+        principal: spec.principal_name(),
         site: elsewhere.as_ref().map_or(&spec.site, |elsewhere| &elsewhere.site).to_string(),
         state: job.state.as_str().to_owned(),
         reason: job.reason.as_ref().map(ToString::to_string).unwrap_or_default(),

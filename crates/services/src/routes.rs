@@ -18,6 +18,7 @@ use fleet_http::EventDoor;
 use fleet_http::rate::Rates;
 use fleet_node::catalog::Catalog;
 use fleet_node::ports::{SiteTopic, Sites};
+use fleet_node::site_rules::SiteRules;
 use fleet_rest::{Caller, Calls, Transport};
 use fleet_sites::{Home, SitesService};
 use fleet_store::record::Keyring;
@@ -68,6 +69,8 @@ pub struct ServiceParts {
     pub request_rate: Arc<dyn Fn() -> u32 + Send + Sync>,
     /// Whether clients of other sites may make changes here without an API key.
     pub trusts_sites: bool,
+    /// The other sites that this one trusts and admits.
+    pub site_rules: SiteRules,
     /// Services of other crates. They get the same checks, and calls from other sites.
     pub further: Routes,
     /// Creates the routes of the web UI.
@@ -128,7 +131,8 @@ impl ServiceParts {
         let sources = Arc::new(Sources { site: own_site, service, fleet: Transport::new(fleet.clone()) });
         let (fleet, outbox) = (Scoped(Arc::clone(&sources), fleet), Scoped(Arc::clone(&sources), outbox));
         let common = with_fallback(Routes::new(fleet), Scoped(Arc::clone(&sources), further));
-        let remote = ClientCalls::new(common.clone(), verify, Arc::clone(&audit)).trusting(self.trusts_sites);
+        let remote =
+            ClientCalls::new(common.clone(), verify, Arc::clone(&audit)).trusting(self.trusts_sites, self.site_rules);
         links.serve(SiteTopic::Client, Arc::new(remote));
         let common = common.add_service(outbox).add_service(admission);
         let client = common.clone().add_service(Scoped(sources, catalog)).prepare();

@@ -6,6 +6,7 @@
 
 mod age;
 pub mod authorities;
+pub mod deployments;
 mod dialling;
 mod home;
 mod hub;

@@ -5,7 +5,7 @@ use aws_lc_rs::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
 use fleet_api::chain::SiteFacts;
 use fleet_api::identity::RootFacts;
 use fleet_api::revocation::Revocation;
-use fleet_api::{Signer, Subject};
+use fleet_api::{CertificateFacts, Signer, Subject};
 use fleet_core::{Digest, Error, ErrorKind, FleetId, SiteName};
 use fleet_node::catalog::{SignatureVerifier, signed_bytes};
 use fleet_store::record::{CatalogKey, Payload, SignedBy};
@@ -36,6 +36,27 @@ impl AuthoritySignatures {
     /// Whether `certificate` belongs to the authority of `site` and is signed by the root.
     pub fn is_authority(&self, certificate: &Payload, site: &SiteName) -> bool {
         self.site_key(certificate, site).is_some()
+    }
+
+    /// Whether the node with the certificate `node` has signed `bytes`. Its issuer must be the `authority` of that site, or
+    /// else the root.
+    pub(crate) fn is_signed_by_node(
+        &self,
+        node: &Payload,
+        authority: Option<(&Payload, &SiteName)>,
+        bytes: &[u8],
+        signature: &Payload,
+    ) -> bool {
+        let issuer = match authority {
+            Some((certificate, site)) => self.site_key(certificate, site).map(|(_, point)| point),
+            None => Some(self.root.clone()),
+        };
+        let node = CertificateDer::from(node.as_slice());
+        // The root also signs operators and authorities.
+        let is_node = CertificateFacts::read(&node).is_ok_and(|facts| matches!(facts.name.subject, Subject::Node(_)));
+        let Some((issuer, parsed)) = issuer.zip(parse(&node)).filter(|_| is_node) else { return false };
+        is_signed(&issuer, parsed.tbs_certificate.as_ref(), &parsed.signature_value.data)
+            && is_signed(&point(&parsed), bytes, signature.as_slice())
     }
 
     /// The public key of the authority of `site` after its digest, if `certificate` is its and the root signed it.
@@ -153,6 +174,32 @@ mod tests {
     /// The removal of a node of the plant, by `authority`.
     fn removal(authority: &Authority) -> CatalogKey {
         CatalogKey::RevokedNode(plant(), named(authority), NodeId::generate())
+    }
+
+    #[test]
+    fn node_signs_deployments_only_for_its_own_site() {
+        use fleet_node::catalog::DeploymentKeys;
+
+        let (root, first) = (found(), SiteName::default());
+        let keys = |authority: &Authority, is_node: bool| {
+            let cell = fleet_fixtures::cell(|request| match is_node {
+                true => authority.issue_node(request, NodeId::generate(), NOW).unwrap(),
+                false => authority.issue_admin(request, Default::default(), NOW).unwrap(),
+            });
+            crate::deployments::NodeSignatures::new(cell, authority.root().clone(), first.clone()).unwrap()
+        };
+        let verifier = keys(&root, true);
+        for (signer, expected) in [
+            (keys(&root, true), [true, false]),
+            (keys(&site(&root), true), [false, true]),
+            (keys(&root, false), [false, false]),
+            (keys(&found(), true), [false, false]),
+            (keys(&site(&found()), true), [false, false]),
+        ] {
+            let proof = signer.sign(b"file").unwrap();
+            assert_eq!([&first, &plant()].map(|site| verifier.is_signed(site, b"file", &proof)), expected);
+            assert!([&first, &plant()].iter().all(|site| !verifier.is_signed(site, b"other", &proof)));
+        }
     }
 
     #[test]

@@ -19,6 +19,7 @@ pub mod moving;
 pub mod node;
 pub mod pause;
 pub mod policy;
+pub mod principal;
 pub mod queue;
 pub mod reason;
 pub mod schedule;
@@ -44,6 +45,7 @@ pub use moving::{Arrival, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSi
 pub use node::{NodeCertificate, NodeProfile, NodeRecord, NodeStanding};
 pub use pause::Pause;
 pub use policy::{Policy, PolicyKey};
+pub use principal::JobPrincipal;
 pub use queue::{
     DEFAULT_QUEUE, FailedAttempt, Queue, QueueCounters, QueueRules, Rate, Resolution, ResolutionKind, Retries,
     RetryStart, ScheduledBy, Terms, TermsUse,

@@ -6,7 +6,7 @@ use fleet_api::methods::Method;
 use fleet_api::status::{error_of, failure_in, status_of};
 use fleet_core::limits::{GRPC_MESSAGE_BYTES_MAX, OBJECT_NAME_BYTES_MAX};
 use fleet_core::text::cut;
-use fleet_core::{Clock, Error, ErrorKind, SiteName, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_store::record::AuditEntry;
 use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt, Full, Limited};
@@ -15,6 +15,7 @@ use tonic::codegen::http::{Request, Response};
 use tower::Service;
 
 use crate::caller::{Origin, PeerIdentity};
+use crate::sender::Sender;
 
 /// Bytes before a message in a gRPC body: a compression flag and the length.
 const PREFIX_BYTES: usize = 5;
@@ -69,9 +70,9 @@ impl Call {
         call
     }
 
-    /// A call for a client of another site.
-    pub fn of_site(log: Arc<dyn AuditLog>, method: Method, site: &SiteName) -> Self {
-        Self::by(log, method, format!("a client of site {site}"), String::new())
+    /// A call for a client that another site has named.
+    pub fn of_site(log: Arc<dyn AuditLog>, method: Method, client: &Sender) -> Self {
+        Self::by(log, method, client.name.clone(), String::new())
     }
 
     fn by(log: Arc<dyn AuditLog>, method: Method, caller: String, source: String) -> Self {

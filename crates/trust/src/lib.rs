@@ -19,6 +19,7 @@ pub mod platform;
 pub mod principal;
 pub mod renewal;
 pub mod sealing;
+pub mod sender;
 pub mod site_key;
 pub mod token;
 pub mod verification;

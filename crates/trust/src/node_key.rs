@@ -166,6 +166,17 @@ fn write(path: PathBuf, bytes: &[u8]) -> Result<(), Error> {
         .map_err(|source| Error::new(ErrorKind::Internal, format!("write {}", path.display())).with_source(source))
 }
 
+/// The signature of `bytes` with the key in `cell`, and the certificates of that key, leaf first.
+///
+/// # Errors
+/// If signing fails.
+pub fn sign(cell: &CertificateCell, bytes: &[u8]) -> Result<(Vec<u8>, Vec<CertificateDer<'static>>), Error> {
+    let failed = || Error::new(ErrorKind::Internal, "sign with the node's key");
+    let current = cell.current();
+    let signer = current.key.choose_scheme(&[rustls::SignatureScheme::ECDSA_NISTP256_SHA256]).ok_or_else(failed)?;
+    Ok((signer.sign(bytes).map_err(|source| failed().with_source(source))?, current.cert.clone()))
+}
+
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::PermissionsExt;

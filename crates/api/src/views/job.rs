@@ -36,6 +36,8 @@ pub struct Job {
     failed_attempts: Vec<FailedAttempt>,
     open_approvals: u32,
     resolution: Option<Resolution>,
+    /// The caller that submitted it, or that created its schedule or trigger; `null` if that was before the upgrade.
+    principal: Option<String>,
 }
 
 impl Job {
@@ -73,6 +75,7 @@ impl From<&v1::Job> for Job {
             failed_attempts: all(&job.failed_attempts),
             open_approvals: job.open_approvals,
             resolution: job.resolution.as_ref().map(Resolution::from),
+            principal: text(&job.principal),
         }
     }
 }

@@ -85,11 +85,18 @@ pub struct Role {
     name: String,
     built_in: bool,
     actions: Vec<String>,
+    /// Whether its holders may run only deployed workflows.
+    deployed_only: bool,
 }
 
 impl From<&v1::Role> for Role {
     fn from(role: &v1::Role) -> Self {
-        Self { name: role.name.clone(), built_in: role.built_in, actions: role.actions.clone() }
+        Self {
+            name: role.name.clone(),
+            built_in: role.built_in,
+            actions: role.actions.clone(),
+            deployed_only: role.deployed_only,
+        }
     }
 }
 
@@ -246,10 +253,11 @@ mod tests {
         }
         let session = v1::LogInResponse { token: text("eyJ"), expires_ms: 1_000 };
         assert_eq!(json(&Session::from(&session)), r#"{"token":"eyJ","expiresAt":"1970-01-01T00:00:01.000Z"}"#);
-        let role = v1::Role { name: text("cleaner"), actions: vec![text("queue.*")], built_in: false };
+        let role =
+            v1::Role { name: text("cleaner"), actions: vec![text("queue.*")], built_in: false, deployed_only: true };
         assert_eq!(
             json(&Roles::from(&v1::ListRolesResponse { roles: vec![role] })),
-            r#"{"roles":[{"name":"cleaner","builtIn":false,"actions":["queue.*"]}]}"#
+            r#"{"roles":[{"name":"cleaner","builtIn":false,"actions":["queue.*"],"deployedOnly":true}]}"#
         );
         assert_eq!(json(&DeletedRole::from(&v1::DeleteRoleRequest { name: text("x") })), r#"{"name":"x"}"#);
     }

@@ -27,6 +27,8 @@ pub struct Schedule {
     recent: Vec<Occurrence>,
     created_at: Option<String>,
     changed_at: Option<String>,
+    /// The caller that gave it its workflow; `null` if that was before the upgrade.
+    principal: Option<String>,
 }
 
 /// The settings of a schedule.
@@ -107,6 +109,7 @@ impl From<&v1::Schedule> for Schedule {
         Self {
             name: schedule.name.clone(),
             site: text(&schedule.site),
+            principal: text(&schedule.principal),
             workflow: text(&schedule.workflow),
             paused: schedule.paused,
             deployed: schedule.deployed,
@@ -251,6 +254,7 @@ mod tests {
             missed: 4,
             running: vec![vec![1; 16]],
             site: "plant-07".to_owned(),
+            principal: "user ann".to_owned(),
         }
     }
 
@@ -295,6 +299,7 @@ mod tests {
             ],
             "createdAt": "1970-01-01T00:00:01.000Z",
             "changedAt": "1970-01-01T00:00:02.000Z",
+            "principal": "user ann",
         })
     }
 

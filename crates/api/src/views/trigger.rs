@@ -26,6 +26,8 @@ pub struct Trigger {
     error: Option<String>,
     created_at: Option<String>,
     changed_at: Option<String>,
+    /// The caller that gave it its workflow; `null` if that was before the upgrade, or without a workflow.
+    principal: Option<String>,
 }
 
 /// The settings of a webhook.
@@ -84,6 +86,7 @@ impl From<&v1::Trigger> for Trigger {
         Self {
             name: trigger.name.clone(),
             site: text(&trigger.site),
+            principal: text(&trigger.principal),
             enabled: trigger.enabled,
             workflow: text(&trigger.workflow),
             event_type: settings.event_type,
@@ -129,6 +132,7 @@ mod tests {
             error: "no".to_owned(),
             workflow: "shop/import:1.0.0".to_owned(),
             site: "plant-07".to_owned(),
+            principal: "user ann".to_owned(),
         };
         serde_json::to_value(Triggers::from(&v1::ListTriggersResponse { triggers: vec![trigger] })).unwrap()
     }
@@ -149,6 +153,7 @@ mod tests {
             "error": "no",
             "createdAt": at,
             "changedAt": at,
+            "principal": "user ann",
         }]})
     }
 

@@ -19,6 +19,10 @@ pub struct Workflow {
     bytes: u32,
     deployed_at: Option<String>,
     deployed_by: Option<String>,
+    /// The sites that have deployed it; empty if that was before the upgrade.
+    sites: Vec<String>,
+    /// Whether this site trusts it. Otherwise it gets no secrets, and a trusted version runs by its name.
+    trusted: bool,
     /// Left out of lists.
     #[serde(skip_serializing_if = "Option::is_none")]
     file: Option<String>,
@@ -42,6 +46,8 @@ impl From<&v1::Workflow> for Workflow {
             bytes: workflow.file_bytes,
             deployed_at: time(workflow.deployed_ms),
             deployed_by: text(&workflow.deployed_by),
+            sites: workflow.sites.clone(),
+            trusted: !workflow.untrusted,
             file: None,
         }
     }

@@ -22,7 +22,7 @@ pub const RELOADABLE: &[&str] = &[
 ];
 
 /// The keys that all nodes of a site need with the same value: the behavior would depend on the leader or the called node.
-const EQUAL_IN_SITE: &[&str] = &["alerts", "backup", "jobs", "node.trust-sites", "oidc"];
+const EQUAL_IN_SITE: &[&str] = &["alerts", "backup", "jobs", "node.trust-sites", "oidc", "sites"];
 
 /// The keys that name a node or its places. A comparison of nodes omits them.
 const PER_NODE: &[&str] = &[
@@ -37,8 +37,18 @@ const PER_NODE: &[&str] = &[
 ];
 
 /// The keys for identity, ports and permissions. See [`Environment`](super::Environment).
-pub(super) const PROTECTED: &[&str] =
-    &["fleet", "health.listen", "node", "oidc", "orchestrator", "robot.allow", "robot.tools", "vault", "viewer"];
+pub(super) const PROTECTED: &[&str] = &[
+    "fleet",
+    "health.listen",
+    "node",
+    "oidc",
+    "orchestrator",
+    "robot.allow",
+    "robot.tools",
+    "sites",
+    "vault",
+    "viewer",
+];
 
 /// Whether a reload applies a change of `key`.
 pub fn is_reloadable(key: &str) -> bool {

@@ -20,6 +20,9 @@ pub(crate) enum Command {
         /// Action that the role includes, such as `job.submit`, or `job.*` for all actions about jobs; can be repeated
         #[arg(long = "allow", value_name = "ACTION", required = true, value_delimiter = ',')]
         actions: Vec<String>,
+        /// Let its holders run only deployed workflows [default: false if the role is new, else no change]
+        #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+        deployed_only: Option<bool>,
     },
     /// Delete a role; existing keys keep its actions
     Delete {
@@ -34,14 +37,15 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::List => {
             let response = session.call(client.list_roles(v1::ListRolesRequest {})).await?;
             render::data(session.format, &Roles::from(&response), || {
-                let rows = response.roles.iter().map(|role| vec![role.name.clone(), role.actions.join(" ")]);
+                let rows =
+                    response.roles.iter().map(|role| vec![role.name.clone(), role.actions.join(" ") + limit(role)]);
                 render::wrapped(&["ROLE", "ACTIONS"], rows)
             })?;
         }
-        Command::Create { name, actions } => {
-            let role = session.call(client.put_role(v1::PutRoleRequest { name, actions })).await?;
+        Command::Create { name, actions, deployed_only } => {
+            let role = session.call(client.put_role(v1::PutRoleRequest { name, actions, deployed_only })).await?;
             render::data(session.format, &Role::from(&role), String::new)?;
-            render::say(&format!("Role {} includes {}.", role.name, role.actions.join(", ")));
+            render::say(&format!("Role {} includes {}{}.", role.name, role.actions.join(", "), limit(&role)));
         }
         Command::Delete { name } => {
             let request = v1::DeleteRoleRequest { name };
@@ -51,4 +55,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         }
     }
     Ok(())
+}
+
+fn limit(role: &v1::Role) -> &'static str {
+    if role.deployed_only { " (only deployed workflows)" } else { "" }
 }

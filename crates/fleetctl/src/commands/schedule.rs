@@ -262,6 +262,7 @@ fn details(schedule: &v1::Schedule) -> String {
     let mut rows = vec![
         ("name", schedule.name.clone()),
         ("workflow", schedule.workflow.clone()),
+        ("principal", schedule.principal.clone()),
         ("starts jobs", timing(&plan)),
         ("state", state(schedule).to_owned()),
         ("next job", next_time(schedule).unwrap_or_default()),

@@ -74,7 +74,14 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Set { name, value, namespaces, sites } => {
             let request = v1::SetSecretRequest { value: value.read(&name)?, name, namespaces };
             let set = async |client: &FleetClient| {
-                Ok(vec![client.ask(Repeat::AtLeader, SecretsClient::set_secret, request.clone()).await?])
+                let secret = client.ask(Repeat::AtLeader, SecretsClient::set_secret, request.clone()).await?;
+                if request.namespaces.is_empty() && secret.namespaces == ["*"] {
+                    let site = &secret.site;
+                    render::say(&format!(
+                        "All namespaces of site {site} may use this secret. Limit it with `--namespace`."
+                    ));
+                }
+                Ok(vec![secret])
             };
             at_each(session, sites, set).await
         }

@@ -282,6 +282,7 @@ fn details(trigger: &v1::Trigger) -> String {
         ("cooldown", time(settings.cooldown_ms)),
         ("event type", settings.event_type),
         ("workflow", Some(trigger.workflow.clone())),
+        ("principal", Some(trigger.principal.clone())),
         ("events", Some(trigger.fired.to_string())),
         ("last event", views::time(trigger.last_ms)),
         ("last error", Some(trigger.error.clone())),

@@ -247,7 +247,8 @@ async fn list(session: &Session, namespace: String) -> Result<(), Failure> {
         let rows = workflows.iter().map(|one| {
             let deployed = views::time(one.deployed_ms).unwrap_or_default();
             let name = format!("{}/{}", one.namespace, one.name);
-            vec![name, one.version.clone(), one.file_bytes.to_string(), deployed, one.deployed_by.clone()]
+            let by = format!("{}{}", one.deployed_by, if one.untrusted { " (untrusted)" } else { "" });
+            vec![name, one.version.clone(), one.file_bytes.to_string(), deployed, by]
         });
         render::table(&["WORKFLOW", "VERSION", "BYTES", "DEPLOYED", "BY"], rows)
     })?;

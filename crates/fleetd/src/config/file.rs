@@ -51,6 +51,10 @@ pub struct FileConfig {
     pub http_rate: Option<u32>,
     /// `node.trust-sites`
     pub trusts_sites: Option<bool>,
+    /// `sites.trusted`
+    pub trusted_sites: Option<Vec<String>>,
+    /// `sites.admitted`
+    pub admitted_sites: Option<Vec<String>>,
     /// `oidc`
     pub provider: Option<ProviderSettings>,
     /// `health`
@@ -131,6 +135,9 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     config.http_rate = node.number("http-rate", 1, u64::from(u32::MAX)).and_then(|rate| u32::try_from(rate).ok());
     config.trusts_sites = node.boolean("trust-sites");
     node.finish();
+    let mut sites = top.section("sites");
+    (config.trusted_sites, config.admitted_sites) = (sites.list("trusted"), sites.list("admitted"));
+    sites.finish();
     config.provider = oidc::read(top.section("oidc"));
     config.health = health::read(top.section("health"));
     config.alerts = alerts::read(top.section("alerts"));

@@ -8,6 +8,7 @@ use clap::Args;
 use fleet_core::{Error, ErrorKind, SiteName, limits};
 use fleet_effects::{InstalledTools, Proxy, SPEAKS_KAFKA, TlsFiles};
 use fleet_node::placement::HOST_CAPABILITY;
+use fleet_node::site_rules::SiteSet;
 use fleet_runtime::job_files::FileLimits;
 use fleet_services::ProviderSettings;
 use fleet_trust::identity::{is_host_port, is_plain};
@@ -235,6 +236,10 @@ pub struct Settings {
     pub http_rate: u32,
     /// Whether clients of other sites may make changes here without an API key.
     pub trusts_sites: bool,
+    /// The other sites whose definitions get secrets; `None`: the first site.
+    pub trusted_sites: Option<SiteSet>,
+    /// The other sites that may send jobs and calls.
+    pub admitted_sites: SiteSet,
     /// The OpenID provider.
     pub provider: Option<ProviderSettings>,
     /// Alert rules and receivers.
@@ -328,6 +333,8 @@ impl Settings {
             http_plain_from: parse_proxies(&file.http_plain_from, &mut problems),
             http_rate: file.http_rate.unwrap_or(limits::HTTP_REQUESTS_PER_MINUTE),
             trusts_sites: file.trusts_sites.unwrap_or(true),
+            trusted_sites: parse_sites("sites.trusted", file.trusted_sites, &mut problems),
+            admitted_sites: parse_sites("sites.admitted", file.admitted_sites, &mut problems).unwrap_or_default(),
             provider: file.provider.clone(),
             health: HealthSettings { listen: flags.robot_http.or(file.health.listen), ..file.health },
             alerts: file.alerts.clone(),
@@ -422,6 +429,11 @@ fn parse_address(place: &str, text: &str, problems: &mut Vec<String>) -> SocketA
         problems.push(format!("{place}: `{}` is not address:port, such as 0.0.0.0:7000", shown(text)));
         SocketAddr::from(([127, 0, 0, 1], 0))
     })
+}
+
+fn parse_sites(key: &str, names: Option<Vec<String>>, problems: &mut Vec<String>) -> Option<SiteSet> {
+    let names: Vec<String> = names?.iter().map(|name| shown(name)).collect();
+    SiteSet::parse(&names).map_err(|problem| problems.push(format!("{key}: {problem}; or write only `*` for all"))).ok()
 }
 
 fn parse_proxies(texts: &[String], problems: &mut Vec<String>) -> Vec<IpAddr> {

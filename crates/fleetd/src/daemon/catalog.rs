@@ -9,7 +9,9 @@ use fleet_api::Revocation;
 use fleet_core::limits::CATALOG_DELETION_RETENTION;
 use fleet_core::{Error, ErrorKind};
 use fleet_gateway::{CatalogPort, Roster};
-use fleet_node::catalog::{self, Catalog, SyncPolicy};
+use fleet_node::catalog::{self, Catalog, CatalogTrust, SyncPolicy};
+use fleet_node::site_rules::SiteRules;
+use fleet_sites::deployments::NodeSignatures;
 use fleet_sites::vouching::{AuthoritySignatures, key_of, revocation_of, vouch};
 use fleet_store::Store;
 use fleet_store::record::CatalogKey;
@@ -31,14 +33,15 @@ const _: () = {
 };
 
 /// Opens the catalog in `store` on a blocking thread, and applies its revocations.
-pub(super) async fn open(store: &Store, tls: &Tls) -> Result<Catalog, Error> {
+pub(super) async fn open(store: &Store, tls: &Tls, rules: SiteRules) -> Result<Catalog, Error> {
     let signatures = Arc::new(AuthoritySignatures::of(&tls.trust.root)?);
     let store = store.clone();
     let opened = tokio::task::spawn_blocking(move || Catalog::open(store, clock(), signatures)).await;
     let catalog =
         opened.map_err(|source| Error::new(ErrorKind::Internal, "open the catalog").with_source(source))??;
     tls.revocations.extend(catalog.revoked().iter().filter_map(revocation_of));
-    Ok(catalog)
+    let keys = Arc::new(NodeSignatures::new(tls.certificate.clone(), tls.trust.root.clone(), rules.first.clone())?);
+    Ok(catalog.with_trust(CatalogTrust { rules, keys, describe: fleet_runtime::describe }))
 }
 
 /// Synchronizes the copy with those of the site's other nodes.

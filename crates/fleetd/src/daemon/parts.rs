@@ -14,7 +14,7 @@ use fleet_core::timing::Timing;
 use fleet_core::{Digest, Error, ErrorKind};
 use fleet_effects::{BaseEnvironment, Effects, Functions, JsonClient, Options, Proxies, SecretFiles, SecretVariables};
 use fleet_gateway::keeper::TrustKeeper;
-use fleet_gateway::{LinkPort, NetworkPort, Peers, Site, StoreMemory, read_failed, revoked};
+use fleet_gateway::{LinkPort, NetworkPort, Peers, Site, StoreMemory, has_principals, read_failed, revoked};
 use fleet_http::ServerFiles;
 use fleet_listener::{Bounds, ListenerOptions, Services};
 use fleet_membership::{Membership, MembershipConfig, Metadata, Profile};
@@ -23,6 +23,7 @@ use fleet_node::link::RobotReport;
 use fleet_node::links::Links;
 use fleet_node::placement::INTERPRETER_CAPABILITY;
 use fleet_node::ports::Sites;
+use fleet_node::site_rules::{SiteRules, SiteSet};
 use fleet_node::{Node, NodeConfig, NodePorts, SiteGroup};
 use fleet_replication::{Group, GroupConfig};
 use fleet_runtime::job_files::{FileKeeper, FileLimits};
@@ -85,6 +86,8 @@ pub(super) struct Parts {
     pub(super) links_wanted: bool,
     /// The links to other sites.
     pub(super) sites: SiteLinks,
+    /// The other sites that this one trusts and admits.
+    pub(super) site_rules: SiteRules,
     /// The information that other sites receive about this one.
     pub(super) home: Arc<dyn Home>,
     pub(super) reserve_bytes: u64,
@@ -132,7 +135,7 @@ impl Parts {
                 catalogs: self.catalogs.clone(),
                 restart: self.restart.clone(),
                 provider: provider(settings)?,
-                further_checks: super::operations::diagnostics::checks(&around.process, self),
+                further_checks: super::operations::diagnostics::checks(around, self),
             },
             trust: self.trust.clone(),
             home: Arc::clone(&self.home),
@@ -142,6 +145,7 @@ impl Parts {
             keys: keys.clone(),
             request_rate: Arc::new(move || current.borrow().http_rate),
             trusts_sites: settings.trusts_sites,
+            site_rules: self.site_rules.clone(),
             further,
             pages: super::documents::pages(settings)?,
         };
@@ -288,6 +292,14 @@ pub(super) fn tls(enrolled: &Enrolled, store: &Store) -> Result<Tls, Error> {
     Ok(Tls { certificate: enrolled.key.cell()?, trust, revocations })
 }
 
+/// The rules of the node's site for other sites. A development fleet has no credentials, so its sites trust each other.
+pub(super) fn site_rules(settings: &Settings, identity: &Identity) -> SiteRules {
+    let first = identity.first_site().clone();
+    let default = || if identity.dev { SiteSet::All } else { SiteSet::Only([first.clone()].into()) };
+    let trusted = settings.trusted_sites.clone().unwrap_or_else(default);
+    SiteRules { own: identity.site.clone(), first, trusted, admitted: settings.admitted_sites.clone() }
+}
+
 pub(super) fn peers(tls: &Tls, runtime: &Handle) -> Peers {
     let trust = tls.trust.clone();
     let dialer = PeerDialer::new(trust.root, tls.certificate.clone(), trust.revocations, trust.validity);
@@ -375,6 +387,8 @@ pub(super) async fn open_effects(
     let gone = fleet_effects::guard::wait_until_gone(&guard_dir, Timing::LAN.robot_lease).await;
     let logs = JobLogs::open(directory.path(), JOB_LOGS_BYTES_MAX)
         .map_err(|source| Error::new(ErrorKind::Internal, "open the job logs").with_source(source))?;
+    let own = site.clone();
+    let workflows = workflows.with_principals(move || has_principals(&own.reader()?));
     let functions = Functions::default();
     let effects = Effects::new(Options {
         http_timeout: HTTP_TIMEOUT,
@@ -386,6 +400,7 @@ pub(super) async fn open_effects(
             Arc::new(SecretVariables::among(std::env::vars_os())),
         ],
         secret_services: super::operations::secrets::sources(settings, site, trust)?,
+        secret_guard: Some(super::operations::secrets::guard(site, workflows.clone())),
         extra_authorities_pem: Vec::new(),
         tls: settings.tls.clone(),
         proxies: proxies(settings),

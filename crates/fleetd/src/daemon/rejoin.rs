@@ -175,6 +175,7 @@ mod tests {
             lost_max: 5,
             finish_within_ms: None,
             retry_of: None,
+            principal: None,
         };
         let definition = Some(Content::inline(DEFINITION));
         let input = Content::inline(r#"{"shelf":7}"#);

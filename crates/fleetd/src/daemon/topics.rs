@@ -20,7 +20,7 @@ pub(super) fn start(parts: &Parts, runtime: &Handle) -> [JoinHandle<()>; 4] {
     let links: Arc<dyn Sites> = Arc::new(parts.sites.clone());
     let catalog = parts.catalogs.clone();
     let notes = Notes::new(parts.site.clone(), parts.identity.first_site().clone());
-    parts.sites.serve(SiteTopic::Courier, Arc::new(parts.node.courier_server()));
+    parts.sites.serve(SiteTopic::Courier, Arc::new(parts.node.courier_server().with_rules(parts.site_rules.clone())));
     parts.sites.serve(SiteTopic::Catalog, Arc::new(catalog.clone()));
     let authorities = Authorities::new(parts.site.clone(), parts.trust.clone(), parts.identity.first_site().clone());
     let strangers = Strangers::new(parts.site.clone(), parts.identity.first_site().clone());

@@ -34,6 +34,7 @@ impl Monitor {
             disk_used_bytes: disk.used,
             disk_free_bytes: disk.free,
             unencrypted_addresses: self.surroundings.unencrypted_addresses(),
+            risks: self.surroundings.risks().checks(node),
         }
     }
 

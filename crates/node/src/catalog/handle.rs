@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use fleet_core::limits::CATALOG_CLOCK_AHEAD_MAX;
-use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, Timestamp};
+use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, SiteName, Timestamp};
 use fleet_store::CatalogChange;
 use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey, Payload, SignedBy, WorkflowName};
 use metrics::{counter, gauge};
@@ -17,8 +17,9 @@ use tokio::sync::{Mutex, Semaphore, watch};
 
 use super::exchange::{DeferredRows, answer_compare, answer_exchange};
 use super::message::{Answer, Request, decode, encode};
-use super::replica::{EntryId, Kind, Merge, Replica};
+use super::replica::{Admission, Claim, EntryId, EntrySummary, Kind, Merge, Replica};
 use super::row::{self, FILES_BYTES_MAX, Row, SignatureVerifier};
+use super::trust::CatalogTrust;
 use super::version;
 use crate::ports::CatalogRows;
 
@@ -35,6 +36,10 @@ const CHECKS_MAX: usize = 4;
 #[derive(Clone)]
 pub struct Catalog {
     shared: Arc<Shared>,
+    /// Without it, the catalog signs nothing and trusts everything.
+    trust: Option<Arc<CatalogTrust>>,
+    /// The other site whose rows this handle merges; `None` for nodes of this site.
+    source: Option<SiteName>,
 }
 
 struct Shared {
@@ -42,8 +47,8 @@ struct Shared {
     clock: Arc<dyn Clock>,
     signatures: Arc<dyn SignatureVerifier>,
     replica: RwLock<Replica>,
-    /// Rejected rows, and until when they would be rejected again.
-    deferred: std::sync::Mutex<BTreeMap<EntryId, Timestamp>>,
+    /// Rejected rows, and until when they would be rejected again. With a site, that holds only if this site sends them.
+    deferred: std::sync::Mutex<BTreeMap<(EntryId, Option<SiteName>), Timestamp>>,
     /// Entries that this node wrote and has not sent yet.
     unsent: std::sync::Mutex<BTreeSet<CatalogKey>>,
     /// Limits concurrent checks of received rows.
@@ -67,6 +72,10 @@ pub struct WorkflowRow {
     pub deployed_at: Timestamp,
     /// The deploying node.
     pub deployed_by: NodeId,
+    /// The sites that have deployed it; empty if an earlier release did.
+    pub sites: Vec<SiteName>,
+    /// Whether this site trusts it: it is from a trusted site or from an earlier release.
+    pub is_trusted: bool,
 }
 
 /// The result of a deployment.
@@ -113,9 +122,20 @@ impl Catalog {
             turn: Mutex::new(()),
             revision: watch::Sender::new(0),
         };
-        let catalog = Self { shared: Arc::new(shared) };
+        let catalog = Self { shared: Arc::new(shared), trust: None, source: None };
         catalog.measure();
         Ok(catalog)
+    }
+
+    /// The same catalog, which signs its deployments and protects the workflows of trusted sites.
+    #[must_use]
+    pub fn with_trust(self, trust: CatalogTrust) -> Self {
+        Self { trust: Some(Arc::new(trust)), ..self }
+    }
+
+    /// The handle for an exchange with `site`.
+    pub(super) fn facing(&self, site: SiteName) -> Self {
+        Self { source: Some(site), ..self.clone() }
     }
 
     /// The node that owns the replica.
@@ -145,20 +165,32 @@ impl Catalog {
                     return Err(Error::new(ErrorKind::Conflict, message).with_next_step("Remove one of them."));
                 }
                 Some(_) => {}
-                None => contents.push((name.clone(), row::workflow(&file)?)),
+                None => contents.push((name.clone(), self.content(&name, &file, digest)?)),
             }
             names.push((name, digest));
         }
         let plan = move |replica: &Replica, now| {
             let change = replica.plan_deploy(contents, now)?;
             let is_new = |name: &WorkflowName| {
-                change.put.iter().any(|(key, _)| matches!(key, CatalogKey::Workflow(put) if put == name))
+                let key = CatalogKey::Workflow(name.clone());
+                let is_signed_again = |(_, entry): &Row| {
+                    let known = replica.head(&key).filter(|head| matches!(head.kind, Kind::Workflow { .. }));
+                    known.is_some_and(|head| head.signers != super::signatures::signers(&entry.content))
+                };
+                change.put.iter().any(|row| row.0 == key && !is_signed_again(row))
             };
             let deployed = names.into_iter().map(|(name, digest)| Deployed { is_new: is_new(&name), digest, name });
             let deployed = deployed.collect();
             Ok((change, deployed))
         };
         self.change(plan).await
+    }
+
+    /// The content of the entry that deploys `file` as `name`.
+    fn content(&self, name: &WorkflowName, file: &[u8], digest: Digest) -> Result<CatalogContent, Error> {
+        let (key, content) = (CatalogKey::Workflow(name.clone()), row::workflow(file)?);
+        let Some(trust) = &self.trust else { return Ok(content) };
+        trust.sign(&key, (content, digest), self.load(&key)?.map(|entry| entry.content))
     }
 
     /// Deletes the workflow `name`.
@@ -185,23 +217,33 @@ impl Catalog {
     /// The workflows of `namespace`, or all: ordered by namespace and name, the highest version first.
     pub fn workflows(&self, namespace: Option<&str>) -> Vec<WorkflowRow> {
         let replica = self.replica();
-        let all = replica.heads().filter_map(|(key, head)| match (key, &head.kind) {
-            (CatalogKey::Workflow(name), Kind::Workflow { digest, file_bytes })
-                if namespace.is_none_or(|namespace| name.namespace == namespace) =>
-            {
-                Some(WorkflowRow {
-                    name: name.clone(),
-                    digest: *digest,
-                    file_bytes: *file_bytes,
-                    deployed_at: head.stamp.time.at,
-                    deployed_by: head.stamp.node,
-                })
+        let all = replica.heads().filter_map(|(key, head)| match key {
+            CatalogKey::Workflow(name) if namespace.is_none_or(|namespace| name.namespace == namespace) => {
+                self.row_of(name, head)
             }
             _ => None,
         });
         let mut rows: Vec<WorkflowRow> = all.collect();
         rows.sort_by(|one, other| order(&one.name, &other.name));
         rows
+    }
+
+    /// This exact version, if it exists.
+    pub fn version(&self, name: &WorkflowName) -> Option<WorkflowRow> {
+        self.row_of(name, self.replica().head(&CatalogKey::Workflow(name.clone()))?)
+    }
+
+    fn row_of(&self, name: &WorkflowName, head: &EntrySummary) -> Option<WorkflowRow> {
+        let Kind::Workflow { digest, file_bytes } = head.kind else { return None };
+        Some(WorkflowRow {
+            name: name.clone(),
+            digest,
+            file_bytes,
+            deployed_at: head.stamp.time.at,
+            deployed_by: head.stamp.node,
+            sites: head.signers.clone(),
+            is_trusted: self.trust.as_ref().is_none_or(|trust| head.is_trusted(&trust.rules)),
+        })
     }
 
     /// The workflow `namespace/name` with its file, in `version` or in its latest release. Without a release, it is the
@@ -262,15 +304,15 @@ impl Catalog {
         let now = self.shared.clock.now();
         let mut deferred = self.shared.deferred.lock().unwrap_or_else(PoisonError::into_inner);
         deferred.retain(|_, until| now < *until);
-        deferred.keys().copied().collect()
+        deferred.keys().filter(|(_, site)| site.is_none() || *site == self.source).map(|(id, _)| *id).collect()
     }
 
-    /// Defers rows while there is space; the others will be sent again.
-    fn defer(&self, rows: impl Iterator<Item = (EntryId, Timestamp)>) {
+    /// Defers rows while there is space; the others will be sent again. With a `site`, other sites may still send them.
+    fn defer(&self, site: Option<&SiteName>, rows: impl Iterator<Item = (EntryId, Timestamp)>) {
         let mut deferred = self.shared.deferred.lock().unwrap_or_else(PoisonError::into_inner);
         for (id, until) in rows {
             if deferred.len() < DEFERRED_MAX {
-                deferred.insert(id, until);
+                deferred.insert((id, site.cloned()), until);
             }
         }
     }
@@ -284,8 +326,8 @@ impl Catalog {
         self.shared.rows.entry(key)
     }
 
-    /// Splits `rows` into valid rows and the ids of invalid ones, on a thread that may block.
-    async fn checked(&self, rows: Vec<Row>) -> Result<(Vec<Row>, Vec<EntryId>), Error> {
+    /// Splits `rows` into valid rows with their claims and the ids of invalid ones, on a thread that may block.
+    async fn checked(&self, rows: Vec<Row>) -> Result<(Vec<(Row, Claim)>, Vec<EntryId>), Error> {
         if row::file_bytes(&rows) > FILES_BYTES_MAX as u64 {
             let message = format!("merge catalog rows: their files have more than {FILES_BYTES_MAX} bytes together");
             return Err(Error::new(ErrorKind::InvalidInput, message));
@@ -295,6 +337,7 @@ impl Catalog {
         };
         let permit = Arc::clone(&self.shared.checks).acquire_owned().await.map_err(|source| failed(source.into()))?;
         let signatures = Arc::clone(&self.shared.signatures);
+        let boundary = self.trust.clone().zip(self.source.clone());
         let check = move || {
             // Held until the check is done, even if the caller was cancelled.
             let _permit = permit;
@@ -305,7 +348,9 @@ impl Catalog {
                 let (digest, _) = row::measure(key, entry)?;
                 names.push((row::hash_of(key), super::sums::short(digest)));
             }
-            Ok((valid, names))
+            let claim = |row: &Row| boundary.as_ref().map_or(Claim::Sound, |(trust, source)| trust.claim(source, row));
+            let claims: Vec<Claim> = valid.iter().map(claim).collect();
+            Ok((valid.into_iter().zip(claims).collect(), names))
         };
         tokio::task::spawn_blocking(check).await.map_err(|source| failed(source.into()))?
     }
@@ -320,16 +365,26 @@ impl Catalog {
         }
         let received = rows.len();
         let (valid, invalid_ids) = self.checked(rows).await?;
+        let boundary = self.trust.clone().zip(self.source.clone());
         let plan = move |replica: &Replica, now| {
-            let mut merge = replica.plan_merge(valid, now)?;
+            let mut admission = match &boundary {
+                Some((trust, source)) => replica.admit((&trust.rules, source), valid, now)?,
+                None => Admission { admitted: valid.into_iter().map(|(row, _)| row).collect(), ..Admission::default() },
+            };
+            let mut merge = replica.plan_merge(std::mem::take(&mut admission.admitted), now)?;
             let change = std::mem::take(&mut merge.change);
-            Ok((change, merge))
+            Ok((change, (merge, admission)))
         };
-        let mut merge = self.change(plan).await?;
+        let (mut merge, admission) = self.change(plan).await?;
         let later = self.shared.clock.now().saturating_add(CATALOG_CLOCK_AHEAD_MAX);
-        self.defer(merge.deferred.iter().copied().chain(invalid_ids.iter().map(|id| (*id, later))));
+        self.defer(None, merge.deferred.iter().copied().chain(invalid_ids.iter().map(|id| (*id, later))));
+        self.defer(self.source.as_ref(), admission.refused.iter().map(|id| (*id, later)));
         let refused = invalid_ids.len() + merge.implausible;
-        merge.rejected.extend(invalid_ids);
+        merge.rejected.extend(invalid_ids.into_iter().chain(admission.refused));
+        if let (Some(site), Some(first)) = (&self.source, admission.names.first()) {
+            let count = admission.names.len();
+            tracing::warn!(%site, workflow = %first, count, "change of workflows ignored: its site is not in `sites.trusted`");
+        }
         counter!("fleet_catalog_rows_received_total").increment(received as u64);
         counter!("fleet_catalog_rows_refused_total").increment(refused as u64);
         counter!("fleet_catalog_rows_held_back_total").increment(merge.ahead as u64);
@@ -430,9 +485,11 @@ impl std::fmt::Debug for Catalog {
 }
 
 /// The version of a workflow that runs if a request names none: the latest release, or the highest pre-release if there
-/// is no release. `versions` has the highest version first.
+/// is no release. `versions` has the highest version first. Untrusted versions count only if there is no trusted one.
 pub fn latest(versions: &[WorkflowRow]) -> Option<&WorkflowRow> {
-    versions.iter().find(|row| version::is_release(&row.name.version)).or(versions.first())
+    let has_trusted = versions.iter().any(|row| row.is_trusted);
+    let mut candidates = versions.iter().filter(|row| row.is_trusted || !has_trusted);
+    candidates.clone().find(|row| version::is_release(&row.name.version)).or_else(|| candidates.next())
 }
 
 /// Orders workflows by namespace and name, the highest version first.

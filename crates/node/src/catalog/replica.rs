@@ -4,6 +4,7 @@
 //! The entry with the greatest rank of a key stays. A deletion is an entry too, so no node needs to track which node
 //! received what. `catalog` explains why this suffices.
 
+mod admission;
 mod write;
 
 #[cfg(test)]
@@ -15,11 +16,13 @@ use fleet_core::limits::{
     CATALOG_BYTES_MAX, CATALOG_CLOCK_AHEAD_MAX, CATALOG_DELETION_RETENTION, CATALOG_DELETIONS_MAX, CATALOG_ENTRIES_MAX,
     CATALOG_ENTRY_BYTES_MAX,
 };
-use fleet_core::{Digest, Error, NodeId, Timestamp};
+use fleet_core::{Digest, Error, NodeId, SiteName, Timestamp};
 use fleet_store::CatalogChange;
 use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey, CatalogStamp, CatalogTime, WorkflowName};
 
+pub(super) use self::admission::{Admission, Claim};
 use super::row::{Row, hash_of, measure};
+use super::signatures::signers;
 use super::sums::{Sums, bounds, short};
 
 /// Most deletions removed in one step.
@@ -39,6 +42,8 @@ pub(super) struct EntrySummary {
     /// Bytes of key and entry.
     pub(super) bytes: usize,
     pub(super) kind: Kind,
+    /// The sites that have signed a workflow.
+    pub(super) signers: Vec<SiteName>,
 }
 
 /// Content of an entry without the file.
@@ -59,7 +64,7 @@ impl EntrySummary {
             CatalogContent::Deleted { digest } => Kind::Deleted { digest: *digest },
             CatalogContent::Revocation => Kind::Revocation,
         };
-        Ok(Self { stamp: entry.stamp, digest, bytes, kind })
+        Ok(Self { stamp: entry.stamp, digest, bytes, kind, signers: signers(&entry.content) })
     }
 
     /// Declared size of the file, bytes.

@@ -140,7 +140,7 @@ impl SiteCatalogSync {
         // Read before the sync, so that changes during the sync are sent next time.
         let revision = *self.shared.catalog.changes().borrow();
         let ask = |message| self.ask(&sites, site, message);
-        let outcome = sync(&self.shared.catalog, POLICY, ask).await;
+        let outcome = sync(&self.shared.catalog.facing(site.clone()), POLICY, ask).await;
         let (result, is_synced) = match &outcome {
             Ok(_) => ("done", true),
             // The other side's sync has the same result.
@@ -219,7 +219,7 @@ impl SiteServer for SiteCatalogSync {
         if is_running && self.shared.own < from {
             return Box::pin(std::future::ready(Err(already_syncing(&self.shared.own))));
         }
-        let catalog = self.shared.catalog.clone();
+        let catalog = self.shared.catalog.facing(from);
         Box::pin(async move { catalog.answer(&message).await })
     }
 }

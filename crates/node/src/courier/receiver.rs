@@ -28,6 +28,8 @@ pub(super) struct BatchReceiver {
     /// All moves before this one are settled. If one arrives again, the source only needs the job's current state.
     pub(super) passed: Serial,
     pub(super) robots: Vec<RobotView>,
+    /// Why the source may send no jobs; `None` if it may.
+    pub(super) refusal: Option<String>,
     pub(super) definitions: BTreeMap<Digest, Content>,
 }
 
@@ -148,7 +150,8 @@ impl BatchReceiver {
     }
 
     async fn check_move(&self, Undecided { moved, is_new }: Undecided) -> MoveCheck {
-        if let Some(why) = rejection_reason(&moved.submission.spec, &self.robots).filter(|_| is_new) {
+        let why = self.refusal.clone().or_else(|| rejection_reason(&moved.submission.spec, &self.robots));
+        if let Some(why) = why.filter(|_| is_new) {
             return MoveCheck::Declined(moved.number, why);
         }
         match self.missing(&moved.submission.input).await {

@@ -78,7 +78,9 @@ impl BatchSender {
         let (watermark, is_empty_for) = (batch.watermark, batch.is_empty());
         let _in_flight = InFlight::begin(peer, batch.moves.len());
         let requested = Requests::of(&batch);
-        let answer = self.ask(peer, &CourierRequest::Batch(Box::new(batch))).await?;
+        let mut batch = Box::new(batch);
+        batch.detach_principals()?;
+        let answer = self.ask(peer, &CourierRequest::Batch(batch)).await?;
         let CourierResponse::Batch(mut reply) = answer else { return Err(unexpected_response(peer)) };
         let missing_blobs = std::mem::take(&mut reply.missing_blobs);
         let has_settled = self.commit(requested.commands(reply, peer.group)).await?;

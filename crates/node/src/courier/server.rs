@@ -9,7 +9,7 @@ use futures_util::future::{BoxFuture, try_join4};
 
 use fleet_core::limits::COURIER_BATCH_ITEMS_MAX;
 use fleet_core::{Error, ErrorKind, SiteName};
-use fleet_replication::command::{Moving, Outcome};
+use fleet_replication::command::{Moving, Outcome, TEAMS_VERSION};
 use fleet_store::record::{Payload, PeerSite, Serial};
 use fleet_store::state::{jobs, moves};
 
@@ -19,6 +19,7 @@ use super::wire::{BatchReply, CourierBatch, CourierRequest, CourierResponse, Par
 use crate::placement::RobotView;
 use crate::ports::{Group, SiteServer, Sites};
 use crate::routing::own_robots;
+use crate::site_rules::SiteRules;
 
 /// Most log entries for deleting settled moves per batch.
 const DELETIONS_MAX: usize = 64;
@@ -31,6 +32,7 @@ pub struct CourierServer {
     group: Arc<dyn Group>,
     sites: Arc<dyn Sites>,
     incoming_blobs: Arc<Mutex<IncomingBlobs>>,
+    rules: Arc<SiteRules>,
 }
 
 impl fmt::Debug for CourierServer {
@@ -56,7 +58,13 @@ impl SiteServer for CourierServer {
 impl CourierServer {
     /// A server for `group`; `sites` provides the known sites.
     pub fn new(group: Arc<dyn Group>, sites: Arc<dyn Sites>) -> Self {
-        Self { group, sites, incoming_blobs: Arc::default() }
+        Self { group, sites, incoming_blobs: Arc::default(), rules: Arc::default() }
+    }
+
+    /// The same with the site's `rules` for other sites.
+    #[must_use]
+    pub fn with_rules(self, rules: SiteRules) -> Self {
+        Self { rules: Arc::new(rules), ..self }
     }
 
     fn incoming_blobs(&self) -> MutexGuard<'_, IncomingBlobs> {
@@ -81,8 +89,10 @@ impl CourierServer {
     }
 
     /// Processes a batch of site `from` as far as possible.
-    async fn process(&self, from: SiteName, batch: CourierBatch) -> Result<BatchReply, Error> {
+    async fn process(&self, from: SiteName, mut batch: CourierBatch) -> Result<BatchReply, Error> {
         let (source, robots) = self.check(from, &batch)?;
+        let has_principals = read_state(jobs::site(&self.group.reader()?))?.gate >= TEAMS_VERSION;
+        batch.attach_principals(|named| self.rules.principal(&source.site, named).filter(|_| has_principals))?;
         let passed = read_state(moves::peer(&self.group.reader()?, source.group))?.map(|peer| peer.passed);
         let receiver = BatchReceiver {
             group: Arc::clone(&self.group),
@@ -90,6 +100,7 @@ impl CourierServer {
             source: source.clone(),
             passed: passed.unwrap_or_default(),
             robots,
+            refusal: self.rules.refusal(&source.site),
             definitions: batch.definitions.into_iter().collect(),
         };
         // These run concurrently, so that their proposals share few log entries. Only recalls come first: a source that

@@ -2,7 +2,7 @@
 
 use fleet_core::{Digest, Error, ErrorKind, GroupId, JobId, Timestamp};
 use fleet_replication::command::{Report, Submission};
-use fleet_store::record::{Content, Payload, Serial, Verdict};
+use fleet_store::record::{Content, JobPrincipal, Payload, Serial, Verdict};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +27,7 @@ pub(super) struct CourierBatch {
     pub(super) to: GroupId,
     /// All moves before this one are settled.
     pub(super) watermark: Serial,
-    /// Definitions of the moved jobs, each once.
+    /// Definitions of the moved jobs, each once, and their principals: see [`CourierBatch::detach_principals`].
     pub(super) definitions: Vec<(Digest, Content)>,
     /// Jobs to accept.
     pub(super) moves: Vec<MovedJob>,
@@ -44,6 +44,37 @@ impl CourierBatch {
     pub(super) fn is_empty(&self) -> bool {
         self.moves.is_empty() && self.recalls.is_empty() && self.cancels.is_empty() && self.reports.is_empty()
     }
+
+    /// Takes the principals out of the jobs, and adds them to the definitions under a key of their job. Earlier releases
+    /// cannot read a job with a principal, but ignore a definition that no job uses.
+    pub(super) fn detach_principals(&mut self) -> Result<(), Error> {
+        for MovedJob { submission, .. } in &mut self.moves {
+            if let Some(principal) = submission.spec.principal.take() {
+                self.definitions.push((principal_key(submission.job), Content::Inline(encode(&principal)?)));
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives each job the principal that `judge` makes of the one that its site has sent.
+    pub(super) fn attach_principals(
+        &mut self,
+        judge: impl Fn(Option<JobPrincipal>) -> Option<JobPrincipal>,
+    ) -> Result<(), Error> {
+        for MovedJob { submission, .. } in &mut self.moves {
+            let key = principal_key(submission.job);
+            let named = self.definitions.iter().find_map(|(digest, content)| match content {
+                Content::Inline(bytes) if *digest == key => Some(decode(bytes)),
+                _ => None,
+            });
+            submission.spec.principal = judge(named.transpose()?);
+        }
+        Ok(())
+    }
+}
+
+fn principal_key(job: JobId) -> Digest {
+    Digest::of(format!("principal of job {job}").as_bytes())
 }
 
 /// A job that moves.

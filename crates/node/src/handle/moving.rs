@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use fleet_core::JobId;
 use fleet_replication::command::{Moving, Submission};
-use fleet_store::record::{JobSpec, PeerSite};
+use fleet_store::record::{JobPrincipal, JobSpec, PeerSite};
 use fleet_store::state::listing::{Listed, listed};
 use fleet_store::state::{jobs, moves};
 
@@ -27,8 +27,8 @@ impl Node {
         self.propose("submit a job for another site", submit.into()).await.map(|_| job)
     }
 
-    /// Submits the ended job `job` again as `new_job`, at the site where it ran.
-    pub async fn retry(&self, job: JobId, new_job: JobId) -> Result<JobId, Error> {
+    /// Submits the ended job `job` again as `new_job`, at the site where it ran, with this `principal`.
+    pub async fn retry(&self, job: JobId, new_job: JobId, principal: Option<JobPrincipal>) -> Result<JobId, Error> {
         self.check_leading("retry a job")?;
         let reader = self.group().reader()?;
         let row = listed(&reader, job).map_err(Error::store("read a job"))?;
@@ -45,7 +45,7 @@ impl Node {
         let spec = jobs::spec(&reader, job).map_err(Error::store("read a job"))?;
         let input = jobs::input(&reader, job).map_err(Error::store("read a job"))?;
         let unknown = || Error::JobUnknown(job.to_string());
-        let spec = JobSpec { retry_of: Some(job), ..spec.ok_or_else(unknown)? };
+        let spec = JobSpec { retry_of: Some(job), principal, ..spec.ok_or_else(unknown)? };
         let input = input.ok_or_else(unknown)?;
         self.submit_by_route(Submission { job: new_job, spec, priority, input, definition: None }, route).await
     }

@@ -793,6 +793,7 @@ pub(crate) fn definition_of(words: &str) -> (Payload, JobSpec) {
         lost_max: 5,
         finish_within_ms: None,
         retry_of: None,
+        principal: None,
     };
     (definition, spec)
 }

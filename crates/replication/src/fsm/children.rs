@@ -7,7 +7,7 @@
 
 use fleet_core::limits::CHILDREN_PER_ENTRY_MAX;
 use fleet_core::{Digest, JobId};
-use fleet_store::record::{ChildJob, Content, JobState, JournalMark, JournalRecord, Parent, Reason};
+use fleet_store::record::{ChildJob, Content, JobPrincipal, JobState, JournalMark, JournalRecord, Parent, Reason};
 use fleet_store::state::children::{self, Standing};
 use fleet_store::state::jobs;
 use fleet_store::state::tables::{CHILDREN, LEFT_ALONE, PARENTS};
@@ -51,9 +51,15 @@ fn begin(scope: &mut Scope<'_, '_>, parent: &Transition, child: &ChildJob) -> Re
     if is_known(scope, child.job)? {
         return adopt(scope, parent, child);
     }
+    let mut spec = child.spec.clone();
+    if let Some(principal) = jobs::spec(scope.transaction, parent.id)?.and_then(|parent| parent.principal) {
+        // Secrets depend on the child's own definition, which the robot has taken from the catalog.
+        let may_use_secrets = spec.principal.is_some_and(|own| own.may_use_secrets);
+        spec.principal = Some(JobPrincipal { may_use_secrets, ..principal });
+    }
     let submission = Submission {
         job: child.job,
-        spec: child.spec.clone(),
+        spec,
         priority: child.priority.unwrap_or(parent.job.priority),
         input: child.input.clone(),
         definition: Some(child.definition.clone()),

@@ -219,6 +219,7 @@ pub(crate) fn submission(number: u8) -> Submission {
         lost_max: 5,
         finish_within_ms: None,
         retry_of: None,
+        principal: None,
     };
     let input = Content::inline("{}");
     Submission { job: job_id(number), spec, priority: 10, input, definition: Some(Content::inline(DEFINITION)) }

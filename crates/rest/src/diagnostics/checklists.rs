@@ -67,6 +67,21 @@ impl Facts {
         (result, ["node", "name", "detail"].map(|key| check[key].as_str().unwrap_or_default()).join(": "))
     }
 
+    /// All risks that `doctor` has found.
+    pub(super) fn risks(&self) -> Finding {
+        let checks = self.doctor["checks"].as_array().into_iter().flatten();
+        let (fine, risky): (Vec<&Value>, Vec<&Value>) =
+            checks.filter(|check| check["name"] == "risky settings").partition(|check| check["result"] == "ok");
+        let text = |check: &Value| ["node", "detail"].map(|key| check[key].as_str().unwrap_or_default()).join(": ");
+        match (risky.as_slice(), fine.first().copied()) {
+            ([], None) => {
+                ("manual", "not checked: this is a development fleet, or its nodes are not upgraded".to_owned())
+            }
+            ([], Some(check)) => ("ok", check["detail"].as_str().unwrap_or_default().to_owned()),
+            _ => ("warn", risky.into_iter().map(text).collect::<Vec<_>>().join("; ")),
+        }
+    }
+
     /// Whether every node sets one of `keys`, or a key below it.
     fn of_setting(&self, keys: &[&str]) -> Finding {
         let is_set = |entry: &v1::ConfigEntry| {

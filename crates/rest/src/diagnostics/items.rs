@@ -92,6 +92,7 @@ const PRODUCTION: &[Item] = &[
     item("replication", Test::Facts(replication), "Run at least three nodes, without `--dev`."),
     item("TLS", Test::Setting(&["node.http-tls", "node.http-plain-from"]), "Set one if browsers on other machines use the web UI."),
     item("API keys", KEYS, "Give each program its own key: `fleetctl key create`."),
+    item("risky settings", Test::Facts(Facts::risks), "Run `fleetctl report security` for the next steps."),
     item("health monitoring", Test::Manual, "Let a system outside the fleet check `/health` of every node."),
     item("backups", Test::Setting(&["backup.schedule"]), "Schedule backups, and test one with `fleetctl backup verify`."),
     item("log aggregation", Test::Setting(&["log.http.url", "log.otlp.endpoint"]), "Set one, unless an agent collects the log files."),

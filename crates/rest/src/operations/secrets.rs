@@ -58,7 +58,7 @@ impl NewValue {
 struct NewSecret {
     #[serde(flatten)]
     new: NewValue,
-    /// Namespaces whose jobs may use it, or `*` for all. The default is all for a new secret, and no change otherwise.
+    /// Namespaces whose jobs may use it, or `*` for all. Without any, all namespaces may use a new secret, and an existing one keeps its namespaces.
     #[serde(default)]
     namespaces: Vec<String>,
 }

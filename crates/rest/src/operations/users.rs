@@ -119,15 +119,18 @@ async fn roles(calls: Calls, _: Nothing) -> Result<Roles, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 struct RoleActions {
     /// Name of the role: 1 to 63 of a-z, 0-9, `-`, `_` and `.`.
     name: String,
     /// Actions such as `job.submit`, or `job.*` for all actions about jobs.
     actions: Vec<String>,
+    /// Whether its holders may run only deployed workflows. The default is no for a new role, and no change otherwise.
+    deployed_only: Option<bool>,
 }
 
 async fn set_role(calls: Calls, role: RoleActions) -> Result<Role, Error> {
-    let request = v1::PutRoleRequest { name: role.name, actions: role.actions };
+    let request = v1::PutRoleRequest { name: role.name, actions: role.actions, deployed_only: role.deployed_only };
     Ok(Role::from(&calls.fleet(FleetClient::put_role, request).await?))
 }
 

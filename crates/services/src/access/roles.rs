@@ -1,10 +1,10 @@
 //! Roles: those that every site has, and the site's own ones.
 
 use fleet_api::pb::v1;
-use fleet_api::roles::{Rights, Role, granting, matching};
+use fleet_api::roles::{DEPLOYED_ONLY, Rights, Role, granting, matching};
 use fleet_core::{Error, ErrorKind};
-use fleet_gateway::Site;
-use fleet_replication::command::AccessCommand;
+use fleet_gateway::{Site, check_gate};
+use fleet_replication::command::{AccessCommand, TEAMS_VERSION};
 use fleet_store::StateReader;
 use fleet_store::record::AccessKind;
 
@@ -31,7 +31,7 @@ pub(super) fn rights(state: &StateReader, name: &str) -> Result<Rights, Error> {
 /// # Errors
 /// `InvalidInput` if the name is taken by a role of every site, or an action does not exist.
 pub(crate) async fn set(site: &Site, request: v1::PutRoleRequest) -> Result<v1::Role, Error> {
-    let v1::PutRoleRequest { name, mut actions } = request;
+    let v1::PutRoleRequest { name, mut actions, deployed_only } = request;
     let refused = |message: String| Error::new(ErrorKind::InvalidInput, format!("set role `{name}`: {message}"));
     if !is_name(&name) {
         return Err(refused("its name must have 1 to 63 of a-z, 0-9, `-`, `_` and `.`".to_owned()));
@@ -54,8 +54,20 @@ pub(crate) async fn set(site: &Site, request: v1::PutRoleRequest) -> Result<v1::
         return Err(refused("name at least one action".to_owned()));
     }
     let known = row::<Vec<String>>(&site.current_reader().await?, AccessKind::Role, &name)?;
+    // A client that does not know the limit must not remove it.
+    let is_limited = known.as_ref().is_some_and(|(_, words)| words.iter().any(|word| word == DEPLOYED_ONLY));
+    if deployed_only.unwrap_or(is_limited) {
+        check_gate(&site.reader()?, TEAMS_VERSION, "limits roles to deployed workflows", "set a role")?;
+        actions.push(DEPLOYED_ONLY.to_owned());
+    }
     put(site, (AccessKind::Role, &name), &actions, known.as_ref().map(|(row, _)| row)).await?;
-    Ok(v1::Role { name, actions, built_in: false })
+    Ok(message(name, actions))
+}
+
+/// The site's own role with these stored `words`.
+fn message(name: String, words: Vec<String>) -> v1::Role {
+    let (limits, actions): (Vec<_>, Vec<_>) = words.into_iter().partition(|word| word == DEPLOYED_ONLY);
+    v1::Role { name, actions, built_in: false, deployed_only: !limits.is_empty() }
 }
 
 /// All roles.
@@ -64,10 +76,14 @@ pub(crate) async fn set(site: &Site, request: v1::PutRoleRequest) -> Result<v1::
 /// If this node does not lead or the store failed.
 pub(crate) async fn list(site: &Site) -> Result<v1::ListRolesResponse, Error> {
     let built_in = Role::ALL.into_iter();
-    let built_in =
-        built_in.map(|role| v1::Role { name: role.as_str().to_owned(), actions: role.actions(), built_in: true });
+    let built_in = built_in.map(|role| v1::Role {
+        name: role.as_str().to_owned(),
+        actions: role.actions(),
+        built_in: true,
+        deployed_only: false,
+    });
     let own = rows(&site.current_reader().await?, AccessKind::Role)?.into_iter();
-    let own = own.map(|(name, _, actions)| v1::Role { name, actions, built_in: false });
+    let own = own.map(|(name, _, words)| message(name, words));
     Ok(v1::ListRolesResponse { roles: built_in.chain(own).collect() })
 }
 

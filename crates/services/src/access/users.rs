@@ -14,7 +14,7 @@ use fleet_api::roles::Rights;
 use fleet_api::scope::Scope;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_gateway::keeper::TrustKeeper;
-use fleet_gateway::{Site, not_found};
+use fleet_gateway::{Site, not_found, read_failed};
 use fleet_store::record::AccessKind;
 use fleet_trust::api_key::{self, Users};
 use fleet_trust::caller::PeerIdentity;
@@ -213,7 +213,11 @@ impl LogIns {
         request: v1::LogInRequest,
     ) -> Result<v1::LogInResponse, Error> {
         let v1::LogInRequest { user: name, password, .. } = request;
-        let wrong = || Error::new(ErrorKind::Unauthenticated, "the name or the password is wrong");
+        let has_others = !fleet_store::state::sites::sites(&site.reader()?).map_err(read_failed)?.is_empty();
+        // The text is the same for all names, so that it reveals none.
+        let hint = format!("; users belong to one site, and this is site {}", site.name());
+        let message = format!("the name or the password is wrong{}", if has_others { hint.as_str() } else { "" });
+        let wrong = || Error::new(ErrorKind::Unauthenticated, message.clone());
         if !is_name(&name) || password.len() > PASSWORD_BYTES_MAX {
             return Err(wrong());
         }

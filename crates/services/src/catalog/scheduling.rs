@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use fleet_api::pb::v1;
-use fleet_core::{Error, SiteName};
-use fleet_gateway::read_failed;
+use fleet_core::{Error, ErrorKind, SiteName};
+use fleet_gateway::{not_found, read_failed};
 use fleet_node::catalog::{WorkflowRow, latest};
 use fleet_store::record::WorkflowName;
 use fleet_store::state::schedules;
@@ -20,12 +20,16 @@ const KEY: &[u8] = b"schedule";
 /// # Errors
 /// `InvalidInput` if its settings are invalid.
 pub(super) async fn read(file: &[u8]) -> Result<Option<WorkflowSchedule>, Error> {
-    if !file.windows(KEY.len()).any(|part| part == KEY) {
+    if !has_key(file) {
         return Ok(None);
     }
     let schedule = WorkflowSchedule::read(file).await?;
     schedule.check()?;
     Ok(Some(schedule).filter(WorkflowSchedule::has_timing))
+}
+
+fn has_key(file: &[u8]) -> bool {
+    file.windows(KEY.len()).any(|part| part == KEY)
 }
 
 /// The namespace and the name.
@@ -62,15 +66,22 @@ impl CatalogService {
         if !is_latest(versions, name) {
             return Ok(String::new());
         }
-        let own: SiteName = self.site.name().parse().unwrap_or_default();
+        let own: SiteName =
+            self.site.name().parse().map_err(|reason: String| Error::new(ErrorKind::Internal, reason))?;
         let site_of = |schedule: WorkflowSchedule| schedule.site.unwrap_or_else(|| own.clone());
         let target = schedule.map(site_of);
         let schedule_name = format!("{}/{}", name.namespace, name.name);
         // The sites that may have the schedule of an earlier version.
         let mut earlier = BTreeSet::new();
-        if let Some(before) = versions.iter().skip_while(|row| row.name != *name).nth(1) {
-            let file = self.catalog.file(&before.name)?.unwrap_or_default();
-            earlier.extend(read(&file).await.ok().flatten().map(site_of));
+        if let Some(before) = versions.iter().skip_while(|row| row.name != *name).skip(1).find(|row| row.is_trusted)
+            && let Some(file) = self.catalog.file(&before.name)?
+            && has_key(&file)
+        {
+            // Its times may have passed, so its settings are not checked again.
+            match WorkflowSchedule::read(&file).await {
+                Err(error) if error.kind == ErrorKind::InvalidInput => {}
+                before => earlier.extend(Some(before?).filter(WorkflowSchedule::has_timing).map(site_of)),
+            }
         }
         if schedules::schedule(&self.site.reader()?, &schedule_name).map_err(read_failed)?.is_some() {
             earlier.insert(own.clone());
@@ -81,7 +92,8 @@ impl CatalogService {
         }
         let request = v1::PutScheduleRequest {
             name: schedule_name,
-            workflow: self.catalog.file(name)?.unwrap_or_default(),
+            // Without a file, the request would remove the schedule.
+            workflow: self.catalog.file(name)?.ok_or_else(|| not_found("workflow", &name.to_string()))?,
             deployed: true,
             ..v1::PutScheduleRequest::default()
         };
@@ -97,7 +109,7 @@ impl CatalogService {
 
 #[cfg(test)]
 mod tests {
-    use fleet_core::{Digest, ErrorKind, NodeId, Timestamp};
+    use fleet_core::{Digest, NodeId, Timestamp};
 
     use super::*;
 
@@ -112,6 +124,8 @@ mod tests {
             file_bytes: 1,
             deployed_at: Timestamp(1),
             deployed_by: NodeId::from_bytes([1; 16]),
+            sites: Vec::new(),
+            is_trusted: true,
         };
         names.iter().map(row).collect()
     }

@@ -5,17 +5,19 @@ use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_node::ports::SiteServer;
+use fleet_node::site_rules::SiteRules;
 use fleet_store::record::Payload;
 use fleet_trust::access::{self, Protocol};
 use fleet_trust::audit::{self, AuditLog};
 use fleet_trust::caller::{Origin, PeerIdentity};
+use fleet_trust::sender::Sender;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tonic::body::Body;
 use tonic::codegen::http::{Method, Request, Response};
 use tower::{Service, ServiceExt};
 
-use super::message::{Call, body, read, reply};
+use super::message::{Call, body, read, reply, unnamed};
 
 /// Returns the client with this API key, for calls that a site must not believe another one.
 type VerifyClient = dyn Fn(Option<&str>) -> Result<PeerIdentity, Error> + Send + Sync;
@@ -27,22 +29,28 @@ pub(crate) struct ClientCalls<Inner> {
     audit: Arc<dyn AuditLog>,
     /// Whether the word of another site is enough for a change.
     trusts_sites: bool,
+    rules: SiteRules,
 }
 
 impl<Inner> ClientCalls<Inner> {
     /// Passes them to `inner`. `verify` verifies clients, and `audit` receives notes about changes.
     pub(crate) fn new(inner: Inner, verify: Box<VerifyClient>, audit: Arc<dyn AuditLog>) -> Self {
-        Self { inner, verify, audit, trusts_sites: true }
+        Self { inner, verify, audit, trusts_sites: true, rules: SiteRules::default() }
     }
 
-    /// The same. Unless it `trusts_sites`, every change needs the API key of its client.
-    pub(crate) fn trusting(self, trusts_sites: bool) -> Self {
-        Self { trusts_sites, ..self }
+    /// The same with the site's `rules`. Unless it `trusts_sites`, every change needs the API key of its client.
+    pub(crate) fn trusting(self, trusts_sites: bool, rules: SiteRules) -> Self {
+        Self { trusts_sites, rules, ..self }
     }
 
     /// The request in a call of another site, with its verified client if the method needs one, and the note about a change.
     fn request(&self, from: &SiteName, message: &Payload) -> Result<(Request<Body>, Option<audit::Call>), Error> {
-        let Call { method, key, message } = read(message)?;
+        if let Some(why) = self.rules.refusal(from) {
+            return Err(Error::new(ErrorKind::PermissionDenied, why)
+                .with_next_step("Call a node of that site with `--endpoint`, or add your site to that setting."));
+        }
+        let (named, message) = unnamed(message)?;
+        let Call { method, key, message } = read(&message)?;
         tracing::debug!(site = %from, method = method.name(), "call from a client of another site");
         let mut request = call(method.path(), message)?;
         let log = method.rules().is_mutating.then(|| Arc::clone(&self.audit));
@@ -59,7 +67,10 @@ impl<Inner> ClientCalls<Inner> {
             request.extensions_mut().insert(client);
             noted
         } else {
-            log.map(|log| audit::Call::of_site(log, method, from))
+            let sender = Sender::of_site(named, from, self.rules.trusts(from));
+            let noted = log.map(|log| audit::Call::of_site(log, method, &sender));
+            request.extensions_mut().insert(sender);
+            noted
         };
         request.extensions_mut().insert(method);
         Ok((request, noted))

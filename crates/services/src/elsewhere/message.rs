@@ -6,6 +6,7 @@ use fleet_api::status::{error_of, failure_in};
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind};
 use fleet_store::record::Payload;
+use fleet_trust::sender::Sender;
 use http_body_util::{BodyExt, Full, Limited};
 use tonic::body::Body;
 use tonic::codegen::http::{HeaderMap, HeaderValue, Response};
@@ -16,6 +17,8 @@ use super::rules::method_of;
 const FORMAT: u8 = 1;
 /// The version of calls with the API key of their caller, or with an empty one in a development fleet.
 const FORMAT_PROVEN: u8 = 2;
+/// The version of calls that name their client: the length of its JSON, that JSON, and a call in one of the other versions.
+const FORMAT_NAMED: u8 = 3;
 /// Bytes before a message in a gRPC body: a compression flag and the length.
 const PREFIX_BYTES: usize = 5;
 
@@ -43,6 +46,30 @@ pub(super) fn write(call: &Call<'_>) -> Payload {
     }
     bytes.put_slice(call.message);
     Payload(bytes.freeze())
+}
+
+/// The encoded `call` with the name and rights of its client.
+pub(super) fn named(sender: &Sender, call: &Payload) -> Result<Payload, Error> {
+    let json = sender.to_json();
+    let length = u16::try_from(json.len())
+        .map_err(|source| Error::new(ErrorKind::Internal, "name the client of a call").with_source(source))?;
+    Ok(Payload::from([[FORMAT_NAMED].as_slice(), &length.to_be_bytes(), &json, call.as_slice()].concat()))
+}
+
+/// Whether `error` is the response of an earlier release to a call that names its client. It has not executed the call.
+pub(super) fn is_unknown_format(error: &Error) -> bool {
+    error.kind == ErrorKind::Unsupported
+        && error.message.ends_with(&format!("read a call of another site of format {FORMAT_NAMED}"))
+}
+
+/// The client that a `message` of another site names, if any, and the encoded call.
+pub(super) fn unnamed(message: &Payload) -> Result<(Option<Sender>, Payload), Error> {
+    let [FORMAT_NAMED, rest @ ..] = message.as_slice() else { return Ok((None, message.clone())) };
+    let parts = rest.split_first_chunk::<2>().and_then(|(length, rest)| {
+        let (json, call) = rest.split_at_checked(u16::from_be_bytes(*length).into())?;
+        Some((Some(Sender::from_json(json)?), Payload(message.0.slice_ref(call))))
+    });
+    parts.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "read a call of another site: its client is malformed"))
 }
 
 /// Decodes a call from another site.

@@ -143,8 +143,15 @@ async fn forbidden_calls_are_refused_at_both_sites() {
     let calls = calls();
     let asked = |message: &'static [u8]| calls.answer("north".parse().unwrap(), Payload::from(message.to_vec()));
     assert_eq!(asked(b"\x01\x0bCreateTokenx").await.unwrap_err().kind, ErrorKind::Unsupported);
-    assert_eq!(asked(b"\x03\x08ListJobsx").await.unwrap_err().kind, ErrorKind::Unsupported);
-    for cut in [&b""[..], b"\x01", b"\x01\x09ListJobs"] {
+    assert_eq!(asked(b"\x04\x08ListJobsx").await.unwrap_err().kind, ErrorKind::Unsupported);
+    for cut in [
+        &b""[..],
+        b"\x01",
+        b"\x01\x09ListJobs",
+        b"\x03\x00\x09{}",
+        b"\x03\x00\x02{}",
+        b"\x03\x00\x01{\x01\x08ListJobsx",
+    ] {
         assert_eq!(asked(cut).await.unwrap_err().kind, ErrorKind::InvalidInput, "{cut:?}");
     }
 }

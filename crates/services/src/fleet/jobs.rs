@@ -87,7 +87,7 @@ impl FleetService {
         // A cancel is stored until there is a link. The other actions are useful only now.
         if let Some(site) = elsewhere.filter(|_| action != JobAction::Cancel) {
             let there = v1::ControlJobRequest { job: id.to_string(), ..request };
-            return self.others.ask(&site, "ControlJob", &there).await;
+            return self.others_for_sender().ask(&site, "ControlJob", &there).await;
         }
         self.node
             .control_as(command_id(&request.request_id)?, id, action)
@@ -109,7 +109,7 @@ impl FleetService {
         let id = self.jobs.id(&reader, &request.job)?;
         let original = self.jobs.rows(&reader, id)?;
         self.check_change(&original.spec)?;
-        let has_principal = original.spec.principal().is_some();
+        let has_principal = original.spec.mandate().is_some();
         if has_principal && original.job.generation > 0 {
             let message = "retry a job: the playbook came from another site, so its author is unknown";
             return Err(Error::new(ErrorKind::PermissionDenied, message).with_next_step("Submit the playbook again."));
@@ -132,7 +132,8 @@ impl FleetService {
             self.take_over(&mut submission.spec)?;
             self.site.propose(Action::Submit(Box::new(submission))).await?;
         } else {
-            self.node.retry(id, new_job).await.map_err(|error| self.site.node_failed(error))?;
+            let principal = self.principal_of_retry(&original.spec)?;
+            self.node.retry(id, new_job, principal).await.map_err(|error| self.site.node_failed(error))?;
         }
         self.note_retry(&reader, id, new_job).await;
         Ok(v1::SubmitResponse { job_id: new_job.as_bytes().to_vec() })

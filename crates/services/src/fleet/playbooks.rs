@@ -1,29 +1,21 @@
-//! Protects playbooks, and gives their jobs and schedules a principal.
+//! Protects playbooks, and gives their jobs and schedules a mandate.
 //!
 //! Invariants: only operators without a scope create or change a workflow, job or schedule with built-in functions. A job
-//! gets its principal from its own request or from its schedule, never from another job.
+//! gets its mandate from its own request or from its schedule, never from another job.
 
 use fleet_core::{Error, ErrorKind};
 use fleet_gateway::check_gate;
 use fleet_node::JobRequest;
 use fleet_replication::command::OPERATIONS_VERSION;
 use fleet_rest::Operation;
-use fleet_store::record::JobSpec;
+use fleet_store::record::{JobSpec, WorkflowName};
 use fleet_trust::principal::{Mandate, Requester};
 use fleet_workflow::dsl::call::playbook::PLAYBOOKS_NAMESPACE;
-use tonic::Request;
 
 use super::FleetService;
 use crate::functions::mandate_of;
 
 impl FleetService {
-    /// The service for the sender of `request`. If the request is forwarded, the leader learns who that is.
-    pub(crate) fn for_sender<T>(&self, request: &mut Request<T>) -> Self {
-        let requester = Requester::of(request);
-        request.extensions_mut().insert(requester.clone());
-        Self { requester, ..self.clone() }
-    }
-
     /// Refuses a client who is no operator.
     fn check_operator(&self) -> Result<(), Error> {
         if self.requester != Requester::Other {
@@ -33,27 +25,46 @@ impl FleetService {
             .with_next_step("Use a credential with the role `operator`."))
     }
 
-    /// Refuses the deletion of a workflow `file` of `namespace` by a client who could not deploy it.
-    pub(crate) async fn check_deletion(&self, namespace: &str, file: &[u8]) -> Result<(), Error> {
+    /// Refuses the deletion or a further version of a deployed `file` of `namespace` by a client who could not deploy it.
+    pub(crate) async fn check_replacement(&self, namespace: &str, file: &[u8]) -> Result<(), Error> {
         match self.checked_functions(namespace, file).await {
-            Err(error) if error.kind == ErrorKind::PermissionDenied => Err(error),
-            Ok(_) | Err(_) => Ok(()),
+            // A file that has become invalid must be replaceable.
+            Err(error)
+                if matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::Unsupported | ErrorKind::NotFound) =>
+            {
+                Ok(())
+            }
+            checked => checked.map(drop),
         }
     }
 
-    /// Checks a workflow `file` of `namespace` for the catalog. An admin may run it later, so only admins deploy calls of
+    /// Checks the `file` of the workflow `name` for the catalog. An admin may run it later, so only admins deploy calls of
     /// functions for admins.
-    pub(crate) async fn check_deployment(&self, namespace: &str, file: &[u8]) -> Result<(), Error> {
+    pub(crate) async fn check_deployment(&self, name: &WorkflowName, file: &[u8]) -> Result<(), Error> {
+        let (namespace, catalog) = (name.namespace.as_str(), self.catalogs.catalog());
+        // Operators run a playbook by its name, so a version without built-in functions would replace it too.
+        if namespace == PLAYBOOKS_NAMESPACE && self.requester == Requester::Other {
+            for row in catalog.workflows(Some(namespace)).iter().filter(|row| row.name.name == name.name) {
+                let Some(deployed) = catalog.file(&row.name)? else { continue };
+                self.check_replacement(namespace, &deployed).await?;
+            }
+        }
         let functions = self.checked_functions(namespace, file).await?;
         let as_admin = functions.iter().any(|function| function.is_for_admins());
         if as_admin { self.mandate(as_admin).map(drop) } else { Ok(()) }
     }
 
-    /// Checks a new job. One with built-in functions gets the requester as its principal, and stays at this site.
-    pub(super) async fn admit(&self, job: &mut JobRequest) -> Result<(), Error> {
+    /// Checks a new job. One with built-in functions gets the requester's mandate, and stays at this site.
+    /// `is_foreign`: an untrusted site has deployed its definition.
+    pub(super) async fn admit_playbook(&self, job: &mut JobRequest, is_foreign: bool) -> Result<(), Error> {
         let functions = self.checked_functions(&job.spec.workflow.namespace, job.definition.as_slice()).await?;
         if functions.is_empty() {
             return Ok(());
+        }
+        if is_foreign {
+            let message = format!("the playbook {} is from a site outside `sites.trusted`", job.spec.workflow);
+            return Err(Error::new(ErrorKind::PermissionDenied, message)
+                .with_next_step("Review the file, and deploy it at this site."));
         }
         let site = job.site.get_or_insert_with(|| self.identity.site.clone());
         if *site != self.identity.site {
@@ -73,8 +84,8 @@ impl FleetService {
         self.mandate(known.as_admin).map(drop)
     }
 
-    /// Makes the requester the principal of `spec`, if it has one. One without stays without: its input may come from anybody.
-    pub(super) fn take_over(&self, spec: &mut JobSpec) -> Result<(), Error> {
+    /// Gives `spec` the requester's mandate, if it has one. One without stays without: its input may come from anybody.
+    pub(super) fn take_over_mandate(&self, spec: &mut JobSpec) -> Result<(), Error> {
         mandate_of(spec)?.map_or(Ok(()), |known| self.assign(spec, known.as_admin))
     }
 
@@ -102,7 +113,7 @@ impl FleetService {
     fn assign(&self, spec: &mut JobSpec, as_admin: bool) -> Result<(), Error> {
         let json = serde_json::to_string(&self.mandate(as_admin)?)
             .map_err(|source| Error::new(ErrorKind::Internal, "store a principal").with_source(source))?;
-        spec.set_principal(Some(&json));
+        spec.set_mandate(Some(&json));
         Ok(())
     }
 

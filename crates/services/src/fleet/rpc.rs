@@ -77,8 +77,8 @@ impl Fleet for FleetService {
         answer(&self.site, request, |r| here.file_here(r), FleetClient::get_job_file).await
     }
 
-    async fn control_job(&self, request: Request<v1::ControlJobRequest>) -> Result<Response<v1::Job>, Status> {
-        let here = self.clone();
+    async fn control_job(&self, mut request: Request<v1::ControlJobRequest>) -> Result<Response<v1::Job>, Status> {
+        let here = self.for_sender(&mut request);
         answer(&self.site, request, |r| here.control_here(r), FleetClient::control_job).await
     }
 

@@ -88,6 +88,7 @@ fn no_jobs() -> JobSpec {
         lost_max: 0,
         finish_within_ms: None,
         retry_of: None,
+        principal: None,
     }
 }
 
@@ -123,11 +124,11 @@ impl FleetService {
         request: v1::PutScheduleRequest,
     ) -> Result<v1::PutScheduleResponse, Error> {
         if *site != self.identity.site {
-            return self.others.ask(site, "PutSchedule", &request).await;
+            return self.others_for_sender().ask(site, "PutSchedule", &request).await;
         }
         let here = self.clone();
         let mut request = Request::new(request);
-        request.extensions_mut().insert(self.requester.clone());
+        self.name_sender(&mut request);
         let answered = answer(&self.site, request, |r| here.put_schedule_here(r), FleetClient::put_schedule).await;
         answered.map(Response::into_inner).map_err(|status| error_of(&status))
     }
@@ -138,6 +139,9 @@ impl FleetService {
     ) -> Result<v1::PutScheduleResponse, Error> {
         let operation = format!("set schedule `{}`", request.name);
         check_name(&request.name).map_err(during(&operation))?;
+        if request.deployed {
+            self.check_deployed_schedule(&request.name)?;
+        }
         self.check_reserve()?;
         let file = match request.workflow.as_slice() {
             [] => None,
@@ -145,7 +149,7 @@ impl FleetService {
         };
         let other_site = file.as_ref().and_then(|file| file.site.clone()).filter(|site| *site != self.identity.site);
         if let Some(site) = other_site.as_ref().filter(|_| !request.deployed) {
-            return self.others.ask(site, "PutSchedule", &request).await;
+            return self.others_for_sender().ask(site, "PutSchedule", &request).await;
         }
         let reader = self.site.current_reader().await?;
         let existing = schedules::schedule(&reader, &request.name).map_err(read_failed)?;
@@ -237,7 +241,12 @@ impl FleetService {
             }
             None => self.job_of(request.workflow.clone()).await?,
         };
-        self.take_over(&mut spec)?;
+        self.take_over_mandate(&mut spec)?;
+        if let Some(known) =
+            existing.map(|existing| &existing.plan.spec).filter(|known| is_repeat(request, known, &spec))
+        {
+            spec.principal.clone_from(&known.principal);
+        }
         let contents = Contents::new(self.site.clone());
         let input = match (&settings.input, changed) {
             (Some(input), _) => contents.store(checked_input(input)?).await?,
@@ -288,6 +297,7 @@ impl FleetService {
         Ok(v1::Schedule {
             plan: Some(plan::message(&schedule.plan)),
             workflow: schedule.plan.spec.workflow.to_string(),
+            principal: schedule.plan.spec.principal_name(),
             deployed: schedule.is_deployed,
             paused: schedule.is_paused,
             created_ms: schedule.created_at.0,
@@ -388,6 +398,13 @@ impl FleetService {
         };
         preview(&plan, &ticks, &request.local_zone)
     }
+}
+
+/// Whether `request` with `spec` repeats the creation or deployment of a schedule with `known`, which then keeps its
+/// principal.
+fn is_repeat(request: &v1::PutScheduleRequest, known: &JobSpec, spec: &JobSpec) -> bool {
+    let rights = |spec: &JobSpec| spec.principal.as_ref().map(|principal| principal.may_use_secrets);
+    known.definition == spec.definition && (request.create || request.deployed && rights(known) == rights(spec))
 }
 
 /// Refuses a plan whose times have all passed or never come. `next` is its first tick.

@@ -139,6 +139,7 @@ impl FleetService {
             fired: trigger.stats.fired,
             last_ms: trigger.stats.last_at.map_or(0, |last| last.0),
             error: trigger.stats.error.clone(),
+            principal: schedule.as_ref().map(|schedule| schedule.plan.spec.principal_name()).unwrap_or_default(),
             workflow: schedule.map(|schedule| schedule.plan.spec.workflow.to_string()).unwrap_or_default(),
             site: self.site.name().to_owned(),
         })

@@ -7,6 +7,7 @@ use fleet_core::{Digest, Fence, JobId, NodeId, SessionId, SiteName, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::content::Content;
+use super::principal::{JobPrincipal, StoredSpec};
 use super::reason::{Reason, WorkerLease};
 
 /// Identifies a command, so that repeats are recognized.
@@ -124,6 +125,7 @@ impl fmt::Display for WorkflowName {
 
 /// The specification of a job. Never changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "StoredSpec", into = "StoredSpec")]
 pub struct JobSpec {
     /// Name of the workflow, for display. `definition` is what runs.
     pub workflow: WorkflowName,
@@ -136,7 +138,7 @@ pub struct JobSpec {
     pub site: SiteName,
     /// Tags its robot must have, sorted.
     pub tags: Vec<String>,
-    /// Capabilities its robot must allow, and the word of its principal if it has one; sorted.
+    /// Capabilities its robot must allow, and the word of its mandate if it has one; sorted.
     pub capabilities: Vec<String>,
     /// Number of lost robots after which it is dead-lettered.
     pub lost_max: u32,
@@ -144,23 +146,30 @@ pub struct JobSpec {
     pub finish_within_ms: Option<u64>,
     /// The job that this one retries.
     pub retry_of: Option<JobId>,
+    /// Its principal. `None` if it was created before its site was upgraded: it then has the rights of that release.
+    pub principal: Option<JobPrincipal>,
 }
 
-/// The prefix of the word that names the principal of a job. It is stored among the capabilities, so every copy of a
+/// The prefix of the word that has the mandate of a playbook. It is stored among the capabilities, so every copy of a
 /// specification has it, and other jobs keep their format and size. No workflow can need a capability with this prefix.
-const PRINCIPAL_WORD: &str = "principal:";
+const MANDATE_WORD: &str = "principal:";
 
 impl JobSpec {
-    /// The principal for whom the job calls built-in functions. This crate does not interpret the text.
-    pub fn principal(&self) -> Option<&str> {
-        self.capabilities.iter().find_map(|word| word.strip_prefix(PRINCIPAL_WORD))
+    /// The name of the principal; empty if there is none.
+    pub fn principal_name(&self) -> String {
+        self.principal.as_ref().map(|principal| principal.name.clone()).unwrap_or_default()
     }
 
-    /// Replaces or removes the principal.
-    pub fn set_principal(&mut self, principal: Option<&str>) {
-        self.capabilities.retain(|word| !word.starts_with(PRINCIPAL_WORD));
-        if let Some(principal) = principal {
-            self.capabilities.push(format!("{PRINCIPAL_WORD}{principal}"));
+    /// The credential with which a playbook calls built-in functions. This crate does not interpret the text.
+    pub fn mandate(&self) -> Option<&str> {
+        self.capabilities.iter().find_map(|word| word.strip_prefix(MANDATE_WORD))
+    }
+
+    /// Replaces or removes the mandate.
+    pub fn set_mandate(&mut self, mandate: Option<&str>) {
+        self.capabilities.retain(|word| !word.starts_with(MANDATE_WORD));
+        if let Some(mandate) = mandate {
+            self.capabilities.push(format!("{MANDATE_WORD}{mandate}"));
             self.capabilities.sort();
         }
     }

@@ -154,6 +154,7 @@ fn settings(visit: &Visit, schedule: &Value) -> Markup {
     html! {
         (parts::facts([
             ("Workflow", workflow_link(visit, schedule.text("workflow"))),
+            ("Principal", text::name(schedule.text("principal"))),
             ("Cron", code("cron")),
             ("Events", code("on")),
             ("Input", code("input")),

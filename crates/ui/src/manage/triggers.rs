@@ -95,6 +95,7 @@ fn events(visit: &Visit, trigger: &Value) -> Markup {
             "Workflow",
             html! { (workflow_link(visit, trigger.text("workflow"))) @if !has_workflow { "none; it only publishes events" } },
         ),
+        ("Principal", text::name(trigger.text("principal"))),
         ("Schedule", html! { @if has_workflow { a href=(visit.to("/schedules").below(name)) { (text::name(name)) } } }),
     ])
 }

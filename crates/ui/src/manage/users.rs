@@ -114,6 +114,7 @@ fn roles(visit: &Visit, roles: &[Value]) -> Markup {
                         p.quiet { (text::message(&plain(&role["actions"]))) }
                     }
                     @if role.flag("builtIn") { span.quiet { "built in" } }
+                    @if role.flag("deployedOnly") { span.quiet { "only deployed workflows" } }
                     @else { (DELETE_ROLE.button(visit, &[("name", role.text("name"))], Look::Small)) }
                 }
             }

@@ -189,6 +189,7 @@ fn details(shown: &Shown<'_>, approvals: &Value) -> Markup {
         ("Reference", text::name(job.text("reference"))),
         ("Parent", link("/jobs", "parent")),
         ("Repeats", link("/jobs", "retryOf")),
+        ("Principal", text::name(job.text("principal"))),
         ("Submitted", time::exact(job.time("createdAt"))),
         ("Not before", time::exact(job.time("notBefore"))),
         ("Started", time::exact(job.time("startedAt"))),

@@ -211,6 +211,8 @@ async fn versions(visit: &Visit, shown: &Value) -> Result<Markup, Error> {
     let columns = vec![
         Column::new("Version", "version"),
         Column::new("Deployed on", "deployedBy").wide(),
+        Column::new("Trusted", "trusted")
+            .cell(|version| html! { @if version.flag("trusted") { "yes" } @else { "no" } }),
         Column::time("Deployed", "deployedAt", visit).wide(),
         Column::buttons(buttons),
     ];

@@ -25,7 +25,11 @@ fn rows(versions: &[Value], jobs: &[Value]) -> Vec<Value> {
     }
     let last_jobs: BTreeMap<&str, &Value> = jobs.iter().rev().map(|job| (workflow_of(job), job)).collect();
     let row = |(name, versions): (&str, Vec<&Value>)| {
-        let latest = versions.iter().max_by_key(|version| version.text("deployedAt")).copied().unwrap_or(&Value::Null);
+        let latest = versions
+            .iter()
+            .max_by_key(|version| (version.flag("trusted"), version.text("deployedAt")))
+            .copied()
+            .unwrap_or(&Value::Null);
         let job = last_jobs.get(name).copied().unwrap_or(&Value::Null);
         json!({
             "name": name, "version": latest["version"], "versions": versions.len(), "deployedAt": latest["deployedAt"],

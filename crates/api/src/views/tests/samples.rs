@@ -41,6 +41,7 @@ pub(super) fn job() -> v1::Job {
         resolution: Some(resolution()),
         open_approvals: 2,
         definition: Vec::new(),
+        principal: text("user ann"),
     }
 }
 
@@ -172,6 +173,8 @@ pub(super) fn workflow() -> v1::Workflow {
         deployed_ms: 1_000,
         deployed_by: text("node-1"),
         file: b"document: {}\n".to_vec(),
+        sites: vec![text("edge")],
+        untrusted: true,
     }
 }
 

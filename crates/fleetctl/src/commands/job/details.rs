@@ -24,6 +24,7 @@ pub(super) fn details(job: &v1::Job) -> String {
         ("queue", text(&job.queue).filter(|queue| queue != "default")),
         ("reference", text(&job.reference)),
         ("schedule", text(&job.schedule)),
+        ("principal", text(&job.principal)),
         ("reason", why(job)),
         ("decision", job.resolution.as_ref().map(decision)),
         ("node", (!job.node.is_empty()).then(|| format!("{} (attempt {})", job.node, job.attempt))),

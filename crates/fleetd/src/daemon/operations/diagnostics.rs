@@ -7,8 +7,10 @@ use fleet_core::{Error, NodeId};
 use fleet_diagnostics::{DiagnosticsService, LocalNode};
 use fleet_http::FactsSource;
 use fleet_membership::Membership;
+use fleet_monitor::Monitor;
 use fleet_services::FurtherChecks;
 use futures_util::FutureExt;
+use futures_util::future::{OptionFuture, join};
 
 use super::{Around, Operations, Parts};
 use crate::config::HostFacts;
@@ -22,9 +24,15 @@ pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations)
 }
 
 /// The checks that `doctor` adds to its own.
-pub(in crate::daemon) fn checks(process: &Process, parts: &Parts) -> FurtherChecks {
-    let service = service(process, parts);
-    Arc::new(move |local_only| service.clone().checks(local_only).boxed())
+pub(in crate::daemon) fn checks(around: &Around, parts: &Parts) -> FurtherChecks {
+    let service = service(&around.process, parts);
+    // A development fleet allows everything on purpose.
+    let monitor = (!parts.identity.dev).then(|| super::monitor::monitor(around, parts));
+    Arc::new(move |local_only| {
+        let risks = OptionFuture::from(monitor.clone().map(Monitor::risk_checks));
+        let both = join(service.clone().checks(local_only), risks);
+        both.map(|(checks, risks)| [checks, risks.unwrap_or_default()].concat()).boxed()
+    })
 }
 
 fn service(process: &Process, parts: &Parts) -> DiagnosticsService {

@@ -1,32 +1,55 @@
 //! Connects `fleet-monitor` to the node.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use fleet_api::pb::v1::monitor_server::MonitorServer;
 use fleet_core::{Error, Timestamp};
 use fleet_http::{FactsSource, HealthDocument};
 use fleet_monitor::machine::Resources;
+use fleet_monitor::risks::NodeRisks;
 use fleet_monitor::{Credentials, Member, Monitor, Surroundings};
+use fleet_node::ports::Sites;
+use fleet_node::site_rules::SiteSet;
+use fleet_secrets::SecretKeeper;
 use fleet_store::record::{NodeRecord, NodeStanding};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
 use super::{Around, Operations, Parts};
+use crate::daemon::parts::admin_file;
 
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
-    let settings = &around.settings;
-    let addresses = std::iter::once(settings.http).chain(settings.health.listen);
-    let unencrypted = addresses.filter(|address| settings.http_tls.is_none() && !address.ip().is_loopback());
-    let node = ThisNode { parts: parts.clone(), unencrypted: unencrypted.map(|address| address.to_string()).collect() };
-    let monitor = Monitor::new(parts.site.clone(), Arc::new(node));
+    let monitor = monitor(around, parts);
     operations.services.add_service(MonitorServer::new(monitor.clone()));
     operations.tasks.spawn(monitor.run());
     Ok(())
 }
 
+/// A monitor of this node.
+pub(super) fn monitor(around: &Around, parts: &Parts) -> Monitor {
+    let settings = &around.settings;
+    let addresses = std::iter::once(settings.http).chain(settings.health.listen);
+    let unencrypted = addresses.filter(|address| settings.http_tls.is_none() && !address.ip().is_loopback());
+    let risks = NodeRisks {
+        capabilities: settings.allow.words(),
+        has_robot_user: false,
+        trusts_sites: settings.trusts_sites,
+        trusts_all: parts.site_rules.trusted == SiteSet::All,
+        admits_all: parts.site_rules.admitted == SiteSet::All,
+        ..NodeRisks::default()
+    };
+    let unencrypted = unencrypted.map(|address| address.to_string()).collect();
+    let node = ThisNode { parts: parts.clone(), unencrypted, risks, admin_file: admin_file(&around.directory) };
+    Monitor::new(parts.site.clone(), Arc::new(node))
+}
+
 struct ThisNode {
     parts: Parts,
     unencrypted: Vec<String>,
+    /// The risks that change only with a restart.
+    risks: NodeRisks,
+    admin_file: PathBuf,
 }
 
 impl Surroundings for ThisNode {
@@ -61,5 +84,19 @@ impl Surroundings for ThisNode {
 
     fn credentials(&self) -> BoxFuture<'_, Result<Credentials, Error>> {
         fleet_services::credentials(&self.parts.site).boxed()
+    }
+
+    fn risks(&self) -> NodeRisks {
+        let has_other_sites = !self.parts.sites.known().borrow().is_empty();
+        NodeRisks { has_other_sites, has_admin_file: self.admin_file.exists(), ..self.risks.clone() }
+    }
+
+    fn open_secrets(&self) -> Result<Vec<String>, Error> {
+        SecretKeeper::new(self.parts.site.clone(), self.parts.trust.clone()).for_all_namespaces()
+    }
+
+    fn unsigned_workflows(&self) -> Vec<String> {
+        let rows = self.parts.catalog.workflows(None).into_iter();
+        rows.filter(|row| row.sites.is_empty()).map(|row| row.name.to_string()).collect()
     }
 }

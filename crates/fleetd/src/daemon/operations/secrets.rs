@@ -5,11 +5,13 @@ use std::sync::Arc;
 use fleet_api::pb::peer::secret_values_server::SecretValuesServer;
 use fleet_api::pb::v1::secrets_server::SecretsServer;
 use fleet_core::{Error, ErrorKind};
-use fleet_effects::SecretService;
+use fleet_effects::{SecretGuard, SecretService};
 use fleet_gateway::Site;
 use fleet_gateway::keeper::TrustKeeper;
+use fleet_runtime::Workflows;
 use fleet_secrets::vault::Vault;
-use fleet_secrets::{SecretKeeper, StoredSecrets};
+use fleet_secrets::{AuthorGuard, SecretKeeper, StoredSecrets};
+use futures_util::FutureExt;
 
 use super::{Around, Operations, Parts};
 use crate::config::Settings;
@@ -40,4 +42,12 @@ pub(in crate::daemon) fn sources(
     }
     sources.push(Arc::new(StoredSecrets(SecretKeeper::new(site.clone(), trust.clone()))));
     Ok(sources)
+}
+
+/// Decides which jobs get secrets from the robot.
+pub(in crate::daemon) fn guard(site: &Site, workflows: Workflows) -> Arc<dyn SecretGuard> {
+    Arc::new(AuthorGuard::new(site.clone(), move |spec| {
+        let workflows = workflows.clone();
+        async move { Ok(workflows.awaited_deployment(&spec).await?.is_some_and(|row| row.is_trusted)) }.boxed()
+    }))
 }

@@ -8,10 +8,11 @@ use fleet_store::record::{
 };
 
 use super::super::row::{Row, measure};
+use super::super::signatures::signers;
 use super::{CatalogSize, Kind, Replica, is_ahead};
 
 impl Replica {
-    /// The change that deploys `files`, all or none. Skips files that exist already.
+    /// The change that deploys `files`, all or none. Skips files that exist already with the same signers.
     ///
     /// # Errors
     /// `Conflict` if a version exists or existed with another file; `ResourceExhausted` if the catalog is full.
@@ -44,7 +45,9 @@ impl Replica {
         let Some(head) = self.head(&CatalogKey::Workflow(name.clone())) else { return Ok(true) };
         match &head.kind {
             // Other nodes defer an entry stamped by a wrong clock; deploying it again corrects its stamp.
-            Kind::Workflow { digest, .. } if digest == new => Ok(is_ahead(head.stamp.time, now)),
+            Kind::Workflow { digest, .. } if digest == new => {
+                Ok(is_ahead(head.stamp.time, now) || head.signers != signers(content))
+            }
             Kind::Workflow { .. } => Err(conflict(name, "already exists with")),
             Kind::Deleted { digest } if digest != new => Err(conflict(name, "was deleted and had")),
             _ => Ok(true),

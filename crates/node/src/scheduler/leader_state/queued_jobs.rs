@@ -222,7 +222,7 @@ fn class_of(priority: u8, queue: Arc<str>, spec: JobSpec) -> ClassKey {
 
 /// The requirements of a job.
 fn needs_of(mut spec: JobSpec) -> Needs {
-    spec.set_principal(None);
+    spec.set_mandate(None);
     let mut capabilities = spec.capabilities;
     let interpreter = format!("{INTERPRETER_CAPABILITY}{}", spec.interpreter);
     if let Err(place) = capabilities.binary_search(&interpreter) {

@@ -293,6 +293,7 @@ mod tests {
             lost_max: 3,
             finish_within_ms: None,
             retry_of: None,
+            principal: None,
         }
     }
 

@@ -40,6 +40,7 @@ fn spec(name: &str, tags: &[&str]) -> JobSpec {
         lost_max: 5,
         finish_within_ms: None,
         retry_of: None,
+        principal: None,
     }
 }
 

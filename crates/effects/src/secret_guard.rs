@@ -1,0 +1,12 @@
+//! Decides whether a job gets any secret, before a source is read.
+
+use std::fmt;
+
+use fleet_core::{Error, JobId};
+use futures_util::future::BoxFuture;
+
+/// Knows which jobs may use secrets.
+pub trait SecretGuard: fmt::Debug + Send + Sync {
+    /// Succeeds if `job` may use secrets. Jobs show the error.
+    fn check(&self, job: JobId) -> BoxFuture<'_, Result<(), Error>>;
+}

@@ -1,0 +1,53 @@
+//! The signatures of the sites that deployed a workflow. Pure.
+//!
+//! They follow the compressed file in its entry. Earlier releases refuse other signed workflows, but ignore bytes after the
+//! file, and store and forward them unchanged. The form: file, signatures (postcard), their length (4 bytes), [`MARK`].
+
+use fleet_core::{Digest, Error, ErrorKind, SiteName};
+use fleet_store::record::{CatalogContent, CatalogKey, Payload};
+use serde::{Deserialize, Serialize};
+
+/// The last bytes of a signed file. No text contains them, and the last one is the version of the form.
+const MARK: &[u8] = b"\xff\xfesigned\x01";
+/// Most signatures of an entry. Further ones replace the oldest.
+const SIGNATURES_MAX: usize = 32;
+
+/// The statement of a site that it has deployed a file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Signature {
+    pub(super) site: SiteName,
+    /// The signature of one of its nodes, with the node's certificates.
+    pub(super) proof: Payload,
+}
+
+/// The bytes that `site` signs for the file with `digest` under `key`.
+pub(super) fn signed_bytes(key: &CatalogKey, digest: Digest, site: &SiteName) -> Vec<u8> {
+    [b"fleet workflow 1\0".as_slice(), &key.to_bytes(), &digest.0, site.as_str().as_bytes()].concat()
+}
+
+/// The signatures of `content`. Malformed ones count as none.
+pub(super) fn read(content: &CatalogContent) -> Vec<Signature> {
+    let CatalogContent::Workflow { deflated, .. } = content else { return Vec::new() };
+    let parse = |bytes: &[u8]| {
+        let (rest, length) = bytes.strip_suffix(MARK)?.split_last_chunk::<4>()?;
+        let start = rest.len().checked_sub(u32::from_be_bytes(*length) as usize)?;
+        postcard::from_bytes::<Vec<Signature>>(rest.get(start..)?).ok()
+    };
+    parse(deflated.as_slice()).filter(|signatures| signatures.len() <= SIGNATURES_MAX).unwrap_or_default()
+}
+
+/// The sites that `content` names as its signers.
+pub(super) fn signers(content: &CatalogContent) -> Vec<SiteName> {
+    read(content).into_iter().map(|signature| signature.site).collect()
+}
+
+/// The unsigned workflow `content` with `signatures`.
+pub(super) fn append(content: CatalogContent, signatures: &[Signature]) -> Result<CatalogContent, Error> {
+    let failed = || Error::new(ErrorKind::Internal, "add signatures to a workflow");
+    let CatalogContent::Workflow { digest, file_bytes, deflated } = content else { return Err(failed()) };
+    let latest = &signatures[signatures.len().saturating_sub(SIGNATURES_MAX)..];
+    let encoded = postcard::to_extend(latest, Vec::new()).map_err(|source| failed().with_source(source))?;
+    let length = u32::try_from(encoded.len()).map_err(|source| failed().with_source(source))?;
+    let deflated = Payload::from([deflated.as_slice(), &encoded, &length.to_be_bytes(), MARK].concat());
+    Ok(CatalogContent::Workflow { digest, file_bytes, deflated })
+}

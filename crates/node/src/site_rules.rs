@@ -1,0 +1,98 @@
+//! The other sites that a site trusts with its secrets, and those that may send it jobs and calls. Pure.
+
+use std::collections::BTreeSet;
+
+use fleet_core::SiteName;
+use fleet_core::text::cut;
+use fleet_store::record::JobPrincipal;
+
+/// Longest name that another site may give the principal of a job, bytes.
+const NAME_BYTES_MAX: usize = 200;
+
+/// Some or all sites.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum SiteSet {
+    /// All sites.
+    #[default]
+    All,
+    /// The sites with these names.
+    Only(BTreeSet<SiteName>),
+}
+
+impl SiteSet {
+    /// The sites in `names`, where `*` stands for all.
+    ///
+    /// # Errors
+    /// The problem of a malformed name.
+    pub fn parse(names: &[String]) -> Result<Self, String> {
+        match names {
+            [only] if only == "*" => Ok(Self::All),
+            _ => names.iter().map(|name| name.parse()).collect::<Result<_, _>>().map(Self::Only),
+        }
+    }
+
+    fn has(&self, site: &SiteName) -> bool {
+        match self {
+            Self::All => true,
+            Self::Only(sites) => sites.contains(site),
+        }
+    }
+}
+
+/// The rules of one site. The default trusts and admits all sites.
+#[derive(Clone, Debug, Default)]
+pub struct SiteRules {
+    /// The site.
+    pub own: SiteName,
+    /// The first site of the fleet.
+    pub first: SiteName,
+    /// The other sites whose definitions get secrets here.
+    pub trusted: SiteSet,
+    /// The other sites that may send jobs and calls of their clients.
+    pub admitted: SiteSet,
+}
+
+impl SiteRules {
+    /// Whether definitions from `site` get secrets here.
+    pub fn trusts(&self, site: &SiteName) -> bool {
+        *site == self.own || self.trusted.has(site)
+    }
+
+    /// Why `site` may send no jobs and calls; `None` if it may.
+    pub fn refusal(&self, site: &SiteName) -> Option<String> {
+        let own = &self.own;
+        (!self.admitted.has(site)).then(|| format!("site {site} is not in `sites.admitted` of site {own}"))
+    }
+
+    /// The principal here of a job that `site` has sent with the principal `named`. The job of a trusted site without a
+    /// principal keeps the rights of its release.
+    pub fn principal(&self, site: &SiteName, named: Option<JobPrincipal>) -> Option<JobPrincipal> {
+        let is_trusted = self.trusts(site);
+        let unnamed = || (!is_trusted).then(|| JobPrincipal { name: "a client".to_owned(), may_use_secrets: false });
+        let JobPrincipal { name, may_use_secrets } = named.or_else(unnamed)?;
+        let name = format!("{} of site {site}", cut(&name, NAME_BYTES_MAX).replace(char::is_control, " "));
+        Some(JobPrincipal { name, may_use_secrets: may_use_secrets && is_trusted })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_trusted_site_can_grant_secrets() {
+        let rules = SiteRules { trusted: SiteSet::parse(&["hq".to_owned()]).unwrap(), ..SiteRules::default() };
+        for (site, named, expected) in [
+            ("hq", Some(true), Some(true)),
+            ("hq", Some(false), Some(false)),
+            ("hq", None, None),
+            ("edge", Some(true), Some(false)),
+            ("edge", None, Some(false)),
+        ] {
+            let named = named.map(|may_use_secrets| JobPrincipal { name: "ann".to_owned(), may_use_secrets });
+            let principal = rules.principal(&site.parse().unwrap(), named);
+            assert_eq!(principal.map(|principal| principal.may_use_secrets), expected, "{site}");
+        }
+        assert!(SiteSet::parse(&["*".to_owned(), "hq".to_owned()]).is_err());
+    }
+}
