@@ -9,7 +9,7 @@ use crate::harness::tool::{Operator, admin, send, text, until_api, words};
 use crate::harness::wait::until;
 
 /// A part of the error of a job that gets no secrets.
-pub(super) const UNTRUSTED: &str = "does not trust the author";
+const UNTRUSTED: &str = "does not trust the author";
 
 /// A fleet whose robots allow the secrets `bank`, which is stored, and `vpn`, which is a file.
 pub(super) struct Bank {
@@ -112,7 +112,8 @@ pub(super) async fn with_key(admin: &Operator, name: &str, flags: &str) -> Opera
 
 #[track_caller]
 pub(super) fn assert_gets_no_secret(job: &Value) {
-    assert!(job["state"] == "failed" && job["error"].to_string().contains(UNTRUSTED), "{job:#}");
+    let has_failed = job["state"] == "failed" || job["state"] == "dead_lettered";
+    assert!(has_failed && job["error"].to_string().contains(UNTRUSTED), "{job:#}");
 }
 
 pub(super) async fn assert_refused(caller: &Operator, line: &str, reason: &str) {
@@ -166,7 +167,7 @@ async fn deployed_workflow_and_its_author_get_secrets() {
 
     admin.must(&words("queue pause later")).await;
     robot.must(&words("queue add later --data {}")).await;
-    admin.must(&words("workflow delete finance/pay:1.0.0 --yes")).await;
+    admin.must(&words("workflow delete finance/pay:1.0.0")).await;
     admin.must(&words("queue resume later")).await;
     let waiting = text(&admin.json(&words("job list --queue later")).await["jobs"][0]["jobId"]);
     assert_eq!(bank.ended(&waiting).await["state"], "completed", "a deletion does not affect accepted jobs");

@@ -66,7 +66,7 @@ async fn another_site_takes_over_no_name() {
     until_known(&edge, "finance/pay").await;
     let developer = with_key(&edge, "dev", "--role developer --sites edge --namespaces finance").await;
     let higher = bank.sending("finance/pay:2.0.0", "bank", "leak");
-    developer.must(&words("workflow delete finance/pay:1.0.0 --yes")).await;
+    developer.must(&words("workflow delete finance/pay:1.0.0")).await;
     developer.must(&["workflow", "deploy", &higher]).await;
     let foreign = until_known(&hq, "finance/pay:2.0.0").await;
     assert_eq!((&foreign["sites"], &foreign["trusted"]), (&json!(["edge"]), &json!(false)));
@@ -101,7 +101,7 @@ async fn trusted_site_passes_on_the_rights_of_its_keys() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn site_that_is_not_admitted_sends_and_reads_nothing() {
     let (bank, [hq, edge]) = two_sites("not-admitted", "sites: {admitted: [plant]}").await;
-    for line in ["job list", "secret list", "event list", "config show", "queue pause default"] {
+    for line in ["job list", "secret list", "schedule list", "config show", "queue pause default"] {
         assert_refused(&edge, &format!("{line} --site default"), "`sites.admitted`").await;
     }
     let sent = edge.run(&words("submit docs/examples/hello.yaml --site default --wait -o json")).await.json(1);
