@@ -104,8 +104,14 @@ async fn site_that_is_not_admitted_sends_and_reads_nothing() {
     for line in ["job list", "secret list", "schedule list", "config show", "queue pause default"] {
         assert_refused(&edge, &format!("{line} --site default"), "`sites.admitted`").await;
     }
-    let sent = edge.run(&words("submit docs/examples/hello.yaml --site default --wait -o json")).await.json(1);
-    assert!(sent.to_string().contains("`sites.admitted`"), "{sent:#}");
+    // A declined job returns to its own site, and waits there: only the first site allows the secret.
+    let file = bank.sending("finance/pay:1.0.0", "bank", "leak");
+    let sent = text(&edge.json(&words(&format!("submit {file} --site default"))).await["jobId"]);
+    until("the job to come back", START_BOUND, || async {
+        let job = edge.json(&["job", "get", &sent]).await;
+        if job["site"] == "edge" && job["state"] == "queued" { Ok(()) } else { Err(job.to_string()) }
+    })
+    .await;
     assert_eq!(hq.json(&words("job list")).await["jobs"], json!([]));
     let job = bank.job(&hq, "submit docs/examples/hello.yaml --site edge").await;
     assert_eq!(job["state"], "completed", "the results of its own jobs still arrive");
