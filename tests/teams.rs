@@ -1,3 +1,4 @@
+<<<<<<< HEAD
 //! Two teams share a fleet, each with a namespace and keys that are limited to it. Team alpha tries every way in which
 //! data enters or leaves a job of team beta.
 
@@ -8,3 +9,9 @@ mod fixture;
 mod queues;
 mod references;
 mod tasks;
+=======
+//! Teams and sites that share a fleet, but not their rights.
+
+mod secrets;
+mod sites;
+>>>>>>> trust

@@ -20,6 +20,7 @@ pub mod moving;
 pub mod node;
 pub mod pause;
 pub mod policy;
+pub mod principal;
 pub mod queue;
 pub mod reason;
 pub mod schedule;
@@ -51,7 +52,12 @@ pub use lifecycle::{About, Audience, Milestone};
 pub use moving::{Arrival, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSite, Serial, Standing, Verdict};
 pub use node::{NodeCertificate, NodeProfile, NodeRecord, NodeStanding};
 pub use pause::Pause;
+<<<<<<< HEAD
 pub use policy::{Policy, PolicyKey, Share};
+=======
+pub use policy::{Policy, PolicyKey};
+pub use principal::JobPrincipal;
+>>>>>>> trust
 pub use queue::{
     DEFAULT_QUEUE, FailedAttempt, Queue, QueueCounters, QueueNamespaces, QueueRules, Rate, Resolution, ResolutionKind,
     Retries, RetryStart, ScheduledBy, Terms, TermsUse,
