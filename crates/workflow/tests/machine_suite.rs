@@ -1,5 +1,6 @@
 //! Tests of the interpreter through its public interface: the behavior of tasks, and that a crash has no effect.
 
+mod addresses;
 mod approvals;
 mod calls;
 mod children;

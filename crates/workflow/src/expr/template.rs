@@ -191,7 +191,7 @@ impl Template {
 }
 
 /// The output of an expression, or the placeholder of a secret. No expression can compute with a secret.
-fn give(program: &Program, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
+pub(super) fn give(program: &Program, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
     match program.secret() {
         Some(keys) => (scope.secret)(keys),
         None => program.evaluate(input, scope.variable, scope.now_ms),

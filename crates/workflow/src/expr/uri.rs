@@ -1,10 +1,18 @@
 //! URI templates (RFC 6570) with simple expansion only. `{petId}` is replaced by the property `petId` of the task's
 //! input. The name is used as written, including dots. A missing or `null` property is replaced by nothing; an array or
 //! object is an error.
+//!
+//! From [`CHECKED_SINCE`] on, a value in a template or in a text with `${ }` must not lead to another resource.
 
-use super::template::Template;
+mod inserted;
+
+use self::inserted::Address;
+use super::template::{Piece, Template, give, to_text};
 use super::val::Val;
 use super::{Names, Scope, expression_body};
+
+/// The interpreter version from which the values in an address are checked.
+pub const CHECKED_SINCE: u32 = 9;
 
 /// A compiled URI template.
 #[derive(Debug)]
@@ -52,24 +60,49 @@ impl UriTemplate {
         Ok(Self::Parts(parts))
     }
 
-    /// The URI for this input.
-    pub fn expand(&self, input: &Val, scope: &Scope<'_>) -> Result<String, String> {
+    /// The URI for this input, in a job that is pinned to the version `interpreter`.
+    pub fn expand(&self, input: &Val, scope: &Scope<'_>, interpreter: u32) -> Result<String, String> {
+        let (mut address, is_checked) = (Address::default(), interpreter >= CHECKED_SINCE);
         match self {
-            Self::Evaluated(template) => match template.evaluate(input, scope)? {
-                Val::Str(uri) => Ok(uri.to_string()),
-                other => Err(format!("an endpoint must be text, not {}", other.kind())),
-            },
-            Self::Parts(parts) => {
-                let mut uri = String::new();
-                for part in parts {
-                    match part {
-                        UriPart::Literal(literal) => uri.push_str(literal),
-                        UriPart::Variable(name) => encode(&scalar(name, input)?, &mut uri),
+            Self::Evaluated(Template::Text(pieces)) if is_checked => {
+                let mut number = 0;
+                for piece in pieces {
+                    match piece {
+                        Piece::Literal(literal) => address.add_literal(literal),
+                        Piece::Expression(program) => {
+                            let value = give(program, input, scope)?;
+                            number += 1;
+                            address.add_value(
+                                format!("expression {number}"),
+                                &to_text(&value),
+                                matches!(value, Val::Null),
+                            );
+                            address.check_length()?;
+                        }
                     }
                 }
-                Ok(uri)
+            }
+            Self::Evaluated(template) => match template.evaluate(input, scope)? {
+                Val::Str(uri) => return Ok(uri.to_string()),
+                other => return Err(format!("an endpoint must be text, not {}", other.kind())),
+            },
+            Self::Parts(parts) => {
+                for part in parts {
+                    match part {
+                        UriPart::Literal(literal) => address.add_literal(literal),
+                        UriPart::Variable(name) => {
+                            let mut encoded = String::new();
+                            encode(&scalar(name, input)?, &mut encoded);
+                            address.add_value(format!("`{{{name}}}`"), &encoded, false);
+                        }
+                    }
+                }
             }
         }
+        if is_checked {
+            address.check()?;
+        }
+        Ok(address.into_text())
     }
 }
 

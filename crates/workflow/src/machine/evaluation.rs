@@ -151,8 +151,8 @@ impl Machine {
 
     /// Evaluates a URI in a task's body with the transformed input.
     pub(super) fn evaluate_uri(&self, id: ActivationId, uri: &UriTemplate) -> Result<String, ErrorObject> {
-        let input = self.input_of(id)?;
-        self.with_scope(Some(id), None, |scope| uri.expand(input, scope)).map_err(fault::expression)
+        let (input, interpreter) = (self.input_of(id)?, self.workflow.interpreter());
+        self.with_scope(Some(id), None, |scope| uri.expand(input, scope, interpreter)).map_err(fault::expression)
     }
 
     /// Evaluates a template of a task with this value as input.

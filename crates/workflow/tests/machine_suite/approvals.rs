@@ -6,11 +6,12 @@ use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
-use fleet_workflow::machine::{CompiledWorkflow, Machine};
+use fleet_workflow::machine::{CompiledWorkflow, INTERPRETER_VERSION, Machine};
 use serde_json::{Value, json};
 
 use crate::machine_suite::driver::{START_MS, compile, context, denied, with_components, workflow};
 use crate::machine_suite::fixtures::Fixture;
+use crate::machine_suite::versions::pinned;
 
 const ASKS: &str = "- ask:\n    call: approval\n    with:\n      title: 'Pay ${ .amount } EUR?'\n      by: [finance, '${ .boss }']\n\
     \x20     within: PT1H\n      remind: PT10M\n      escalate: [{by: cfo, within: {days: 1}}]\n\
@@ -115,4 +116,31 @@ fn mistakes_are_reported_when_the_file_is_checked() {
 #[test]
 fn jobs_with_approvals_need_interpreter_6() {
     assert_eq!(compile(&workflow(ASKS)).interpreter(), 6);
+}
+
+#[test]
+fn approval_that_names_nobody_fails() {
+    let nobody = [json!([]), Value::Null, json!(""), json!([null, " "]), json!(false), json!([{"name": "ada"}])];
+    for with in ["by: '${ .managers }'", "by: []", "by: ada, within: PT1H, escalate: [{by: '${ .managers }'}]"] {
+        let workflow = pinned(&format!("- ask: {{call: approval, with: {{title: Pay, {with}}}}}"), INTERPRETER_VERSION);
+        for managers in &nobody {
+            let mut machine = Machine::start(Arc::clone(&workflow), context(), &json!({"managers": managers}));
+            let commands = machine.apply(&Event::Started { at_ms: START_MS });
+            let [Command::Fail { error }] = commands.as_slice() else { panic!("{with}, {managers}: {commands:?}") };
+            assert!(error.detail.as_deref().is_some_and(|why| why.contains("`by`")), "{error:?}");
+        }
+    }
+}
+
+#[test]
+fn missing_approver_beside_others_names_nobody() {
+    let by = |with: &str, version| {
+        let workflow = pinned(&format!("- ask: {{call: approval, with: {{title: Pay, {with}}}}}"), version);
+        asked(&workflow, &json!({"none": []})).1.levels.remove(0).by
+    };
+    let several = "by: [cfo, '${ .deputy }', '${ .none }', '${ 7 }']";
+    assert_eq!(by(several, INTERPRETER_VERSION), ["cfo", "7"]);
+    assert_eq!(by("within: PT1H", INTERPRETER_VERSION), [""; 0], "without `by`, everybody may decide");
+    assert_eq!(by(several, 8), ["cfo", "null", "7"], "a running job replays to the same question");
+    assert_eq!(by("by: '${ .none }'", 8), [""; 0]);
 }

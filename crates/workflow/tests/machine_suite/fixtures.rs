@@ -187,5 +187,6 @@ pub(crate) fn all() -> Vec<Fixture<'static>> {
         .chain(approvals::fixtures())
         .chain(super::tools::fixtures())
         .chain(super::playbooks::fixtures())
+        .chain(super::addresses::fixtures())
         .collect()
 }

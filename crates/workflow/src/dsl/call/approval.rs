@@ -35,6 +35,8 @@ pub struct ApprovalCall {
 pub struct ApproverLevel {
     /// Their names or groups; empty: any operator.
     pub by: Vec<String>,
+    /// Whether the file has `by`, which may be an empty list.
+    pub has_by: bool,
     /// Their time; `None`: without a limit.
     pub within: Option<Duration>,
 }
@@ -76,7 +78,8 @@ fn read_level(fields: &mut Fields<'_>, reader: &mut Reader) -> ApproverLevel {
         Content::Text(_) => template(place, reader).map(|one| vec![one]),
         _ => templates(place, reader),
     });
-    ApproverLevel { by: by.unwrap_or_default(), within: fields.optional("within", reader, duration::read) }
+    let within = fields.optional("within", reader, duration::read);
+    ApproverLevel { has_by: by.is_some(), by: by.unwrap_or_default(), within }
 }
 
 fn read_interval(place: &Place<'_>, reader: &mut Reader) -> Option<Duration> {

@@ -13,8 +13,11 @@ use super::super::state::{ActivationId, Purpose};
 use super::super::variables::Stage;
 use super::super::{Machine, fault};
 use crate::dsl::call::approval::{ApprovalCall, ApproverLevel, REMIND_MIN_MS};
-use crate::expr::Template;
 use crate::expr::template::to_text;
+use crate::expr::{Template, Val};
+
+/// The interpreter version from which `by` must name somebody. Before it, an empty list let everybody decide.
+const APPROVERS_CHECKED_SINCE: u32 = 9;
 
 /// A request for a decision.
 #[derive(Debug)]
@@ -29,6 +32,7 @@ pub(in super::super) struct Approval {
 #[derive(Debug)]
 struct Level {
     by: Vec<Template>,
+    has_by: bool,
     within: Option<Delay>,
 }
 
@@ -53,7 +57,26 @@ pub(super) fn compile<'a>(builder: &mut Builder<'a>, pointer: &str, call: &'a Ap
 fn compile_level(builder: &mut Builder<'_>, pointer: &str, level: &ApproverLevel) -> Option<Level> {
     let by = level.by.iter().map(|text| builder.text(pointer, text)).collect::<Option<_>>()?;
     let within = optional(level.within.as_ref(), |within| builder.delay(Stage::TaskBody, pointer, within))?;
-    Some(Level { by, within })
+    Some(Level { by, has_by: level.has_by, within })
+}
+
+/// The names among the values of `by`. A missing value names nobody, as for a deputy that only some inputs have.
+fn names(approvers: &[Val]) -> Result<Vec<String>, ErrorObject> {
+    let mut names = Vec::new();
+    for approver in approvers {
+        match approver {
+            Val::Null => {}
+            Val::Str(name) if name.trim().is_empty() => {}
+            Val::Bool(_) | Val::Arr(_) | Val::Obj(_) => {
+                return Err(fault::expression(format!("an approver in `by` must be a name, not {}", approver.kind())));
+            }
+            name => names.push(to_text(name)),
+        }
+    }
+    if names.is_empty() {
+        return Err(fault::expression("`by` names no approver; give a name or role, or remove `by` to ask everybody"));
+    }
+    Ok(names)
 }
 
 impl Machine {
@@ -78,14 +101,16 @@ impl Machine {
     }
 
     fn evaluate_level(&self, id: ActivationId, level: &Level) -> Result<QuestionLevel, ErrorObject> {
-        let mut by = Vec::new();
+        let mut values = Vec::new();
         for template in &level.by {
             let approvers = self.evaluate_body(id, template)?;
             match approvers.as_items() {
-                Some(several) => by.extend(several.iter().map(to_text)),
-                None => by.push(to_text(&approvers)),
+                Some(several) => values.extend(several.iter().cloned()),
+                None => values.push(approvers.clone()),
             }
         }
+        let is_checked = level.has_by && self.workflow.interpreter() >= APPROVERS_CHECKED_SINCE;
+        let by = if is_checked { names(&values)? } else { values.iter().map(to_text).collect() };
         let within_ms = level.within.as_ref().map(|within| self.length_ms(id, within)).transpose()?;
         Ok(QuestionLevel { by, within_ms })
     }

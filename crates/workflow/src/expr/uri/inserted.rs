@@ -1,0 +1,84 @@
+//! Checks that the values in an address do not lead to another resource than its author wrote. `/orders/{id}` must not
+//! become `/orders/` or `/`.
+//!
+//! Only the parts before the query are checked: an empty parameter is a usual way to leave out a filter.
+
+use std::ops::Range;
+
+use crate::expr::RESULT_BYTES_MAX;
+
+/// An address, with the positions of the values that were inserted into it.
+#[derive(Default)]
+pub(super) struct Address {
+    text: String,
+    values: Vec<Inserted>,
+}
+
+struct Inserted {
+    /// Its name in messages.
+    name: String,
+    range: Range<usize>,
+    /// Whether it is the word `null` in place of a missing value.
+    is_null: bool,
+}
+
+impl Address {
+    /// Adds text of the author.
+    pub(super) fn add_literal(&mut self, text: &str) {
+        self.text.push_str(text);
+    }
+
+    /// Adds the text of the value `name`.
+    pub(super) fn add_value(&mut self, name: String, text: &str, is_null: bool) {
+        let start = self.text.len();
+        self.text.push_str(text);
+        self.values.push(Inserted { name, range: start..self.text.len(), is_null });
+    }
+
+    pub(super) fn into_text(self) -> String {
+        self.text
+    }
+
+    /// Refuses an address above the limit of all results.
+    pub(super) fn check_length(&self) -> Result<(), String> {
+        match self.text.len() as u64 > RESULT_BYTES_MAX {
+            true => Err(format!("the address is longer than {RESULT_BYTES_MAX} bytes")),
+            false => Ok(()),
+        }
+    }
+
+    /// Refuses the first value that leads to another resource.
+    pub(super) fn check(&self) -> Result<(), String> {
+        let end = self.text.find(['?', '#']).unwrap_or(self.text.len());
+        let mut start = 0;
+        // Parsers of URLs read a backslash as a slash.
+        for segment in self.text[..end].split(['/', '\\']) {
+            let range = start..start + segment.len();
+            start = range.end + 1;
+            let touches = |value: &&Inserted| value.range.start <= range.end && range.start <= value.range.end;
+            for value in self.values.iter().filter(touches) {
+                if let Some(what) = self.fault(value, &range) {
+                    let name = &value.name;
+                    return Err(format!(
+                        "{name} of the address {what}, so the request would go to another resource; correct the value"
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// What is wrong with `value`, which is in the segment at `range` or borders on it.
+    fn fault(&self, value: &Inserted, range: &Range<usize>) -> Option<&'static str> {
+        let segment = &self.text[range.clone()];
+        // Parsers drop tabs and line breaks, and spaces at the end.
+        let read = segment.trim_end_matches(|character| character <= ' ').replace(['\t', '\n', '\r'], "");
+        let is_empty = self.text[value.range.clone()].chars().all(|character| character <= ' ');
+        let is_authority = self.text.find("://").is_some_and(|scheme| scheme + 3 == range.start);
+        let lacks_port = is_authority && read.ends_with(':');
+        if value.is_null || is_empty && (read.is_empty() || lacks_port) {
+            return Some("is empty or missing");
+        }
+        matches!(read.to_ascii_lowercase().replace("%2e", ".").as_str(), "." | "..").then_some("gives `.` or `..`")
+    }
+}
