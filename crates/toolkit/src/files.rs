@@ -8,6 +8,7 @@ pub mod disk;
 mod folders;
 mod pack;
 mod records;
+pub mod reserved;
 pub mod table;
 mod text;
 mod unpack;

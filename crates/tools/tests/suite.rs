@@ -6,3 +6,4 @@ mod command_line;
 mod desktop;
 mod http;
 mod office;
+mod reserved;

@@ -1,9 +1,12 @@
 //! Reads and replaces files. Only regular files are opened, because opening a pipe or device can block forever.
+//!
+//! All functions refuse the [`reserved`] folders.
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
+use super::reserved::{self, Extent};
 use crate::Failure;
 
 /// Most files and folders in one listing, copy or archive.
@@ -33,6 +36,7 @@ pub fn refuse(verb: &str, path: &Path, reason: impl std::fmt::Display) -> Failur
 /// # Errors
 /// If `path` is anything else, or cannot be opened.
 pub fn open(path: &Path) -> Result<File, Failure> {
+    reserved::check("read", path, Extent::Entry)?;
     require_regular("read", path, &fs::metadata(path).map_err(cannot("read", path))?)?;
     File::open(path).map_err(cannot("read", path))
 }
@@ -87,6 +91,7 @@ pub fn replace<T>(path: &Path, fill: impl FnOnce(&mut File) -> Result<T, Failure
 
 /// The metadata of `path` if it exists. Fails unless it is a regular file that may be changed.
 pub(super) fn writable(path: &Path) -> Result<Option<Metadata>, Failure> {
+    reserved::check("write", path, Extent::Entry)?;
     let Ok(metadata) = fs::metadata(path) else { return Ok(None) };
     require_regular("write", path, &metadata)?;
     if metadata.permissions().readonly() {
@@ -98,8 +103,18 @@ pub(super) fn writable(path: &Path) -> Result<Option<Metadata>, Failure> {
 /// Creates the folder that contains `path`, and returns it.
 pub(super) fn make_parent(path: &Path) -> Result<&Path, Failure> {
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    fs::create_dir_all(parent).map_err(cannot("create the folder", parent))?;
+    make_folder(parent)?;
     Ok(parent)
+}
+
+/// Creates a folder and those above it.
+pub(super) fn make_folder(path: &Path) -> Result<(), Failure> {
+    // With `..` in the path, a missing folder on the way may be somewhere else than the last one.
+    let missing = path.ancestors().skip(1).take_while(|folder| !folder.exists());
+    for folder in std::iter::once(path).chain(missing) {
+        reserved::check("create the folder", folder, Extent::Entry)?;
+    }
+    fs::create_dir_all(path).map_err(cannot("create the folder", path))
 }
 
 /// The last part of `path`.
@@ -114,6 +129,7 @@ pub fn extension(path: &Path) -> String {
 
 /// The content of `folder`, sorted so that a folder precedes its content. Links are not followed.
 pub(super) fn walk(folder: &Path, recursive: bool) -> Result<Vec<Entry>, Failure> {
+    reserved::check("list", folder, if recursive { Extent::Tree } else { Extent::Entry })?;
     let (mut entries, mut pending) = (Vec::new(), vec![(folder.to_owned(), String::new())]);
     while let Some((current, prefix)) = pending.pop() {
         for entry in fs::read_dir(&current).map_err(cannot("list", &current))? {

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::bounded;
 use super::disk::{self, Entry, cannot, refuse};
+use super::reserved::{self, Extent};
 use crate::Failure;
 
 #[derive(Deserialize, JsonSchema)]
@@ -90,6 +91,7 @@ impl Filter {
 }
 
 pub(super) fn info(OnePath { path }: OnePath) -> Result<Value, Failure> {
+    reserved::check("read", &path, Extent::Entry)?;
     let mut result = match fs::metadata(&path) {
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             return Ok(json!({"path": path, "exists": false}));
@@ -126,6 +128,8 @@ pub(super) fn copy(transfer: Transfer) -> Result<Value, Failure> {
 
 pub(super) fn relocate(transfer: Transfer) -> Result<Value, Failure> {
     let (from, to) = (transfer.from.as_path(), transfer.target());
+    reserved::check("move", from, Extent::Tree)?;
+    reserved::check("write", &to, Extent::Tree)?;
     let failed = cannot("move", from);
     let metadata = match fs::symlink_metadata(from) {
         // An existing folder is no sign of an earlier run, so `target` has put the source's name into it.
@@ -157,6 +161,7 @@ pub(super) fn delete(Delete { path, recursive }: Delete) -> Result<Value, Failur
     if matches!(path.to_string_lossy().rsplit(std::path::is_separator).next(), Some("" | "." | "..")) {
         return Err(refuse("delete", &path, "the path must end with the name of a file or folder, without a slash"));
     }
+    reserved::check("delete", &path, Extent::Tree)?;
     let deleted = fs::symlink_metadata(&path).and_then(|metadata| match (metadata.is_dir(), recursive) {
         (true, true) => fs::remove_dir_all(&path),
         (true, false) => fs::remove_dir(&path),
@@ -174,7 +179,7 @@ pub(super) fn delete(Delete { path, recursive }: Delete) -> Result<Value, Failur
 
 pub(super) fn make(OnePath { path }: OnePath) -> Result<Value, Failure> {
     let created = !path.is_dir();
-    fs::create_dir_all(&path).map_err(cannot("create the folder", &path))?;
+    disk::make_folder(&path)?;
     Ok(json!({"path": path, "created": created}))
 }
 
@@ -209,11 +214,11 @@ fn copy_all(from: &Path, to: &Path, overwrite: bool) -> Result<u64, Failure> {
     if let Some(inner) = once(to.to_owned()).chain(entries.iter().map(target)).find(|path| is_inside(path, &source)) {
         return Err(refuse("copy", from, format!("the target `{}` is inside this folder", inner.display())));
     }
-    fs::create_dir_all(to).map_err(cannot("create the folder", to))?;
+    disk::make_folder(to)?;
     for entry in entries {
         let target = target(&entry);
         if entry.metadata.is_dir() {
-            fs::create_dir_all(&target).map_err(cannot("create the folder", &target))?;
+            disk::make_folder(&target)?;
         } else {
             size += copy_file(&entry.path, &target, overwrite)?;
         }

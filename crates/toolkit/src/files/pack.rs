@@ -13,6 +13,7 @@ use zip::write::SimpleFileOptions;
 
 use super::disk::{self, ENTRIES_MAX, Entry, cannot, refuse};
 use super::folders::Filter;
+use super::reserved::{self, Extent};
 use crate::Failure;
 
 #[derive(Deserialize, JsonSchema)]
@@ -54,6 +55,7 @@ fn collect(Pack { path, from, base, pattern }: &Pack) -> Result<Vec<Entry>, Fail
     let (filter, archive) = (Filter::new(pattern.as_deref())?, fs::canonicalize(path).ok());
     let mut entries = Vec::new();
     for source in from {
+        reserved::check("read", source, Extent::Tree)?;
         let name = name_in_archive(source, base.as_deref())?;
         let real = fs::canonicalize(source).map_err(cannot("read", source))?;
         if real.is_dir() {

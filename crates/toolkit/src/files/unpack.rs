@@ -1,6 +1,6 @@
 //! The tool `unpack`. It reads an archive twice: it writes nothing until all names, sizes and checksums have passed.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufReader, Read, Seek};
 use std::path::{Path, PathBuf};
 
@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use super::bounded;
 use super::disk::{self, ENTRIES_MAX, cannot, refuse};
+use super::reserved::{self, Extent};
 use crate::Failure;
 
 const MEGABYTES_DEFAULT: u64 = 1024;
@@ -57,6 +58,7 @@ pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value
             return Err(refuse("unpack", &path, format!("it has more than {ENTRIES_MAX} entries")));
         }
         let target = target(&to, &member.name).map_err(|reason| refuse("unpack", &path, reason))?;
+        reserved::check("write", &target, Extent::Entry)?;
         let room = bytes_max - size;
         size += match member.size {
             stated if stated > room => room + 1,
@@ -76,13 +78,13 @@ pub(super) fn unpack(Unpack { path, to, max_megabytes }: Unpack) -> Result<Value
     })?;
     let result = json!({"path": to, "files": files, "count": files.len(), "size": size, "skipped": skipped});
     let result = bounded(result, "the archive has too many names; split it")?;
-    fs::create_dir_all(&to).map_err(cannot("create the folder", &to))?;
+    disk::make_folder(&to)?;
     visit(&path, &mut file, bytes_max, &mut |member| {
         let target = target(&to, &member.name).map_err(|reason| refuse("unpack", &path, reason))?;
         let failed = cannot("write", &target);
         match member.kind {
             Kind::File => disk::replace(&target, |file| io::copy(member.content, file).map(drop).map_err(failed)),
-            Kind::Folder => fs::create_dir_all(&target).map_err(failed),
+            Kind::Folder => disk::make_folder(&target),
             Kind::Other => Ok(()),
         }
     })?;

@@ -1,5 +1,6 @@
 //! The tools that use the mouse and the keyboard. They repeat the search for an element, but never the action.
 
+use fleet_toolkit::files::reserved::{self, Extent};
 use fleet_toolkit::{Failure, FailureKind};
 use serde_json::{Value, json};
 
@@ -163,6 +164,7 @@ fn begin_action(page: &Page) -> u64 {
 
 /// The absolute path of a file. The browser would accept a missing one and send it as empty.
 fn readable(path: &std::path::Path) -> Result<String, Failure> {
+    reserved::check("upload", path, Extent::Entry)?;
     let failed = |error| Failure::io(format!("upload `{}`", path.display()), &error);
     if !path.metadata().map_err(failed)?.is_file() {
         return Err(Failure::invalid(format!("cannot upload `{}`: it is not a file", path.display())));

@@ -4,8 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fleet_toolkit::files::disk;
+use fleet_toolkit::files::reserved::{self, Extent};
 use fleet_toolkit::{Failure, FailureKind};
-use rusqlite::hooks::Action;
+use percent_encoding::percent_decode_str;
+use rusqlite::hooks::{Action, AuthAction, AuthContext, Authorization};
 use rusqlite::types::{Value as Parameter, ValueRef};
 use rusqlite::{Connection, ErrorCode, OpenFlags, params_from_iter};
 use serde_json::Value;
@@ -17,6 +19,8 @@ use crate::deadline::Deadline;
 
 /// How many instructions SQLite runs between two checks of the time limit.
 const CHECK_INSTRUCTIONS: i32 = 1000;
+const NOT_ATTACHED: &str = "the statement may open a file of the node; write the path in quotes, without a parameter or \
+                            expression, and outside of the node's data and secrets directories";
 
 struct Sqlite {
     connection: Connection,
@@ -26,6 +30,7 @@ struct Sqlite {
 }
 
 pub(super) fn open(path: &Path, may_create: bool) -> Result<Box<dyn Driver>, Failure> {
+    check_name(&path.to_string_lossy())?;
     if path.exists() || !may_create {
         disk::open(path)?;
     }
@@ -38,7 +43,26 @@ pub(super) fn open(path: &Path, may_create: bool) -> Result<Box<dyn Driver>, Fai
         shared.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert((action, id));
     };
     connection.update_hook(Some(record)).map_err(failed)?;
+    connection.authorizer(reserved::has_folders().then_some(authorize)).map_err(failed)?;
     Ok(Box::new(Sqlite { connection, path: path.to_owned(), first_change }))
+}
+
+/// Refuses the name of a database in a reserved folder. SQLite reads a name that begins with `file:` as a URI.
+fn check_name(name: &str) -> Result<(), Failure> {
+    let Some(uri) = name.strip_prefix("file:") else { return reserved::check("open", Path::new(name), Extent::Entry) };
+    let path = uri.split(['?', '#']).next().unwrap_or_default();
+    let path = percent_decode_str(path.strip_prefix("//localhost").unwrap_or(path)).decode_utf8_lossy();
+    // SQLite ignores everything after `%00`.
+    reserved::check("open", Path::new(path.split('\0').next().unwrap_or_default()), Extent::Entry)
+}
+
+/// Checks the files of `ATTACH` and `VACUUM INTO`. SQLite does not report a name that `ATTACH` computes.
+fn authorize(context: AuthContext<'_>) -> Authorization {
+    match context.action {
+        AuthAction::Attach { filename } if !filename.is_empty() && check_name(filename).is_err() => Authorization::Deny,
+        AuthAction::Unknown { code: rusqlite::ffi::SQLITE_ATTACH, .. } => Authorization::Deny,
+        _ => Authorization::Allow,
+    }
 }
 
 impl Sqlite {
@@ -57,6 +81,7 @@ impl Sqlite {
             Some(ErrorCode::OperationInterrupted) => return deadline.passed(&action),
             Some(ErrorCode::DatabaseBusy) => (FailureKind::Timeout, "another program has locked it".to_owned()),
             Some(ErrorCode::ReadOnly | ErrorCode::PermissionDenied) => (FailureKind::Denied, error.to_string()),
+            Some(ErrorCode::AuthorizationForStatementDenied) => (FailureKind::Denied, NOT_ATTACHED.to_owned()),
             Some(ErrorCode::DiskFull | ErrorCode::SystemIoFailure) => (FailureKind::Failed, error.to_string()),
             _ => (FailureKind::Invalid, error.to_string()),
         };

@@ -1,0 +1,137 @@
+//! Folders that jobs may not use: those with the keys, journals and secrets of a node.
+//!
+//! A path is checked after its links are resolved, also if it does not exist yet. This cannot stop a program that changes
+//! links between the check and the use; only another user for jobs can.
+
+use std::path::{Component, Path, PathBuf};
+use std::sync::LazyLock;
+use std::{fs, io};
+
+use serde::{Deserialize, Serialize};
+
+use super::disk::cannot;
+use crate::Failure;
+
+/// The variable in which a robot names the folders for its tool servers, as JSON.
+pub const VARIABLE: &str = "FLEET_RESERVED_FOLDERS";
+/// The folder in the data directory that belongs to jobs.
+const WORK_FOLDER: &str = "work";
+/// The folders of processes in it show the environment and the memory of the node.
+const PROCESSES: &str = "/proc";
+/// Most links in one path, as in Linux.
+const LINKS_MAX: usize = 40;
+
+/// The folders of a node. The default has none, and refuses no path.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReservedFolders {
+    /// The data directory, as an absolute path.
+    pub data: Option<PathBuf>,
+    /// The directory with secrets, as an absolute path.
+    pub secrets: Option<PathBuf>,
+}
+
+/// How much of a path an operation uses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Extent {
+    /// Only the file or folder itself.
+    Entry,
+    /// Also everything below it.
+    Tree,
+}
+
+impl ReservedFolders {
+    /// Whether there is no such folder.
+    pub fn is_empty(&self) -> bool {
+        self.data.is_none() && self.secrets.is_none()
+    }
+
+    /// Refuses a path that leads into one of the folders, or with [`Extent::Tree`] contains one.
+    ///
+    /// # Errors
+    /// `PermissionDenied` with the reason and the next step.
+    pub fn check(&self, path: &Path, extent: Extent) -> io::Result<()> {
+        if self.is_empty() {
+            return Ok(());
+        }
+        let real =
+            |folder: &Option<PathBuf>| folder.as_deref().map(|folder| resolve(folder, &mut Vec::new())).transpose();
+        let (data, secrets) = (real(&self.data)?, real(&self.secrets)?);
+        // A link in a reserved folder belongs to it, wherever it leads: secrets are often links to mounted files.
+        let mut links = Vec::new();
+        let target = resolve(path, &mut links)?;
+        let touches = |folder: &Path, open: Option<&Path>| {
+            let is_inside =
+                |path: &PathBuf| path.starts_with(folder) && open.is_none_or(|open| !path.starts_with(open));
+            links.iter().chain([&target]).any(is_inside) || extent == Extent::Tree && folder.starts_with(&target)
+        };
+        let denied = |reason: String| Err(io::Error::new(io::ErrorKind::PermissionDenied, reason));
+        if secrets.is_some_and(|secrets| touches(&secrets, None)) {
+            return denied("jobs may not use the directory with the node's secrets; name them in `use.secrets`".into());
+        }
+        if let Some((data, work)) = data.as_ref().map(|data| (data, data.join(WORK_FOLDER)))
+            && touches(data, Some(&work))
+        {
+            let work = work.display();
+            return denied(format!("jobs may not use the node's data directory; use another folder, such as `{work}`"));
+        }
+        if shows_processes(&target, extent) {
+            return denied(format!("jobs may not use the folders of processes in `{PROCESSES}`; use another path"));
+        }
+        Ok(())
+    }
+}
+
+fn shows_processes(target: &Path, extent: Extent) -> bool {
+    let Ok(below) = target.strip_prefix(PROCESSES) else { return false };
+    match below.iter().next() {
+        Some(name) => name.as_encoded_bytes().iter().all(u8::is_ascii_digit),
+        None => extent == Extent::Tree,
+    }
+}
+
+/// The absolute path without links, `.` and `..`. Adds the links on the way to `links`. Unlike `fs::canonicalize`, it accepts
+/// parts that do not exist, because tools create them.
+fn resolve(path: &Path, links: &mut Vec<PathBuf>) -> io::Result<PathBuf> {
+    let mut real = PathBuf::new();
+    for part in std::path::absolute(Path::new(".").join(path))?.components() {
+        match part {
+            Component::CurDir => {}
+            Component::ParentDir => drop(real.pop()),
+            Component::Prefix(_) | Component::RootDir => real.push(part),
+            Component::Normal(name) => {
+                let entry = real.join(name);
+                real = match fs::read_link(&entry) {
+                    Ok(_) if links.len() == LINKS_MAX => return Err(io::Error::other("the path has too many links")),
+                    Ok(target) => {
+                        links.push(entry);
+                        resolve(&real.join(target), links)?
+                    }
+                    // The system follows links in paths that are too long to be examined here.
+                    Err(error) if error.kind() == io::ErrorKind::InvalidFilename => return Err(error),
+                    Err(_) => entry,
+                };
+            }
+        }
+    }
+    Ok(real)
+}
+
+/// The folders that the robot has named to this tool server.
+static OF_ROBOT: LazyLock<Result<ReservedFolders, String>> = LazyLock::new(|| match std::env::var_os(VARIABLE) {
+    Some(json) => serde_json::from_slice(json.as_encoded_bytes()).map_err(|error| format!("{VARIABLE}: {error}")),
+    None => Ok(ReservedFolders::default()),
+});
+
+/// Whether a robot has named folders to this tool server.
+pub fn has_folders() -> bool {
+    !OF_ROBOT.as_ref().is_ok_and(ReservedFolders::is_empty)
+}
+
+/// Refuses `verb` on `path` if this tool server may not use it.
+///
+/// # Errors
+/// As [`ReservedFolders::check`].
+pub fn check(verb: &str, path: &Path, extent: Extent) -> Result<(), Failure> {
+    let folders = OF_ROBOT.as_ref().map_err(|reason| io::Error::other(reason.clone()));
+    folders.and_then(|folders| folders.check(path, extent)).map_err(cannot(verb, path))
+}
