@@ -16,7 +16,7 @@ use serde::Serialize;
 use fleet_core::{JobId, NodeId, SessionId, Timestamp};
 use fleet_store::record::EXTERNAL_TAG;
 use fleet_workflow::dsl::tools::STANDARD_SERVERS;
-use fleet_workflow::{SECRET_WORD, hosts};
+use fleet_workflow::{FILE_WORD, SECRET_WORD, hosts};
 
 use crate::queue::{ClassKey, Queue, QueuedJob};
 use crate::quotas::{Quotas, StartRule};
@@ -166,7 +166,7 @@ impl RobotView {
     }
 
     /// Whether it has the capability `word`. Hosts are matched by patterns. A robot without patterns runs an older
-    /// version that did not report them, so it may allow the host.
+    /// version that did not report them, so it may allow the host. Such a robot also reads files without reporting it.
     fn allows(&self, word: &str) -> bool {
         let has = |word: &str| self.capabilities.binary_search_by(|has| has.as_str().cmp(word)).is_ok();
         let allows_host = |host: &str| {
@@ -177,6 +177,7 @@ impl RobotView {
         };
         let allows_secrets = || has(&format!("{SECRET_WORD}*"));
         has(word)
+            || word == FILE_WORD
             || word.strip_prefix(HOST_CAPABILITY).is_some_and(allows_host)
             || (word.starts_with(SECRET_WORD) && allows_secrets())
     }

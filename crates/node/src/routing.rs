@@ -10,6 +10,7 @@ use fleet_core::{SessionId, SiteName};
 use fleet_store::StateReader;
 use fleet_store::record::{JobSpec, NodeStanding, PeerSite};
 use fleet_store::state::members;
+use fleet_workflow::FILE_WORD;
 use fleet_workflow::machine::INTERPRETER_VERSION;
 
 use crate::placement::{Needs, RobotView, tags_of_node, unplaced};
@@ -53,6 +54,14 @@ pub fn site_independent_needs(spec: &JobSpec) -> Needs {
     Needs { tags: spec.tags.clone(), capabilities: spec.capabilities.clone() }
 }
 
+/// Removes the need `file` for a site with `robots` of an older release, whose leader may reject a need that it does not
+/// know.
+pub fn fit_to_release(spec: &mut JobSpec, robots: &[RobotOffer]) {
+    if robots.iter().any(|robot| !robot.capabilities.iter().any(|word| word == FILE_WORD)) {
+        spec.capabilities.retain(|word| word != FILE_WORD);
+    }
+}
+
 /// All robots of this site, connected or not.
 pub fn own_robots(state: &StateReader) -> Result<Vec<RobotView>, fleet_store::Error> {
     let nodes = members::nodes(state)?;
@@ -90,6 +99,19 @@ mod tests {
     use super::*;
     use crate::ports::KnownSite;
     use crate::test_spec::job_spec;
+
+    #[test]
+    fn site_of_an_older_release_takes_a_job_that_reads_files() {
+        let (_, mut known) = site(1, true, &[], 1);
+        let mut spec = JobSpec { tags: Vec::new(), capabilities: vec![FILE_WORD.to_owned()], ..job_spec() };
+        assert!(view(&known.robots[0]).fits(&site_independent_needs(&spec)));
+        let old = known.robots.clone();
+        known.robots[0].capabilities.insert(0, FILE_WORD.to_owned());
+        fit_to_release(&mut spec, &known.robots);
+        assert_eq!(spec.capabilities, [FILE_WORD], "the policies of an upgraded site see the need");
+        fit_to_release(&mut spec, &old);
+        assert_eq!(spec.capabilities, [""; 0]);
+    }
 
     fn site(number: u8, is_linked: bool, tags: &[&str], slots: u32) -> (SiteName, KnownSite) {
         let offer = RobotOffer {

@@ -20,4 +20,4 @@ pub mod validate;
 pub use dsl::Workflow;
 pub use fleet_core::text;
 pub use problem::{Problem, Severity};
-pub use validate::{Parsed, SECRET_WORD, needs, parse, parse_definition, unsupported};
+pub use validate::{FILE_WORD, Parsed, SECRET_WORD, needs, parse, parse_definition, unsupported};

@@ -94,7 +94,10 @@ const HOSTS_MAX: usize = 16;
 /// The prefix of the capability to use a secret: `secret:NAME`.
 pub const SECRET_WORD: &str = "secret:";
 
-/// The capabilities that a robot needs to run the whole workflow, sorted: `container`, `http`, `kafka`, `script:js`,
+/// The capability to read files of the robot at `file:` addresses. Only policies restrict it; every robot fits.
+pub const FILE_WORD: &str = "file";
+
+/// The capabilities that a robot needs to run the whole workflow, sorted: `container`, `file`, `http`, `kafka`, `script:js`,
 /// `script:python`, `shell`, `secret:NAME` for each secret, `tool:NAME` for each tool server of the robot, and
 /// `http:HOST` for each host written literally in the file.
 pub fn needs(workflow: &Workflow) -> Vec<String> {
@@ -229,6 +232,7 @@ impl<'a> Needs<'a> {
         self.host(&format!("http://{host}"));
         self.token_host(authentication.as_ref());
         self.host(&call.proto.endpoint.uri);
+        self.local_file(&call.proto.endpoint.uri);
         self.token_host(call.proto.endpoint.authentication.as_ref());
     }
 
@@ -248,10 +252,18 @@ impl<'a> Needs<'a> {
         self.file(&file);
     }
 
-    /// Adds the needs of reading a file, which may be on the robot. An expression is assumed to give a network address.
+    /// Adds the needs of reading a file, which may be on the robot. An expression may give either kind of address.
     fn file(&mut self, file: &Endpoint) {
+        self.local_file(&file.uri);
         if !file.uri.starts_with("file:") {
             self.endpoint(file);
+        }
+    }
+
+    /// Adds [`FILE_WORD`] unless `uri` is certainly a network address. Parsers accept many spellings of `file:`.
+    fn local_file(&mut self, uri: &str) {
+        if !hosts::is_http(uri) {
+            self.found.insert(FILE_WORD.to_owned());
         }
     }
 

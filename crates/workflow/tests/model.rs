@@ -117,8 +117,8 @@ fn literal_hosts_are_needs_of_a_workflow() {
     let script =
         |uri: &str| needs(&format!("- s: {{run: {{script: {{language: python, source: {{endpoint: '{uri}'}}}}}}}}\n"));
     assert_eq!(script("https://a.example/x.py"), ["http", "http:a.example", "script:python"], "it is fetched");
-    assert_eq!(script("file:///x.py"), ["script:python"]);
-    assert_eq!(script("${ .url }"), ["http", "script:python"], "most likely it is fetched");
+    assert_eq!(script("file:///x.py"), ["file", "script:python"]);
+    assert_eq!(script("${ .url }"), ["file", "http", "script:python"], "it may be either kind of address");
 
     let function =
         |name: &str, uri: &str| format!("    {name}: {{call: http, with: {{method: get, endpoint: '{uri}'}}}}\n");

@@ -18,6 +18,7 @@ use super::peer_schedule::PeerSchedule;
 use super::scan_position::ScanPosition;
 use super::wire::{CourierRequest, CourierResponse, Part, decode, encode};
 use crate::ports::{Group, SiteTopic, Sites};
+use crate::routing::fit_to_release;
 
 /// Most blobs sent after one batch; the others are requested again.
 const BLOBS_PER_BATCH_MAX: usize = 16;
@@ -67,9 +68,14 @@ impl BatchSender {
 
     fn compose(&self, peer: &PeerSite, position: ScanPosition) -> Result<ComposedBatch, Error> {
         let reader = self.group.reader()?;
-        compose(&reader, &self.own, peer.group, position).map_err(|source| {
+        let mut composed = compose(&reader, &self.own, peer.group, position).map_err(|source| {
             Error::new(source.kind(), format!("compose a batch for site {}", peer.site)).with_source(source)
-        })
+        })?;
+        let known = Arc::clone(&self.sites.known().borrow());
+        if let Some(site) = known.get(&peer.site) {
+            composed.batch.moves.iter_mut().for_each(|moved| fit_to_release(&mut moved.submission.spec, &site.robots));
+        }
+        Ok(composed)
     }
 
     /// Sends a batch to `peer`. Returns the result and the watermark that `peer` has received.

@@ -16,8 +16,8 @@ use super::change;
 use crate::fleet::is_name;
 
 /// The capabilities that name no host, secret or tool.
-const CAPABILITIES: [&str; 10] =
-    [ANY, "container", "http", "kafka", "script", "script:js", "script:python", "secret", "shell", "tool"];
+const CAPABILITIES: [&str; 11] =
+    [ANY, "container", "file", "http", "kafka", "script", "script:js", "script:python", "secret", "shell", "tool"];
 /// From a second to 366 days.
 const PERIOD_MS: RangeInclusive<u64> = 1_000..=366 * 86_400_000;
 /// Every start of a job reads the policies.

@@ -91,6 +91,10 @@ fn calls_need_a_capability_and_an_interpreter_version() {
     let card = "{method: tasks/list, agentCard: {endpoint: 'https://c.example/card'}, server: 'https://s.example'}";
     for (task, needs) in [
         (format!("{{call: grpc, with: {grpc}}}"), &["http", "http:p.example", "http:s.example"][..]),
+        (
+            format!("{{call: grpc, with: {}}}", grpc.replace("https://p.example", "file://")),
+            &["file", "http", "http:s.example"],
+        ),
         (format!("{{call: a2a, with: {card}}}"), &["http", "http:c.example"]),
         ("{call: a2a, with: {method: tasks/list, server: 'https://s.example'}}".into(), &["http", "http:s.example"]),
         (
