@@ -115,22 +115,25 @@ robot:
     http: ["*"]
     # Allow `run: shell`.
     shell: false
-    # Languages for `run: script`: `python`, `js`. Scripts may come from any `file:` address that the user of fleetd can read.
+    # Languages for `run: script`: `python`, `js`. Scripts may come from any `file:` address that the user of jobs can read.
     script: []
     # Allow `run: container` with `docker` or `podman`. Such jobs can read and change this machine with the
     # permissions of the container engine.
     container: false
-    # Names of secrets that jobs may use, or `*` for all. With `shell` or `script` this is no protection: programs run as the
-    # user of fleetd and can read all its files.
+    # Names of secrets that jobs may use, or `*` for all. With `shell` or `script` this is no protection unless `robot.user`
+    # is set: programs run as the user of fleetd and can read all its files.
     secrets: []
     # Standard tool servers that jobs may use: `browser`, `desktop`, `email`, `files`, `pdf`, `sheet`, `sql`, or `*` for all. All but
-    # `files` need the program `fleet-tools`. Tools can read and write the files of the user of fleetd and reach every host, so allow
-    # them only where you would allow `shell`. Each one that works here becomes the tag `tool:NAME`.
+    # `files` need the program `fleet-tools`. Tools reach every host and use the files of the user of jobs, except the data and
+    # secrets directories. Allow them only where you would allow `shell`. Each one that works here becomes the tag `tool:NAME`.
     tools: []
   # Other MCP servers that jobs may use by name, each with its program and arguments: `{git: [uvx, mcp-server-git]}`.
   tools: {}
   # Directory with one file per secret. For a missing file, the variable FLEET_SECRET_NAME is used.
   secrets-dir: /etc/fleet/secrets
+  # The user that runs the processes and tools of jobs, so that they cannot read the files of the node: a name, or the numbers
+  # `USER:GROUP`. It needs the setup in docs/operations/job-user.md. Default: the user of fleetd.
+  user: null
   # Certificates for connections of jobs to servers: HTTP, gRPC, OAuth and message brokers. Changed files are used from the next
   # connection on, without a restart.
   tls:

@@ -13,6 +13,7 @@ use std::time::Duration;
 use fleet_core::limits::EFFECT_RESULT_BYTES_MAX;
 use fleet_core::{Clock, JobId, SystemClock, Timestamp};
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
+use fleet_toolkit::files::reserved::ReservedFolders;
 use fleet_workflow::cloud_event::ALERT_TYPES;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
 use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
@@ -20,6 +21,7 @@ use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use futures_util::future::BoxFuture;
 
 use crate::error::Error;
+use crate::files::LocalFiles;
 use crate::functions::Functions;
 use crate::grpc::GrpcClient;
 use crate::http::HttpClient;
@@ -27,6 +29,7 @@ use crate::http::certificates::TlsFiles;
 use crate::http::proxy::Proxies;
 use crate::http::tls::TlsClient;
 use crate::messages::Messages;
+use crate::platform::Account;
 use crate::process::{OutputReceiver, Processes};
 use crate::resource::Resources;
 use crate::secrets::{Mask, SecretProvider, SecretService, Secrets};
@@ -44,6 +47,12 @@ pub struct Options {
     /// Whether files that a workflow refers to may come from loopback and link-local addresses. If not, `allowed_hosts`
     /// must contain the exact name of such a host.
     pub nearby_files: bool,
+    /// Whether HTTP requests have the header that tells a node that they come from a job.
+    pub marks_requests: bool,
+    /// The folders that `file` URIs, volumes of containers and the standard tools refuse.
+    pub reserved: ReservedFolders,
+    /// The user that runs processes and reads `file` URIs; this process's own if absent.
+    pub user: Option<Account>,
     /// Sources of secrets, in order of precedence. `allowed` contains the secrets that effects may use (`secret:NAME`,
     /// `secret:*`).
     pub secrets: Vec<Arc<dyn SecretProvider>>,
@@ -97,6 +106,9 @@ impl Default for Options {
             allowed: BTreeSet::new(),
             allowed_hosts: Vec::new(),
             nearby_files: false,
+            marks_requests: false,
+            reserved: ReservedFolders::default(),
+            user: None,
             secrets: Vec::new(),
             secret_services: Vec::new(),
             extra_authorities_pem: Vec::new(),
@@ -141,16 +153,17 @@ impl Effects {
     /// If the HTTP client or its certificates cannot be set up.
     pub fn new(options: Options) -> Result<Self, Error> {
         let tls = TlsClient::with_files(&options.extra_authorities_pem, options.tls.clone())?;
-        let http = HttpClient::new(&tls, options.proxies.clone(), &options.allowed_hosts, options.nearby_files)?;
-        let grpc = GrpcClient::new(http.clone(), tls.clone());
+        let http = HttpClient::new(&tls, &options)?;
+        let local = LocalFiles::new(&options);
+        let grpc = GrpcClient::new(http.clone(), local.clone(), tls.clone());
         let messages = Messages::new(http.clone(), &tls);
         let processes = Processes::new(&options, http.clone());
         let tools = Tools::new(&options, http.clone());
         let servers = options.tools.words();
         let Options { allowed, http_timeout, secrets, secret_services, nearby_files, functions, .. } = options;
         let secrets = Secrets::new(secrets, secret_services, &allowed);
-        let resources =
-            Resources { http: http.clone(), allowed: allowed.iter().cloned().chain(servers).collect(), nearby_files };
+        let words = allowed.iter().cloned().chain(servers).collect();
+        let resources = Resources { http: http.clone(), local, allowed: words, nearby_files };
         let inner =
             Inner { http, grpc, messages, resources, processes, tools, functions, secrets, allowed, http_timeout };
         Ok(Self { inner: Arc::new(inner) })
@@ -165,7 +178,11 @@ impl Effects {
 
     async fn open_and_run(&self, context: EffectContext, effect: &Effect) -> EffectReport {
         let Effect::Secret(sealed) = effect else {
-            return Box::pin(self.run_open(context, effect, &Mask::default())).await;
+            // It has no secret, but reports those of a session and access tokens.
+            let mask = Mask::default();
+            let mut report = Box::pin(self.run_open(context, effect, &mask)).await;
+            mask.add_notice(&mut report);
+            return report;
         };
         let open = self.inner.secrets.open(context.job, sealed);
         match while_allowed(context.clone(), context.deadline, open).await {
@@ -174,6 +191,7 @@ impl Effects {
                 if let Ok(outcome) = &mut report.outcome {
                     mask.outcome(outcome);
                 }
+                mask.add_notice(&mut report);
                 report
             }
             Ok(Err(error)) => EffectReport::of(Outcome::Err(error)),

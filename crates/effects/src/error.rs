@@ -32,6 +32,14 @@ pub enum Error {
         #[source]
         source: Box<dyn std::error::Error + Send + Sync>,
     },
+    /// Jobs cannot run as the configured user.
+    #[error("run jobs as the user `{name}`: {reason}")]
+    User {
+        /// The user in the configuration.
+        name: String,
+        /// The reason.
+        reason: String,
+    },
     /// The lock that guards hold could not be opened or taken.
     #[error("lock {}", path.display())]
     GuardLock {
@@ -54,7 +62,7 @@ impl Error {
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::HttpClient(_) | Self::Tls(_) | Self::GuardLock { .. } => ErrorKind::Internal,
-            Self::Authority { .. } | Self::TlsFile { .. } => ErrorKind::InvalidInput,
+            Self::Authority { .. } | Self::TlsFile { .. } | Self::User { .. } => ErrorKind::InvalidInput,
             Self::GuardsRemain { .. } => ErrorKind::DeadlineExceeded,
         }
     }

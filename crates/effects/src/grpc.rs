@@ -24,6 +24,7 @@ use tonic::metadata::MetadataMap;
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 
+use crate::files::LocalFiles;
 use crate::http::tls::TlsClient;
 use crate::http::{Credentials, HttpClient, IDEMPOTENCY_KEY};
 use crate::secrets::Mask;
@@ -33,6 +34,7 @@ use codec::Plain;
 #[derive(Debug)]
 pub(crate) struct GrpcClient {
     http: HttpClient,
+    local: LocalFiles,
     tls: TlsClient,
 }
 
@@ -48,8 +50,8 @@ struct Call {
 
 impl GrpcClient {
     /// A client that reads files and tokens with `http`.
-    pub(crate) fn new(http: HttpClient, tls: TlsClient) -> Self {
-        Self { http, tls }
+    pub(crate) fn new(http: HttpClient, local: LocalFiles, tls: TlsClient) -> Self {
+        Self { http, local, tls }
     }
 
     /// Runs `request` for the effect with this `key`. `mask` finds its secrets in the response.
@@ -66,10 +68,10 @@ impl GrpcClient {
         let channel = channel::open(&self.tls, &url, &call.name).await?;
         let authentication = request.authentication.as_ref();
         let credentials = self.http.credentials(key, authentication).await?;
-        match call.send(channel.clone(), &credentials).await {
+        match call.send(channel.clone(), &credentials, mask).await {
             Err(error) if error.status == 401 && credentials.is_cached => {
                 self.http.forget(authentication);
-                call.send(channel, &self.http.credentials(key, authentication).await?).await
+                call.send(channel, &self.http.credentials(key, authentication).await?, mask).await
             }
             result => result,
         }
@@ -77,7 +79,7 @@ impl GrpcClient {
 
     /// Finds the method and encodes its message.
     async fn prepare(&self, key: &str, request: &GrpcRequest, mask: &Mask) -> Result<Call, ErrorObject> {
-        let (files, main) = source::read(&self.http, key, &request.proto, mask).await?;
+        let (files, main) = source::read(&self.http, &self.local, key, &request.proto, mask).await?;
         let (service, method) = (request.service.clone(), request.method.clone());
         let arguments = request.arguments.expose().clone();
         // Parsing large files would block this runtime.
@@ -103,9 +105,9 @@ impl GrpcClient {
 
 impl Call {
     /// Sends the message. The result is one message, or an array if the method returns a stream.
-    async fn send(&self, channel: Channel, credentials: &Credentials) -> Result<Value, ErrorObject> {
+    async fn send(&self, channel: Channel, credentials: &Credentials, mask: &Mask) -> Result<Value, ErrorObject> {
         let mut outcome = self.exchange(channel, credentials).await.map_or_else(Outcome::Err, Outcome::Ok);
-        credentials.mask.outcome(&mut outcome);
+        credentials.mask.clone().reporting_to(mask).outcome(&mut outcome);
         match outcome {
             Outcome::Ok(value) => Ok(value),
             Outcome::Err(error) => Err(error),

@@ -10,8 +10,8 @@
 //! Invariants: nothing starts before the guard holds the lock; the last frame is sent after all processes have exited;
 //! reading and writing pipes never delays the check of the lease.
 //!
-//! Limits: a guard cannot kill a process of another user (a set-user-id program) or a process in uninterruptible sleep.
-//! It keeps trying and keeps the lock.
+//! Limits: a guard without `CAP_KILL` cannot kill a process of another user (a set-user-id program), and no guard can kill
+//! a process in uninterruptible sleep. It keeps trying and keeps the lock.
 
 mod link;
 pub(crate) mod protocol;

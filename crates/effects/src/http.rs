@@ -26,18 +26,19 @@ use bytes::{Bytes, BytesMut};
 use fleet_core::error::chain;
 use fleet_core::limits::{EFFECT_RESULT_BYTES_MAX, RESOURCE_BYTES_MAX, RESOURCE_TIMEOUT};
 use fleet_core::{Clock, SystemClock};
+use fleet_workflow::hosts::JOB_HEADER;
 use fleet_workflow::machine::effect::{Authentication, HttpRequest, Redacted, Uri};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
-use reqwest::header::{AUTHORIZATION, HeaderValue};
+use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{StatusCode, Url};
 
+use crate::effects::Options;
 use crate::error::Error;
 use crate::secrets::Mask;
 use clients::Clients;
 pub(crate) use credentials::Credentials;
 use hosts::Refusal;
 use nearby::Nearby;
-use proxy::Proxies;
 pub(crate) use request::IDEMPOTENCY_KEY;
 use request::{Form, Prepared};
 use response::HttpResponse;
@@ -52,6 +53,7 @@ pub(crate) struct HttpClient {
     clients: Clients,
     allowed_hosts: Arc<[String]>,
     nearby: Nearby,
+    own_headers: Arc<HeaderMap>,
     tokens: Tokens,
 }
 
@@ -91,18 +93,20 @@ impl Purpose {
 }
 
 impl HttpClient {
-    /// A client that sends only to hosts that match one of `allowed_hosts`. With `is_nearby_allowed`, files may come from
-    /// [`nearby`] addresses.
-    pub(crate) fn new(
-        tls: &TlsClient,
-        proxies: Proxies,
-        allowed_hosts: &[String],
-        is_nearby_allowed: bool,
-    ) -> Result<Self, Error> {
-        let (proxies, allowed_hosts): (_, Arc<[String]>) = (Arc::new(proxies), allowed_hosts.into());
-        let nearby = Nearby::new(allowed_hosts.clone(), is_nearby_allowed, proxies.clone());
-        let clients = Clients::new(tls, &proxies, &allowed_hosts, &nearby)?;
-        Ok(Self { clients, allowed_hosts, nearby, tokens: Tokens::default() })
+    /// A client that sends only to the allowed hosts of `options`.
+    pub(crate) fn new(tls: &TlsClient, options: &Options) -> Result<Self, Error> {
+        let proxies = Arc::new(options.proxies.clone());
+        let allowed_hosts: Arc<[String]> = options.allowed_hosts.as_slice().into();
+        let nearby = Nearby::new(allowed_hosts.clone(), options.nearby_files, proxies.clone());
+        let mark = (HeaderName::from_static(JOB_HEADER), HeaderValue::from_static("1"));
+        let own_headers: HeaderMap = options.marks_requests.then_some(mark).into_iter().collect();
+        let clients = Clients::new(tls, &proxies, &allowed_hosts, &nearby, &own_headers)?;
+        Ok(Self { clients, allowed_hosts, nearby, own_headers: Arc::new(own_headers), tokens: Tokens::default() })
+    }
+
+    /// The headers of every request. A workflow can change their values, but cannot remove them.
+    pub(crate) fn own_headers(&self) -> &HeaderMap {
+        &self.own_headers
     }
 
     /// Runs `request` for the effect with this `key` and returns its result. `mask` finds the secrets of the request in
@@ -126,7 +130,7 @@ impl HttpClient {
         };
         let prepared = exposed.as_ref().unwrap_or(&public);
         let purpose = Purpose::of_call(request);
-        let response = self.exchange(key, prepared, request.authentication.as_ref(), purpose).await?;
+        let response = self.exchange(key, prepared, request.authentication.as_ref(), purpose, mask).await?;
         response::shape(&public, &response, request.output, request.redirect, mask)
     }
 
@@ -141,7 +145,7 @@ impl HttpClient {
         let public = request::prepare_get(key, uri.public())?;
         let prepared = request::prepare_get(key, uri.expose()).map_err(|_| public.unfit())?.named_as(&public);
         let exchange =
-            tokio::time::timeout(RESOURCE_TIMEOUT, self.exchange(key, &prepared, authentication, Purpose::File));
+            tokio::time::timeout(RESOURCE_TIMEOUT, self.exchange(key, &prepared, authentication, Purpose::File, mask));
         let response = exchange.await.map_err(|_| {
             let detail = format!("{prepared} timed out after {} s", RESOURCE_TIMEOUT.as_secs());
             ErrorObject::standard("communication", 500, "file not read in time", detail)
@@ -167,23 +171,24 @@ impl HttpClient {
         prepared: &Prepared,
         authentication: Option<&Authentication>,
         purpose: Purpose,
+        mask: &Mask,
     ) -> Result<HttpResponse, ErrorObject> {
         if let Some(Authentication::Token(request)) = authentication {
             let (token, is_cached) = self.token(key, request).await?;
-            let response = self.send_with_token(prepared, &token, purpose).await?;
+            let response = self.send_with_token(prepared, &token, purpose, mask).await?;
             if response.status != StatusCode::UNAUTHORIZED || !is_cached {
                 return Ok(response);
             }
             self.tokens.forget(request, Some(&token));
             let (token, _) = self.token(key, request).await?;
-            return self.send_with_token(prepared, &token, purpose).await;
+            return self.send_with_token(prepared, &token, purpose, mask).await;
         }
         if let Some(Authentication::Digest { username, password }) = authentication {
             let credentials = digest::Credentials { username: username.expose(), password: password.expose() };
             return self.exchange_digest(prepared, &credentials, purpose).await;
         }
         let authorization = authentication.map(request::authorization).transpose()?.flatten();
-        let mask = request::mask_of(authorization.as_ref());
+        let mask = request::mask_of(authorization.as_ref()).reporting_to(mask);
         Ok(self.send(prepared, authorization, purpose).await?.masked(&mask))
     }
 
@@ -193,9 +198,10 @@ impl HttpClient {
         prepared: &Prepared,
         token: &str,
         purpose: Purpose,
+        mask: &Mask,
     ) -> Result<HttpResponse, ErrorObject> {
         let response = self.send(prepared, Some(request::bearer(token)?), purpose).await?;
-        Ok(response.masked(&Mask::of([token.into()].iter())))
+        Ok(response.masked(&Mask::of([token.into()].iter()).reporting_to(mask)))
     }
 
     async fn send(

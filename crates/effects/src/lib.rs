@@ -30,6 +30,7 @@ mod tools;
 pub const SPEAKS_KAFKA: bool = cfg!(feature = "kafka");
 
 pub use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease, LeaseKeeper};
+pub use fleet_toolkit::files::reserved::ReservedFolders;
 
 pub use effects::{BaseEnvironment, Effects, Options};
 pub use error::Error;
@@ -38,6 +39,7 @@ pub use http::certificates::{ClientFiles, TlsFiles};
 pub use http::json_client::{JsonClient, node_client};
 pub use http::proxy::{Proxies, Proxy};
 pub use http::public_client::PublicClient;
+pub use platform::Account;
 pub use process::{OutputReceiver, ProcessRun, engine_variables};
 pub use secrets::{SecretFiles, SecretProvider, SecretService, SecretVariables};
 pub use tools::InstalledTools;

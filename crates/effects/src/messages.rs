@@ -35,7 +35,7 @@ use fleet_workflow::machine::message::{MessageRequest, MessageStep};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use reqwest::Url;
-use reqwest::header::HeaderValue;
+use reqwest::header::{HeaderMap, HeaderValue};
 use rustls::ClientConfig;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -72,6 +72,11 @@ trait Subscription: Send {
         std::future::ready(Ok(())).boxed()
     }
 
+    /// Whether a token was removed from a message since the last call.
+    fn take_replacement(&self) -> bool {
+        false
+    }
+
     /// Ends the subscription, so that the server stores no more messages for it. Most servers end it with the
     /// connection.
     fn end(self: Box<Self>) -> BoxFuture<'static, ()> {
@@ -106,6 +111,8 @@ struct Server {
     url: Url,
     tls: Arc<ClientConfig>,
     login: Login,
+    /// Headers of every request over HTTP.
+    headers: HeaderMap,
 }
 
 /// A message to send.
@@ -246,7 +253,7 @@ impl Messages {
                 )));
             }
         };
-        Ok((Server { url, tls: Arc::clone(&self.tls), login }, mask))
+        Ok((Server { url, tls: Arc::clone(&self.tls), login, headers: self.http.own_headers().clone() }, mask))
     }
 
     /// Closes the subscriptions of `job`, or of all jobs. A server delivers their unacknowledged messages to the next
@@ -300,6 +307,9 @@ async fn receive(
             biased;
             next = open.next() => match next {
                 Ok(message) => {
+                    if open.take_replacement() {
+                        mask.note_replacement();
+                    }
                     let message = message.into_json(mask);
                     bytes += received::json_bytes(&message);
                     messages.push(message);

@@ -2,6 +2,7 @@
 //!
 //! All code that uses signals, process ids or `/proc` is in this module.
 
+mod account;
 mod alarm;
 mod cgroup;
 mod launch;
@@ -11,11 +12,14 @@ mod tree;
 use std::ffi::OsString;
 use std::io;
 use std::os::fd::AsFd;
+use std::path::Path;
 use std::process::Stdio;
 
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::signal::unix::{SignalKind, signal};
 
+pub use account::Account;
+pub(crate) use account::as_user;
 pub(crate) use alarm::Alarm;
 pub(crate) use launch::{LAUNCH_WORD, exec_program, find_program};
 pub(crate) use lock::{Lock, try_exclusive};
@@ -39,13 +43,20 @@ pub(crate) fn start_guard(arguments: &[OsString]) -> io::Result<tokio::process::
 }
 
 /// Runs a program to its end, with this environment and without input and output. Dropping the future kills it.
-pub(crate) async fn run<'a>(
+pub(crate) async fn run(
     program: &str,
     arguments: &[String],
-    environment: impl Iterator<Item = (&'a String, &'a String)>,
+    environment: &[(String, String)],
+    user: Option<&Account>,
 ) -> io::Result<bool> {
     let mut command = tokio::process::Command::new(program);
-    command.args(arguments).env_clear().envs(environment).kill_on_drop(true);
+    match user {
+        Some(_) => command = launch::command(Path::new(program), environment, user, Path::new(""))?.into(),
+        None => {
+            command.env_clear().envs(environment.iter().cloned());
+        }
+    }
+    command.args(arguments).kill_on_drop(true);
     let status = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status().await?;
     Ok(status.success())
 }

@@ -1,11 +1,12 @@
 //! `run: shell`, `run: script` and `run: container`: child processes, each with its own guard.
 //!
 //! The source of a script may be an `http` or `https` URI at a host in [`Options::allowed_hosts`], or a `file` URI. A
-//! `file` URI may name any file that this process's user can read: the script runs as that user and could read the file
+//! `file` URI may name almost any file that the user of jobs can read: the script runs as that user and could read the file
 //! itself.
 
 mod captured;
 mod container;
+mod engine;
 mod guarded;
 mod live;
 mod outcome;
@@ -22,22 +23,23 @@ use std::time::Duration;
 use fleet_core::limits::PROCESS_OUTPUT_BYTES_MAX;
 use fleet_core::{JobId, Timestamp};
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
-use fleet_workflow::machine::effect::{ProcessRequest, Program, ScriptSource};
+use fleet_toolkit::files::reserved::Extent;
+use fleet_workflow::machine::effect::{ContainerRequest, ProcessRequest, Program, ScriptSource};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::effects::{Options, Stop, stopped, while_allowed};
-use crate::files::File;
+use crate::files::{File, LocalFiles};
 use crate::guard::protocol::{Ending, Launch, Stream};
 use crate::guard::removal;
 use crate::http::HttpClient;
 use crate::mcp::Session;
-use crate::platform;
 use crate::secrets::Mask;
 use captured::Captured;
 pub use container::engine_variables;
+use engine::Engine;
 use guarded::{ChildEvent, Guarded};
 use live::LiveOutput;
 pub use live::{OutputReceiver, ProcessRun};
@@ -53,6 +55,8 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct Processes {
     options: Options,
     http: HttpClient,
+    local: LocalFiles,
+    engine: Engine,
     detached: Arc<Mutex<Detached>>,
 }
 
@@ -66,24 +70,25 @@ struct Detached {
 impl Processes {
     /// No processes yet.
     pub(crate) fn new(options: &Options, http: HttpClient) -> Self {
-        Self { options: options.clone(), http, detached: Arc::default() }
+        let (local, engine) = (LocalFiles::new(options), Engine::default());
+        Self { options: options.clone(), http, local, engine, detached: Arc::default() }
     }
 
     /// Removes the containers that guards of an earlier run left.
     pub(crate) async fn remove_left(&self) {
         if let Some(guard_dir) = &self.options.guard_dir {
-            removal::remove_pending(guard_dir, &self.removal_environment()).await;
+            removal::remove_pending(guard_dir, &self.engine_environment()).await;
         }
     }
 
     /// Removes the containers whose time to stay after their exit has passed at `now`.
     pub(crate) async fn remove_due(&self, now: Timestamp) {
         if let Some(guard_dir) = &self.options.guard_dir {
-            removal::remove_due(guard_dir, &self.removal_environment(), now).await;
+            removal::remove_due(guard_dir, &self.engine_environment(), now).await;
         }
     }
 
-    fn removal_environment(&self) -> Vec<(String, String)> {
+    fn engine_environment(&self) -> Vec<(String, String)> {
         let mut variables = plan::base_environment(&self.options);
         variables.extend(self.options.engine_variables.iter().cloned());
         variables
@@ -149,29 +154,29 @@ impl Processes {
             Program::Script { source: ScriptSource::Uri { uri, authentication }, .. } => {
                 let authentication = authentication.as_ref();
                 let file = File { uri, authentication, bytes_max: PROCESS_OUTPUT_BYTES_MAX };
-                let bytes = file.read(&self.http, &key, mask).await?;
+                let bytes = file.read(&self.http, &self.local, &key, mask).await?;
                 let code = String::from_utf8(bytes);
                 Some(code.map_err(|_| file.unreadable("the script is not UTF-8 text".to_owned()))?)
             }
-            Program::Container(_) => Some(self.engine()?),
+            Program::Container(container) => {
+                self.check_volumes(container).await?;
+                Some(self.engine.client(&self.options, &self.engine_environment()).await?)
+            }
             Program::Shell { .. } => None,
         };
         let identity = EffectIdentity { key: &key, job: &context.job.to_string(), node_name: &context.node_name };
         plan::launch(&self.options, &identity, request, found, context.lease.end())
     }
 
-    /// The client of the machine's container engine.
-    fn engine(&self) -> Result<String, ErrorObject> {
-        let search_path = &self.options.environment.path;
-        let mut found = container::ENGINES.iter().filter_map(|engine| platform::find_program(engine, search_path));
-        found.next().map(|engine| engine.display().to_string()).ok_or_else(|| {
-            let detail = format!(
-                "there is neither {} in the robot's PATH: install one of them, or give the workflow a tag of robots \
-                 that have one",
-                container::ENGINES.join(" nor ")
-            );
-            ErrorObject::standard("configuration", 500, "no engine for containers", detail)
-        })
+    /// Refuses volumes with files of the node. A source that is no path is the name of a volume of the engine.
+    async fn check_volumes(&self, container: &ContainerRequest) -> Result<(), ErrorObject> {
+        for (source, _) in &container.volumes {
+            if source.starts_with('.') || source.contains('/') {
+                let path = self.options.work_dir.clone().unwrap_or_default().join(source);
+                self.local.check(path, Extent::Tree, &format!("the volume `{source}`")).await?;
+            }
+        }
+        Ok(())
     }
 
     async fn run_attached(

@@ -1,7 +1,7 @@
 //! Reads files that a workflow refers to. The result of the effect contains only the part that the task needs.
 //!
-//! A `file` URI can name any file that this process's user can read. So only development robots, and robots that may
-//! run programs, read such files: a program could read them as well.
+//! A `file` URI can name almost any file that the user of jobs can read. So only development robots, and robots that
+//! may run programs, read such files: a program could read them as well.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use fleet_workflow::machine::effect::{Effect, ResourceRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use tokio::task::JoinError;
 
-use crate::files::{self, File};
+use crate::files::{self, File, LocalFiles};
 use crate::http::HttpClient;
 use crate::secrets::Mask;
 
@@ -19,6 +19,7 @@ use crate::secrets::Mask;
 #[derive(Debug)]
 pub(crate) struct Resources {
     pub(crate) http: HttpClient,
+    pub(crate) local: LocalFiles,
     /// Capabilities that effects may use here.
     pub(crate) allowed: BTreeSet<String>,
     /// Whether files of this machine may be read even if no programs may run.
@@ -37,7 +38,7 @@ impl Resources {
         }
         let authentication = request.authentication.as_ref();
         let file = File { uri: &request.uri, authentication, bytes_max: RESOURCE_BYTES_MAX };
-        let file = match file.read(&self.http, key, mask).await {
+        let file = match file.read(&self.http, &self.local, key, mask).await {
             Ok(file) => file,
             Err(error) => return Outcome::Err(error),
         };
@@ -94,8 +95,9 @@ mod tests {
         std::fs::write(&path, file).unwrap();
         let allowed = allowed.iter().map(|word| (*word).to_owned()).collect();
         let tls = crate::http::tls::TlsClient::new(b"").unwrap();
-        let http = HttpClient::new(&tls, Default::default(), &[], false).unwrap();
-        let resources = Resources { http, allowed, nearby_files: false };
+        let options = crate::Options::default();
+        let http = HttpClient::new(&tls, &options).unwrap();
+        let resources = Resources { http, local: LocalFiles::new(&options), allowed, nearby_files: false };
         let uri = reqwest::Url::from_file_path(&path).unwrap().to_string();
         let request = ResourceRequest { uri: uri.into(), authentication: None, part: ResourcePart::Function };
         resources.read("key", 6, &request, &Mask::default()).await

@@ -1,9 +1,9 @@
 //! Reads secrets and inserts them into an effect right before it runs.
 //!
 //! Secrets are not cached, so a changed secret applies to the next effect. [`Mask`] removes the secrets of an effect
-//! from its result: a process may print its environment, and a server may repeat a header. It finds a secret only in
-//! its original form, as JSON, or encoded for a URL.
+//! from its result: a process may print its environment, and a server may repeat a header.
 
+mod mask;
 mod stream;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,22 +17,17 @@ use std::sync::Arc;
 use fleet_core::error::chain;
 use fleet_core::{Error, JobId};
 use fleet_workflow::SECRET_WORD;
-use fleet_workflow::expr::uri;
 use fleet_workflow::machine::effect::Effect;
-use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use fleet_workflow::machine::event::ErrorObject;
 use fleet_workflow::machine::secret::SecretEffect;
 use fleet_workflow::text;
 use futures_util::future::BoxFuture;
-use reqwest::Url;
+pub(crate) use mask::Mask;
 use serde_json::Value;
 pub(crate) use stream::MaskedStream;
 
 /// Largest secret, bytes.
 const SECRET_BYTES_MAX: u64 = 64 * 1024;
-/// Shorter secrets are not masked: they would match too much other text.
-const MASKED_BYTES_MIN: usize = 4;
-/// Replaces a secret in a result.
-const MASKED: &str = "***";
 
 /// A source of secrets on this machine.
 pub trait SecretProvider: fmt::Debug + Send + Sync {
@@ -80,7 +75,7 @@ impl SecretProvider for SecretFiles {
 
 /// Secrets in environment variables: `FLEET_SECRET_DB_PASSWORD` contains `db-password`.
 #[derive(Clone)]
-pub struct SecretVariables(BTreeMap<String, String>);
+pub struct SecretVariables(BTreeMap<String, OsString>);
 
 impl SecretVariables {
     /// Prefix of the variables.
@@ -90,7 +85,7 @@ impl SecretVariables {
     pub fn among(variables: impl IntoIterator<Item = (OsString, OsString)>) -> Self {
         let secret = |(name, value): (OsString, OsString)| {
             let name = name.into_string().ok()?;
-            Some((name.strip_prefix(Self::PREFIX)?.to_owned(), value.into_string().ok()?))
+            Some((name.strip_prefix(Self::PREFIX)?.to_owned(), value))
         };
         Self(variables.into_iter().filter_map(secret).collect())
     }
@@ -105,7 +100,8 @@ impl fmt::Debug for SecretVariables {
 impl SecretProvider for SecretVariables {
     fn read(&self, name: &str) -> io::Result<Option<String>> {
         let name = name.to_ascii_uppercase().replace(|character: char| !character.is_ascii_alphanumeric(), "_");
-        Ok(self.0.get(&name).cloned())
+        let not_text = |_| io::Error::other(format!("the variable {}{name} is not UTF-8 text", Self::PREFIX));
+        self.0.get(&name).map(|value| value.clone().into_string().map_err(not_text)).transpose()
     }
 }
 
@@ -188,115 +184,8 @@ fn refused(title: &str, detail: String) -> ErrorObject {
     ErrorObject::standard("authorization", 403, title, detail)
 }
 
-/// `text` as a value of a URI template, in a query, in a form and in a path. Each encodes other characters.
-fn url_forms(text: &str) -> Vec<String> {
-    let mut forms = vec![String::new()];
-    uri::encode(text, &mut forms[0]);
-    if forms[0] != text
-        && let Ok(mut url) = Url::parse("http://host")
-    {
-        url.set_query(Some(text));
-        forms.extend(url.query().map(str::to_owned));
-        url.query_pairs_mut().clear().append_key_only(text);
-        forms.extend(url.query().map(str::to_owned));
-        url.set_path(text);
-        forms.push(url.path().trim_start_matches('/').to_owned());
-    }
-    forms
-}
-
-/// Removes secrets from results. Apply it before a result is cut or encoded, because that could hide a secret from it.
-#[derive(Clone, Default)]
-pub(crate) struct Mask(Vec<String>);
-
-impl Mask {
-    /// A mask for all parts of these secrets, in all forms in which effects send them.
-    pub(crate) fn of<'a>(secrets: impl Iterator<Item = &'a Value>) -> Self {
-        let mut texts = Vec::new();
-        let mut left: Vec<&Value> = secrets.collect();
-        while let Some(value) = left.pop() {
-            match value {
-                Value::String(text) => {
-                    let json = value.to_string();
-                    texts.extend([text.clone(), json[1..json.len() - 1].to_owned()]);
-                    texts.extend(url_forms(text));
-                }
-                Value::Number(number) => texts.push(number.to_string()),
-                Value::Array(items) => left.extend(items),
-                Value::Object(members) => left.extend(members.values()),
-                _ => {}
-            }
-        }
-        texts.retain(|text| text.len() >= MASKED_BYTES_MIN);
-        let mut mask = Self::default();
-        mask.extend(&Self(texts));
-        mask
-    }
-
-    /// Adds the secrets of `other`.
-    pub(crate) fn extend(&mut self, other: &Self) {
-        self.0.extend_from_slice(&other.0);
-        // The longest first, because one secret may contain another.
-        self.0.sort_by(|one, other| other.len().cmp(&one.len()).then_with(|| one.cmp(other)));
-        self.0.dedup();
-    }
-
-    /// The length of the longest secret, bytes.
-    pub(crate) fn longest(&self) -> usize {
-        self.0.first().map_or(0, String::len)
-    }
-
-    /// Removes the secrets from an outcome.
-    pub(crate) fn outcome(&self, outcome: &mut Outcome) {
-        match outcome {
-            Outcome::Ok(value) => self.value(value),
-            Outcome::Err(error) => {
-                [&mut error.title, &mut error.detail].into_iter().flatten().for_each(|text| self.text(text));
-            }
-        }
-    }
-
-    fn value(&self, value: &mut Value) {
-        match value {
-            Value::String(text) => self.text(text),
-            Value::Number(number) if self.0.contains(&number.to_string()) => *value = Value::from(MASKED),
-            Value::Array(items) => items.iter_mut().for_each(|item| self.value(item)),
-            Value::Object(members) => members.values_mut().for_each(|member| self.value(member)),
-            _ => {}
-        }
-    }
-
-    /// Removes the secrets from a text.
-    pub(crate) fn text(&self, text: &mut String) {
-        for secret in &self.0 {
-            if text.contains(secret.as_str()) {
-                *text = text.replace(secret.as_str(), MASKED);
-            }
-        }
-    }
-
-    /// Removes the secrets from bytes, which may be binary.
-    pub(crate) fn bytes(&self, bytes: &mut Vec<u8>) {
-        for secret in self.0.iter().map(String::as_bytes) {
-            let mut masked = Vec::new();
-            let mut rest = bytes.as_slice();
-            while let Some(start) = rest.windows(secret.len()).position(|part| part == secret) {
-                masked.extend_from_slice(&rest[..start]);
-                masked.extend_from_slice(MASKED.as_bytes());
-                rest = &rest[start + secret.len()..];
-            }
-            if !masked.is_empty() {
-                masked.extend_from_slice(rest);
-                *bytes = masked;
-            }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
@@ -325,26 +214,8 @@ mod tests {
         assert_eq!(variables.read("db-password").unwrap().as_deref(), Some("p"));
         assert_eq!(variables.read("OTHER").unwrap(), None);
         assert_eq!(format!("{variables:?}"), "SecretVariables(1)", "no value is shown");
-    }
-
-    #[test]
-    fn mask_removes_secrets_from_values_and_bytes() {
-        let mask = Mask::of([json!({"user": "bob", "password": "hunter2"}), json!("hunter2-long")].iter());
-        let mut outcome = Outcome::Ok(json!({"echo": ["x hunter2-long hunter2", "bob"]}));
-        mask.outcome(&mut outcome);
-        assert_eq!(outcome, Outcome::Ok(json!({"echo": ["x *** ***", "bob"]})));
-        let mut bytes = b"\xffhunter2hunter2.".to_vec();
-        mask.bytes(&mut bytes);
-        assert_eq!(bytes, b"\xff******.");
-    }
-
-    #[test]
-    fn mask_finds_secrets_that_were_sent_as_json() {
-        let secret = json!({"password": "a\"b\nc", "pin": 123_456});
-        let mut outcome = Outcome::Ok(json!({"text": secret.to_string(), "parsed": secret, "other": 1_234_567}));
-        Mask::of([secret].iter()).outcome(&mut outcome);
-        let text = r#"{"password":"***","pin":***}"#;
-        let parsed = json!({"password": "***", "pin": "***"});
-        assert_eq!(outcome, Outcome::Ok(json!({"text": text, "parsed": parsed, "other": 1_234_567})));
+        let latin = std::os::unix::ffi::OsStringExt::from_vec(b"p\xe4ss".to_vec());
+        let variables = SecretVariables::among([("FLEET_SECRET_DB".into(), latin)]);
+        assert!(variables.read("db").is_err(), "another source must not answer in its place");
     }
 }

@@ -14,6 +14,7 @@ mod facts;
 mod file_triggers;
 mod foundation;
 mod founding;
+mod job_rights;
 mod joining;
 mod keep;
 mod keyring;

@@ -52,6 +52,10 @@ async fn publish_without_credential(door: State<Arc<dyn EventDoor>>, request: Re
     if request.headers().contains_key(header::ORIGIN) {
         return refuse_stranger();
     }
+    if super::nearby::is_from_job(request.headers()) {
+        let next_step = "Use an `emit` task, or send the event to the API with an API key.";
+        return json(StatusCode::FORBIDDEN, &body_of("this port accepts no events from jobs", Some(next_step)));
+    }
     publish(door, request).await
 }
 

@@ -20,7 +20,7 @@ use tokio::sync::Semaphore;
 
 use super::cloud_events::Refusal;
 use super::events::read_body;
-use super::nearby::{has_proxy, is_loopback};
+use super::nearby::{has_proxy, is_from_job, is_loopback};
 use super::response::{body_of, failed, json};
 use super::routes::PlainRoutes;
 
@@ -46,6 +46,8 @@ pub struct HookCall {
     pub body: Bytes,
     /// The longest time that the caller waits for the end of the job.
     pub wait: Duration,
+    /// Whether the caller is a job without a credential. Only the secret of the trigger gives it a right.
+    pub needs_secret: bool,
 }
 
 /// The response to an accepted request.
@@ -141,7 +143,14 @@ fn refuse_stranger(reason: &str) -> Response {
     json(StatusCode::FORBIDDEN, &body_of(&message, Some(next_step)))
 }
 
-async fn receive_nearby(shared: State<Shared>, name: Path<String>, request: Request) -> Response {
+/// Marks a request of a job on the plain port.
+#[derive(Clone, Copy)]
+struct NeedsSecret;
+
+async fn receive_nearby(shared: State<Shared>, name: Path<String>, mut request: Request) -> Response {
+    if is_from_job(request.headers()) {
+        request.extensions_mut().insert(NeedsSecret);
+    }
     match foreign_origin(request.headers()) {
         Some(reason) => refuse_stranger(reason),
         None => receive(shared, name, request).await,
@@ -184,7 +193,8 @@ async fn call(door: &dyn HookDoor, name: String, request: Request) -> Result<Hoo
     let refused = |Refusal { status, message }| HookRefusal::Content { status, message };
     let body = read_body(body, WEBHOOK_BODY_BYTES_MAX).await.map_err(refused)?;
     let (wait, query) = (longest_wait(&head.headers), head.uri.query().unwrap_or_default().to_owned());
-    door.call(HookCall { name, method: head.method, headers: head.headers, query, body, wait }).await
+    let needs_secret = head.extensions.get::<NeedsSecret>().is_some();
+    door.call(HookCall { name, method: head.method, headers: head.headers, query, body, wait, needs_secret }).await
 }
 
 /// The time in `Prefer: wait=SECONDS` (RFC 7240), or the longest possible one.

@@ -14,6 +14,11 @@ pub fn has_proxy(headers: &HeaderMap) -> bool {
     PROXY_HEADERS.iter().any(|name| headers.contains_key(*name))
 }
 
+/// Whether a job has sent the request. Everybody who may submit a workflow can do that from the machine of a node.
+pub(crate) fn is_from_job(headers: &HeaderMap) -> bool {
+    headers.contains_key(fleet_workflow::hosts::JOB_HEADER)
+}
+
 /// Whether `host`, with or without a port, is a name or an address of this machine.
 pub fn is_loopback(host: &str) -> bool {
     let Ok(authority) = host.parse::<Authority>() else { return false };

@@ -5,6 +5,7 @@ mod approvals;
 mod calls;
 mod children;
 mod components;
+mod confidential;
 mod conformance;
 mod continuation;
 pub(crate) mod driver;

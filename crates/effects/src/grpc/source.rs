@@ -12,7 +12,7 @@ use prost_reflect::prost_types::FileDescriptorProto;
 use reqwest::Url;
 
 use super::proto::{self, Files};
-use crate::files::{self, File};
+use crate::files::{self, File, LocalFiles};
 use crate::http::HttpClient;
 use crate::secrets::Mask;
 
@@ -22,6 +22,7 @@ const PARENTS_MAX: usize = 8;
 /// Reads the files of one service.
 struct Source<'a> {
     http: &'a HttpClient,
+    local: &'a LocalFiles,
     key: &'a str,
     mask: &'a Mask,
     address: &'a Address,
@@ -35,13 +36,14 @@ struct Source<'a> {
 /// A missing import counts as empty: many files are imported only for options, which a call does not need.
 pub(super) async fn read(
     http: &HttpClient,
+    local: &LocalFiles,
     key: &str,
     address: &Address,
     mask: &Mask,
 ) -> Result<(Files, Vec<String>), ErrorObject> {
     let (main, depth) = position(address.uri.public());
     let folders = (0..=depth.min(PARENTS_MAX)).collect();
-    let mut source = Source { http, key, mask, address, folders, bytes_left: PROTO_BYTES_MAX };
+    let mut source = Source { http, local, key, mask, address, folders, bytes_left: PROTO_BYTES_MAX };
     let text = source.text(&address.uri).await?;
     if let Some(set) = proto::compiled(&text) {
         let with_service = set.iter().filter(|file| !file.service.is_empty()).map(|file| file.name().to_owned());
@@ -78,7 +80,7 @@ impl Source<'_> {
     }
 
     async fn text(&mut self, uri: &Redacted<Uri>) -> Result<Vec<u8>, ErrorObject> {
-        let text = self.file(uri).read(self.http, self.key, self.mask).await?;
+        let text = self.file(uri).read(self.http, self.local, self.key, self.mask).await?;
         self.bytes_left -= text.len();
         Ok(text)
     }

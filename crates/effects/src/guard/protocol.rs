@@ -8,6 +8,8 @@ use std::path::PathBuf;
 use fleet_core::BootInstant;
 use serde::{Deserialize, Serialize};
 
+use crate::platform::Account;
+
 /// Version of the frames.
 const VERSION: u8 = 1;
 /// Bytes before the payload.
@@ -60,6 +62,8 @@ pub(crate) struct Launch {
     pub(crate) output_bytes_max: usize,
     /// End of the lease.
     pub(crate) lease_end: BootInstant,
+    /// Its user; that of the guard if absent.
+    pub(crate) user: Option<Account>,
     /// Removes what the child leaves besides its processes.
     pub(crate) removal: Option<Removal>,
 }
@@ -75,6 +79,9 @@ pub(crate) struct Removal {
     pub(crate) is_always: bool,
     /// If a child exited by itself, the node runs the command after this time, milliseconds.
     pub(crate) after_ms: Option<u64>,
+    /// Its user, as for a launch. The file of a removal without one keeps the name that earlier releases gave it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) user: Option<Account>,
 }
 
 /// A script's code.

@@ -2,13 +2,13 @@
 //!
 //! Normally the guard does this. If the guard is killed first, its starter does it. If the starter is killed too, the
 //! next start of the node does it: each pending removal has a file in the guards' directory. Delayed removals also have
-//! a file; the node checks these files periodically.
+//! a file; the node checks these files periodically. A removal that fails becomes a delayed one.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use fleet_core::{Digest, Timestamp};
+use fleet_core::{Clock, Digest, SystemClock, Timestamp};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tempfile::TempPath;
@@ -34,9 +34,13 @@ struct DelayedRemoval {
 
 /// Runs `removal` and returns whether it succeeded. A repeat of the effect on this machine also removes what is left.
 pub(crate) async fn remove(removal: &Removal, environment: &[(String, String)]) -> bool {
-    let variables = environment.iter().map(|(name, value)| (name, value));
-    let succeeded = platform::run(&removal.program, &removal.arguments, variables);
-    matches!(tokio::time::timeout(REMOVAL_TIMEOUT, succeeded).await, Ok(Ok(true)))
+    let succeeded = platform::run(&removal.program, &removal.arguments, environment, removal.user.as_ref());
+    let is_removed = matches!(tokio::time::timeout(REMOVAL_TIMEOUT, succeeded).await, Ok(Ok(true)));
+    if !is_removed {
+        let Removal { program, arguments, .. } = removal;
+        tracing::warn!(program, ?arguments, "cannot remove a container; run this command if it still exists");
+    }
+    is_removed
 }
 
 /// Writes the file for a pending removal. Dropping the result deletes the file.
@@ -50,10 +54,19 @@ pub(super) fn record(guard_dir: &Path, removal: &Removal) -> io::Result<TempPath
     TempPath::try_from_path(path)
 }
 
-/// Writes the file for a delayed removal.
-pub(super) fn record_delayed(guard_dir: &Path, removal: &Removal, now: Timestamp) -> io::Result<()> {
+/// Runs `removal`. If it fails, the node that owns `guard_dir` tries again, because the container may still be running.
+pub(super) async fn remove_or_delay(guard_dir: Option<&Path>, removal: &Removal, environment: &[(String, String)]) {
+    if !remove(removal, environment).await
+        && let Some(guard_dir) = guard_dir
+        && let Err(error) = record_delayed(guard_dir, removal, SystemClock.now())
+    {
+        tracing::warn!(%error, "cannot record the removal of a container");
+    }
+}
+
+/// Writes the file for a removal at the time `due`.
+pub(super) fn record_delayed(guard_dir: &Path, removal: &Removal, due: Timestamp) -> io::Result<()> {
     let name = format!("{DELAYED_PREFIX}{}", Digest::of(&serde_json::to_vec(removal)?));
-    let due = now.saturating_add(Duration::from_millis(removal.after_ms.unwrap_or_default()));
     fs::write(guard_dir.join(name), serde_json::to_vec(&DelayedRemoval { due, removal: removal.clone() })?)
 }
 
@@ -82,7 +95,7 @@ pub(crate) async fn remove_pending(guard_dir: &Path, environment: &[(String, Str
         let path: PathBuf = entry.path();
         // An incomplete file belongs to a container that was never started.
         if let Some(removal) = fs::read(&path).ok().and_then(|content| serde_json::from_slice(&content).ok()) {
-            remove(&removal, environment).await;
+            remove_or_delay(Some(guard_dir), &removal, environment).await;
         }
         let _ = fs::remove_file(path);
     });

@@ -13,7 +13,7 @@ use super::link::{self, Orders, Reports};
 use super::protocol::{Ending, FromGuard, Launch, Script, Stream, ToGuard};
 use super::removal;
 use super::state::GuardState;
-use crate::platform::{self, Alarm, ExitStatus, Lock, Tree, pipe};
+use crate::platform::{self, Account, Alarm, ExitStatus, Lock, Tree, pipe};
 
 /// Timeout for sending the last report. The guard still holds its lock then, although nothing runs any more.
 const LAST_REPORT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -44,11 +44,26 @@ struct Prepared {
     program: PathBuf,
     arguments: Vec<OsString>,
     /// Directory with the script's file, or the child's temporary files; deleted when dropped.
-    _scratch: Option<TempDir>,
+    _scratch: Option<Scratch>,
     /// File for the pending removal, in case this guard is killed; deleted when dropped.
     _pending: Option<TempPath>,
     /// Directory for the files of removals.
     guard_dir: Option<PathBuf>,
+}
+
+/// A temporary directory that belongs to the child's user.
+struct Scratch {
+    directory: Option<TempDir>,
+    user: Option<Account>,
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        if let Some(directory) = self.directory.take() {
+            // The system clears what remains in its temporary folder.
+            let _ = platform::as_user(self.user.as_ref(), || directory.close());
+        }
+    }
 }
 
 fn prepare(launch: &mut Launch, guard_dir: Option<&Path>) -> Result<Prepared, String> {
@@ -58,16 +73,18 @@ fn prepare(launch: &mut Launch, guard_dir: Option<&Path>) -> Result<Prepared, St
     let mut arguments = Vec::with_capacity(launch.arguments.len() + 1);
     let mut scratch = None;
     if let Some(script) = &launch.script {
-        let (directory, file) =
-            write_script(script).map_err(|error| format!("cannot write the script to a file: {error}"))?;
+        let written = platform::as_user(launch.user.as_ref(), || write_script(script));
+        let (directory, file) = written.map_err(|error| format!("cannot write the script to a file: {error}"))?;
         arguments.push(file.into_os_string());
         scratch = Some(directory);
     } else if launch.has_temporary_dir {
-        let directory = tempfile::Builder::new().prefix("fleet-tool-").tempdir();
+        let directory =
+            platform::as_user(launch.user.as_ref(), || tempfile::Builder::new().prefix("fleet-tool-").tempdir());
         let directory = directory.map_err(|error| format!("cannot create a temporary folder: {error}"))?;
         launch.environment.push(("TMPDIR".to_owned(), directory.path().display().to_string()));
         scratch = Some(directory);
     }
+    let scratch = scratch.map(|directory| Scratch { directory: Some(directory), user: launch.user.clone() });
     arguments.extend(launch.arguments.iter().map(OsString::from));
     let pending =
         guard_dir.zip(launch.removal.as_ref()).map(|(guard_dir, removal)| removal::record(guard_dir, removal));
@@ -95,7 +112,8 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
     let mut terminations = platform::termination_requests()?;
     let alarm = Alarm::at(state.lease_end())?;
     let (program, work_dir) = (&prepared.program, launch.work_dir.as_deref());
-    let started = Tree::start(program, &prepared.arguments, &launch.environment, work_dir, launch.captures);
+    let (environment, user) = (&launch.environment, launch.user.as_ref());
+    let started = Tree::start(program, &prepared.arguments, environment, user, work_dir, launch.captures);
     let (mut tree, streams) = match started {
         Ok(started) => started,
         Err(error) => return Ok(Ending::NotStarted(format!("cannot start `{}`: {error}", program.display()))),
@@ -135,11 +153,12 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
     stderr.drain(&mut state, reports);
     let exited_by_itself = matches!(state.ending(), Some(Ending::Exited(_)));
     if let Some(removal) = launch.removal {
-        let record = |guard_dir: &PathBuf| removal::record_delayed(guard_dir, &removal, SystemClock.now()).is_ok();
+        let due = SystemClock.now().saturating_add(Duration::from_millis(removal.after_ms.unwrap_or_default()));
+        let record = |guard_dir: &PathBuf| removal::record_delayed(guard_dir, &removal, due).is_ok();
         let is_immediate = removal.is_always || !exited_by_itself;
         // A delayed removal that cannot be recorded would be forgotten, so it runs immediately.
         if is_immediate || removal.after_ms.is_some() && !prepared.guard_dir.as_ref().is_some_and(record) {
-            removal::remove(&removal, &launch.environment).await;
+            removal::remove_or_delay(prepared.guard_dir.as_deref(), &removal, &launch.environment).await;
         }
     }
     Ok(state.ending().cloned().unwrap_or(Ending::Asked))

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use reqwest::header::HeaderMap;
 use reqwest::{Client, ClientBuilder, Url, redirect};
 
 use super::hosts::{self, Refusal};
@@ -34,12 +35,13 @@ pub(super) struct Clients {
 }
 
 impl Clients {
-    /// Clients that follow redirects only to `allowed_hosts`.
+    /// Clients that follow redirects only to `allowed_hosts`, and send `own_headers` with every request.
     pub(super) fn new(
         tls: &TlsClient,
         proxies: &Arc<Proxies>,
         allowed_hosts: &Arc<[String]>,
         nearby: &Nearby,
+        own_headers: &HeaderMap,
     ) -> Result<Self, Error> {
         let tls = tls.config(&["h2", "http/1.1"]);
         let builder = |policy: redirect::Policy, proxy: reqwest::Proxy| {
@@ -50,6 +52,7 @@ impl Clients {
                 .tls_backend_preconfigured(tls.clone())
                 .redirect(policy)
                 .referer(false)
+                .default_headers(own_headers.clone())
                 .connect_timeout(CONNECT_TIMEOUT)
                 .pool_idle_timeout(IDLE_TIMEOUT)
                 .pool_max_idle_per_host(IDLE_PER_HOST_MAX)

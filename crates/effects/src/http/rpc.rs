@@ -67,7 +67,7 @@ impl HttpClient {
         let mut prepared = prepared.named_as(&public);
         prepared.awaits = post.awaits;
         let authentication = post.address.authentication.as_ref();
-        let response = self.exchange(post.key, &prepared, authentication, purpose).await?;
+        let response = self.exchange(post.key, &prepared, authentication, purpose, mask).await?;
         response::check_status(&prepared, &response, false, mask)?;
         let messages = messages(&response).map_err(|error| {
             let detail = format!("the response to {prepared} is not JSON: {error}");

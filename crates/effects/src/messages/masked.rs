@@ -28,6 +28,10 @@ impl Subscription for Masked {
         self.subscription.acknowledge()
     }
 
+    fn take_replacement(&self) -> bool {
+        self.token.take_replacement()
+    }
+
     fn end(self: Box<Self>) -> BoxFuture<'static, ()> {
         self.subscription.end()
     }

@@ -60,6 +60,7 @@ pub(super) async fn subscribe(server: &Server) -> Result<Box<dyn Subscription>, 
 
 async fn connect(server: &Server) -> Result<Connection, Failure> {
     let mut request = server.url.as_str().into_client_request()?;
+    request.headers_mut().extend(server.headers.clone());
     if let Some(authorization) = server.authorization()? {
         request.headers_mut().insert(AUTHORIZATION, authorization);
     }

@@ -169,7 +169,8 @@ pub(super) mod tests {
             stream.write_all(&output).await.unwrap();
             let _ignored = tokio::io::copy(&mut stream, &mut tokio::io::sink()).await;
         });
-        Server { url, tls: Arc::new(TlsClient::new(b"").unwrap().config(&[])), login: Login::Anonymous }
+        let tls = Arc::new(TlsClient::new(b"").unwrap().config(&[]));
+        Server { url, tls, login: Login::Anonymous, headers: Default::default() }
     }
 
     #[tokio::test]

@@ -9,7 +9,10 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
-use rustix::process::{Signal, getppid, nice, set_parent_process_death_signal};
+use rustix::process::{Signal, getpid, getppid, nice, set_parent_process_death_signal};
+
+use super::THIS_EXECUTABLE;
+use super::account::{self, Account};
 
 /// First argument of the launch step.
 pub(crate) const LAUNCH_WORD: &str = "__fleet-launch";
@@ -20,26 +23,57 @@ const OUT_OF_MEMORY_SCORE: &str = "500";
 /// Exit code of a shell for a command that it cannot run.
 const CANNOT_RUN: u8 = 127;
 
-/// Executes a program. The arguments are the guard's process id, the file for joining a cgroup or an empty text, the
-/// program, and its arguments. Returns only if this fails.
+/// Precedes the names of the program's variables during the launch step. That step may have privileges, which a variable such
+/// as `LD_PRELOAD` would give to the job.
+const VARIABLE_PREFIX: &str = "FLEET_LAUNCH_";
+
+/// The command that runs `program` through the launch step, as `user`. `cgroup` is the file for joining a cgroup, or empty.
+pub(super) fn command(
+    program: &Path,
+    environment: &[(String, String)],
+    user: Option<&Account>,
+    cgroup: &Path,
+) -> io::Result<Command> {
+    let mut command = Command::new(THIS_EXECUTABLE);
+    command.arg(LAUNCH_WORD).arg(getpid().to_string()).arg(cgroup).arg(serde_json::to_string(&user)?).arg(program);
+    command.env_clear().envs(environment.iter().map(|(name, value)| (format!("{VARIABLE_PREFIX}{name}"), value)));
+    Ok(command)
+}
+
+/// Executes a program. The arguments are those of [`command`], followed by the program's own. Returns only if this fails.
 pub(crate) fn exec_program(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
-    let (Some(guard), Some(cgroup), Some(program)) = (arguments.next(), arguments.next(), arguments.next()) else {
+    let mut next = || arguments.next();
+    let (Some(guard), Some(cgroup), Some(user), Some(program)) = (next(), next(), next(), next()) else {
         return ExitCode::from(CANNOT_RUN);
     };
-    let prepared = set_parent_process_death_signal(Some(Signal::KILL));
-    let still_guarded = getppid().is_some_and(|parent| OsStr::new(&parent.to_string()) == guard);
-    if prepared.is_err() || !still_guarded {
-        return ExitCode::from(CANNOT_RUN);
-    }
+    let error = match prepare(&guard, &cgroup, &user) {
+        Ok(()) => {
+            let own = |(name, value): (OsString, OsString)| {
+                Some((name.to_str()?.strip_prefix(VARIABLE_PREFIX)?.to_owned(), value))
+            };
+            Command::new(&program).args(arguments).env_clear().envs(std::env::vars_os().filter_map(own)).exec()
+        }
+        Err(error) => error,
+    };
+    let _ = writeln!(io::stderr(), "cannot run {}: {error}", program.display());
+    ExitCode::from(CANNOT_RUN)
+}
+
+fn prepare(guard: &OsStr, cgroup: &OsStr, user: &OsStr) -> io::Result<()> {
     // These three may be denied; safety does not depend on them.
     let _ = nice(NICENESS);
     let _ = fs::write("/proc/self/oom_score_adj", OUT_OF_MEMORY_SCORE);
     if !cgroup.is_empty() {
         let _ = fs::write(cgroup, "0");
     }
-    let error = Command::new(&program).args(arguments).exec();
-    let _ = writeln!(io::stderr(), "cannot run {}: {error}", program.display());
-    ExitCode::from(CANNOT_RUN)
+    match serde_json::from_slice::<Option<Account>>(user.as_encoded_bytes())? {
+        Some(user) => user.assume_for_good()?,
+        None => account::drop_right_to_switch()?,
+    }
+    // A change of the user clears this signal.
+    set_parent_process_death_signal(Some(Signal::KILL))?;
+    let is_guarded = getppid().is_some_and(|parent| OsStr::new(&parent.to_string()) == guard);
+    if is_guarded { Ok(()) } else { Err(io::Error::other("its guard has exited")) }
 }
 
 /// The path of `program`, searched in `search_path` unless it contains a directory.

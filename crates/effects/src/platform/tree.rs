@@ -11,7 +11,7 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
 
 use rustix::io::Errno;
@@ -19,7 +19,7 @@ use rustix::process::{Pid, Signal, WaitOptions, getpid, kill_process, kill_proce
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::cgroup::Cgroup;
-use super::{LAUNCH_WORD, THIS_EXECUTABLE};
+use super::{Account, launch};
 
 /// Most rounds of stopping processes before killing them.
 const STOP_ROUNDS_MAX: usize = 64;
@@ -62,6 +62,7 @@ impl Tree {
         program: &Path,
         arguments: &[OsString],
         environment: &[(String, String)],
+        user: Option<&Account>,
         work_dir: Option<&Path>,
         captures: bool,
     ) -> io::Result<(Self, Streams)> {
@@ -69,19 +70,9 @@ impl Tree {
         let exits = signal(SignalKind::child())?;
         let cgroup = Cgroup::create();
         let output = || if captures { Stdio::piped() } else { Stdio::null() };
-        let mut command = Command::new(THIS_EXECUTABLE);
-        command
-            .arg(LAUNCH_WORD)
-            .arg(getpid().to_string())
-            .arg(cgroup.as_ref().map(Cgroup::join_file).unwrap_or_default())
-            .arg(program)
-            .args(arguments)
-            .env_clear()
-            .envs(environment.iter().map(|(name, value)| (name, value)))
-            .stdin(Stdio::piped())
-            .stdout(output())
-            .stderr(output())
-            .process_group(0);
+        let join_file = cgroup.as_ref().map(Cgroup::join_file).unwrap_or_default();
+        let mut command = launch::command(program, environment, user, &join_file)?;
+        command.args(arguments).stdin(Stdio::piped()).stdout(output()).stderr(output()).process_group(0);
         if let Some(work_dir) = work_dir {
             command.current_dir(work_dir);
         }

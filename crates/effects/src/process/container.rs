@@ -17,21 +17,20 @@ use super::plan::{EffectIdentity, environment, wrong};
 use crate::effects::Options;
 use crate::guard::protocol::{Ending, Launch, Removal};
 
-/// The clients of container engines, in order of preference.
-pub(super) const ENGINES: [&str; 2] = ["docker", "podman"];
-
 /// Removes an old container with the name, pulls the image if necessary, then executes the client: `engine name pull
 /// image option… image argument…`.
 ///
 /// The image is pulled separately, because the progress must not appear in the output of the task, and Docker before 23
 /// has no `run --quiet`. Only the messages of a failed pull are printed.
+///
+/// Without `--stop-timeout`, the removal by podman lets a container that ignores SIGTERM run for 10 s after its lease.
 const RUN: &str = r#"engine=$1 name=$2 pull=$3 image=$4; shift 4
 "$engine" rm --force --volumes "$name" </dev/null >/dev/null 2>&1
 if [ "$pull" = missing ] && "$engine" image inspect "$image" </dev/null >/dev/null 2>&1; then pull=never; fi
 if [ "$pull" != never ]; then
   messages=$("$engine" pull --quiet "$image" </dev/null 2>&1) || { printf '%s\n' "$messages" >&2; exit 125; }
 fi
-exec "$engine" run --name "$name" --pull=never "$@""#;
+exec "$engine" run --name "$name" --pull=never --stop-timeout=0 "$@""#;
 
 /// Exit code of both clients if the engine could not start the container.
 const NOT_RUN: i32 = 125;
@@ -115,11 +114,13 @@ pub(super) fn launch(
         results: super::plan::results(request.returns),
         output_bytes_max: fleet_core::limits::PROCESS_OUTPUT_BYTES_MAX,
         lease_end,
+        user: options.user.clone(),
         removal: Some(Removal {
             program: engine,
             arguments: removal,
             is_always: container.is_removed,
             after_ms: container.removed_after_ms,
+            user: options.user.clone(),
         }),
     })
 }

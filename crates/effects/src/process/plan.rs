@@ -57,6 +57,7 @@ pub(crate) fn launch_server(
         results: vec![Stream::Stdout],
         output_bytes_max: PROCESS_OUTPUT_BYTES_MAX,
         lease_end,
+        user: options.user.clone(),
         removal: None,
     })
 }
@@ -98,6 +99,7 @@ pub(crate) fn launch(
         results: results(request.returns),
         output_bytes_max: PROCESS_OUTPUT_BYTES_MAX,
         lease_end,
+        user: options.user.clone(),
         removal: None,
     })
 }
@@ -123,7 +125,8 @@ fn check(arguments: &[String]) -> Result<(), ErrorObject> {
 /// The machine's part of the environment.
 pub(super) fn base_environment(options: &Options) -> Vec<(String, String)> {
     let base = &options.environment;
-    [("PATH", &base.path), ("HOME", &base.home), ("LANG", &base.lang)]
+    let home = options.user.as_ref().map_or(&base.home, |user| &user.home);
+    [("PATH", &base.path), ("HOME", home), ("LANG", &base.lang)]
         .map(|(name, value)| (name.to_owned(), value.clone()))
         .into()
 }

@@ -1,7 +1,7 @@
 //! Masks secrets in output that arrives in pieces, and converts it to text. A secret or a character may be split over two
 //! pieces, so the end of a piece is held until the next one shows how it continues.
 
-use super::{MASKED, Mask};
+use super::mask::{MASKED, Mask};
 use crate::output_text;
 
 /// The state between two pieces of one stream.
@@ -19,7 +19,7 @@ pub(crate) struct MaskedStream {
 impl MaskedStream {
     /// A stream without the secrets of `mask`.
     pub(crate) fn new(mask: &Mask) -> Self {
-        Self { secrets: mask.0.clone(), held: Vec::new(), covered: 0, character: Vec::new() }
+        Self { secrets: mask.texts.clone(), held: Vec::new(), covered: 0, character: Vec::new() }
     }
 
     /// Adds `bytes`, and returns the text that is complete.

@@ -1,6 +1,7 @@
 //! The connection to a tool server, a child process or a server over HTTP, with the handshake before its first call.
 
 use fleet_effect_api::{EffectContext, EffectReport};
+use fleet_toolkit::files::reserved;
 use fleet_toolkit::protocol::IDEMPOTENCY_KEY;
 use fleet_workflow::machine::effect::call::{McpRequest, McpTransport};
 use fleet_workflow::machine::effect::tool::ToolRequest;
@@ -75,6 +76,10 @@ impl Connector {
             }
             None => self.options.tools.server(&request.server)?,
         };
+        let folders = serde_json::to_string(&self.options.reserved);
+        let folders = folders.map_err(|error| mcp::failed(&request.server, &error.to_string()))?;
+        let environment = [server.environment, &[(reserved::VARIABLE.to_owned(), folders)]].concat();
+        let server = Server { environment: &environment, ..server };
         let process = ServerProcess::start(&self.options, context, server).await?;
         Ok(Connection::over(Channel::Process(Box::new(process))))
     }

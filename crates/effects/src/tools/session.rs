@@ -142,6 +142,7 @@ impl Task {
 
     /// The report of `call`, and why the session must end with it. `None` if a remote server does not know the session.
     async fn call(&mut self, call: &Call) -> Option<(EffectReport, Option<String>)> {
+        self.mask = std::mem::take(&mut self.mask).reporting_to(&call.mask);
         self.mask.extend(&call.mask);
         let (context, request) = (&call.context, &call.request);
         let name = format!("{}.{}", request.server, request.tool);

@@ -1,5 +1,5 @@
 //! `run: container` with a fake client of the container engine. It logs its arguments, and its containers are
-//! directories. With `FLEET_TEST_IMAGE`, the name of an image with a shell, one test uses the real client.
+//! directories. `tests/robots/containers.rs` at the root of the repository uses a real engine.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -20,9 +20,10 @@ pub(crate) const CASES: &[Case] = &[
     ("container_ends_with_lease_cancel_or_starter", || block_on(container_ends_with_lease_cancel_or_starter())),
     ("container_of_a_killed_guard_is_removed", || block_on(container_of_a_killed_guard_is_removed())),
     ("container_is_removed_after_its_delay", || block_on(container_is_removed_after_its_delay())),
+    ("failed_removal_is_repeated", || block_on(failed_removal_is_repeated())),
     ("container_that_cannot_start_is_an_error", || block_on(container_that_cannot_start_is_an_error())),
     ("pull_of_an_image_prints_only_its_errors", || block_on(pull_of_an_image_prints_only_its_errors())),
-    ("real_engine_runs_a_container", || block_on(real_engine_runs_a_container())),
+    ("client_without_an_engine_is_passed_over", || block_on(client_without_an_engine_is_passed_over())),
 ];
 
 const CLIENT: &str = r#"#!/bin/sh
@@ -31,6 +32,7 @@ echo "$*" | tr '\n' ' ' >>"$here/log"
 echo >>"$here/log"
 case $1 in
 rm)
+  if [ -e "$here/down" ]; then exit 1; fi
   for name; do :; done
   rmdir "$here/of/$name" ;;
 image)
@@ -109,6 +111,7 @@ async fn container_gets_all_settings_of_its_task() {
     let parts = [
         "--name the-tool-",
         "--pull=never",
+        "--stop-timeout=0",
         "--interactive",
         "--env=X ",
         "--env=FLEET_EFFECT_KEY ",
@@ -190,6 +193,17 @@ async fn container_is_removed_after_its_delay() {
     assert!(containers(&folder).is_empty());
 }
 
+async fn failed_removal_is_repeated() {
+    let (fixture, folder) = with_engine(Lease::unlimited());
+    fs::write(folder.join("down"), "").unwrap();
+    assert_eq!(ok(fixture.run(container(Some("echo a"), true)).await), json!("a\n"));
+    fixture.effects.remove_due(SystemClock.now()).await;
+    assert_eq!(containers(&folder).len(), 1, "the engine does not respond");
+    fs::remove_file(folder.join("down")).unwrap();
+    fixture.effects.remove_due(SystemClock.now()).await;
+    assert!(containers(&folder).is_empty());
+}
+
 async fn container_of_a_killed_guard_is_removed() {
     let begins = "cut -d' ' -f4 /proc/$$/stat > guard; exec sleep 600";
     let signal = |guard: &str, signal| {
@@ -254,17 +268,16 @@ async fn pull_of_an_image_prints_only_its_errors() {
     assert!(refused.detail.unwrap().contains("the registry has no image absent"));
 }
 
-async fn real_engine_runs_a_container() {
-    let Ok(image) = std::env::var("FLEET_TEST_IMAGE") else {
-        println!("skipped: FLEET_TEST_IMAGE is not set to an image with a shell");
-        return;
-    };
-    let fixture = Fixture::new();
-    let mut request = container(Some("echo \"$1 $FLEET_JOB_ID\""), true);
-    request.arguments = vec!["a".to_owned()].into();
-    if let Program::Container(container) = &mut request.program {
-        container.image = image;
-        (container.ports, container.volumes) = (Vec::new(), Vec::new());
-    }
-    assert_eq!(ok(fixture.run(request).await), json!(format!("a {}\n", fixture.context.job)));
+async fn client_without_an_engine_is_passed_over() {
+    let (fixture, folder) = with_engine(Lease::unlimited());
+    let (docker, podman) = (folder.join("docker"), folder.join("podman"));
+    fs::copy(&docker, &podman).unwrap();
+    fs::write(&docker, "#!/bin/sh\nexit 1\n").unwrap();
+    fs::write(&podman, "#!/bin/sh\nexit 1\n").unwrap();
+    let refused = error(fixture.run(container(Some("echo a"), true)).await);
+    assert!(refused.detail.unwrap().starts_with("`docker info` and `podman info` fail"));
+    fs::write(&podman, CLIENT).unwrap();
+    assert_eq!(ok(fixture.run(container(Some("echo a"), true)).await), json!("a\n"));
+    fs::write(&docker, "#!/bin/sh\necho another engine\n").unwrap();
+    assert_eq!(ok(fixture.run(container(Some("echo b"), true)).await), json!("b\n"), "the choice stays");
 }

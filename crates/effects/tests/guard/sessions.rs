@@ -178,7 +178,9 @@ async fn session_hides_secrets_of_earlier_calls() {
     let effect = Effect::Tool(Box::new(request("note", json!(""), None)));
     let sealed = Effect::Secret(Box::new(SecretEffect { effect, secrets: vec![place] }));
     let session = id(&run_in(&fixture, fixture.context.clone(), sealed).await);
-    assert_eq!(ok(call(&fixture, request("note", json!(2), session.as_ref())).await)["seen"], json!(["***", 2]));
+    let report = call(&fixture, request("note", json!(2), session.as_ref())).await;
+    assert!(report.stderr_tail.contains("replaced a secret"), "{report:?}");
+    assert_eq!(ok(report)["seen"], json!(["***", 2]));
     fixture.effects.end_all().await;
 }
 

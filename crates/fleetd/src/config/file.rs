@@ -69,6 +69,8 @@ pub struct FileConfig {
     pub tools: Vec<(String, String, Vec<String>)>,
     /// `robot.secrets-dir`
     pub secrets_dir: Option<PathBuf>,
+    /// `robot.user`
+    pub robot_user: Option<String>,
     /// `vault`
     pub vault: Option<fleet_secrets::vault::VaultSettings>,
     /// `robot.tls`
@@ -182,6 +184,7 @@ fn read_robot(mut robot: Section<'_>, config: &mut FileConfig) {
     }
     config.tools = read_tools(robot.section("tools"));
     config.secrets_dir = robot.string("secrets-dir").map(PathBuf::from);
+    config.robot_user = robot.string("user");
     config.tls = read_tls(robot.section("tls"));
     if let Some(Err(problem)) = robot.string("proxy").map(|proxy| proxy.parse().map(|proxy| config.proxy = Some(proxy)))
     {

@@ -154,6 +154,7 @@ impl RobotAllow {
     /// The capabilities, secrets, host patterns and tool servers that placement and other sites see, sorted.
     pub fn words(&self) -> Vec<String> {
         let mut words = [self.capabilities(), self.secret_words(), self.host_words(), self.servers.words()].concat();
+        words.push(fleet_workflow::FILE_WORD.to_owned());
         words.sort();
         words.dedup();
         words
@@ -253,6 +254,8 @@ pub struct Settings {
     pub tools: Vec<(String, String, Vec<String>)>,
     /// Directory with a file for each secret.
     pub secrets_dir: PathBuf,
+    /// The user that runs the processes and tools of jobs; `None`: the node's own.
+    pub robot_user: Option<String>,
     /// The secrets in HashiCorp Vault.
     pub vault: Option<fleet_secrets::vault::VaultSettings>,
     /// Files with certificates for connections of jobs.
@@ -337,6 +340,7 @@ impl Settings {
             allow: if flags.dev { RobotAllow::everything() } else { file.allow.unwrap_or_default() },
             tools: file.tools,
             secrets_dir: file.secrets_dir.unwrap_or_else(|| PathBuf::from(SECRETS_DIR)),
+            robot_user: file.robot_user,
             vault: file.vault,
             tls: file.tls,
             proxy: file.proxy,

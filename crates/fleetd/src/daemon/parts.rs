@@ -195,6 +195,7 @@ async fn identify(caller: Result<PeerIdentity, Error>, mut request: Request, nex
 
 /// Refuses unusable TLS files.
 pub(crate) fn check_files(settings: &Settings) -> Result<(), Error> {
+    super::job_rights::user(settings)?;
     if let Some((certificate, key)) = &settings.http_tls {
         ServerFiles::new(certificate.clone(), key.clone())
             .check()
@@ -381,6 +382,10 @@ pub(super) async fn open_effects(
         allowed: settings.allow.capabilities().into_iter().chain(settings.allow.secret_words()).collect(),
         allowed_hosts: settings.allow.http.clone(),
         nearby_files: settings.dev,
+        // A development fleet gives every caller all rights.
+        marks_requests: !settings.dev,
+        reserved: super::job_rights::reserved_folders(settings)?,
+        user: super::job_rights::user(settings)?,
         secrets: vec![
             Arc::new(SecretFiles { directory: settings.secrets_dir.clone() }),
             Arc::new(SecretVariables::among(std::env::vars_os())),

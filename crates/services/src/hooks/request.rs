@@ -42,6 +42,11 @@ pub(super) fn accept(
     if !webhook.methods.iter().any(|method| method == call.method.as_str()) {
         return Err(HookRefusal::Method { allowed: webhook.methods.join(", ") });
     }
+    if call.needs_secret && matches!(webhook.auth, WebhookAuth::None) {
+        let message = "a job may not call a webhook without a secret on this port; give the trigger a secret with \
+                       `--auth`, call the node's TLS port with an API key, or use `run: workflow`";
+        return Err(refused(StatusCode::FORBIDDEN, message));
+    }
     auth::check(&webhook.auth, &call.headers, &call.body, now)
         .map_err(|message| HookRefusal::Caller { message, scheme: auth::scheme(&webhook.auth) })?;
     let (length, bound) = (call.body.len() as u64, webhook.body_bytes_max);
@@ -187,6 +192,7 @@ mod tests {
             query: String::new(),
             body: Bytes::copy_from_slice(body),
             wait: std::time::Duration::ZERO,
+            needs_secret: false,
         }
     }
 

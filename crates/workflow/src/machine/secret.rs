@@ -8,6 +8,8 @@
 //!
 //! Secrets can only be in the [`Redacted`](super::effect::Redacted) fields of an effect.
 
+mod confidential;
+
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
@@ -17,7 +19,6 @@ use super::effect::Effect;
 use super::effect::redacted::Insertion;
 use super::event::ErrorObject;
 use super::{Machine, fault};
-use crate::dsl::authentication::OAuth2Properties;
 use crate::expr::Val;
 use crate::expr::template::to_text;
 use crate::source::pointer_join;
@@ -183,21 +184,6 @@ impl SecretEffect {
     /// The names of its secrets.
     pub fn names(&self) -> BTreeSet<&str> {
         self.secrets.iter().filter_map(|place| place.keys.first()).map(String::as_str).collect()
-    }
-
-    /// The parts of the secret `name` that no report may contain. If this effect uses it only as settings for a token,
-    /// these are the credentials in it: scopes and addresses are in the data of many calls. Else it is the whole
-    /// secret.
-    pub fn confidential(&self, name: &str, secret: &Value) -> Vec<Value> {
-        let mut effect = self.effect.clone();
-        let uses = |field: &str| self.secrets.iter().any(|place| place.is_of(name) && place.within(field).is_some());
-        let mut fields = effect.redacted_fields().into_iter().filter(|(pointer, _)| uses(pointer));
-        let is_settings = fields.all(|(_, field)| field.insertion() == Insertion::TokenSettings);
-        let settings = is_settings.then(|| OAuth2Properties::of(&to_text(&Val::from(secret)), true).ok()).flatten();
-        match settings {
-            Some(settings) => settings.credentials().into_iter().map(Value::from).collect(),
-            None => vec![secret.clone()],
-        }
     }
 
     /// The effect with its secrets. `secret` returns each by its name.

@@ -1,0 +1,61 @@
+//! Selects the container engine of this machine. A client may be installed without its engine, so of several clients the
+//! first one that reaches an engine is used.
+//!
+//! The choice stays until the node restarts: the other engine has other images and volumes, and does not know the container
+//! of an earlier run.
+
+use std::time::Duration;
+
+use fleet_workflow::machine::event::ErrorObject;
+use tokio::sync::OnceCell;
+
+use crate::effects::Options;
+use crate::platform;
+
+/// The clients of container engines, in order of preference.
+const CLIENTS: [&str; 2] = ["docker", "podman"];
+/// Time for an engine to respond.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The selected engine.
+#[derive(Debug, Default)]
+pub(super) struct Engine(OnceCell<String>);
+
+impl Engine {
+    /// The path of its client, which runs with `environment`.
+    pub(super) async fn client(
+        &self,
+        options: &Options,
+        environment: &[(String, String)],
+    ) -> Result<String, ErrorObject> {
+        let found = CLIENTS.iter().filter_map(|client| platform::find_program(client, &options.environment.path));
+        let found: Vec<String> = found.map(|path| path.display().to_string()).collect();
+        match found.as_slice() {
+            [] => Err(no_engine(&format!("there is neither {} in the robot's PATH: install", CLIENTS.join(" nor ")))),
+            // Its own messages explain a missing engine best.
+            [only] => Ok(only.clone()),
+            _ => self.0.get_or_try_init(|| first_working(&found, options, environment)).await.cloned(),
+        }
+    }
+}
+
+async fn first_working(
+    clients: &[String],
+    options: &Options,
+    environment: &[(String, String)],
+) -> Result<String, ErrorObject> {
+    let arguments = ["info".to_owned()];
+    for client in clients {
+        let probe = platform::run(client, &arguments, environment, options.user.as_ref());
+        if matches!(tokio::time::timeout(PROBE_TIMEOUT, probe).await, Ok(Ok(true))) {
+            return Ok(client.clone());
+        }
+        tracing::warn!(client, "this client reaches no container engine; its command `info` shows the reason");
+    }
+    Err(no_engine(&format!("`{} info` fail on the robot: start", CLIENTS.join(" info` and `"))))
+}
+
+fn no_engine(beginning: &str) -> ErrorObject {
+    let detail = format!("{beginning} one of them, or give the workflow a tag of robots that have one");
+    ErrorObject::standard("configuration", 500, "no engine for containers", detail)
+}

@@ -1,0 +1,266 @@
+//! Removes secrets from results. It finds a secret only in its original form, as JSON, encoded for a URL, or with its
+//! lines joined or apart.
+//!
+//! Data may contain the same text as a secret. So a task whose result was changed gets a notice.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use fleet_core::limits::LOG_TAIL_BYTES_MAX;
+use fleet_effect_api::EffectReport;
+use fleet_workflow::expr::uri;
+use fleet_workflow::machine::event::Outcome;
+use reqwest::Url;
+use serde_json::Value;
+
+/// Shorter secrets are not masked: they would match too much other text.
+const MASKED_BYTES_MIN: usize = 4;
+/// Shorter lines of a secret are not masked on their own: they are often names or punctuation.
+const LINE_BYTES_MIN: usize = 16;
+/// Most lines of a secret that are masked on their own. Each one is searched in all output.
+const LINES_MAX: usize = 128;
+/// Replaces a secret in a result.
+pub(super) const MASKED: &str = "***";
+/// The last line of standard error of a task in which a secret was replaced.
+const NOTICE: &str = "[Fleet replaced a secret with *** in the result or output of this task]\n";
+
+/// A text of several lines as programs print it: with other line breaks, in one line as by `echo $KEY`, and line by line.
+fn line_forms(text: &str) -> Vec<String> {
+    let lines: Vec<&str> = text.lines().collect();
+    let joined = text.split_ascii_whitespace().collect::<Vec<_>>().join(" ");
+    // A shell does not split words at a carriage return.
+    let words: Vec<&str> = text.split([' ', '\t', '\n']).filter(|word| !word.is_empty()).collect();
+    let mut forms = vec![joined, words.join(" "), lines.join("\n"), lines.join("\r\n")];
+    // The first and the last line of all keys in PEM are the same.
+    let is_telling = |line: &&str| line.len() >= LINE_BYTES_MIN && !line.starts_with("-----");
+    forms.extend(lines.iter().map(|line| line.trim()).filter(is_telling).take(LINES_MAX).map(str::to_owned));
+    forms
+}
+
+/// `text` as a value of a URI template, in a query, in a form and in a path. Each encodes other characters.
+fn url_forms(text: &str) -> Vec<String> {
+    let mut forms = vec![String::new()];
+    uri::encode(text, &mut forms[0]);
+    if forms[0] != text
+        && let Ok(mut url) = Url::parse("http://host")
+    {
+        url.set_query(Some(text));
+        forms.extend(url.query().map(str::to_owned));
+        url.query_pairs_mut().clear().append_key_only(text);
+        forms.extend(url.query().map(str::to_owned));
+        url.set_path(text);
+        forms.push(url.path().trim_start_matches('/').to_owned());
+    }
+    forms
+}
+
+/// Removes secrets from results. Apply it before a result is cut or encoded, because that could hide a secret from it.
+#[derive(Clone, Default)]
+pub(crate) struct Mask {
+    /// The longest first.
+    pub(super) texts: Vec<String>,
+    /// Whether it has replaced a secret. Clones share it.
+    has_replaced: Arc<AtomicBool>,
+}
+
+impl Mask {
+    /// A mask for all parts of these secrets, in all forms in which effects send them.
+    pub(crate) fn of<'a>(secrets: impl Iterator<Item = &'a Value>) -> Self {
+        let mut texts = Vec::new();
+        let mut left: Vec<&Value> = secrets.collect();
+        while let Some(value) = left.pop() {
+            match value {
+                Value::String(text) => {
+                    let json = value.to_string();
+                    let escaped = &json[1..json.len() - 1];
+                    // PHP also escapes slashes.
+                    texts.extend([text.clone(), escaped.to_owned(), escaped.replace('/', "\\/")]);
+                    texts.extend(url_forms(text));
+                    texts.extend(line_forms(text));
+                }
+                Value::Number(number) => texts.push(number.to_string()),
+                Value::Array(items) => left.extend(items),
+                Value::Object(members) => left.extend(members.values()),
+                _ => {}
+            }
+        }
+        texts.retain(|text| text.len() >= MASKED_BYTES_MIN);
+        let mut mask = Self::default();
+        mask.extend(&Self { texts, ..Self::default() });
+        mask
+    }
+
+    /// Adds the secrets of `other`.
+    pub(crate) fn extend(&mut self, other: &Self) {
+        self.texts.extend_from_slice(&other.texts);
+        // The longest first, because one secret may contain another.
+        self.texts.sort_by(|one, other| other.len().cmp(&one.len()).then_with(|| one.cmp(other)));
+        self.texts.dedup();
+    }
+
+    /// The same mask, whose replacements count as those of `other`.
+    pub(crate) fn reporting_to(self, other: &Self) -> Self {
+        Self { has_replaced: Arc::clone(&other.has_replaced), ..self }
+    }
+
+    /// Records that a secret was replaced.
+    pub(crate) fn note_replacement(&self) {
+        self.has_replaced.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether a secret was replaced since the last call.
+    pub(crate) fn take_replacement(&self) -> bool {
+        self.has_replaced.swap(false, Ordering::Relaxed)
+    }
+
+    /// Adds the notice to `report` if a secret was replaced. It is part of the task's output, so every view of a job shows it.
+    pub(crate) fn add_notice(&self, report: &mut EffectReport) {
+        if !self.take_replacement() {
+            return;
+        }
+        let is_in_line = report.stderr.last().is_some_and(|byte| *byte != b'\n');
+        let notice = if is_in_line { format!("\n{NOTICE}") } else { NOTICE.to_owned() };
+        report.stderr.extend_from_slice(notice.as_bytes());
+        let tail = &mut report.stderr_tail;
+        tail.push_str(&notice);
+        let excess = tail.len().saturating_sub(LOG_TAIL_BYTES_MAX);
+        let cut = (excess..tail.len()).find(|position| tail.is_char_boundary(*position)).unwrap_or(excess);
+        tail.drain(..cut);
+    }
+
+    /// The length of the longest secret, bytes.
+    pub(crate) fn longest(&self) -> usize {
+        self.texts.first().map_or(0, String::len)
+    }
+
+    /// Removes the secrets from an outcome.
+    pub(crate) fn outcome(&self, outcome: &mut Outcome) {
+        match outcome {
+            Outcome::Ok(value) => self.value(value),
+            Outcome::Err(error) => {
+                [&mut error.title, &mut error.detail].into_iter().flatten().for_each(|text| self.text(text));
+                if let Some(content) = error.response.as_mut().and_then(|response| response.content.as_mut()) {
+                    self.value(content);
+                }
+            }
+        }
+    }
+
+    fn value(&self, value: &mut Value) {
+        match value {
+            Value::String(text) => self.text(text),
+            Value::Number(number) if self.texts.contains(&number.to_string()) => {
+                self.note_replacement();
+                *value = Value::from(MASKED);
+            }
+            Value::Array(items) => items.iter_mut().for_each(|item| self.value(item)),
+            Value::Object(members) => {
+                for (mut name, mut member) in std::mem::take(members) {
+                    self.text(&mut name);
+                    self.value(&mut member);
+                    members.insert(name, member);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Removes the secrets from a text.
+    pub(crate) fn text(&self, text: &mut String) {
+        for secret in &self.texts {
+            if text.contains(secret.as_str()) {
+                self.note_replacement();
+                *text = text.replace(secret.as_str(), MASKED);
+            }
+        }
+    }
+
+    /// Removes the secrets from bytes, which may be binary.
+    pub(crate) fn bytes(&self, bytes: &mut Vec<u8>) {
+        for secret in self.texts.iter().map(String::as_bytes) {
+            let mut masked = Vec::new();
+            let mut rest = bytes.as_slice();
+            while let Some(start) = rest.windows(secret.len()).position(|part| part == secret) {
+                masked.extend_from_slice(&rest[..start]);
+                masked.extend_from_slice(MASKED.as_bytes());
+                rest = &rest[start + secret.len()..];
+            }
+            if !masked.is_empty() {
+                self.note_replacement();
+                masked.extend_from_slice(rest);
+                *bytes = masked;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn mask_removes_secrets_from_values_and_bytes() {
+        let mask = Mask::of([json!({"user": "bob", "password": "hunter2"}), json!("hunter2-long")].iter());
+        let mut outcome = Outcome::Ok(json!({"echo": ["x hunter2-long hunter2", "bob"]}));
+        mask.outcome(&mut outcome);
+        assert_eq!(outcome, Outcome::Ok(json!({"echo": ["x *** ***", "bob"]})));
+        let mut bytes = b"\xffhunter2hunter2.".to_vec();
+        mask.bytes(&mut bytes);
+        assert_eq!(bytes, b"\xff******.");
+    }
+
+    #[test]
+    fn secret_of_several_lines_is_found_joined_and_apart() {
+        let key = "-----BEGIN KEY-----\r\nMIIEvQIBADANBgkqhkiG9w0B\r\nAQEFAASC==\r\n-----END KEY-----";
+        let mask = Mask::of([json!(key)].iter());
+        for (printed, expected) in [
+            (key.replace("\r\n", " "), "***"),
+            (key.replace('\n', " "), "***"),
+            (key.replace('\r', ""), "***"),
+            ("> MIIEvQIBADANBgkqhkiG9w0B".to_owned(), "> ***"),
+            ("-----BEGIN KEY-----".to_owned(), "-----BEGIN KEY-----"),
+        ] {
+            let mut text = printed;
+            mask.text(&mut text);
+            assert_eq!(text, expected);
+        }
+    }
+
+    #[test]
+    fn secret_is_found_in_keys_and_in_the_content_of_errors() {
+        use fleet_workflow::machine::event::{ErrorObject, ErrorResponse};
+        let failed = |detail: &str, content| {
+            let response = Some(Box::new(ErrorResponse { content: Some(content), ..ErrorResponse::default() }));
+            Outcome::Err(ErrorObject { response, ..ErrorObject::standard("communication", 400, "refused", detail) })
+        };
+        let mut outcome = failed(r#"{"ab\/cd": "ab\/cd"}"#, json!({"ab/cd": "ab/cd"}));
+        Mask::of([json!("ab/cd")].iter()).outcome(&mut outcome);
+        assert_eq!(outcome, failed(r#"{"***": "***"}"#, json!({"***": "***"})));
+    }
+
+    #[test]
+    fn notice_follows_only_a_replacement_and_fits_the_tail() {
+        let mask = Mask::of([json!("hunter2")].iter());
+        let stderr_tail = "é".repeat(LOG_TAIL_BYTES_MAX / 2);
+        let mut report = EffectReport { stderr: b"x".to_vec(), stderr_tail, ..EffectReport::of(Outcome::Ok(json!(1))) };
+        mask.text(&mut "other".to_owned());
+        mask.add_notice(&mut report);
+        assert_eq!(report.stderr, b"x");
+        Mask::of([json!("token")].iter()).reporting_to(&mask).text(&mut "a token".to_owned());
+        mask.add_notice(&mut report);
+        assert_eq!(report.stderr, format!("x\n{NOTICE}").as_bytes());
+        assert!(report.stderr_tail.ends_with(NOTICE) && report.stderr_tail.len() <= LOG_TAIL_BYTES_MAX);
+    }
+
+    #[test]
+    fn mask_finds_secrets_that_were_sent_as_json() {
+        let secret = json!({"password": "a\"b\nc", "pin": 123_456});
+        let mut outcome = Outcome::Ok(json!({"text": secret.to_string(), "parsed": secret, "other": 1_234_567}));
+        Mask::of([secret].iter()).outcome(&mut outcome);
+        let text = r#"{"password":"***","pin":***}"#;
+        let parsed = json!({"password": "***", "pin": "***"});
+        assert_eq!(outcome, Outcome::Ok(json!({"text": text, "parsed": parsed, "other": 1_234_567})));
+    }
+}
