@@ -1,7 +1,13 @@
 //! Jobs that use tool servers, and imported files, on real nodes with real browsers.
 
+mod containers;
 mod examples;
 mod imports;
+mod job_user;
+mod loopback;
+mod masking;
+mod own_files;
+mod secured;
 mod servers;
 mod sessions;
 mod site;

@@ -1,0 +1,150 @@
+//! `run: container` with a real engine, which `.ci/install-containers` installs. Each test has its own podman, and a Docker
+//! client without an engine before it in `PATH`.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+use serde_json::{Value, json};
+
+use super::secured::Secured;
+use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::jobs::{cancel, until_state};
+use crate::harness::wait::until;
+
+const IMAGE: &str = "localhost/busybox:1";
+/// The first process of a container ignores SIGTERM unless it has a handler. This one records the signal and continues.
+const STUBBORN: &str = "trap 'echo >/v/asked' TERM; while :; do echo x >>/v/ticks; sleep 0.1; done";
+
+/// A podman with the image.
+struct Engine {
+    folder: tempfile::TempDir,
+    service: Option<Child>,
+}
+
+impl Engine {
+    fn new() -> Self {
+        let installed = std::env::var_os("FLEET_CONTAINERS_DIR").map(PathBuf::from);
+        let installed = installed.expect("FLEET_CONTAINERS_DIR is not set; run `.ci/install-containers`");
+        let engine = Self { folder: tempfile::tempdir().expect("a folder"), service: None };
+        let script = fs::read_to_string(installed.join("podman")).expect("podman is installed");
+        for (name, script) in [("podman", script.as_str()), ("docker", "#!/bin/sh\necho no engine >&2\nexit 1\n")] {
+            fs::write(engine.path(name), script).expect("the folder is writable");
+            fs::set_permissions(engine.path(name), Permissions::from_mode(0o755)).expect("it is ours");
+        }
+        fs::create_dir(engine.path("volume")).expect("the folder is writable");
+        engine.podman(&["import", &super::path_text(&installed.join("busybox.tar")), IMAGE]);
+        engine
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    fn command(&self) -> Command {
+        let mut command = Command::new("sh");
+        command.arg(self.path("podman"));
+        command
+    }
+
+    fn podman(&self, arguments: &[&str]) -> String {
+        let output = self.command().args(arguments).output().expect("podman runs");
+        assert!(output.status.success(), "{arguments:?}: {output:?}");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    }
+
+    /// Runs the engine as a service, as Docker does: its containers are no descendants of a client. Returns its address.
+    async fn serve(&mut self) -> String {
+        let socket = self.path("socket");
+        let (address, mut command) = (format!("unix://{}", socket.display()), self.command());
+        command.args(["system", "service", "--time=0", &address]).stdout(Stdio::null()).stderr(Stdio::null());
+        self.service = Some(command.spawn().expect("podman runs"));
+        until_exists(&socket).await;
+        address
+    }
+
+    /// Starts a node that uses this engine, with further `variables`.
+    async fn node(&self, name: &str, variables: &[&str]) -> Secured {
+        let path = format!("PATH={}:/usr/bin:/bin", self.folder.path().display());
+        let config = json!({"robot": {"allow": {"container": true}}});
+        Secured::start(Cluster::new_secured(name, 2), config, &[&["env", &path], variables].concat()).await
+    }
+
+    fn task(&self, command: &str) -> Value {
+        let volumes = json!({super::path_text(&self.path("volume")): "/v"});
+        json!({"run": {"container": {"image": IMAGE, "pullPolicy": "never", "command": command, "volumes": volumes}}})
+    }
+
+    /// Waits until the container of [`STUBBORN`] is removed. A removal that sends SIGTERM then waits for 10 s.
+    async fn assert_killed_at_once(&self) {
+        until("the container to be removed", START_BOUND, || async {
+            let listed = self.podman(&["ps", "--all"]);
+            if listed.contains(IMAGE) { Err(listed) } else { Ok(()) }
+        })
+        .await;
+        assert!(!self.path("volume/asked").exists(), "the container got time to continue after its end");
+    }
+}
+
+impl Drop for Engine {
+    fn drop(&mut self) {
+        // A test that has failed may leave a container.
+        let _removed = self.command().args(["rm", "--all", "--force", "--time=0"]).output();
+        if let Some(service) = &mut self.service {
+            let _ended = service.kill().and_then(|()| service.wait());
+        }
+    }
+}
+
+async fn until_exists(path: &Path) {
+    let exists = || path.exists().then_some(()).ok_or_else(|| super::path_text(path));
+    until("a file to exist", START_BOUND, || async { exists() }).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and podman"]
+async fn container_runs_on_the_engine_that_works() {
+    let engine = Engine::new();
+    let fleet = engine.node("container-run", &[]).await;
+    let mut task = engine.task("cat >/v/input; echo \"$1 $X $FLEET_JOB_ID\"");
+    let container = &mut task["run"]["container"];
+    (container["arguments"], container["stdin"]) = (json!(["a b"]), json!("text"));
+    (container["environment"], container["lifetime"]) = (json!({"X": "x"}), json!({"cleanup": "always"}));
+    let job = fleet.submit(&task, &[]).await;
+    assert_eq!(fleet.result(&job).await, Ok(json!(format!("a b x {job}\n"))));
+    assert_eq!(fs::read_to_string(engine.path("volume/input")).expect("the volume is mounted"), "text");
+    assert_eq!(engine.podman(&["ps", "--all", "--quiet"]), "");
+    fleet.assert_fails(&engine.task("echo why >&2; exit 3"), "exit code 3: why").await;
+    assert_eq!(engine.podman(&["ps", "--all", "--quiet"]).lines().count(), 1, "it stays unless the task removes it");
+    task["run"]["container"]["image"] = json!("localhost/absent:1");
+    fleet.assert_fails(&task, "container not run").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and podman"]
+async fn container_of_a_service_is_killed_with_its_lease() {
+    let mut engine = Engine::new();
+    let address = format!("CONTAINER_HOST={}", engine.serve().await);
+    // podman often has this name too.
+    fs::remove_file(engine.path("docker"))
+        .and_then(|()| std::os::unix::fs::symlink("podman", engine.path("docker")))
+        .expect("it is ours");
+    let fleet = engine.node("container-lease", &[&address]).await;
+    fleet.submit(&engine.task(STUBBORN), &[]).await;
+    until_exists(&engine.path("volume/ticks")).await;
+    fleet.node().freeze();
+    engine.assert_killed_at_once().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and podman"]
+async fn container_is_killed_with_its_cancelled_job() {
+    let engine = Engine::new();
+    let fleet = engine.node("container-cancel", &[]).await;
+    let job = fleet.submit(&engine.task(STUBBORN), &[]).await;
+    until_exists(&engine.path("volume/ticks")).await;
+    cancel(&fleet.cluster.client(), &job).await;
+    until_state(&fleet.cluster.client(), &job, "cancelled").await;
+    engine.assert_killed_at_once().await;
+}

@@ -1,0 +1,72 @@
+//! The files of a node are no data for its jobs.
+
+use serde_json::{Value, json};
+
+use super::path_text;
+use super::secured::Secured;
+use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::wait::until;
+
+async fn start(name: &str) -> Secured {
+    let allow = json!({"shell": true, "script": ["python"], "container": true, "tools": ["files"]});
+    // No program is in this `PATH`, so no case reaches an engine of the machine.
+    Secured::start(Cluster::new_secured(name, 2), json!({"robot": {"allow": allow}}), &["env", "PATH=/nowhere"]).await
+}
+
+fn with_schema(address: &str) -> Value {
+    json!({"input": {"schema": {"resource": {"endpoint": address}}}, "set": {"read": true}})
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn addresses_tools_and_volumes_refuse_files_of_the_node() {
+    let fleet = start("own-files").await;
+    let (data, link) = (&fleet.node().data_dir, fleet.cluster.root().join("link"));
+    std::os::unix::fs::symlink(data, &link).expect("the directory is writable");
+    let port = fleet.node().http_port;
+    for path in
+        [path_text(&data.join("admin.json")), path_text(&link.join("admin.json")), fleet.write("secrets/db", "{}")]
+    {
+        let (address, file) = (format!("file://{path}"), json!({"endpoint": format!("file://{path}")}));
+        let service = json!({"name": "s.S", "host": "127.0.0.1", "port": port});
+        for task in [
+            with_schema(&address),
+            json!({"call": "approval", "with": {"title": "Form", "form": {"resource": file}}}),
+            json!({"call": address}),
+            json!({"call": "grpc", "with": {"proto": file, "service": service, "method": "m"}}),
+            json!({"run": {"script": {"language": "python", "source": file}}}),
+            json!({"call": "files.read", "with": {"path": path}}),
+            json!({"run": {"container": {"image": "any", "volumes": {&path: "/v"}}}}),
+        ] {
+            fleet.assert_fails(&task, "jobs may not use the").await;
+        }
+    }
+    let above = json!({"run": {"container": {"image": "any", "volumes": {path_text(fleet.cluster.root()): "/v"}}}});
+    fleet.assert_fails(&above, "jobs may not use the").await;
+    fleet.assert_fails(&json!({"call": "files.list", "with": {"path": data}}), "data directory").await;
+    let write = json!({"call": "files.write", "with": {"path": data.join("work/schema.json"), "content": "{}"}});
+    let written = fleet.run(&write).await.expect("the folder `work` belongs to jobs");
+    let address = format!("file://{}", written["path"].as_str().expect("a path"));
+    assert_eq!(fleet.run(&with_schema(&address)).await, Ok(json!({"read": true})));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn policy_sees_file_addresses() {
+    let fleet = start("file-policy").await;
+    fleet.admin.until_accepted(&["policy", "set", "*", "--capability", "file", "--deny"]).await;
+    let address = format!("file://{}", fleet.write("schema.json", "{}"));
+    let mut jobs = Vec::new();
+    for address in [address.clone(), address.replace("file:", "FILE:"), format!("${{ \"{address}\" }}")] {
+        let job = fleet.submit(&with_schema(&address), &[]).await;
+        until("the policy to hold the job", START_BOUND, || async {
+            let shown = fleet.admin.try_run(&["job", "get", &job, "-o", "json"]).await?;
+            if shown.contains("a policy forbids its start") { Ok(()) } else { Err(shown) }
+        })
+        .await;
+        jobs.push(job);
+    }
+    assert_eq!(fleet.run(&json!({"set": {"a": 1}})).await, Ok(json!({"a": 1})));
+    fleet.admin.must(&["policy", "set", "test", "--capability", "file", "--allow"]).await;
+    for job in jobs {
+        assert_eq!(fleet.result(&job).await, Ok(json!({"read": true})));
+    }
+}
