@@ -1,9 +1,11 @@
 //! Tests of the interpreter through its public interface: the behavior of tasks, and that a crash has no effect.
 
+mod addresses;
 mod approvals;
 mod calls;
 mod children;
 mod components;
+mod confidential;
 mod conformance;
 mod continuation;
 pub(crate) mod driver;
