@@ -1,4 +1,3 @@
-<<<<<<< HEAD
 //! Two teams share a fleet, each with a namespace and keys that are limited to it. Team alpha tries every way in which
 //! data enters or leaves a job of team beta.
 
@@ -8,10 +7,6 @@ mod events;
 mod fixture;
 mod queues;
 mod references;
-mod tasks;
-=======
-//! Teams and sites that share a fleet, but not their rights.
-
 mod secrets;
 mod sites;
->>>>>>> trust
+mod tasks;

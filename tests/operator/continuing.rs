@@ -57,7 +57,9 @@ async fn receive(State(service): State<Service>, Path(label): Path<String>, head
     if label.starts_with("refused") {
         return StatusCode::from_u16(CAUGHT).expect("it is a status");
     }
-    let fails = ledger.fails_after == Some(0) || ledger.broken.contains(&label);
+    // The service repeats its response to a key that it knows.
+    let is_due = ledger.fails_after == Some(0) && !ledger.keys.contains_key(&label);
+    let fails = is_due || ledger.broken.contains(&label);
     ledger.fails_after = ledger.fails_after.and_then(|requests| requests.checked_sub(1));
     if fails {
         return StatusCode::INTERNAL_SERVER_ERROR;

@@ -108,6 +108,9 @@ fn about_jobs(method: Method, beta: &Objects) -> Option<Vec<Row>> {
             foreign(&v1::ControlJobRequest { job, action: v1::JobAction::Cancel.into(), ..Default::default() })
         }
         Method::FleetRetryJob => foreign(&v1::RetryJobRequest { job, new_job_id: new_id(), ..Default::default() }),
+        Method::FleetCorrectJobs | Method::FleetPreviewRetries => {
+            foreign(&fleet_api::retries::request(job, v1::RetryOptions { input: b"{}".to_vec(), ..Default::default() }))
+        }
         Method::FleetChangeJobs => foreign(&v1::ChangeJobsRequest {
             jobs: vec![job],
             action: v1::JobsAction::Cancel.into(),

@@ -48,6 +48,8 @@ async fn team_reuses_no_parent_of_a_wider_scope() {
             call(&channel, Method::FleetChangeJobs, &teams.alpha_key, &message).await.expect_err("it is refused");
         assert!(error.message.contains(OUTSIDE), "{error}");
     }
+    let corrected = teams.alpha.run(&["job", "retry", &job, "--input", "{}", "--from-beginning"]).await;
+    assert!(corrected.stderr.contains(OUTSIDE), "{corrected:#?}");
     assert_eq!(listed(&teams.beta, "--workflow beta/pay").await.len(), 1);
     teams.until(&submitted(&teams.admin, &format!("job retry {job}")).await, "completed").await;
 }

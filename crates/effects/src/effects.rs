@@ -13,11 +13,7 @@ use std::time::Duration;
 use fleet_core::limits::EFFECT_RESULT_BYTES_MAX;
 use fleet_core::{Clock, JobId, SystemClock, Timestamp};
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
-<<<<<<< HEAD
-=======
 use fleet_toolkit::files::reserved::ReservedFolders;
-use fleet_workflow::cloud_event::ALERT_TYPES;
->>>>>>> effects
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
 use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
@@ -171,9 +167,8 @@ impl Effects {
         let guard = options.secret_guard.clone();
         let Options { allowed, http_timeout, secrets, secret_services, nearby_files, functions, .. } = options;
         let secrets = Secrets::new(secrets, secret_services, &allowed);
-<<<<<<< HEAD
-        let resources =
-            Resources { http: http.clone(), allowed: allowed.iter().cloned().chain(servers).collect(), nearby_files };
+        let words = allowed.iter().cloned().chain(servers).collect();
+        let resources = Resources { http: http.clone(), local, allowed: words, nearby_files };
         let inner = Inner {
             http,
             grpc,
@@ -187,12 +182,6 @@ impl Effects {
             allowed,
             http_timeout,
         };
-=======
-        let words = allowed.iter().cloned().chain(servers).collect();
-        let resources = Resources { http: http.clone(), local, allowed: words, nearby_files };
-        let inner =
-            Inner { http, grpc, messages, resources, processes, tools, functions, secrets, allowed, http_timeout };
->>>>>>> effects
         Ok(Self { inner: Arc::new(inner) })
     }
 

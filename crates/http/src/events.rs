@@ -11,14 +11,9 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use fleet_api::pb::v1;
-<<<<<<< HEAD
-use fleet_core::limits::HTTP_BODY_BYTES_MAX;
-use fleet_core::{Error, Timestamp};
-=======
 use fleet_api::views;
 use fleet_core::Error;
-use fleet_core::limits::{HTTP_BODY_BYTES_MAX, HTTP_BODY_TIMEOUT};
->>>>>>> events
+use fleet_core::limits::HTTP_BODY_BYTES_MAX;
 use fleet_workflow::cloud_event::CloudEvent;
 use futures_util::future::BoxFuture;
 use serde_json::json;
@@ -121,29 +116,6 @@ async fn list(State(door): State<Arc<dyn EventDoor>>, Query(query): Query<Vec<(S
     }
 }
 
-<<<<<<< HEAD
-fn page(answer: &v1::ListEventsResponse) -> Value {
-    let event = |kept: &v1::KeptEvent| {
-        let event = serde_json::from_slice::<Value>(&kept.event).unwrap_or_default();
-        let site = (!kept.site.is_empty()).then_some(&kept.site);
-        json!({ "place": kept.place, "at": Timestamp(kept.at_ms).to_string(), "site": site, "event": event })
-    };
-    json!({ "events": answer.events.iter().map(event).collect::<Vec<_>>(), "next": answer.next })
-=======
-/// The bytes of `body`, at most `bytes_max`.
-pub(super) async fn read_body(body: Body, bytes_max: usize) -> Result<Bytes, Refusal> {
-    let refused = |status, message: String| Refusal { status, message };
-    match tokio::time::timeout(HTTP_BODY_TIMEOUT, to_bytes(body, bytes_max)).await {
-        Ok(Ok(bytes)) => Ok(bytes),
-        Ok(Err(error)) => {
-            // If the body is not too long, the caller has disconnected and reads no response.
-            tracing::debug!(%error, "cannot read the body of a request");
-            let message = format!("the body has more than {bytes_max} bytes");
-            Err(refused(StatusCode::PAYLOAD_TOO_LARGE, message))
-        }
-        Err(_) => Err(refused(StatusCode::REQUEST_TIMEOUT, "timed out while reading the body".to_owned())),
-    }
->>>>>>> events
 }
 
 #[cfg(test)]

@@ -20,12 +20,7 @@ use tokio::sync::Semaphore;
 
 use super::body::read_at_most;
 use super::cloud_events::Refusal;
-<<<<<<< HEAD
-use super::nearby::{has_proxy, is_loopback};
-=======
-use super::events::read_body;
 use super::nearby::{has_proxy, is_from_job, is_loopback};
->>>>>>> effects
 use super::response::{body_of, failed, json};
 use super::routes::PlainRoutes;
 

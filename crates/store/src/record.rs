@@ -36,14 +36,10 @@ pub use child::{ChildJob, Parent};
 pub use content::{BlobUse, Content, Payload};
 pub use definition::DefinitionUse;
 pub use document::{DocumentCount, DocumentKey, DocumentRow};
-<<<<<<< HEAD
 pub use draft::{Draft, DraftPlan};
-pub use event::{Awaited, EventLog, EventPlace, KeptEvent, Listening, Progress, Subscription};
-=======
 pub use event::{
     Awaited, Envelope, EventLog, EventOrigin, EventPlace, KeptEvent, Listening, OriginKind, Progress, Subscription,
 };
->>>>>>> events
 pub use fleet_workflow::machine::TaskMilestone;
 pub use job::{Absence, Assignment, CommandId, Ending, Job, JobSpec, JobState, Settled, StopCause, WorkflowName};
 pub use journal::{JournalMark, JournalRecord};
@@ -52,12 +48,8 @@ pub use lifecycle::{About, Audience, Milestone};
 pub use moving::{Arrival, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSite, Serial, Standing, Verdict};
 pub use node::{NodeCertificate, NodeProfile, NodeRecord, NodeStanding};
 pub use pause::Pause;
-<<<<<<< HEAD
 pub use policy::{Policy, PolicyKey, Share};
-=======
-pub use policy::{Policy, PolicyKey};
 pub use principal::JobPrincipal;
->>>>>>> trust
 pub use queue::{
     DEFAULT_QUEUE, FailedAttempt, Queue, QueueCounters, QueueNamespaces, QueueRules, Rate, Resolution, ResolutionKind,
     Retries, RetryStart, ScheduledBy, Terms, TermsUse,

@@ -172,9 +172,11 @@ impl Which {
             (true, true) if !self.all => Err(invalid("no job selected")
                 .with_next_step("Name jobs, select them with a flag such as `--queue`, or add `--all`.")
                 .into()),
-            (true, _) => {
-                Ok(Some(v1::JobFilter { states: vec![STATE.to_owned()], unresolved: true, ..self.selection.filter()? }))
-            }
+            (true, _) => Ok(Some(v1::JobFilter {
+                states: vec![STATE.to_owned()],
+                unresolved: true,
+                ..self.selection.filter_to_change()?
+            })),
             (false, true) => Ok(None),
             (false, false) => Err(invalid("jobs are selected either by id or by their properties, not by both").into()),
         }
@@ -194,18 +196,7 @@ async fn preview(session: &Session, which: Which, retry: v1::RetryOptions) -> Re
 /// Changes the jobs that `which` selects.
 async fn apply(session: &Session, which: Which, action: v1::JobsAction, options: ChangeOptions) -> Result<(), Failure> {
     let client = session.client_at(which.site.as_deref())?;
-<<<<<<< HEAD
     if let Some(filter) = which.filter()? {
-=======
-    if which.jobs.is_empty() {
-        if which.selection.is_empty() && !which.all {
-            return Err(invalid("no job selected")
-                .with_next_step("Name jobs, select them with a flag such as `--queue`, or add `--all`.")
-                .into());
-        }
-        let filter =
-            v1::JobFilter { states: vec![STATE.to_owned()], unresolved: true, ..which.selection.filter_to_change()? };
->>>>>>> backup
         return change(session, &client, filter, action, options).await;
     }
     if options.per_second.is_some() {

@@ -40,12 +40,8 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
     interruption::advise("The job may exist. Check `fleetctl job list` before you submit it again.".to_owned())?;
     let response = session.call(Box::pin(client.submit(request))).await?;
     let job_id = views::job_id(&response.job_id).unwrap_or_default();
-<<<<<<< HEAD
     interruption::advise(format!("Job {job_id} continues. Run `fleetctl job watch {job_id}` to follow it."))?;
-    if own_id.is_some_and(|own_id| own_id != response.job_id) {
-=======
     if response.existing || own_id.is_some_and(|own_id| own_id != response.job_id) {
->>>>>>> events
         render::say(&format!("No job was added: job {job_id} has this reference."));
     }
     if !waits {

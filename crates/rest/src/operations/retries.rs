@@ -87,7 +87,7 @@ async fn retry(calls: Calls, retry: Retry) -> Result<SubmittedJob, Error> {
         false => calls.fleet(FleetClient::retry_job, retries::plain_request(retry.job, options)).await?,
         true => {
             let corrected = calls.fleet(FleetClient::correct_jobs, retries::request(retry.job, options)).await?;
-            v1::SubmitResponse { job_id: retries::only_plan(corrected)?.new_job_id }
+            v1::SubmitResponse { job_id: retries::only_plan(corrected)?.new_job_id, existing: false }
         }
     };
     Ok(SubmittedJob::from(&response))

@@ -59,7 +59,7 @@ impl FleetService {
         let new_job = order::new_job(&new_job_id)?;
         let id = self.jobs.id(&self.site.current_reader().await?, &request.job)?;
         self.retry(id, new_job, RetryOrder::plain(start)).await?.accepted()?;
-        Ok(v1::SubmitResponse { job_id: new_job_id })
+        Ok(v1::SubmitResponse { job_id: new_job_id, existing: false })
     }
 
     /// Runs the ended job `id` again as `new_job`, unless that was done before. The work goes on if the call times out,
@@ -123,7 +123,7 @@ impl FleetService {
     fn check_retry(&self, named: JobId, rows: &Rows, order: &RetryOrder) -> Result<(), Error> {
         let (id, state) = (rows.id, rows.job.state);
         self.check_change(&rows.spec)?;
-        if rows.spec.principal().is_some() && rows.job.generation > 0 {
+        if rows.spec.mandate().is_some() && rows.job.generation > 0 {
             let message = "retry a job: the playbook came from another site, so its author is unknown";
             return Err(Error::new(ErrorKind::PermissionDenied, message).with_next_step("Submit the playbook again."));
         }
@@ -170,8 +170,8 @@ impl FleetService {
             }
             (Continuation::Records(length), None) => Action::Continue { submission: Box::new(submission), length },
             // This job runs at the site where the ended one ran.
-            (Continuation::None, None) if !order.has_correction() && rows.spec.principal().is_none() => {
-                return self.node.retry(rows.id, new_job).await.map(drop).map_err(failed);
+            (Continuation::None, None) if !order.has_correction() && rows.spec.mandate().is_none() => {
+                return self.node.retry(rows.id, new_job, submission.spec.principal).await.map(drop).map_err(failed);
             }
             (Continuation::None, None) => Action::Submit(Box::new(submission)),
         };

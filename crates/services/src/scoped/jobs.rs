@@ -7,6 +7,7 @@ use fleet_api::pb::v1;
 use fleet_api::views::job_id;
 use fleet_core::{Error, JobId};
 use fleet_store::record::DEFAULT_QUEUE;
+use fleet_workflow::dsl::run::LATEST;
 use prost::Message;
 use uuid::{Uuid, Version};
 
@@ -48,11 +49,22 @@ impl Call {
         }
     }
 
-    /// Checks the workflows that the `jobs` run, before they run again.
-    async fn retried(&self, jobs: &[String]) -> Result<(), Error> {
-        for job in jobs.iter().filter(|_| !self.scope.namespaces.is_empty()) {
-            let request = v1::GetJobRequest { job: job.clone(), brief: true, definition: true, ..Default::default() };
-            self.stored(self.read::<v1::Job>(Method::FleetGetJob, request).await?.definition).await?;
+    /// Checks the workflows that the `jobs` run, before they run again, perhaps in another `version`. A job may be continued
+    /// with the definition of its latest retry.
+    async fn retried(&self, jobs: &[String], version: &str) -> Result<(), Error> {
+        let mut names: Vec<String> = jobs.iter().filter(|_| !self.scope.namespaces.is_empty()).cloned().collect();
+        while let Some(job) = names.pop() {
+            let request = v1::GetJobRequest { job, brief: true, definition: true, ..Default::default() };
+            let job: v1::Job = self.read(Method::FleetGetJob, request).await?;
+            names.extend(job.resolution.and_then(|resolution| job_id(&resolution.retried_as)));
+            self.stored(job.definition).await?;
+            let name = job.workflow.split_once(':').map_or(job.workflow.as_str(), |(name, _)| name);
+            let corrected = match version {
+                "" => continue,
+                LATEST => name.to_owned(),
+                version => format!("{name}:{version}"),
+            };
+            self.file(&self.sources.service.deployed_file(&corrected).await?).await?;
         }
         Ok(())
     }
@@ -60,7 +72,7 @@ impl Call {
     pub(super) async fn retry(&self) -> Answer {
         let mut request: v1::RetryJobRequest = self.request()?;
         request.job = self.job(&request.job).await?;
-        self.retried(std::slice::from_ref(&request.job)).await?;
+        self.retried(std::slice::from_ref(&request.job), "").await?;
         self.separate(request.from.as_mut().map_or(&mut request.new_job_id, |from| &mut from.new_job_id));
         Ok(self.pass(&request.encode_to_vec()).await)
     }
@@ -103,19 +115,17 @@ impl Call {
     pub(super) async fn change_jobs(&self) -> Answer {
         let mut request: v1::ChangeJobsRequest = self.request()?;
         bulk::check(&request)?;
-<<<<<<< HEAD
         if let Some(retry) = &mut request.retry {
             self.separate(&mut retry.new_job_id);
         }
-=======
+        let version = request.retry.as_ref().map(|retry| retry.workflow_version.clone()).unwrap_or_default();
         let is_retry = request.action() == v1::JobsAction::Retry;
->>>>>>> events
         if !request.jobs.is_empty() {
             for name in &mut request.jobs {
                 *name = self.job(name).await?;
             }
             if is_retry {
-                self.retried(&request.jobs).await?;
+                self.retried(&request.jobs, &version).await?;
             }
             return Ok(self.pass(&request.encode_to_vec()).await);
         }
@@ -139,7 +149,7 @@ impl Call {
             return Ok(good(&counted.encode_to_vec()));
         }
         if is_retry {
-            self.retried(&request.jobs).await?;
+            self.retried(&request.jobs, &version).await?;
         }
         self.edited(&request.encode_to_vec(), |changed: &mut v1::ChangeJobsResponse| changed.next = next).await
     }

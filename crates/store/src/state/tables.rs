@@ -6,17 +6,10 @@ use crate::StateTable;
 use crate::codec::Record;
 use crate::record::{
     AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, BlobUse, Content, DefinitionUse,
-<<<<<<< HEAD
-    DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog, EventPlace, FailedAttempt, Job, JobSpec,
-    JournalRecord, KeptEvent, Keyring, Listening, Move, NodeRecord, Origin, Outgoing, Parent, Peer, Policy, PolicyKey,
-    Queue, QueueCounters, Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial, Site, SiteRecord,
-    Subscription, Terms, TermsUse, TokenRecord, Trigger, TrustRow,
-=======
-    DocumentCount, DocumentKey, DocumentRow, Ending, EventLog, EventOrigin, EventPlace, FailedAttempt, Job, JobSpec,
-    JournalRecord, KeptEvent, Keyring, Listening, Move, NodeRecord, Origin, Outgoing, Parent, Peer, Policy, PolicyKey,
-    Queue, QueueCounters, QueueNamespaces, Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial, Share,
-    Site, SiteRecord, Subscription, Terms, TermsUse, TokenRecord, Trigger, TrustRow,
->>>>>>> events
+    DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog, EventOrigin, EventPlace, FailedAttempt, Job,
+    JobSpec, JournalRecord, KeptEvent, Keyring, Listening, Move, NodeRecord, Origin, Outgoing, Parent, Peer, Policy,
+    PolicyKey, Queue, QueueCounters, QueueNamespaces, Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial,
+    Share, Site, SiteRecord, Subscription, Terms, TermsUse, TokenRecord, Trigger, TrustRow,
 };
 
 /// The row about the site.

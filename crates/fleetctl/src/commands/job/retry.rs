@@ -66,7 +66,7 @@ pub(super) async fn one(
         true => {
             let plan = retries::only_plan(session.call(client.change_jobs(retries::request(job, options))).await?)?;
             render::say(&described(&plan));
-            v1::SubmitResponse { job_id: plan.new_job_id }
+            v1::SubmitResponse { job_id: plan.new_job_id, existing: false }
         }
     };
     let text = || views::job_id(&response.job_id).unwrap_or_default();

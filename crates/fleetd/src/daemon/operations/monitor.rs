@@ -33,7 +33,7 @@ pub(super) fn monitor(around: &Around, parts: &Parts) -> Monitor {
     let unencrypted = addresses.filter(|address| settings.http_tls.is_none() && !address.ip().is_loopback());
     let risks = NodeRisks {
         capabilities: settings.allow.words(),
-        has_robot_user: false,
+        has_robot_user: settings.robot_user.is_some(),
         trusts_sites: settings.trusts_sites,
         trusts_all: parts.site_rules.trusted == SiteSet::All,
         admits_all: parts.site_rules.admitted == SiteSet::All,
