@@ -116,8 +116,6 @@ async fn list(State(door): State<Arc<dyn EventDoor>>, Query(query): Query<Vec<(S
     }
 }
 
-}
-
 #[cfg(test)]
 mod tests {
     use std::time::Duration;

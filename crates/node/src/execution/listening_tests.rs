@@ -145,7 +145,7 @@ async fn own_lifecycle_event_is_journaled_as_read() {
     let mut machine = CountingListener { read: INITIAL_EVENTS, ..CountingListener::default() };
     for news in [1, 0] {
         let listener = machine.listeners().remove(0);
-        let page = site.read(held_job, &listener).await.unwrap().unwrap();
+        let page = site.read(held_job, &listener, None).await.unwrap().unwrap();
         assert!(page.events.is_empty(), "a job receives no events about itself");
         let node = NodeId::default();
         let (heard, _) =
