@@ -348,7 +348,7 @@ mod tests {
                 assert!(rules.by_nodes && rules.remote == Remote::Unsupported, "{method:?}");
                 continue;
             }
-            let is_read = ["Get", "List", "Watch", "Check", "RunDoctor", "VerifyAudit"]
+            let is_read = ["Get", "List", "Watch", "Check", "Preview", "RunDoctor", "VerifyAudit"]
                 .iter()
                 .any(|verb| method.name().starts_with(verb));
             assert_eq!(rules.is_mutating, !is_read, "{method:?}");

@@ -92,6 +92,7 @@ mod tests {
         (Method::FleetGetProvider, "the page `/auth/oidc` calls it"),
         (Method::FleetGetLogs, "`GetLiveLogs` returns more"),
         (Method::FleetGetJobFile, "its route returns bytes instead of JSON"),
+        (Method::FleetCorrectJobs, "`job retry` and `job change` call it for a correction"),
         (Method::FleetPublishEvents, "`/events` outside the API takes batches"),
         (Method::FleetFireTrigger, "nodes call it for webhooks"),
         (Method::AlertsGetAlertSamples, "the leader calls it for its rules"),

@@ -76,7 +76,7 @@ fn drafts_keep_their_bytes() {
     let actions = vec![
         ("draft-append", append(job_id(2), 7, 300, &["start"])),
         ("draft-discard", discard(job_id(2), 7)),
-        ("draft-begin", begin(submission(2), 7, 300)),
+        ("draft-begin", begin(submission(1), 7, 300)),
     ];
     check_commands(include_str!("fixtures/draft_commands.txt"), actions);
     let draft = Draft { plan: plan(7), at: Timestamp(1_000), length: 300, bytes: 70_000 };
