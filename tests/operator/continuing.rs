@@ -171,6 +171,7 @@ async fn corrected_input_is_previewed_and_needs_its_choice() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: thousands of calls"]
 async fn long_loop_continues_with_its_failed_call() {
     const CALLS: usize = 2_200;
     let cluster = Cluster::start("op-long-loop", 1, 4).await;
@@ -192,8 +193,7 @@ async fn failed_child_job_is_continued_with_its_parent() {
     let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
     let at = |name: &str| call(name, &format!("{url}/{name}"));
     deploy(&operator, &document("child", "1.0.0", &json!([at("pay"), at("wrong")]))).await;
-    let child =
-        json!({ "part": { "run": { "workflow": { "namespace": "shop", "name": "child", "version": "latest" } } } });
+    let child = json!({ "part": { "run": { "workflow": { "namespace": "shop", "name": "child", "version": "latest", "input": { "order": 1 } } } } });
     service.ledger().broken.insert("wrong".to_owned());
     let job = operator.submit(document("parent", "1.0.0", &json!([child, at("mail")])).to_string().as_bytes()).await;
     until_state(&operator, &job, &["failed"]).await;

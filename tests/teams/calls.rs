@@ -232,7 +232,9 @@ async fn no_rpc_reaches_another_team() {
                 }
                 Row::Filtered(message) => {
                     without_beta(&message).await;
-                    let whole = call(&channel, method, &unlimited, &message).await.expect(method.path());
+                    let whole = call(&channel, method, &unlimited, &message)
+                        .await
+                        .unwrap_or_else(|error| panic!("{method:?}: {error}"));
                     assert!(whole.contains("beta"), "{method:?}: {whole}");
                 }
                 Row::Shared(message) => without_beta(&message).await,

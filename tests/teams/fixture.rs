@@ -38,7 +38,7 @@ impl Teams {
         Self { alpha: admin.with_key(&alpha_key), alpha_key, beta, admin, cluster, node }
     }
 
-    pub(super) fn port(&self) -> u16 {
+    pub(super) fn http_port(&self) -> u16 {
         self.cluster.nodes[self.node].http_port
     }
 

@@ -36,7 +36,7 @@ async fn queue_accepts_only_its_namespaces() {
 
     let key = teams.admin.create_key("ops", &words("--role operator")).await;
     let (status, queue) =
-        send(teams.port(), "PATCH", "/api/v1/queues/bills", &[("X-API-Key", &key)], r#"{"namespaces": []}"#).await;
+        send(teams.http_port(), "PATCH", "/api/v1/queues/bills", &[("X-API-Key", &key)], r#"{"namespaces": []}"#).await;
     assert_eq!((status, &queue["rules"]["namespaces"]), (200, &Value::Null), "{queue}");
     teams.alpha.must(&words(&format!("submit {of_alpha} --queue bills"))).await;
 }

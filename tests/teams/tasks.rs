@@ -153,7 +153,7 @@ async fn no_task_reaches_another_team() {
     teams.admin.must(&["workflow", "deploy", &pay, &teams.file("alpha/gateway", &run("beta/pay"))]).await;
     let of_beta = submitted(&teams.beta, &format!(r#"submit {pay} --input {{"iban":"{PRIVATE}"}}"#)).await;
     teams.until(&of_beta, "completed").await;
-    for (task, guard) in [nesting(), calling(teams.port(), &of_beta), local()].concat() {
+    for (task, guard) in [nesting(), calling(teams.http_port(), &of_beta), local()].concat() {
         let line = format!("submit {}", teams.file("alpha/row", &task));
         if let Guard::Refused(reason) = guard {
             refused(&teams.alpha, &line, reason).await;

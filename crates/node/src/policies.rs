@@ -16,7 +16,10 @@ use crate::placement::Needs;
 
 /// The policies of a site.
 #[derive(Debug, Default)]
-pub struct Policies(Vec<(PolicyKey, (Policy, Option<Calendar>, Share))>);
+pub struct Policies(Vec<(PolicyKey, Rule)>);
+
+/// A policy with its parsed calendar and its share.
+type Rule = (Policy, Option<Calendar>, Share);
 
 /// Why a policy keeps a job from starting, with the next time at which it may start, if there is one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

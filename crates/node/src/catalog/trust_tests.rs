@@ -139,7 +139,7 @@ async fn earlier_release_forwards_signatures_and_gains_nothing() {
     assert_eq!(["bank", "pay", "leak", "count"].map(|workflow| hq.runs(workflow)), expected);
 
     plant.sync(&old).await;
-    assert_eq!(plant.1.version(&name("pay 1.0.0")).unwrap().sites, [hq.0.clone()]);
+    assert_eq!(plant.1.version(&name("pay 1.0.0")).unwrap().sites, std::slice::from_ref(&hq.0));
     assert_eq!(plant.1.version(&name("bank 1.0.0")), None);
     plant.sync(&hq).await;
     assert!(plant.1.version(&name("bank 1.0.0")).unwrap().is_trusted, "the refusal held only for the untrusted site");

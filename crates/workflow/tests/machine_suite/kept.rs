@@ -27,7 +27,9 @@ fn status(status: u16) -> Outcome {
 
 /// The journal of `plan` as a robot reads it.
 fn stored(plan: Plan, ended: &str, at_ms: u64) -> Vec<Event> {
-    let read = |(_, event): (_, Event)| serde_json::from_slice(&serde_json::to_vec(&event).unwrap()).unwrap();
+    let read = |(_, event): (_, Event)| {
+        serde_json::from_slice(&serde_json::to_vec(&event).expect("it is JSON")).expect("it is JSON")
+    };
     plan.journal(ended, 1, at_ms).into_iter().map(read).collect()
 }
 
@@ -81,7 +83,7 @@ impl Job {
     }
 
     fn later_ms(&self) -> u64 {
-        self.journal.last().unwrap().at_ms() + 1_000
+        self.journal.last().expect("it has started").at_ms() + 1_000
     }
 
     fn with(mut self, event: Event) -> Self {
@@ -115,12 +117,18 @@ impl Job {
     }
 
     fn questions(&self, tasks: &Value) -> Vec<String> {
-        self.plan(tasks, None, &[]).unwrap().preview.questions.iter().map(|question| question.id()).collect()
+        self.plan(tasks, None, &[])
+            .expect("it is planned")
+            .preview
+            .questions
+            .iter()
+            .map(|question| question.id())
+            .collect()
     }
 
     /// The job that continues it with `tasks` a day later.
     fn continued(&self, tasks: &Value, from: Option<&str>, choices: &[(&str, Choice)]) -> Self {
-        let plan = self.plan(tasks, from, choices).unwrap();
+        let plan = self.plan(tasks, from, choices).expect("the task has run");
         assert_eq!((plan.error(), &plan.preview.questions[..]), (None, &[][..]));
         let journal = stored(plan, &self.id, self.later_ms() + DAY_MS);
         Self { id: format!("after-{}", self.id), workflow: workflow(tasks), journal }

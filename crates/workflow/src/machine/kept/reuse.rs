@@ -108,12 +108,12 @@ impl Machine {
         }
         let mut new = Vec::new();
         for path in open {
-            if !reserve.claims.contains_key(&path) {
-                let request = self.request_at(&path);
-                let clock_ms = self.asker(&path).map_or(self.state.now_ms, |asker| asker.started_ms);
-                reserve.claims.insert(path, Claim { request: request.clone(), step: None, clock_ms });
-                new.push(request);
-            }
+            reserve.claims.entry(path).or_insert_with_key(|path| {
+                let request = self.request_at(path);
+                let clock_ms = self.asker(path).map_or(self.state.now_ms, |asker| asker.started_ms);
+                new.push(request.clone());
+                Claim { request, step: None, clock_ms }
+            });
         }
         // All requests get their closest steps first, so that none takes the step of another.
         for likeness in Likeness::ALL {
