@@ -114,7 +114,7 @@ fn counting_events(journal: &[Payload]) -> (NumberedEvents<'_>, BTreeMap<EffectP
     }
     match journal.iter().map(read).collect::<Result<Vec<_>, _>>() {
         Ok(events) => {
-            let Effective { events, earlier_runs } = retrying::effective(events);
+            let Effective { events, earlier_runs, .. } = retrying::effective(events);
             (Box::new(events.into_iter().map(Ok)), earlier_runs)
         }
         Err(error) => (Box::new(std::iter::once(Err(error))), BTreeMap::new()),

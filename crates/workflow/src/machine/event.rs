@@ -155,6 +155,9 @@ pub enum Event {
         /// The names of the tasks that the ended job's workflow did not have.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         inserted: Vec<String>,
+        /// The digests of the items in the loops of the ended job.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        items: Vec<String>,
         /// The number of the earlier job since whose acceptance the listeners receive events.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         first_number: Option<u64>,
@@ -268,6 +271,13 @@ const CONTENT_DEPTH_MAX: u32 = 32;
 impl ErrorObject {
     /// Base of the type URIs that Fleet emits. Three other bases are in use and are treated as equal.
     pub const TYPE_BASE: &'static str = "https://serverlessworkflow.io/spec/1.0.0/errors/";
+
+    /// Its title and detail, or its type if it has neither.
+    pub fn summary(&self) -> String {
+        let parts = [&self.title, &self.detail].into_iter().flatten().filter(|part| !part.is_empty());
+        let parts: Vec<&str> = parts.map(String::as_str).collect();
+        if parts.is_empty() { self.type_uri.clone() } else { parts.join(": ") }
+    }
 
     /// An error of the DSL's standard type `slug` (such as `communication`).
     pub fn standard(slug: &str, status: u16, title: impl Into<String>, detail: impl Into<String>) -> Self {

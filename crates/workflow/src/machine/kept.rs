@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use self::request::Request;
+use self::request::{Request, RequestKind};
 use super::command::EffectPath;
 use super::effect::WorkflowRequest;
 use super::event::Event;
@@ -31,6 +31,9 @@ pub use self::history::History;
 pub use self::plan::{Plan, UnfinishedChild};
 pub use self::preview::{Preview, Question, Subject};
 pub(super) use self::reserve::Reserve;
+
+/// In the record of a kept child job, in place of a version that later child jobs need not have.
+pub(super) const EARLIER_VERSION: &str = "earlier";
 
 /// The operator's answer to a [`Question`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -94,6 +97,8 @@ enum Fate {
     },
     /// It runs again with a new key. The step exists so that its request takes the result of no other step.
     Failed,
+    /// It did not reach its server. An equal request keeps the key, because a robot that died may have sent it before.
+    Unsent { key: EffectKey },
     /// It may have had its effect. An equal request runs again with the same key.
     Unknown {
         key: EffectKey,
@@ -107,6 +112,21 @@ enum Fate {
         /// The new child job that continues it.
         continued: Option<Inherited>,
     },
+}
+
+impl Fate {
+    /// Whether another request in its place could repeat an effect.
+    fn matters(&self) -> bool {
+        !matches!(self, Self::Failed | Self::Unsent { .. } | Self::Ended { matters: false, .. })
+    }
+
+    /// The key that an equal request takes over.
+    fn key(&self) -> Option<&EffectKey> {
+        match self {
+            Self::Unsent { key } | Self::Unknown { key, .. } => Some(key),
+            Self::Ended { .. } | Self::Failed | Self::Child { .. } => None,
+        }
+    }
 }
 
 /// The session of a tool server to which a call belongs.
@@ -125,8 +145,13 @@ impl KeptStep {
         self.choice.is_none() && self.matters()
     }
 
+    /// Whether the operator has decided that no changed request repeats it. An approval is asked again in any case.
+    fn is_to_keep(&self) -> bool {
+        self.choice == Some(Choice::Keep) && self.matters() && self.request.kind != RequestKind::Approval
+    }
+
     fn matters(&self) -> bool {
-        !matches!(self.fate, Fate::Failed | Fate::Ended { matters: false, .. })
+        self.fate.matters()
     }
 
     fn has_ended(&self) -> bool {

@@ -37,6 +37,8 @@ pub struct Effective {
     /// For effects that run again: the number of their earlier runs with a known outcome. The next run needs another
     /// idempotency key. Without a known outcome, it has the same key.
     pub earlier_runs: BTreeMap<EffectPath, u32>,
+    /// The effects that may have happened in an earlier attempt, with the key that they still have.
+    pub uncertain: BTreeSet<EffectPath>,
 }
 
 /// Whether this JSON of an event is [`Event::Retried`]. It reads only the beginning.
@@ -49,7 +51,7 @@ pub fn effective(events: Vec<Event>) -> Effective {
     let mut journal = Journal::default();
     events.into_iter().for_each(|event| journal.add(event));
     let events = (0..).zip(journal.records).filter_map(|(position, event)| Some((position, event?))).collect();
-    Effective { events, earlier_runs: journal.earlier_runs }
+    Effective { events, earlier_runs: journal.earlier_runs, uncertain: journal.uncertain }
 }
 
 /// Whether the effect at `path` ended together with the failure in `event`: a timeout also ends the effects of its task.
@@ -70,6 +72,7 @@ struct Journal {
     /// `None` for records that do not count.
     records: Vec<Option<Event>>,
     earlier_runs: BTreeMap<EffectPath, u32>,
+    uncertain: BTreeSet<EffectPath>,
     /// The ended jobs that this one continues, latest first. The journal begins with a record for each of them.
     origins: Vec<String>,
     /// The number of these records that did not exist when the job wrote the current part of the journal. Positions in
@@ -155,8 +158,13 @@ impl Journal {
             Some(Event::EffectEnded { path, outcome, .. }) if is_known(&outcome) => path,
             // The id of a child job is derived from the key, so each needs its own.
             Some(Event::ChildBegun { path, .. }) => path,
+            Some(Event::EffectEnded { path, outcome: Outcome::Err(error), .. }) if is_uncertain(&error) => {
+                self.uncertain.insert(path);
+                return;
+            }
             _ => return,
         };
+        self.uncertain.remove(&path);
         *self.earlier_runs.entry(path).or_default() += 1;
     }
 }
@@ -172,12 +180,17 @@ fn is_known(outcome: &Outcome) -> bool {
 
 /// Whether a call that ended with `error` may have had its effect. It had none if it was refused or never sent, and a
 /// process or tool that reports an error has ended in a known way.
-pub(super) fn is_uncertain(error: &ErrorObject) -> bool {
+pub fn is_uncertain(error: &ErrorObject) -> bool {
     if error.response.is_some() {
         return matches!(error.status, 502 | 504);
     }
-    let is_unsent = matches!(error.title.as_deref(), Some("connection failed" | "secret not available"));
-    is_type(error, "timeout") || error.is_lost() || is_type(error, "communication") && error.status >= 499 && !is_unsent
+    let is_unanswered = is_type(error, "communication") && error.status >= 499 && !is_unsent(error);
+    is_type(error, "timeout") || error.is_lost() || is_unanswered
+}
+
+/// Whether a call ended with `error` before it reached its server.
+pub(super) fn is_unsent(error: &ErrorObject) -> bool {
+    error.response.is_none() && matches!(error.title.as_deref(), Some("connection failed" | "secret not available"))
 }
 
 /// Whether `error` has this type of the DSL.

@@ -60,7 +60,9 @@ impl Machine {
             Event::ChildLeft { .. } => {}
             Event::Overrun { .. } => self.fail(ErrorObject::overrun()),
             Event::Continued { job, .. } => self.note_origin(job),
-            Event::Kept { steps, inserted, first_number, .. } => self.keep(steps, inserted, *first_number),
+            Event::Kept { steps, inserted, items, first_number, .. } => {
+                self.keep(steps, inserted, items, *first_number)
+            }
             // Only changes the time: see `skip_pause`.
             Event::Retried { .. } => {}
         }

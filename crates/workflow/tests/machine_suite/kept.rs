@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome, ToolSession};
-use fleet_workflow::machine::kept::{Choice, History, Plan};
+use fleet_workflow::machine::kept::{Choice, History, Plan, Subject};
 use fleet_workflow::machine::{CompiledWorkflow, JobContext, Machine};
 use serde_json::{Value, json};
 
@@ -309,6 +309,77 @@ fn unknown_outcome_needs_a_choice_if_it_must_not_repeat() {
 }
 
 #[test]
+fn key_of_an_unknown_outcome_survives_failed_connections() {
+    let silent = |title: &str| Outcome::Err(ErrorObject::standard("communication", 500, title, "d"));
+    let (tasks, changed) = (json!([call("pay")]), json!([call_with("pay", &json!(1))]));
+    let unknown = Job::start(&tasks).ends("pay", silent("no response"));
+    let attempt = unknown.clone().with(Event::Retried { failed: Some(1), at_ms: START_MS + 5_000 });
+    let after_crash = Job::start(&tasks);
+    for (job, questions) in [(attempt, 1), (unknown.continued(&tasks, None, &[]), 1), (after_crash, 0)] {
+        let job = job.ends("pay", silent("connection failed"));
+        assert_eq!(job.questions(&changed).len(), questions);
+        let next = job.continued(&tasks, None, &[("pay:unknown", Choice::Keep)]);
+        assert_eq!(next.replayed().inherited(&next.path("pay")).expect("it is sent").key.job, "first");
+    }
+}
+
+#[test]
+fn equal_request_of_a_removed_item_needs_a_choice() {
+    let ask = json!({ "ask": { "call": "approval", "with": { "title": "Pay?" } } });
+    for first in [call("ask"), ask] {
+        let tasks = |items: Value| json!([each(&items, &json!([first, call_with("pay", &json!("${ $x }"))]))]);
+        let job = Job::start(&tasks(json!([1, 2])));
+        let (path, at_ms, id) = (job.path("ask"), START_MS, "approval".to_owned());
+        let job = match first["ask"]["call"] == "approval" {
+            true => job
+                .with(Event::ChildBegun { path: path.clone(), at_ms, job: id.clone(), version: String::new() })
+                .with(Event::ChildEnded { path, at_ms, job: id, outcome: Outcome::Ok(json!({})) }),
+            false => job.completes(&["ask"]),
+        };
+        let (job, rest) = (job.ends("pay", status(500)), tasks(json!([2])));
+        assert_eq!(job.questions(&rest), ["ask"]);
+        assert_eq!(job.continued(&rest, None, &[("ask", Choice::Again)]).running(), ["/do/0/each/0/do/0/ask"]);
+        let kept = job.continued(&rest, None, &[("ask", Choice::Keep)]);
+        assert_eq!(kept.running()[0].ends_with("ask"), first["ask"]["call"] == "approval");
+    }
+}
+
+#[test]
+fn result_passes_only_to_a_correction_of_its_item() {
+    let body = json!([call_with("pay", &json!("${ $x.id }")), call("commit"), call_with("ship", &json!("${ $x }"))]);
+    let tasks = |items: &[(u8, &str)]| {
+        json!([each(&items.iter().map(|(id, to)| json!({ "id": id, "to": to })).collect(), &body)])
+    };
+    let job = Job::start(&tasks(&[(1, "a"), (2, "b")])).completes(&["pay", "commit"]).ends("ship", status(500));
+    assert_eq!(job.continued(&tasks(&[(1, "c"), (2, "b")]), None, &[]).running(), ["/do/0/each/0/do/2/ship"]);
+    let replaced = job.continued(&tasks(&[(2, "b"), (3, "c")]), None, &[("pay", Choice::Keep), ("*", Choice::Again)]);
+    assert_eq!(replaced.completes(&["pay"]).running(), ["/do/0/each/0/do/1/commit"], "item 2 never ran");
+    let unmatched = job.plan(&tasks(&[(7, "a")]), None, &[("*", Choice::Keep)]).unwrap().preview.questions;
+    assert_eq!(unmatched.iter().map(|question| question.subject).collect::<Vec<_>>(), [Subject::Unmatched]);
+}
+
+#[test]
+fn changed_approval_is_asked_again() {
+    let tasks = |title: &str| json!([{ "ask": { "call": "approval", "with": { "title": title } } }, call("pay")]);
+    let job = Job::start(&tasks("Pay 5?"));
+    let (path, at_ms, id) = (job.path("ask"), START_MS, "approval".to_owned());
+    let job = job.with(Event::ChildBegun { path: path.clone(), at_ms, job: id.clone(), version: String::new() });
+    let job = job.with(Event::ChildEnded { path, at_ms, job: id, outcome: Outcome::Ok(json!({})) });
+    let next = job.ends("pay", status(500)).continued(&tasks("Pay 5000?"), None, &[("ask", Choice::Keep)]);
+    assert_eq!(next.running(), ["/do/0/ask"]);
+}
+
+#[test]
+fn event_with_an_id_of_its_own_is_kept() {
+    let event = json!({ "id": "${ $workflow.id + \"-paid\" }", "source": "https://e.example", "type": "paid" });
+    let tasks = json!([{ "tell": { "emit": { "event": { "with": event } } } }, call("ship")]);
+    let job = Job::start(&tasks);
+    let (path, cloud_event) = (job.path("tell"), site_events().remove(0));
+    let job = job.with(Event::EventEmitted { path, at_ms: START_MS, cloud_event }).ends("ship", status(500));
+    assert_eq!(job.continued(&tasks, None, &[]).running(), ["/do/1/ship"]);
+}
+
+#[test]
 fn lost_tool_session_needs_a_choice() {
     let tool = |name: &str| json!({ name: { "call": format!("browser.{name}"), "with": {} } });
     let tasks = json!([tool("open"), call("pay"), call("ship"), tool("click")]);
@@ -354,4 +425,20 @@ fn job_that_timed_out_gets_its_whole_time_again() {
     let next = Job::start(&tasks).completes(&["pay"]).fires("/timeout").continued(&tasks, None, &[]);
     assert_eq!(next.running(), ["/do/1/ship"]);
     assert_eq!(next.replayed().next_due_ms(), Some(next.journal.last().unwrap().at_ms() + 2 * 3_600_000));
+}
+
+/// Digests and steps are stored, so later releases must find the same steps for the same requests.
+#[test]
+fn stored_journal_of_a_continued_job_replays() {
+    let body = json!([call_with("pay", &json!("${ $x }")), { "rest": { "wait": { "seconds": 1 } } }, call("ship")]);
+    let (old, new) = (json!([each(&json!([1, 2]), &body)]), json!([call("check"), each(&json!([1, 2]), &body)]));
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/machine_suite/kept/journal-of-version-9.json");
+    if std::env::var_os("FLEET_KEEP_JOURNALS").is_some() && !std::path::Path::new(path).exists() {
+        let job = Job::start(&old).completes(&["pay"]).fires("/do/0/each/0/do/1/rest").ends("ship", status(504));
+        std::fs::write(path, format!("{:#}\n", json!(job.continued(&new, None, &[]).journal))).unwrap();
+    }
+    let journal = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
+    let job = Job { id: "after-first".to_owned(), workflow: workflow(&new), journal }.completes(&["check"]);
+    assert_eq!(job.running(), ["/do/1/each/0/do/2/ship"]);
+    assert_eq!(job.replayed().inherited(&job.path("ship")).expect("its outcome is unknown").key.job, "first");
 }

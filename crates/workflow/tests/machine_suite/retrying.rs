@@ -83,7 +83,7 @@ fn replayed(workflow: &Arc<CompiledWorkflow>, journal: &[Event]) -> Machine {
 /// Checks the positions of the records that count, and the number of earlier runs.
 #[track_caller]
 fn counts(journal: Vec<Event>, positions: &[u32], runs: &[(&str, u32)]) {
-    let Effective { events, earlier_runs } = effective(journal.clone());
+    let Effective { events, earlier_runs, .. } = effective(journal.clone());
     let found: Vec<u32> = events.iter().map(|(position, _)| *position).collect();
     assert_eq!(found, positions, "{journal:#?}");
     assert!(events.iter().all(|(position, event)| journal[*position as usize] == *event), "an event has changed");

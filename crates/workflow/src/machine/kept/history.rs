@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::request::{Request, RequestKind};
-use super::{Choice, EffectKey, Fate, KeptStep, SessionUse, are_concurrent};
+use super::request::{Request, RequestKind, item_digest};
+use super::{Choice, EARLIER_VERSION, EffectKey, Fate, KeptStep, SessionUse, are_concurrent};
 use crate::machine::Machine;
 use crate::machine::command::{Command, EffectPath};
 use crate::machine::effect::{Effect, WorkflowRequest};
-use crate::machine::event::{Event, Outcome, ToolSession};
+use crate::machine::event::{ErrorObject, Event, Outcome, ToolSession};
 use crate::machine::plan::TaskId;
-use crate::machine::retrying::{Effective, effective, is_failure, is_uncertain};
+use crate::machine::retrying::{Effective, effective, is_failure, is_uncertain, is_unsent};
 
 /// The steps of an ended job, in the order of its journal.
 #[derive(Debug)]
@@ -19,6 +19,8 @@ pub struct History {
     pub(super) steps: Vec<Recorded>,
     /// The interpreter after the last record.
     pub(super) machine: Machine,
+    /// The digests of all items of the loops that have requests.
+    pub(super) items: Vec<String>,
     /// The latest run of each task: its path, and the number of steps before it.
     runs: BTreeMap<TaskId, (EffectPath, usize)>,
     /// Whether the operator has selected a task that runs again.
@@ -69,6 +71,8 @@ struct Open {
     is_once: bool,
     /// Whether the journal has that record.
     is_started: bool,
+    /// Whether it may have had its effect in an earlier attempt or job.
+    was_uncertain: bool,
 }
 
 impl Open {
@@ -82,6 +86,15 @@ impl Open {
             _ => Fate::Failed,
         }
     }
+
+    /// Its fate if the robot has answered it with `error`. If that run did nothing, the earlier ones still count.
+    fn fate_after(&self, error: &ErrorObject) -> Fate {
+        match (self.fate(is_uncertain(error) || is_unsent(error) && self.was_uncertain), &self.claimed) {
+            (Fate::Failed, Some(KeptStep { fate: child @ Fate::Child { .. }, .. })) => child.clone(),
+            (Fate::Failed, _) if is_unsent(error) => Fate::Unsent { key: self.key.clone() },
+            (fate, _) => fate,
+        }
+    }
 }
 
 /// Watches a replay.
@@ -91,6 +104,10 @@ struct Recorder {
     runs: BTreeMap<TaskId, (EffectPath, usize)>,
     open: BTreeMap<EffectPath, Open>,
     earlier_runs: BTreeMap<EffectPath, u32>,
+    uncertain: BTreeSet<EffectPath>,
+    items: BTreeSet<String>,
+    /// For each loop, the number of its items that are in `items`.
+    loops: BTreeMap<String, usize>,
 }
 
 impl Recorder {
@@ -154,11 +171,16 @@ impl Recorder {
             if !self.open.contains_key(&path) {
                 let open = self.opened(machine, machine.request_at(&path));
                 self.open.insert(path.clone(), open);
+                for (around, all, _) in machine.loops_around(&path) {
+                    let noted = self.loops.insert(around.to_owned(), all.len()).unwrap_or_default();
+                    self.items.extend(all.iter().skip(noted).map(item_digest));
+                }
             }
             let claimed = machine.state.reserve.as_ref().and_then(|reserve| reserve.claimed(&path));
             if let Some((open, step)) = self.open.get_mut(&path).zip(claimed.filter(|step| !step.has_ended())) {
-                if let (Fate::Unknown { key, .. }, 0) = (&step.fate, open.key.earlier_runs) {
+                if let (Some(key), None, 0) = (step.fate.key(), &open.claimed, open.key.earlier_runs) {
                     open.key = key.clone();
+                    open.was_uncertain |= step.matters();
                 }
                 open.claimed.get_or_insert_with(|| step.clone());
             }
@@ -176,6 +198,7 @@ impl Recorder {
         let is_once = machine.fails_if_lost(path);
         Open {
             workflow: machine.child_at(path),
+            was_uncertain: self.uncertain.contains(path),
             request,
             key,
             begun: None,
@@ -204,15 +227,14 @@ impl Recorder {
 /// The step of the request `open`, which `events` answered.
 fn recorded(open: Open, events: Vec<Event>, session: Option<SessionUse>) -> Recorded {
     let kind = &open.request.kind;
-    let (is_error, is_uncertain) = match events.last() {
-        Some(Event::EffectEnded { outcome: Outcome::Err(error), .. }) => (true, is_uncertain(error)),
-        Some(Event::ChildEnded { outcome: Outcome::Err(_), .. }) => (true, false),
-        Some(Event::EffectLost { .. }) => (true, true),
-        _ => (false, false),
+    let (is_error, again) = match events.last() {
+        Some(Event::EffectEnded { outcome: Outcome::Err(error), .. }) => (true, open.fate_after(error)),
+        Some(Event::ChildEnded { outcome: Outcome::Err(_), .. }) => (true, open.fate(false)),
+        Some(Event::EffectLost { .. }) => (true, open.fate(true)),
+        _ => (false, Fate::Failed),
     };
-    let again = if is_error { open.fate(is_uncertain) } else { Fate::Failed };
     let is_skip = matches!(events.last(), Some(Event::EventsRead { .. }));
-    let matters = !kind.is_harmless() && !is_skip && (!is_error || again != Fate::Failed);
+    let matters = !kind.is_harmless() && !is_skip && (!is_error || again.matters());
     let may_differ = is_error || matches!(kind, RequestKind::Timeout | RequestKind::Read);
     let step = KeptStep { request: open.request, fate: Fate::Ended { events, matters, session }, choice: None };
     Recorded { step, again, position: None, may_differ, is_repeated: false }
@@ -233,8 +255,8 @@ impl History {
     pub fn read(mut machine: Machine, mut events: Vec<Event>) -> Self {
         // Until the next attempt starts, the job is in the state of the failed one.
         events.pop_if(|event| matches!(event, Event::Retried { .. }));
-        let Effective { events, earlier_runs } = effective(events);
-        let mut recorder = Recorder { earlier_runs, ..Recorder::default() };
+        let Effective { events, earlier_runs, uncertain } = effective(events);
+        let mut recorder = Recorder { earlier_runs, uncertain, ..Recorder::default() };
         machine.entered_paths = Some(Vec::new());
         for (position, event) in events {
             machine.set_clock(&event);
@@ -248,11 +270,13 @@ impl History {
         let open: Vec<EffectPath> = recorder.open.keys().cloned().collect();
         open.iter().for_each(|path| recorder.close(path));
         if let Some(reserve) = machine.state.reserve.as_ref() {
+            recorder.items.extend(reserve.old_items.iter().cloned());
             let claimed = reserve.claimed_numbers();
             let unused = reserve.unused().filter(|(number, step)| step.has_ended() || !claimed.contains(number));
             recorder.steps.extend(unused.map(|(_, step)| Recorded::of(step.clone())));
         }
-        Self { steps: recorder.steps, machine, runs: recorder.runs, repeats_task: false }
+        let items = recorder.items.into_iter().collect();
+        Self { steps: recorder.steps, machine, items, runs: recorder.runs, repeats_task: false }
     }
 
     /// Lets all steps run again with new keys.
@@ -291,6 +315,18 @@ impl History {
         }
         self.repeats_task = true;
         Ok(())
+    }
+
+    /// Lets child jobs that are started as `latest` use the latest version, and not that of the kept ones.
+    pub fn release_versions(&mut self) {
+        for recorded in &mut self.steps {
+            if let Fate::Ended { events, .. } = &mut recorded.step.fate
+                && let Some(Event::ChildBegun { version, .. }) = events.first_mut()
+                && !version.is_empty()
+            {
+                EARLIER_VERSION.clone_into(version);
+            }
+        }
     }
 
     /// The unfinished child job `job` has a result after all: the job `last`, which is itself or continues it, completed

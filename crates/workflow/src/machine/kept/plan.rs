@@ -28,6 +28,8 @@ pub struct Plan {
     /// The steps that the running job may still use, by number.
     unused: BTreeMap<usize, KeptStep>,
     inserted: Vec<String>,
+    /// Whether the ended job has started.
+    has_started: bool,
     /// See [`Event::Kept`]. `Some(None)` stands for the ended job itself.
     first_number: Option<Option<u64>>,
 }
@@ -44,6 +46,8 @@ pub struct UnfinishedChild {
     pub workflow: WorkflowRequest,
     /// Whether the task names another version than before.
     pub has_other_version: bool,
+    /// Whether the new job requests it before any other effect. Otherwise it may never do so.
+    pub is_reached: bool,
 }
 
 /// One run of the new workflow with the kept steps.
@@ -60,7 +64,7 @@ impl Trial {
     fn run(history: &History, mut machine: Machine, steps: &[Recorded]) -> Self {
         let old = &history.machine;
         machine.state.origin = Some(old.state.origin.clone().unwrap_or_else(|| old.context.job_id.clone()));
-        machine.keep(&[], &[], None);
+        machine.keep(&[], &[], &history.items, None);
         if let Some(reserve) = &mut machine.state.reserve {
             steps.iter().for_each(|recorded| reserve.push(recorded.step.clone()));
         }
@@ -161,6 +165,21 @@ fn decide_session(steps: &mut [Recorded], id: &str, choice: Choice) -> bool {
 impl History {
     /// Plans the job whose interpreter is `machine`, before its first record.
     pub fn plan(&self, machine: &Machine, choices: &Choices) -> Plan {
+        // The same choices may be given for many jobs. A call that can be sent with its key must not count as done.
+        let skips = |(id, choice): &(String, Choice)| *choice == Choice::Keep && id.ends_with(&Subject::Unknown.id(""));
+        let (mut withheld, mut applied): (Choices, Choices) = choices.clone().into_iter().partition(skips);
+        loop {
+            let plan = self.plan_with(machine, &applied);
+            let asked = plan.preview.questions.iter().filter_map(|question| withheld.remove_entry(&question.id()));
+            let before = applied.len();
+            applied.extend(asked);
+            if applied.len() == before {
+                return plan;
+            }
+        }
+    }
+
+    fn plan_with(&self, machine: &Machine, choices: &Choices) -> Plan {
         let mut steps = self.steps.clone();
         steps.iter_mut().for_each(|recorded| decide(&mut recorded.step, choices, self.machine.state.now_ms));
         let mut has_cause = false;
@@ -190,7 +209,8 @@ impl History {
         let (preview, mut unused) = Preview::of(&trial, &steps);
         let children = unfinished_children(&trial.machine, &mut unused);
         let first_number = (!self.repeats_task).then(|| self.machine.first_number());
-        Plan { preview, children, trial, unused, inserted, first_number }
+        let has_started = self.machine.state.started_ms.is_some();
+        Plan { preview, children, trial, unused, inserted, has_started, first_number }
     }
 }
 
@@ -209,6 +229,7 @@ fn unfinished_children(machine: &Machine, unused: &mut BTreeMap<usize, KeptStep>
             number: *number,
             task: step.request.task.clone(),
             job: job.clone(),
+            is_reached: claims.contains_key(number),
             has_other_version: workflow.version != old_version,
             workflow: (**workflow).clone(),
         });
@@ -222,7 +243,12 @@ impl Plan {
         self.trial.machine.error()
     }
 
-    /// Whether a start from the beginning repeats nothing, so that the new job needs no journal.
+    /// Whether the new job takes over anything. Even an empty plan has the id, the time and the keys of the ended job.
+    pub fn needs_journal(&self) -> bool {
+        !self.is_empty() || self.has_started && !self.trial.machine.is_ended()
+    }
+
+    /// Whether a start from the beginning repeats nothing.
     pub fn is_empty(&self) -> bool {
         let is_idle = self.error().is_some() && self.preview.kept.is_empty();
         (self.trial.used.is_empty() || is_idle) && !self.unused.values().any(KeptStep::matters)
@@ -260,6 +286,9 @@ impl Plan {
         let mut journal = vec![continued(ended, 0)];
         journal.extend(origin.map(|origin| continued(origin, 0)));
         let (mut inserted, mut first_number) = (self.inserted, self.first_number.map(|first| first.unwrap_or(number)));
+        let is_in_loop = self.unused.values().any(|step| !step.request.items.is_empty());
+        let old_items = self.trial.machine.state.reserve.iter().flat_map(|reserve| &reserve.old_items);
+        let mut items: Vec<String> = old_items.filter(|_| is_in_loop).cloned().collect();
         let mut unused = self.unused.into_values().peekable();
         loop {
             let (mut steps, mut bytes) = (Vec::new(), 0);
@@ -267,8 +296,8 @@ impl Plan {
                 bytes += serde_json::to_vec(&step).map_or(RECORD_BYTES, |json| json.len());
                 steps.push(step);
             }
-            let (inserted, first_number) = (std::mem::take(&mut inserted), first_number.take());
-            journal.push((None, Event::Kept { at_ms: 0, steps, inserted, first_number }));
+            let (inserted, items) = (std::mem::take(&mut inserted), std::mem::take(&mut items));
+            journal.push((None, Event::Kept { at_ms: 0, steps, inserted, items, first_number: first_number.take() }));
             if unused.peek().is_none() {
                 break;
             }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::history::Recorded;
 use super::plan::Trial;
 use super::request::RequestKind;
-use super::{Fate, KeptStep, are_concurrent};
+use super::{Choice, Fate, KeptStep, are_concurrent};
 
 /// What a continuing job does first. Steps that nobody outside the job notices, such as timers, are not counted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -40,6 +40,14 @@ pub struct Question {
 pub enum Subject {
     /// Finished steps whose requests the new job does not make.
     Finished,
+    /// The same in a loop.
+    InLoop,
+    /// The same for a task that the new workflow does not have.
+    Removed,
+    /// The same for approvals. A changed one is always asked again.
+    Approval,
+    /// Steps in a loop that the operator wants to keep, but that belong to no item of the new job.
+    Unmatched,
     /// A child job that did not complete, and that the new job does not request.
     Child,
     /// A call that may have had its effect. Its request has changed, or its task has `onLost: fail`.
@@ -55,14 +63,27 @@ impl Subject {
             Fate::Ended { matters: true, .. } => Some(Self::Finished),
             Fate::Child { .. } => Some(Self::Child),
             Fate::Unknown { .. } => Some(Self::Unknown),
-            Fate::Ended { .. } | Fate::Failed => None,
+            Fate::Ended { .. } | Fate::Failed | Fate::Unsent { .. } => None,
         }
+    }
+
+    /// The same, with the differences that the operator must know. `has_task`: the new workflow has the task of `step`.
+    fn exactly_of(step: &KeptStep, has_task: bool) -> Option<Self> {
+        Some(match Self::of(step)? {
+            _ if step.is_to_keep() => Self::Unmatched,
+            Self::Finished if !has_task => Self::Removed,
+            Self::Finished if step.request.kind == RequestKind::Approval => Self::Approval,
+            Self::Finished if !step.request.items.is_empty() => Self::InLoop,
+            subject => subject,
+        })
     }
 
     /// The id of the question about the task or server `name`.
     pub fn id(self, name: &str) -> String {
         match self {
-            Self::Finished | Self::Child => name.to_owned(),
+            Self::Finished | Self::InLoop | Self::Removed | Self::Approval | Self::Unmatched | Self::Child => {
+                name.to_owned()
+            }
             Self::Unknown => format!("{name}:unknown"),
             Self::Session => format!("{name}:session"),
         }
@@ -75,12 +96,22 @@ impl Question {
         self.subject.id(&self.name)
     }
 
-    /// The reason for it, and the meanings of `keep` and `again`.
+    /// The reason for it, and the meanings of `keep` and `again`. That of `keep` is empty if it is no answer.
     pub fn texts(&self) -> [String; 3] {
         let Self { name, count, .. } = self;
         let times = if *count == 1 { "once".to_owned() } else { format!("{count} times") };
         let [keep, again] = match self.subject {
             Subject::Finished => ["a changed request gets the old result and is not sent", "a changed request is sent"],
+            Subject::InLoop => [
+                "a changed request for the same or a corrected item, and an equal one for any item, is not sent",
+                "these requests are sent; choose this if you have removed items",
+            ],
+            Subject::Removed => [
+                "an equal request of another task of this job gets the old result, and all others are sent",
+                "all requests of other tasks are sent, also an equal one",
+            ],
+            Subject::Approval => ["", "the approvers are asked again"],
+            Subject::Unmatched => ["", "all new items run from their start; remove or restore the finished ones first"],
             Subject::Child => ["a changed request continues the child job", "a changed request starts a new child job"],
             Subject::Unknown => ["the call counts as done, with the result null", "the call is sent"],
             Subject::Session => {
@@ -88,9 +119,12 @@ impl Question {
             }
         };
         let reason = match self.subject {
-            Subject::Finished => {
+            Subject::Finished | Subject::Approval => {
                 format!("task `{name}` finished {times} with a request that the new job does not make")
             }
+            Subject::InLoop => format!("task `{name}` finished {times} for an item or request that has changed"),
+            Subject::Removed => format!("task `{name}` finished {times}, and the new workflow has no such task"),
+            Subject::Unmatched => format!("it is unknown to which new items the results of task `{name}` belong"),
             Subject::Child => format!("the new job does not request the unfinished child job of task `{name}`"),
             Subject::Unknown => format!("it is unknown whether the call of task `{name}` had its effect"),
             Subject::Session => format!("the session of tool server `{name}` was open, and its state is lost"),
@@ -132,9 +166,14 @@ impl Preview {
                 true => matches!(step.fate, Fate::Unknown { is_once: true, .. }),
                 false => is_missed(number, step),
             };
-            match Subject::of(step).filter(|_| is_open && step.is_undecided()) {
-                Some(subject) => *asked.entry((subject, step.request.task.clone())).or_default() += 1,
-                None if step.has_ended() && step.matters() && !is_open => later.push(step.request.task.as_str()),
+            let task = step.request.task.as_str();
+            let is_unmatched =
+                step.is_to_keep() && !is_claimed && stopped.iter().any(|claim| claim.request.task == task);
+            let is_asked = is_open && step.is_undecided() || is_unmatched;
+            let is_repeated = step.choice == Some(Choice::Again);
+            match Subject::exactly_of(step, names.contains(task)).filter(|_| is_asked) {
+                Some(subject) => *asked.entry((subject, task.to_owned())).or_default() += 1,
+                None if step.has_ended() && step.matters() && !is_open && !is_repeated => later.push(task),
                 // The error or timer of a removed loop item is no answer for a later item.
                 None if is_open && !step.matters() => continue,
                 None => {}

@@ -6,6 +6,7 @@ use fleet_core::Digest;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use crate::expr::Val;
 use crate::machine::Machine;
 use crate::machine::command::{Command, EffectPath};
 use crate::machine::effect::{Effect, WorkflowRequest};
@@ -27,8 +28,8 @@ pub(super) struct Request {
     pub(super) kind: RequestKind,
     /// Digest of what it asks for.
     pub(super) content: String,
-    /// Digest of the current items of the loops around it.
-    pub(super) items: String,
+    /// Digests of the current items of the loops around it, the innermost first.
+    pub(super) items: Vec<String>,
     /// Digest of the indexes and lengths of these loops.
     pub(super) position: String,
     pub(super) path: EffectPath,
@@ -64,6 +65,10 @@ fn digest(mut value: Value) -> String {
     let mut digits = Digest::of(value.to_string().as_bytes()).to_string();
     digits.truncate(DIGITS);
     digits
+}
+
+pub(super) fn item_digest(item: &Val) -> String {
+    digest(item.to_json())
 }
 
 fn is_timeout(waiting: &Waiting) -> bool {
@@ -139,7 +144,7 @@ impl Machine {
             Effect::Emit(event) => {
                 let mut members = event.to_json();
                 // The interpreter has added these attributes.
-                if event.id().starts_with(&self.context.job_id) {
+                if event.id().strip_prefix(&self.context.job_id) == Some(&path.0) {
                     members["id"] = Value::Null;
                 }
                 if members["time"] == iso8601(self.state.now_ms) {
@@ -173,25 +178,29 @@ impl Machine {
         }
     }
 
+    /// The loops around the request at `path`, the innermost first: their paths, their items and the current index.
+    pub(super) fn loops_around(&self, path: &EffectPath) -> impl Iterator<Item = (&str, &[Val], usize)> {
+        let parent = |activation: &&Activation| self.state.activations.get(&activation.parent?).map(AsRef::as_ref);
+        std::iter::successors(self.asker(path), parent).filter_map(|around| {
+            let (all, index) = match &around.running {
+                Running::For(each) => (&each.items, each.index),
+                Running::Listen(each) if each.is_at_work => (&each.items, each.index()),
+                _ => return None,
+            };
+            Some((around.path.as_str(), all.as_items().unwrap_or_default(), index))
+        })
+    }
+
     fn describe(&self, path: &EffectPath, kind: RequestKind, content: Value) -> Request {
         let asker = self.asker(path);
-        let parent = |activation: &&Activation| self.state.activations.get(&activation.parent?).map(AsRef::as_ref);
         let (mut items, mut position) = (Vec::new(), Vec::new());
-        for around in std::iter::successors(asker, parent) {
-            let (all, index) = match &around.running {
-                Running::For(each) => (each.items.as_items().unwrap_or_default(), each.index),
-                Running::Listen(each) if each.is_at_work => (each.items.as_items().unwrap_or_default(), each.index()),
-                _ => continue,
-            };
-            items.push(all.get(index).map(crate::expr::Val::to_json));
+        for (_, all, index) in self.loops_around(path) {
+            items.extend(all.get(index).map(item_digest));
             position.push([index, all.len()]);
         }
-        let items = digest(json!(items));
-        // These requests look the same for every item, but the answer for one item is no answer for another.
-        let is_per_item = matches!(
-            kind,
-            RequestKind::Listen | RequestKind::Messages | RequestKind::Wait | RequestKind::Retry | RequestKind::Timeout
-        );
+        // These requests may look the same for every item, but the answer for one item is no answer for another.
+        let is_per_item = matches!(kind, RequestKind::Approval | RequestKind::Listen | RequestKind::Messages)
+            || matches!(kind, RequestKind::Wait | RequestKind::Retry | RequestKind::Timeout);
         Request {
             task: asker.map(|asker| self.workflow.tasks[asker.task].name.clone()).unwrap_or_default(),
             kind,

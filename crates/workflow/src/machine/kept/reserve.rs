@@ -16,25 +16,30 @@ pub(super) enum Likeness {
     Identical,
     /// The same at another path.
     Moved,
-    /// An equal request of the same task.
+    /// An equal request of the same task for a corrected item: a new one at the same position, in a loop of the same length.
     Equal,
+    /// An equal request of the same task for any item. Its result may belong to that item, such as a new number.
+    OtherItem,
     /// Another request of the same task for the same loop items.
     Corrected,
     /// An equal request of another task for the same loop items.
     Renamed,
-    /// A request of the same task for another item at the same position, in a loop of the same length.
+    /// A request of the same task for a corrected item.
     Replaced,
 }
 
 impl Likeness {
     /// All, the closest first.
-    pub(super) const ALL: [Self; 6] =
-        [Self::Identical, Self::Moved, Self::Equal, Self::Corrected, Self::Renamed, Self::Replaced];
+    pub(super) const ALL: [Self; 7] =
+        [Self::Identical, Self::Moved, Self::Equal, Self::OtherItem, Self::Corrected, Self::Renamed, Self::Replaced];
 
     /// Whether `step` may answer a request that resembles it in this way.
     fn admits(self, step: &KeptStep) -> bool {
         match (self, &step.fate) {
             (Self::Identical | Self::Moved | Self::Equal, _) => true,
+            // Nobody has approved another request.
+            _ if step.request.kind == RequestKind::Approval && self != Self::Renamed => false,
+            (Self::OtherItem, fate) if !matches!(fate, Fate::Ended { .. }) => true,
             // The child job compares its own requests.
             (_, Fate::Child { .. }) => step.choice != Some(Choice::Again),
             _ => step.choice == Some(Choice::Keep),
@@ -44,10 +49,12 @@ impl Likeness {
     /// A key that is equal for requests which resemble each other in this way.
     fn key(self, request: &Request) -> Digest {
         let Request { task, kind, content, items, position, path } = request;
+        let items = &items.join(" ");
         let parts: [&str; 4] = match self {
             Self::Identical => [task, content, items, &path.0],
             Self::Moved => [task, content, items, ""],
-            Self::Equal => [task, content, "", ""],
+            Self::Equal => [task, content, "", position],
+            Self::OtherItem => [task, content, "", ""],
             Self::Corrected => [task, "", items, ""],
             Self::Renamed => ["", content, items, ""],
             Self::Replaced => [task, "", "", position],
@@ -75,6 +82,10 @@ pub(in crate::machine) struct Reserve {
     free: BTreeSet<(Digest, usize)>,
     /// The number of undecided steps without a claim, by task name.
     undecided: BTreeMap<String, usize>,
+    /// The same for the steps that the operator keeps.
+    to_keep: BTreeMap<String, usize>,
+    /// The digests of all items in the loops of the ended job, also of those that it did not reach.
+    pub(super) old_items: BTreeSet<String>,
     /// The tasks with a timeout among the steps.
     timed_out: BTreeSet<String>,
     pub(super) claims: BTreeMap<EffectPath, Claim>,
@@ -133,7 +144,13 @@ impl Reserve {
     /// The steps without a claim that resemble `request` in this way, in order.
     pub(super) fn find(&self, request: &Request, likeness: Likeness) -> impl Iterator<Item = usize> + use<'_> {
         let key = likeness.key(request);
-        self.free.range((key, 0)..=(key, usize::MAX)).map(|(_, number)| *number)
+        // An item of the ended job is no correction of another one.
+        let is_by_position = matches!(likeness, Likeness::Equal | Likeness::Replaced);
+        let old: Vec<String> =
+            request.items.iter().filter(|item| is_by_position && self.old_items.contains(*item)).cloned().collect();
+        let fits = move |step: &KeptStep| old.iter().all(|item| step.request.items.contains(item));
+        let found = self.free.range((key, 0)..=(key, usize::MAX)).map(|(_, number)| *number);
+        found.filter(move |number| self.step(*number).is_some_and(&fits))
     }
 
     /// Gives the step `number` to the request at `path`.
@@ -142,8 +159,9 @@ impl Reserve {
         if let Some(claim) = self.claims.get_mut(path) {
             claim.step = Some(number);
         }
-        // The replaced item may still follow at another position, and must not run again then.
-        if let Some(step) = self.step(number).filter(|step| likeness == Likeness::Replaced && step.has_ended()) {
+        // The old request may still follow, and must not run again then.
+        let is_changed = matches!(likeness, Likeness::Corrected | Likeness::Replaced);
+        if let Some(step) = self.step(number).filter(|step| is_changed && step.has_ended()) {
             self.push(KeptStep { choice: Some(Choice::Again), ..step.clone() });
         }
     }
@@ -171,9 +189,12 @@ impl Reserve {
             Fate::Unknown { is_once, .. } => *is_once && step.choice.is_none(),
             // The new child job was prepared for another request.
             Fate::Child { continued, .. } => continued.is_some() && step.request.content != claim.request.content,
-            Fate::Ended { .. } | Fate::Failed => false,
+            Fate::Ended { .. } | Fate::Failed | Fate::Unsent { .. } => false,
         });
-        is_stopped || !claim.request.kind.is_harmless() && self.undecided.contains_key(&claim.request.task)
+        let Request { task, kind, items, .. } = &claim.request;
+        // A new item may be a correction of one whose step is to be kept, but nothing tells of which.
+        let is_unmatched = self.to_keep.contains_key(task) && items.iter().any(|item| !self.old_items.contains(item));
+        is_stopped || !kind.is_harmless() && (self.undecided.contains_key(task) || is_unmatched && claim.step.is_none())
     }
 
     fn set_free(&mut self, number: usize, is_free: bool) {
@@ -185,12 +206,15 @@ impl Reserve {
                 false => self.free.remove(&entry),
             };
         }
-        if step.is_undecided() {
-            let count = self.undecided.entry(step.request.task.clone()).or_default();
-            *count = if is_free { *count + 1 } else { count.saturating_sub(1) };
-            if *count == 0 {
-                self.undecided.remove(&step.request.task);
-            }
+        let counts = match (step.is_undecided(), step.is_to_keep()) {
+            (true, _) => &mut self.undecided,
+            (_, true) => &mut self.to_keep,
+            _ => return,
+        };
+        let count = counts.entry(step.request.task.clone()).or_default();
+        *count = if is_free { *count + 1 } else { count.saturating_sub(1) };
+        if *count == 0 {
+            counts.remove(&step.request.task);
         }
     }
 }

@@ -18,9 +18,8 @@ impl Machine {
     /// The key and the version that the effect at `path` takes over from the ended job, if any.
     pub fn inherited(&self, path: &EffectPath) -> Option<Inherited> {
         match &self.state.reserve.as_ref()?.claimed(path)?.fate {
-            Fate::Unknown { key, .. } => Some(Inherited { key: key.clone(), version: None }),
             Fate::Child { continued, .. } => continued.clone(),
-            Fate::Ended { .. } | Fate::Failed => None,
+            fate => fate.key().map(|key| Inherited { key: key.clone(), version: None }),
         }
     }
 
@@ -30,10 +29,17 @@ impl Machine {
     }
 
     /// Adds the content of an [`Event::Kept`] to the reserve.
-    pub(in crate::machine) fn keep(&mut self, steps: &[KeptStep], inserted: &[String], first_number: Option<u64>) {
+    pub(in crate::machine) fn keep(
+        &mut self,
+        steps: &[KeptStep],
+        inserted: &[String],
+        items: &[String],
+        first_number: Option<u64>,
+    ) {
         let reserve = self.state.reserve.get_or_insert_default();
         steps.iter().for_each(|step| reserve.push(step.clone()));
         reserve.inserted.extend(inserted.iter().cloned());
+        reserve.old_items.extend(items.iter().cloned());
         reserve.first_number = reserve.first_number.or(first_number);
     }
 

@@ -7,6 +7,7 @@ use super::super::Machine;
 use super::super::command::{Command, EffectPath, OnLost};
 use super::super::effect::{Effect, WorkflowRequest};
 use super::super::event::ErrorObject;
+use super::super::kept::EARLIER_VERSION;
 use super::super::plan::{Builder, optional};
 use super::super::report::TaskState;
 use super::super::state::{ActivationId, Purpose, Waiting};
@@ -74,7 +75,7 @@ impl Machine {
         match &workflow.tasks[activation.task].kind {
             Kind::Approval(_) => {}
             Kind::Child(plan) => {
-                if plan.version.is_none() {
+                if plan.version.is_none() && version != EARLIER_VERSION {
                     self.state.versions.entry(plan.key()).or_insert_with(|| version.to_owned());
                 }
                 if !plan.awaits {

@@ -38,7 +38,7 @@ pub(crate) struct Generated {
     pub(crate) main: Value,
     pub(crate) children: Vec<Value>,
     pub(crate) input: Value,
-    /// Whether requests contain the time and the result of the last call.
+    /// Whether requests contain the time and the label of the last call.
     pub(crate) is_entangled: bool,
     url: String,
     namespace: String,
@@ -46,7 +46,8 @@ pub(crate) struct Generated {
 }
 
 impl Generated {
-    /// Workflows in `namespace` that call `url/LABEL`. A label begins with the name of its task and a dot.
+    /// Workflows in `namespace` that call `url/LABEL`. A label begins with the name of its task and a dot. A call fails
+    /// unless its result is `{"done": LABEL}`.
     pub(crate) fn new(random: &mut Random, url: &str, namespace: &str) -> Self {
         let (url, namespace, is_entangled) = (url.to_owned(), namespace.to_owned(), random.below(2) == 0);
         let input = json!({ "tag": "main", "items": ["a", "b", "c"] });
@@ -77,9 +78,12 @@ impl Generated {
     fn call(&self, name: &str, loops: usize) -> Value {
         let endpoint = Self::label(&format!("{}/", self.url), name, loops);
         let mut call = json!({ "call": "http", "with": { "method": "post", "endpoint": endpoint } });
+        // A call that counts as done has the result `null`.
+        let own = Self::label("", name, loops).replacen("${", "", 1).replacen('}', "", 1);
+        call["output"] = json!({ "as": format!("${{ if . == null or .done == ({own}) then . else error(\"foreign result\") end }}") });
         if self.is_entangled {
             call["with"]["body"] = json!({ "at": "${ now }", "id": "${ $workflow.id }", "last": "${ $context.last }" });
-            call["export"] = json!({ "as": format!("${{ {{last: \"{name}\"}} }}") });
+            call["export"] = json!({ "as": format!("${{ {{last: ({own})}} }}") });
         }
         call
     }

@@ -189,6 +189,7 @@ impl World {
         let has_happened = |label: &String| label.starts_with(&prefix) && !self.finished.contains(label);
         match question.subject {
             Subject::Unknown if !self.happened.keys().any(has_happened) => Choice::Again,
+            _ if question.texts()[1].is_empty() => Choice::Again,
             _ => Choice::Keep,
         }
     }
