@@ -169,7 +169,12 @@ async fn job_avoids_sites_that_forbid_its_http_host() {
     }
     let here = cluster.client_of(&[0]);
     let sent = submit_to(&here, workflows::calls(&recorder.url(), "s", 1, 0), "plant", &[]).await;
-    assert_eq!(until_state(&here, &sent, "completed").await.site, "default", "it came back");
+    let declined = until_state(&here, &sent, "failed").await;
+    assert!(declined.reason.starts_with("came back from site plant"), "it runs only there: {declined:?}");
+    let new_job_id = fleet_core::JobId::generate().as_bytes().to_vec();
+    let retried = here.retry_job(v1::RetryJobRequest { job: sent, new_job_id, from: None }).await.unwrap().job_id;
+    let retried = fleet_api::views::job_id(&retried).unwrap();
+    assert_eq!(until_state(&here, &retried, "failed").await.reason, declined.reason, "its retry goes there too");
     // The plant is linked and has reported what its robots may do, so this job stays here.
     let tagged = submit_to(&here, workflows::calls(&recorder.url(), "t", 1, 0), "", &["press"]).await;
     let seen = until_state(&here, &tagged, "queued").await;

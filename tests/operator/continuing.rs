@@ -6,10 +6,10 @@ mod generated;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
-use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::post;
+use axum::{Json, Router};
 use serde_json::{Value, json};
 
 use self::generated::{CAUGHT, CHANGES, Change, Generated, Random};
@@ -28,6 +28,8 @@ struct Ledger {
     broken: BTreeSet<String>,
     /// The number of requests that succeed before one fails.
     fails_after: Option<usize>,
+    /// A further member of each successful response.
+    padding: String,
 }
 
 #[derive(Clone, Default)]
@@ -52,21 +54,25 @@ impl Service {
     }
 }
 
-async fn receive(State(service): State<Service>, Path(label): Path<String>, headers: HeaderMap) -> StatusCode {
+async fn receive(
+    State(service): State<Service>,
+    Path(label): Path<String>,
+    headers: HeaderMap,
+) -> Result<Json<Value>, StatusCode> {
     let mut ledger = service.ledger();
     if label.starts_with("refused") {
-        return StatusCode::from_u16(CAUGHT).expect("it is a status");
+        return Err(StatusCode::from_u16(CAUGHT).expect("it is a status"));
     }
     // The service repeats its response to a key that it knows.
     let is_due = ledger.fails_after == Some(0) && !ledger.keys.contains_key(&label);
     let fails = is_due || ledger.broken.contains(&label);
     ledger.fails_after = ledger.fails_after.and_then(|requests| requests.checked_sub(1));
     if fails {
-        return StatusCode::INTERNAL_SERVER_ERROR;
+        return Err(StatusCode::INTERNAL_SERVER_ERROR);
     }
     let key = headers["idempotency-key"].to_str().expect("it is text").to_owned();
-    ledger.keys.entry(label).or_default().push(key);
-    StatusCode::OK
+    ledger.keys.entry(label.clone()).or_default().push(key);
+    Ok(Json(json!({ "done": label, "padding": ledger.padding })))
 }
 
 fn call(name: &str, endpoint: &str) -> Value {
@@ -188,6 +194,25 @@ async fn long_loop_continues_with_its_failed_call() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: fills a journal"]
+async fn job_continues_after_its_journal_was_full() {
+    const CALLS: usize = 160;
+    let cluster = Cluster::start("op-full-journal", 1, 4).await;
+    let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
+    service.ledger().padding = "x".repeat(512 * 1024);
+    let each = json!({ "each": "n", "in": format!("${{ [range({CALLS})] }}") });
+    let tasks = json!([{ "all": { "for": each, "do": [call("pay", &format!("${{ \"{url}/\\($n)\" }}"))] } }]);
+    let job = operator.submit(document("large", "1.0.0", &tasks).to_string().as_bytes()).await;
+    let failed = until_state(&operator, &job, &["failed"]).await;
+    assert!(text(&failed["error"]["detail"]).contains("67108864 bytes"), "{}", failed["error"]);
+    operator.must(&["job", "retry", &job, "--from", "failed-task"]).await;
+    retry_completes(&operator, &job).await;
+    let keys =
+        service.ledger().keys.values().map(|keys| keys.iter().collect::<BTreeSet<_>>().len()).collect::<Vec<_>>();
+    assert_eq!(keys, [1; CALLS]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failed_child_job_is_continued_with_its_parent() {
     let cluster = Cluster::start("op-child", 1, 4).await;
     let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
@@ -202,6 +227,86 @@ async fn failed_child_job_is_continued_with_its_parent() {
     operator.must(&["job", "retry", &job, "--workflow-version", "latest"]).await;
     retry_completes(&operator, &job).await;
     assert_eq!(["check", "pay", "ship", "mail"].map(|label| service.count(label)), [1; 4]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn child_jobs_in_a_loop_continue_once_in_the_latest_version() {
+    let cluster = Cluster::start("op-children", 1, 4).await;
+    let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
+    let at = |name: &str| call(name, &format!("${{ \"{url}/{name}\" + $workflow.input.n }}"));
+    let check = json!({ "check": { "if": "${ $workflow.input.n == \"x\" }", "set": "${ error(\"no item\") }" } });
+    deploy(&operator, &document("child", "1.0.0", &json!([at("pay"), check, at("post")]))).await;
+    let child = json!({ "namespace": "shop", "name": "child", "version": "latest", "input": { "n": "${ $n }" } });
+    let each =
+        json!({ "for": { "each": "n", "in": "${ .items }" }, "do": [{ "part": { "run": { "workflow": child } } }] });
+    deploy(&operator, &document("parent", "1.0.0", &json!([{ "all": each }]))).await;
+    let failed = async |items: &str| {
+        let job = operator.json(&["submit", "shop/parent", "--input", &format!(r#"{{"items":{items}}}"#)]).await;
+        text(&until_state(&operator, &text(&job["jobId"]), &["failed"]).await["jobId"])
+    };
+    let job = failed(r#"["a","x","b"]"#).await;
+    operator.must(&["job", "retry", &job, "--input", r#"{"items":["a","b"]}"#, "--again", "part"]).await;
+    retry_completes(&operator, &job).await;
+    assert_eq!(["paya", "payx", "postb"].map(|label| service.count(label)), [1; 3], "the bad item is removed");
+
+    service.ledger().broken.insert("post2".to_owned());
+    let job = failed(r#"["1","2","3"]"#).await;
+    deploy(&operator, &document("child", "1.0.1", &json!([at("pay"), at("ship")]))).await;
+    let children = operator.json(&["job", "list", "--parent", &job, "--state", "failed"]).await;
+    let both = ["deadletter", "retry", &job, &text(&children["jobs"][0]["jobId"]), "--workflow-version", "latest"];
+    assert_eq!(operator.must(&both).await.trim(), "1 of 1 jobs changed");
+    retry_completes(&operator, &job).await;
+    let counts = ["pay1", "pay2", "pay3", "ship1", "ship2", "ship3", "post3"].map(|label| service.count(label));
+    assert_eq!(counts, [1, 1, 1, 0, 1, 1, 0]);
+    let other = operator.run(&["deadletter", "retry", &job, "--input", "{}"]).await;
+    assert!(other.code == Some(1) && other.stderr.contains("without this correction"), "{other:#?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn attempts_of_a_queue_repeat_no_work_of_a_child_job() {
+    let cluster = Cluster::start("op-child-attempts", 1, 4).await;
+    let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
+    let at = |name: &str| call(name, &format!("{url}/{name}"));
+    for (name, tasks, attempts) in [("one", json!([at("ship")]), 2), ("two", json!([at("pay"), at("ship")]), 1)] {
+        service.ledger().broken.insert("ship".to_owned());
+        deploy(&operator, &document(&format!("child-{name}"), "1.0.0", &tasks)).await;
+        let child = json!({ "namespace": "shop", "name": format!("child-{name}"), "version": "1.0.0" });
+        let job =
+            dead_letter(&operator, name, &json!([{ "part": { "run": { "workflow": child } } }]), &json!({})).await;
+        let children = operator.json(&["job", "list", "--parent", &job]).await;
+        assert_eq!(children["jobs"].as_array().map(Vec::len), Some(attempts), "{name}");
+        service.ledger().broken.clear();
+        operator.must(&["deadletter", "retry", &job]).await;
+        retry_completes(&operator, &job).await;
+    }
+    assert_eq!(["pay", "ship"].map(|label| service.count(label)), [1, 2]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn retries_of_one_job_form_one_line() {
+    let cluster = Cluster::start("op-one-line", 1, 4).await;
+    let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
+    service.ledger().broken.insert("pay".to_owned());
+    let first = dead_letter(&operator, "line", &json!([call("pay", &format!("{url}/pay"))]), &json!({})).await;
+    let second = text(&operator.json(&["job", "retry", &first, "--from", "failed-task"]).await["jobId"]);
+    until_state(&operator, &second, &["dead_lettered"]).await;
+    service.ledger().broken.clear();
+    operator.must(&["job", "retry", &first, "--from", "pay"]).await;
+    retry_completes(&operator, &second).await;
+    let refused = operator.run(&["job", "retry", &second, "--from", "failed-task"]).await;
+    assert!(refused.stderr.contains("already retried") && service.count("pay") == 1, "{refused:#?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn job_that_never_started_is_continued_once() {
+    let cluster = Cluster::start("op-unstarted", 1, 4).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    let job = text(&operator.json(&words("submit docs/examples/hello.yaml --tag nowhere")).await["jobId"]);
+    operator.must(&["job", "cancel", &job]).await;
+    let retry = ["job", "retry", &job, "--from", "failed-task"];
+    let (one, other) = tokio::join!(operator.run(&retry), operator.run(&retry));
+    assert_ne!(one.code == Some(0), other.code == Some(0), "{one:#?} {other:#?}");
+    assert_eq!(operator.json(&["job", "list"]).await["jobs"].as_array().map(Vec::len), Some(2));
 }
 
 /// Grants all approvals until `job` has ended. Returns whether it has completed.
@@ -229,14 +334,15 @@ async fn continue_choosing(operator: &Operator, job: &str, flags: &[&str], chang
         if preview.code == Some(0) {
             return Some(text(&operator.run(&given).await.json(0)["jobId"]));
         }
-        let choice = preview.json(1)["plans"][0]["choices"][0]["id"].as_str().map(str::to_owned);
+        let first = preview.json(1)["plans"][0]["choices"][0].take();
+        let choice = first["id"].as_str().map(str::to_owned);
         let choice = choice.unwrap_or_else(|| panic!("the job can continue: {preview:#?}"));
         assert!(!matches!(change, Change::None | Change::Wrapped) && !arguments.contains(&choice), "{preview:#?}");
         // The request may still arrive, so nobody can tell whether it had its effect.
         if choice.ends_with(":unknown") {
             return None;
         }
-        arguments.extend(["--keep".to_owned(), choice]);
+        arguments.extend([if first["keep"].is_null() { "--again" } else { "--keep" }.to_owned(), choice]);
     }
 }
 

@@ -38,6 +38,8 @@ pub use watch::JobWatch;
 
 /// Default timeout of a call, including all retries.
 pub const DEADLINE_DEFAULT: Duration = Duration::from_secs(15);
+/// Timeout of a call that retries jobs.
+const RETRY_DEADLINE: Duration = Duration::from_secs(120);
 /// Default address of a node.
 pub const ENDPOINT_DEFAULT: &str = "127.0.0.1:7000";
 
@@ -84,6 +86,8 @@ pub struct FleetClient {
     site: Option<AsciiMetadataValue>,
     /// How long a call is retried while all endpoints refuse connections.
     refused_max: Duration,
+    deadline: Duration,
+    try_timeout: Duration,
 }
 
 struct Shared {
@@ -94,8 +98,6 @@ struct Shared {
     channels: Mutex<HashMap<String, Channel>>,
     /// Number of consecutive temporary failures.
     failures: AtomicUsize,
-    deadline: Duration,
-    try_timeout: Duration,
     has_credential: bool,
     /// The value of the header `authorization`.
     api_key: Option<AsciiMetadataValue>,
@@ -121,12 +123,11 @@ impl FleetClient {
             connector: Connector::new(tls, ALPN_CLIENT, Established::FirstByte)?,
             channels: Mutex::new(HashMap::new()),
             failures: AtomicUsize::new(0),
-            deadline: options.deadline,
-            try_timeout: options.try_timeout,
             has_credential: options.credential.is_some() || api_key.is_some(),
             api_key,
         };
-        Ok(Self { shared: Arc::new(shared), site: None, refused_max: Duration::MAX })
+        let (deadline, try_timeout) = (options.deadline, options.try_timeout);
+        Ok(Self { shared: Arc::new(shared), site: None, refused_max: Duration::MAX, deadline, try_timeout })
     }
 
     /// The same client, with calls that `site` must handle.
@@ -146,6 +147,12 @@ impl FleetClient {
     #[must_use]
     pub fn with_refused_max(&self, refused_max: Duration) -> Self {
         Self { refused_max, ..self.clone() }
+    }
+
+    /// The same client for retries of jobs, which take long if they copy a long journal.
+    #[must_use]
+    pub fn for_retries(&self) -> Self {
+        Self { deadline: RETRY_DEADLINE, try_timeout: RETRY_DEADLINE / 4, ..self.clone() }
     }
 
     /// The site that must handle calls. None means the site of the called node.

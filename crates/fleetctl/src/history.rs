@@ -166,21 +166,16 @@ fn timer(path: &str) -> &'static str {
 fn result(outcome: &Outcome) -> (&'static str, String) {
     match outcome {
         Outcome::Ok(value) => ("completed", short(value)),
-        Outcome::Err(error) => ("faulted", cut(&of_error(error))),
+        Outcome::Err(error) => ("faulted", cut(&error.summary())),
     }
 }
 
 /// The output of a task, or its error.
 fn output(task: &v1::Task) -> String {
     match serde_json::from_slice::<ErrorObject>(&task.error) {
-        Ok(error) => cut(&of_error(&error)),
+        Ok(error) => cut(&error.summary()),
         Err(_) => short(&views::document(&task.output)),
     }
-}
-
-fn of_error(error: &ErrorObject) -> String {
-    let parts: Vec<&str> = [&error.title, &error.detail].into_iter().flatten().map(String::as_str).collect();
-    if parts.is_empty() { error.type_uri.clone() } else { parts.join(": ") }
 }
 
 /// The duration of a task's latest run; `None` until it has ended.

@@ -396,10 +396,7 @@ fn explain(view: &mut v1::Job) {
         return;
     }
     let Ok(error) = serde_json::from_slice::<ErrorObject>(&view.error) else { return };
-    let words: Vec<String> =
-        [error.title, error.detail].into_iter().flatten().filter(|word| !word.is_empty()).collect();
-    let words = if words.is_empty() { error.type_uri } else { words.join(": ") };
-    view.reason = words.chars().take(REASON_CHARACTERS_MAX).collect();
+    view.reason = error.summary().chars().take(REASON_CHARACTERS_MAX).collect();
 }
 
 #[cfg(test)]

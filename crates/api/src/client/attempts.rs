@@ -19,6 +19,7 @@ pub(super) struct Attempts<'a> {
     shared: &'a Shared,
     retries: Retries,
     deadline: Instant,
+    try_timeout: Duration,
     /// The node of the next attempt.
     address: String,
     /// The last error from a node. It is more useful than a timeout while connecting to the next one.
@@ -32,13 +33,14 @@ impl<'a> Attempts<'a> {
         let retries = Retries::new(shared.endpoints.clone(), position, repeat, client.refused_max);
         let address =
             retries.first().ok_or_else(|| Error::new(ErrorKind::InvalidInput, "the client has no endpoint"))?;
-        Ok(Self { shared, retries, deadline: Instant::now() + shared.deadline, address, last_reply: None })
+        let (deadline, try_timeout) = (Instant::now() + client.deadline, client.try_timeout);
+        Ok(Self { shared, retries, deadline, try_timeout, address, last_reply: None })
     }
 
     /// Connects for the next attempt. Returns the channel and the time that the attempt has.
     pub(super) async fn connect(&mut self) -> Result<(Channel, Duration), Error> {
         loop {
-            let (started, timeout) = (Instant::now(), self.time_left().min(self.shared.try_timeout));
+            let (started, timeout) = (Instant::now(), self.time_left().min(self.try_timeout));
             match self.shared.channel(&self.address, timeout).await {
                 Ok(channel) => return Ok((channel, timeout.saturating_sub(started.elapsed()))),
                 Err(error) => self.wait_for_next(reach_of(&error), error).await?,

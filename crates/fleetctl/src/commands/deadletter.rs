@@ -203,10 +203,13 @@ async fn apply(session: &Session, which: Which, action: v1::JobsAction, options:
         return Err(invalid("`--rate` needs jobs that are selected by their properties, or `--all`").into());
     }
     let request = v1::ChangeJobsRequest { jobs: which.jobs, ..options.request(action) };
-    let response = session.call(client.change_jobs(request)).await?;
+    let response = session.call(options.client(&client).change_jobs(request)).await?;
     let text = || format!("{} of {} jobs changed", response.changed, response.matched);
     render::data(session.format, &ChangedJobs::from(&response), text)?;
     if response.errors.is_empty() {
+        if response.changed < response.matched {
+            render::say("The others were changed before. `fleetctl job get ID` shows the decision and the retry.");
+        }
         return Ok(());
     }
     response.errors.iter().for_each(|error| render::say(&render::one_line(error)));

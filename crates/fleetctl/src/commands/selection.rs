@@ -156,6 +156,11 @@ pub(crate) struct ChangeOptions {
 }
 
 impl ChangeOptions {
+    /// `client`, with the timeouts that this change needs.
+    pub(crate) fn client(&self, client: &FleetClient) -> FleetClient {
+        if self.retry.is_some() { client.for_retries() } else { client.clone() }
+    }
+
     /// The request for `action` with these options, without a selection of jobs.
     pub(crate) fn request(&self, action: v1::JobsAction) -> v1::ChangeJobsRequest {
         let request = v1::ChangeJobsRequest { action: action.into(), note: self.note.clone(), ..Default::default() };
@@ -252,7 +257,7 @@ async fn change_all(
         v1::ChangeJobsRequest { filter: Some(filter), limit: per_call(options.per_second), ..options.request(action) };
     loop {
         let work = async {
-            let response = client.change_jobs(request.clone()).await?;
+            let response = options.client(client).change_jobs(request.clone()).await?;
             if let Some(rate) = options.per_second.filter(|_| !response.next.is_empty()) {
                 tokio::time::sleep_until(start + time_for(total.matched + response.matched, rate)).await;
             }

@@ -72,9 +72,9 @@ impl Reading<'_> {
     }
 
     fn steps(&mut self, id: JobId, job: &Job, workflow: &str) -> Result<(), fleet_store::Error> {
-        self.bytes_left = self.bytes_left.saturating_sub(job.journal_bytes);
         for from in (0..job.journal_length).step_by(RECORDS_PER_READ) {
             let records = jobs::journal(&self.state, id, from, RECORDS_PER_READ)?;
+            self.bytes_left = self.bytes_left.saturating_sub(records.iter().map(|record| record.event.length()).sum());
             for record in records.into_iter().filter(|record| matches!(record.mark, JournalMark::EffectEnded(_))) {
                 let event = match record.event {
                     Content::Inline(payload) => serde_json::from_slice(payload.as_slice()),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fleet_core::JobId;
+use fleet_core::{JobId, SiteName};
 use fleet_replication::command::{Moving, Submission};
 use fleet_store::record::{JobPrincipal, JobSpec, PeerSite};
 use fleet_store::state::listing::{Listed, listed};
@@ -33,7 +33,10 @@ impl Node {
         let reader = self.group().reader()?;
         let row = listed(&reader, job).map_err(Error::store("read a job"))?;
         let (state, priority, route) = match row.ok_or_else(|| Error::JobUnknown(job.to_string()))? {
-            Listed::Here(row) => (row.state, row.priority, None),
+            Listed::Here(row) => {
+                let route = row.declined_by().map(|site| self.route_to(site)).transpose()?;
+                (row.state, row.priority, route.flatten())
+            }
             Listed::Elsewhere(moved, mirror) => {
                 let route = Route { to: moved.to, because: String::new() };
                 (mirror.standing.state, mirror.priority, Some(route))
@@ -52,30 +55,29 @@ impl Node {
 
     /// The other site that the job is sent to, if any.
     pub(super) fn route(&self, request: &JobRequest) -> Result<Option<Route>, Error> {
+        if let Some(asked) = &request.site {
+            return self.route_to(asked);
+        }
         let known = Arc::clone(&self.shared.ports.sites.known().borrow());
         // The common case needs no state.
-        if request.site.is_none() && known.is_empty() {
+        if known.is_empty() {
             return Ok(None);
         }
-        let reader = self.group().reader()?;
-        let site = jobs::site(&reader).map_err(Error::store("read the site"))?;
+        let robots = routing::own_robots(&self.group().reader()?).map_err(Error::store("read the nodes"))?;
+        Ok(routing::route(&routing::site_independent_needs(&request.spec), &robots, &known))
+    }
+
+    /// The route of a job that names the site `asked`. `None` for this site.
+    fn route_to(&self, asked: &SiteName) -> Result<Option<Route>, Error> {
+        let known = Arc::clone(&self.shared.ports.sites.known().borrow());
+        let site = jobs::site(&self.group().reader()?).map_err(Error::store("read the site"))?;
         let own = site.founding.map(|founding| founding.site).unwrap_or_default();
-        match &request.site {
-            Some(asked) if *asked == own => Ok(None),
-            Some(asked) => {
-                let unknown = || Error::SiteUnknown { site: asked.clone(), known: routing::names(&own, &known) };
-                let group = known.get(asked).ok_or_else(unknown)?.group;
-                Ok(Some(Route { to: PeerSite { group, site: asked.clone() }, because: String::new() }))
-            }
-            None => {
-                let needs = routing::site_independent_needs(&request.spec);
-                Ok(routing::route(
-                    &needs,
-                    &routing::own_robots(&reader).map_err(Error::store("read the nodes"))?,
-                    &known,
-                ))
-            }
+        if *asked == own {
+            return Ok(None);
         }
+        let unknown = || Error::SiteUnknown { site: asked.clone(), known: routing::names(&own, &known) };
+        let group = known.get(asked).ok_or_else(unknown)?.group;
+        Ok(Some(Route { to: PeerSite { group, site: asked.clone() }, because: String::new() }))
     }
 
     /// Recalls a job that is being sent to another site. It returns unless that site has accepted it.

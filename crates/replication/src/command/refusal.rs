@@ -287,7 +287,7 @@ pub enum Refusal {
     #[error("job {0} cannot move: the rules of its queue apply only at this site")]
     JobOfQueue(JobId),
     /// An operator has already decided about the job in another way.
-    #[error("job {0} is already resolved")]
+    #[error("job {0} is already resolved or retried")]
     JobResolved(JobId),
     /// A schedule starts its jobs in the queue.
     #[error("schedule `{schedule}` starts its jobs in queue `{name}`")]

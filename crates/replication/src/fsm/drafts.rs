@@ -22,8 +22,6 @@ use crate::command::{DraftCommand, Outcome, Refusal, Submission};
 
 /// Most drafts that one deletion of old data looks at.
 const LOOKED_AT_MAX: usize = 1_000;
-/// The author of the decision that a job is retried. The audit log has the name of the caller.
-const OPERATOR: &str = "operator";
 
 pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &DraftCommand) -> Result<Outcome, Halt> {
     match command {
@@ -52,7 +50,7 @@ fn append(
     records: &[JournalRecord],
 ) -> Result<Outcome, Halt> {
     let known = scope.transaction.get(&DRAFTS, &job)?;
-    let mut draft = known.unwrap_or(Draft { plan: *plan, at: scope.now, length: 0, bytes: 0 });
+    let mut draft = known.unwrap_or(Draft { plan: *plan, at: scope.now, length: 0 });
     if draft.plan != *plan || is_known(scope, job)? {
         return Err(Refusal::JobConflict(job).into());
     }
@@ -65,7 +63,6 @@ fn append(
         scope.count_blob(&record.event)?;
         scope.site.counters.journaled += 1;
         draft.length += 1;
-        draft.bytes += record.event.length();
     }
     scope.transaction.put(&DRAFTS, &job, &draft)?;
     Ok(Outcome::Done)
@@ -97,10 +94,12 @@ fn begin(
 }
 
 /// Accepts the child job `submission`, with its draft if it has one. A draft for another definition would give wrong
-/// results, and a start without it would repeat effects. So that child job is not accepted, and its parent gets an error.
+/// results, and a start without it would repeat effects, and so would a second retry of the ended child job. Then the child
+/// job is not accepted, and its parent gets an error.
 pub(super) fn accept_child(scope: &mut Scope<'_, '_>, submission: Submission) -> Result<(), Halt> {
     match scope.transaction.get(&DRAFTS, &submission.job)? {
         None => accept_new(scope, &submission).map(drop),
+        Some(draft) if stored_queues::retried_as(scope.transaction, draft.plan.ended)?.is_some() => Ok(()),
         Some(draft) if draft.plan.definition == submission.spec.definition => {
             let DraftPlan { ended, interpreter, .. } = draft.plan;
             let spec = JobSpec { interpreter, retry_of: Some(ended), ..submission.spec };
@@ -125,14 +124,15 @@ fn with_draft(
         return accepted;
     }
     let mut transition = Transition::load(scope, job)?;
-    (transition.job.journal_length, transition.job.journal_bytes) = (draft.length, draft.bytes);
+    // The draft does not count in `journal_bytes`, so a job that failed at that limit can continue.
+    transition.job.journal_length = draft.length;
     transition.save(scope)?;
     let ended = draft.plan.ended;
     let has_failed = jobs::job(scope.transaction, ended)?.is_some_and(|row| row.state != JobState::Completed);
     if has_failed && stored_queues::retried_as(scope.transaction, ended)?.is_none() {
         // The retry replaces another decision, so that the next retry finds it. The note stays.
         let note = stored_queues::resolution(scope.transaction, ended)?.map(|known| known.note).unwrap_or_default();
-        let retried = Resolution { kind: ResolutionKind::Retried(job), by: OPERATOR.to_owned(), at: scope.now, note };
+        let retried = Resolution::of_operator(ResolutionKind::Retried(job), scope.now, note);
         scope.transaction.put(&RESOLUTIONS, &ended, &retried)?;
     }
     accepted
@@ -158,7 +158,6 @@ fn discard(scope: &mut Scope<'_, '_>, job: JobId, mut draft: Draft, rows_max: us
         draft.length -= 1;
         count += 1;
         if let Some(record) = scope.transaction.take(&JOURNAL, &(job, draft.length))? {
-            draft.bytes -= record.event.length();
             scope.site.counters.journaled -= 1;
             scope.release_blob(&record.event)?;
         }

@@ -63,7 +63,7 @@ fn forget_job(scope: &mut Scope<'_, '_>, id: JobId, rows_left: &mut usize) -> Re
     let from = job.journal_length - u32::try_from(take).unwrap_or(u32::MAX);
     for position in from..job.journal_length {
         if let Some(record) = scope.transaction.take(&JOURNAL, &(id, position))? {
-            job.journal_bytes -= record.event.length();
+            job.journal_bytes = job.journal_bytes.saturating_sub(record.event.length());
             scope.site.counters.journaled -= 1;
             scope.release_blob(&record.event)?;
         }

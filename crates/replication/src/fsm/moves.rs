@@ -19,7 +19,7 @@ use super::scope::{Halt, Scope};
 use super::submit::{accept_new, is_known};
 use super::transition::Transition;
 use super::{Event, mirrors};
-use crate::command::{Outcome, Refusal, Submission};
+use crate::command::{Outcome, Refusal, Submission, TEAMS_VERSION};
 use crate::outgoing::Lane;
 
 /// Accepts `submission` for the site `to`. A repeat has the same outcome.
@@ -126,6 +126,7 @@ pub(super) fn settle(
     }
     let site = row.to.site.clone();
     let is_to_end = row.wish == Some(MoveWish::Cancel);
+    let is_named = matches!(&transition.job.reason, Some(Reason::Moving { because, .. }) if because.is_empty());
     match verdict {
         Verdict::Accepted => return hand_over(scope, transition, row),
         Verdict::Conflict => {
@@ -134,6 +135,11 @@ pub(super) fn settle(
         }
         Verdict::Declined(_) | Verdict::Recalled if is_to_end => {
             transition.end(scope, JobState::Cancelled, Some(Reason::CancelledByOperator));
+        }
+        // Its tasks may be meant only for the machines of that site.
+        Verdict::Declined(why) if is_named && scope.site.gate >= TEAMS_VERSION => {
+            transition.leave(scope, &Ending::Error(moving::declined(&site, why)?))?;
+            transition.end(scope, JobState::Failed, Some(Reason::Returned { site, why: why.clone() }));
         }
         Verdict::Declined(why) => {
             transition.rest(JobState::Queued, Some(Reason::Returned { site, why: why.clone() }));

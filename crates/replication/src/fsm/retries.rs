@@ -7,18 +7,19 @@
 
 use fleet_core::limits::CHILDREN_PER_ENTRY_MAX;
 use fleet_core::{Digest, JobId, Timestamp};
-use fleet_store::record::queue::{retried, title_of};
+use fleet_store::record::queue::{may_have_happened, retried, title_of};
 use fleet_store::record::{
     Content, Ending, FailedAttempt, JobState, JournalMark, Reason, Retries, RetryStart, StopCause,
 };
-use fleet_store::state::queues;
 use fleet_store::state::tables::{CHILDREN, FAILED_ATTEMPTS, TERMS_USES};
+use fleet_store::state::{jobs, queues};
 use fleet_store::{Error, StateRead};
 
 use super::holder::obey;
 use super::release::let_go;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
+use crate::command::TEAMS_VERSION;
 
 /// The next attempt of a failed job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,6 +81,10 @@ pub(super) fn fault(
     if attempt.failed.is_none() && !leave_children(scope, transition)? {
         return fail(scope, transition, error, None);
     }
+    if let Some(child) = child_with_work(scope, id, attempt.failed)? {
+        let reason = format!("another attempt would repeat work of child job {child}; a retry continues it");
+        return fail(scope, transition, error, Some(Reason::Text(reason)));
+    }
     count_failure(scope, id)?;
     let failure = FailedAttempt { node: transition.job.node, at: scope.now, error: error.clone() };
     scope.count_blob(error)?;
@@ -99,6 +104,33 @@ pub(super) fn fault(
     transition.rest(JobState::Queued, Some(reason));
     transition.job.wake_at = Some(due).filter(|due| *due > scope.now);
     Ok(())
+}
+
+/// A child job of `id` that an attempt from the record `failed` would start again, although it may have had an effect.
+fn child_with_work(scope: &Scope<'_, '_>, id: JobId, failed: Option<u32>) -> Result<Option<JobId>, Error> {
+    let Some(failed) = failed.filter(|_| scope.site.gate >= TEAMS_VERSION) else { return Ok(None) };
+    // The robot writes few records after a failure: those of the tasks that it has stopped.
+    for record in jobs::journal(scope.transaction, id, failed, usize::MAX)? {
+        if let JournalMark::ChildLeft(child) = record.mark
+            && has_unfinished_work(scope, child)?
+        {
+            return Ok(Some(child));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether the job `id` did not complete, and has got further than to a first call that certainly failed.
+fn has_unfinished_work(scope: &Scope<'_, '_>, id: JobId) -> Result<bool, Error> {
+    let job = jobs::job(scope.transaction, id)?;
+    if job.is_none_or(|job| job.state == JobState::Completed || job.attempt == 0 && job.journal_length == 0) {
+        return Ok(false);
+    }
+    let Some(Ending::Error(error)) = jobs::ending(scope.transaction, id)? else { return Ok(true) };
+    let first = jobs::journal(scope.transaction, id, 0, 4)?;
+    // Its start, and the end of that call.
+    let records = first.iter().filter(|record| !matches!(record.mark, JournalMark::EffectStarted(_))).count();
+    Ok(records > 2 || may_have_happened(&error))
 }
 
 /// Stops all children for which the job waits, because it starts from the beginning. Returns whether that is possible:

@@ -1,6 +1,7 @@
 //! Drafts: a job gets the whole journal that was written for it, or does not exist.
 
-use fleet_core::{JobId, Timestamp};
+use fleet_core::limits::JOURNAL_BYTES_MAX;
+use fleet_core::{Digest, JobId, Timestamp};
 use fleet_replication::command::{Action, DraftCommand, Next, Outcome, Refusal, Submission};
 use fleet_store::record::{Content, Draft, DraftPlan, JobState};
 use fleet_store::state::{jobs, queues};
@@ -25,6 +26,13 @@ fn begin(submission: Submission, token: u128, length: u32) -> Action {
     Action::Draft(Box::new(DraftCommand::Begin { submission, terms: None, token, length, is_only_retry: true }))
 }
 
+/// The submission `number`, which retries job 1.
+fn retry(number: u8) -> Submission {
+    let mut retry = submission(number);
+    retry.spec.retry_of = Some(job_id(1));
+    retry
+}
+
 /// A site whose job 1 has failed.
 fn site() -> TestSite {
     let mut site = TestSite::new();
@@ -45,7 +53,7 @@ fn job_begins_only_with_its_whole_draft() {
     assert_eq!(site.refused(Action::Submit(Box::new(submission(2)))), Refusal::JobConflict(job));
     site.must(append(job, 7, 2, &["-x"]));
     for created in [true, false] {
-        assert_eq!(site.must(begin(submission(2), 7, 3)), Outcome::Submitted { job, created });
+        assert_eq!(site.must(begin(retry(2), 7, 3)), Outcome::Submitted { job, created });
     }
     let row = site.job(job);
     assert_eq!((row.state, row.journal_length, row.in_flight.len()), (JobState::Queued, 3, 0));
@@ -56,6 +64,20 @@ fn job_begins_only_with_its_whole_draft() {
     site.must(append(job_id(3), 9, 0, &["start"]));
     assert_eq!(site.refused(begin(submission(3), 9, 1)), Refusal::JobResolved(job_id(1)), "it would repeat job 2");
     assert_eq!(site.refused(discard(job_id(3), 9)), Refusal::JobConflict(job), "job 2 may reach this child job");
+}
+
+#[test]
+fn job_with_a_full_draft_can_write_its_own_records() {
+    let (mut site, job) = (site(), job_id(2));
+    let mut large = journal_record("start");
+    large.event = Content::Blob { digest: Digest::of(b"x"), length: JOURNAL_BYTES_MAX };
+    site.must(Action::Draft(Box::new(DraftCommand::Append { job, plan: plan(7), from: 0, records: vec![large] })));
+    site.must(begin(retry(2), 7, 1));
+    let fence = site.assign(job, 1, 1);
+    site.must(record(job, fence, 1, &["end"], Next::Complete { output: Content::inline("{}") }));
+    assert_eq!(site.job(job).state, JobState::Completed);
+    site.must(Action::Forget { before: Timestamp(u64::MAX) });
+    assert_eq!(jobs::journal(&site.reader(), job, 0, 9).unwrap(), []);
 }
 
 #[test]
@@ -79,6 +101,6 @@ fn drafts_keep_their_bytes() {
         ("draft-begin", begin(submission(1), 7, 300)),
     ];
     check_commands(include_str!("fixtures/draft_commands.txt"), actions);
-    let draft = Draft { plan: plan(7), at: Timestamp(1_000), length: 300, bytes: 70_000 };
+    let draft = Draft { plan: plan(7), at: Timestamp(1_000), length: 300 };
     check_in(include_str!("fixtures/draft_records.txt"), "draft", &draft);
 }

@@ -83,6 +83,19 @@ fn only_a_never_assigned_job_moves_and_only_once() {
 }
 
 #[test]
+fn declined_job_fails_only_if_it_named_its_site() {
+    let mut world = world();
+    world.unable[1] = true;
+    world.must(0, Action::Gate { version: fleet_replication::command::TEAMS_VERSION });
+    let (named, routed) = (world.submit_to(0, 1, 1), world.submit(0, 2));
+    world.begin(0, routed, 1).accepted().unwrap();
+    world.exchange_until_quiet();
+    assert_eq!(world.job(0, named).unwrap().declined_by(), Some(&world.sites[1].site));
+    assert_eq!(world.seen(0, routed), Some(JobState::Queued));
+    check_consistency(&world.reader(0));
+}
+
+#[test]
 fn declined_job_is_queued_at_its_source_with_a_reason() {
     let mut world = world();
     world.unable[1] = true;

@@ -432,7 +432,8 @@ pub(crate) fn check_consistency(reader: &impl StateRead) {
         let journal = reader.scan(&JOURNAL, id, None, all).unwrap();
         assert_eq!(journal.len(), job.journal_length as usize);
         let bytes: u64 = journal.iter().map(|(_, record)| record.event.length()).sum();
-        assert_eq!(bytes, job.journal_bytes);
+        let may_have_draft = reader.get(&JOB_SPECS, id).unwrap().is_some_and(|spec| spec.retry_of.is_some());
+        assert!(bytes == job.journal_bytes || may_have_draft && bytes > job.journal_bytes, "{bytes} bytes: {job:?}");
         journaled += journal.len() as u64;
         assert!(reader.get(&JOB_SPECS, id).unwrap().is_some());
         let leaves = matches!(job.state, JobState::Completed | JobState::Failed);

@@ -7,9 +7,11 @@ use std::time::Duration;
 
 use fleet_api::pb::v1;
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
-use fleet_gateway::check_gate;
+use fleet_gateway::{check_gate, read_failed};
 use fleet_replication::command::{Action, CONTINUE_VERSION, Outcome, QueueCommand};
+use fleet_store::StateReader;
 use fleet_store::record::{Resolution, ResolutionKind};
+use fleet_store::state::children;
 use fleet_store::state::listing::ROWS_PER_PAGE_MAX;
 use futures_util::future::join_all;
 use tokio::time::Instant;
@@ -25,8 +27,6 @@ const CONCURRENT_MAX: usize = 16;
 const CALL_TIME_MAX: Duration = Duration::from_secs(2);
 /// Errors per response.
 const ERRORS_MAX: usize = 5;
-/// The author of decisions. The audit log has the name of the caller.
-const OPERATOR: &str = "operator";
 /// Path from which the id of a retry is derived. No task has it.
 const RETRY: &str = "retry";
 
@@ -36,6 +36,16 @@ struct Order {
     action: v1::JobsAction,
     note: String,
     retry: RetryOrder,
+}
+
+impl Order {
+    /// The parent that continues the child job `id`, if it gets this order too. The child job then needs no retry of its own.
+    fn continued_parent(&self, reader: &StateReader, id: JobId) -> Result<Option<JobId>, Error> {
+        if self.action != v1::JobsAction::Retry || !self.retry.continues() {
+            return Ok(None);
+        }
+        Ok(children::parent(reader, id).map_err(read_failed)?.filter(|parent| parent.awaits).map(|parent| parent.job))
+    }
 }
 
 /// What has become of one job.
@@ -90,19 +100,31 @@ impl FleetService {
         if !request.jobs.is_empty() {
             let ids = request.jobs.iter().map(|name| self.jobs.id(&reader, name));
             let ids = ids.collect::<Result<Vec<JobId>, Error>>()?;
+            let mut own = Vec::with_capacity(ids.len());
+            for id in &ids {
+                own.extend(
+                    order.continued_parent(&reader, *id)?.is_none_or(|parent| !ids.contains(&parent)).then_some(*id),
+                );
+            }
             drop(reader);
-            return self.change_named(&ids, &order).await;
+            return self.change_named(&own, &order).await;
         }
         let limit = if is_count { ROWS_PER_PAGE_MAX } else { limit };
         let page = self.jobs.search(&reader, &filter, &request.page, limit)?;
+        let mut jobs: Vec<(JobId, u64)> = Vec::with_capacity(page.jobs.len());
+        for (id, job, _) in page.jobs {
+            match order.continued_parent(&reader, id)? {
+                Some(parent) if self.jobs.is_selected(&reader, &filter, parent)? => {}
+                _ => jobs.push((id, job.number())),
+            }
+        }
         // Writes would keep the old pages of an open reader in the file.
         drop(reader);
         let mut response = v1::ChangeJobsResponse { next: page_name(page.next), ..v1::ChangeJobsResponse::default() };
         if is_count {
-            response.matched = page.jobs.len() as u64;
+            response.matched = jobs.len() as u64;
             return Ok(response);
         }
-        let jobs: Vec<(JobId, u64)> = page.jobs.into_iter().map(|(id, job, _)| (id, job.number())).collect();
         let (until, mut last) = (Instant::now() + CALL_TIME_MAX, None);
         for some in jobs.chunks(CONCURRENT_MAX) {
             if last.is_some() && Instant::now() >= until {
@@ -207,7 +229,7 @@ impl FleetService {
 
     /// Records the decision about a job that failed for good. Returns whether it is new.
     pub(super) async fn resolve(&self, job: JobId, kind: ResolutionKind, note: String) -> Result<bool, Error> {
-        let resolution = Resolution { kind, by: OPERATOR.to_owned(), at: SystemClock.now(), note };
+        let resolution = Resolution::of_operator(kind, SystemClock.now(), note);
         let action = Action::Queue(Box::new(QueueCommand::Resolve { job, resolution }));
         check_gate(&self.site.reader()?, action.version(), "can resolve jobs", "resolve a job")?;
         Ok(self.site.propose(action).await? != Outcome::Unchanged)

@@ -21,6 +21,7 @@ use fleet_store::state::listing::listed;
 use fleet_store::state::{jobs as state, queues};
 
 use self::correction::NewJob;
+use self::drafts::{NewJournal, draft_plan};
 use self::order::{RetryOrder, Start};
 use self::planning::{Continuation, Planned};
 use super::FleetService;
@@ -80,11 +81,15 @@ impl FleetService {
         let reader = self.site.reader()?;
         let retries = retries_of(&reader, id)?;
         if !order.is_preview && listed(&reader, new_job).map_err(read_failed)?.is_some() {
-            return self.repeated(&reader, &retries, new_job).await;
+            return self.repeated(&reader, &retries, new_job, order).await;
         }
         // A later retry may have finished more work.
-        let ended = if order.start == Start::Failure { retries.last().copied().unwrap_or(id) } else { id };
+        let last = retries.last().copied().unwrap_or(id);
+        let ended = if order.continues() { last } else { id };
         let rows = self.jobs.rows(&reader, ended)?;
+        // The new job also takes the place of that retry, or both could be continued.
+        let has_ended = state::job(&reader, last).map_err(read_failed)?.is_some_and(|job| job.state.is_ended());
+        let last = if has_ended { last } else { ended };
         drop(reader);
         self.check_retry(id, &rows, order)?;
         let new = self.new_job(&rows, new_job, order).await?;
@@ -97,13 +102,20 @@ impl FleetService {
             return Ok(Retried { plan, is_new: false });
         }
         self.check_reserve()?;
-        self.create(&rows, new, continuation, order).await?;
+        self.create((&rows, last), new, continuation, order).await?;
         self.note_retry(ended, new_job).await?;
         Ok(Retried { plan: v1::RetryPlan { new_job_id: new_job.as_bytes().to_vec(), ..plan }, is_new: true })
     }
 
-    /// The result of a call whose `new_job` exists. It must retry one of the jobs in `retries`.
-    async fn repeated(&self, reader: &StateReader, retries: &[JobId], new_job: JobId) -> Result<Retried, Error> {
+    /// The result of a call whose `new_job` exists. It must retry one of the jobs in `retries`, with the corrections
+    /// of `order`.
+    async fn repeated(
+        &self,
+        reader: &StateReader,
+        retries: &[JobId],
+        new_job: JobId,
+        order: &RetryOrder,
+    ) -> Result<Retried, Error> {
         let spec = state::spec(reader, new_job).map_err(read_failed)?;
         let retried =
             spec.and_then(|spec| Some((spec.retry_of.filter(|ended| retries.contains(ended))?, spec.workflow)));
@@ -113,6 +125,15 @@ impl FleetService {
                 format!("job {new_job} already exists with different content"),
             ));
         };
+        if order.has_correction() {
+            let (old, made) = (self.jobs.rows(reader, ended)?, self.jobs.rows(reader, new_job)?);
+            let wanted = self.new_job(&old, new_job, &order.previewed()).await?.corrected;
+            let made = self.program_of(&made).await?;
+            if wanted.is_some_and(|wanted| (wanted.definition, wanted.input) != (made.definition, made.input)) {
+                let message = format!("job {ended} was already retried as job {new_job}, without this correction");
+                return Err(Error::new(ErrorKind::Conflict, message).with_next_step("Retry that job instead."));
+            }
+        }
         self.note_retry(ended, new_job).await?;
         let (job_id, new_job_id) = (ended.as_bytes().to_vec(), new_job.as_bytes().to_vec());
         let plan = v1::RetryPlan { job_id, new_job_id, workflow: workflow.to_string(), ..v1::RetryPlan::default() };
@@ -138,6 +159,9 @@ impl FleetService {
         if !state.is_ended() {
             return Err(self.site.node_failed(fleet_node::Error::JobNotEnded(id)));
         }
+        if let Some(site) = rows.job.declined_by().filter(|_| order.has_correction()) {
+            return refused(format!("site {site} declined it"), "Submit it as a new job.".to_owned());
+        }
         match rows.other_site() {
             Some(site) if !order.is_plain() => {
                 refused(format!("its journal is at site {site}"), format!("Add `--site {site}`."))
@@ -149,13 +173,31 @@ impl FleetService {
         }
     }
 
-    /// Creates the job `new`, which retries the job with `rows`.
-    async fn create(&self, rows: &Rows, new: NewJob, how: Continuation, order: &RetryOrder) -> Result<(), Error> {
+    /// Creates the job `new`, which retries the job with `rows`, and notes it at the job `last`.
+    async fn create(
+        &self,
+        (rows, last): (&Rows, JobId),
+        new: NewJob,
+        how: Continuation,
+        order: &RetryOrder,
+    ) -> Result<(), Error> {
         let NewJob { submission, terms, .. } = new;
         let (new_job, failed) = (submission.job, |error| self.site.node_failed(error));
         self.discard_draft(new_job).await?;
+        let stays = rows.other_site().is_none() && rows.job.declined_by().is_none();
+        let has_drafts = state::site(&self.site.reader()?).map_err(read_failed)?.gate >= TEAMS_VERSION;
+        let how = match how {
+            // With an empty draft, one command creates the job and notes it, so no second retry gets in between.
+            Continuation::None if has_drafts && stays && rows.job.state != JobState::Completed => {
+                let plan = draft_plan(new_job, rows.id, submission.spec.definition, submission.spec.interpreter);
+                let own = Box::new(NewJournal { job: new_job, plan, events: Vec::new() });
+                Continuation::Drafts { own, children: Vec::new() }
+            }
+            how => how,
+        };
         let action = match (how, terms) {
-            (Continuation::Drafts { own, children }, terms) => {
+            (Continuation::Drafts { mut own, children }, terms) => {
+                own.plan.ended = last;
                 check_gate(&self.site.reader()?, TEAMS_VERSION, "can continue this job", "retry a job")?;
                 for child in children {
                     self.write_draft(child).await?;

@@ -1,10 +1,10 @@
 //! Converts the conditions of a request to a filter of the state.
 
 use fleet_api::pb::v1;
-use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_gateway::{not_found, read_failed};
 use fleet_store::record::{DEFAULT_QUEUE, JobState};
-use fleet_store::state::listing::{Filter, Page, list};
+use fleet_store::state::listing::{Filter, Page, list, listed};
 use fleet_store::state::queues;
 use fleet_store::state::tables::JOBS_BY_QUEUE;
 use fleet_store::{StateRead, StateReader};
@@ -23,6 +23,16 @@ impl Jobs {
         limit: usize,
     ) -> Result<Page, Error> {
         let below = page_start(page).map_err(refused)?;
+        list(reader, &self.checked_filter(reader, given)?, below, limit).map_err(read_failed)
+    }
+
+    /// Whether the job `id` exists and matches the conditions.
+    pub(crate) fn is_selected(&self, reader: &StateReader, given: &v1::JobFilter, id: JobId) -> Result<bool, Error> {
+        let Some(job) = listed(reader, id).map_err(read_failed)? else { return Ok(false) };
+        Ok(self.checked_filter(reader, given)?.matching(reader, id, &job).map_err(read_failed)?.is_some())
+    }
+
+    fn checked_filter(&self, reader: &StateReader, given: &v1::JobFilter) -> Result<Filter, Error> {
         let mut filter = filter(given)?;
         if let Some(queue) = &filter.queue {
             check_queue(reader, queue)?;
@@ -30,7 +40,7 @@ impl Jobs {
         if !given.parent.is_empty() {
             filter.parent = Some(self.id(reader, &given.parent)?);
         }
-        list(reader, &filter, below, limit).map_err(read_failed)
+        Ok(filter)
     }
 }
 

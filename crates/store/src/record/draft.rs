@@ -27,6 +27,4 @@ pub struct Draft {
     pub at: Timestamp,
     /// Number of its records.
     pub length: u32,
-    /// Total size of its records, bytes.
-    pub bytes: u64,
 }

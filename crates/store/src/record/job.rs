@@ -253,7 +253,7 @@ pub struct Job {
     pub reason: Option<Reason>,
     /// Number of records in its journal.
     pub journal_length: u32,
-    /// Total size of the records in its journal, bytes.
+    /// Total size of the records in its journal, bytes. Those of its draft do not count.
     pub journal_bytes: u64,
     /// Number of events delivered to it from outside.
     pub inbox_length: u32,
@@ -266,6 +266,14 @@ pub struct Job {
 }
 
 impl Job {
+    /// The site that the job named, if the job has failed because that site declined it.
+    pub fn declined_by(&self) -> Option<&fleet_core::SiteName> {
+        match &self.reason {
+            Some(Reason::Returned { site, .. }) if self.state == JobState::Failed => Some(site),
+            _ => None,
+        }
+    }
+
     /// A new job, accepted at `created_at` as job `number` of the group, that waits for a robot.
     pub fn queued(number: u64, priority: u8, created_at: Timestamp) -> Self {
         Self {

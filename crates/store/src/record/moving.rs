@@ -179,3 +179,8 @@ pub struct Outgoing {
 pub fn conflict(site: &SiteName) -> Result<Content, crate::Error> {
     super::journal::standard_error("Job exists", format!("site {site} has another job of this id"))
 }
+
+/// The error of a job that named `site`, which declined it for the reason `why`.
+pub fn declined(site: &SiteName, why: &str) -> Result<Content, crate::Error> {
+    super::journal::standard_error("Job declined", format!("site {site} cannot run the job: {why}"))
+}

@@ -176,11 +176,19 @@ pub fn retried(failed: Option<u32>, at: Timestamp) -> Result<JournalRecord, Erro
 /// The title of an error, for the reason of a job. Each member writes it into its state, so the result must never
 /// change.
 pub fn title_of(error: &Content) -> String {
-    let found: Option<ErrorObject> = match error {
+    excerpt(inline_error(error).and_then(|error| error.title).as_deref().unwrap_or("error"))
+}
+
+/// Whether the call that ended with `error` may have had its effect.
+pub fn may_have_happened(error: &Content) -> bool {
+    inline_error(error).is_none_or(|error| fleet_workflow::machine::retrying::is_uncertain(&error))
+}
+
+fn inline_error(error: &Content) -> Option<ErrorObject> {
+    match error {
         Content::Inline(payload) => serde_json::from_slice(payload.as_slice()).ok(),
         Content::Blob { .. } => None,
-    };
-    excerpt(found.and_then(|error| error.title).as_deref().unwrap_or("error"))
+    }
 }
 
 /// An operator's decision about a dead-lettered job.
@@ -194,6 +202,13 @@ pub struct Resolution {
     pub at: Timestamp,
     /// The operator's note; may be empty.
     pub note: String,
+}
+
+impl Resolution {
+    /// A decision that a client has requested. The audit log has the name of the caller.
+    pub fn of_operator(kind: ResolutionKind, at: Timestamp, note: String) -> Self {
+        Self { kind, by: "operator".to_owned(), at, note }
+    }
 }
 
 /// A decision about a dead-lettered job.

@@ -61,7 +61,7 @@ pub enum Reason {
         /// Why that site was chosen; empty if the sender chose it.
         because: String,
     },
-    /// Another site can never run it. It is queued here again.
+    /// Another site can never run it. It is queued here again, or has failed if it named that site.
     Returned {
         /// The other site.
         site: SiteName,

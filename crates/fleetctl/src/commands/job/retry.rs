@@ -60,6 +60,7 @@ pub(super) async fn one(
     job: String,
     options: v1::RetryOptions,
 ) -> Result<(), Failure> {
+    let client = client.for_retries();
     let options = v1::RetryOptions { new_job_id: JobId::generate().as_bytes().to_vec(), ..options };
     let response = match retries::is_correcting(&options) {
         false => session.call(client.retry_job(retries::plain_request(job, options))).await?,
@@ -79,7 +80,7 @@ pub(crate) async fn preview(
     client: &FleetClient,
     mut request: v1::ChangeJobsRequest,
 ) -> Result<(), Failure> {
-    let mut all = v1::ChangeJobsResponse::default();
+    let (client, mut all) = (client.for_retries(), v1::ChangeJobsResponse::default());
     loop {
         let response = session.call(client.preview_retries(request.clone())).await?;
         all.plans.extend(response.plans);

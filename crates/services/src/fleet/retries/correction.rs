@@ -54,6 +54,8 @@ impl FleetService {
                 self.admit(&mut job).await?;
             }
             submission.spec = JobSpec { retry_of: Some(rows.id), interpreter: self.newest(&job.spec)?, ..job.spec };
+        } else if job.input.as_slice() != old.input {
+            self.admit_input(&rows.spec).await?;
         }
         if !order.is_preview {
             submission.input = self.jobs.contents().store(job.input.clone()).await?;

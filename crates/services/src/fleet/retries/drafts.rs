@@ -1,12 +1,13 @@
 //! Writes the journal of a continuing job into the log, in parts that fit into entries.
 
 use fleet_core::limits::ENTRY_BYTES_MAX;
-use fleet_core::{Error, JobId, NodeId};
+use fleet_core::{Digest, Error, JobId, NodeId};
 use fleet_gateway::read_failed;
 use fleet_replication::command::{Action, DraftCommand};
 use fleet_store::record::{Content, DraftPlan, JournalMark, JournalRecord};
 use fleet_store::state::jobs as state;
 use fleet_workflow::machine::event::Event;
+use uuid::Uuid;
 
 use super::super::FleetService;
 
@@ -21,6 +22,11 @@ pub(super) struct NewJournal {
     pub(super) plan: DraftPlan,
     /// Each event with the node that wrote it.
     pub(super) events: Vec<(Option<NodeId>, Event)>,
+}
+
+/// The plan of a new draft for a job that continues `ended`, in the request that creates `root`.
+pub(super) fn draft_plan(root: JobId, ended: JobId, definition: Digest, interpreter: u32) -> DraftPlan {
+    DraftPlan { token: Uuid::new_v4().as_u128(), root, ended, definition, interpreter }
 }
 
 impl FleetService {

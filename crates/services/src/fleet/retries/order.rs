@@ -86,6 +86,16 @@ impl RetryOrder {
         })
     }
 
+    /// The same order as a preview.
+    pub(super) fn previewed(&self) -> Self {
+        Self { is_preview: true, ..self.clone() }
+    }
+
+    /// Whether the new job continues the latest retry, and its child jobs.
+    pub(crate) fn continues(&self) -> bool {
+        self.start == Start::Failure
+    }
+
     /// Whether the new job may have another workflow or input.
     pub(super) fn has_correction(&self) -> bool {
         self.version.is_some() || self.input.is_some() || self.input_patch.is_some()

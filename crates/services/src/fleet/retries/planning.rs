@@ -8,18 +8,19 @@ use fleet_core::limits::CONTINUED_RECORDS_MAX;
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock};
 use fleet_gateway::read_failed;
 use fleet_replication::command::TEAMS_VERSION;
-use fleet_store::record::{DraftPlan, EXTERNAL_TAG, Ending, JobState};
+use fleet_store::record::{EXTERNAL_TAG, Ending, JobState};
 use fleet_store::state::jobs as state;
 use fleet_workflow::dsl::run::LATEST;
 use fleet_workflow::machine::Machine;
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::event::{ErrorObject, Event};
-use fleet_workflow::machine::kept::{Choice, EffectKey, History, Inherited, Plan, Preview, UnfinishedChild};
-use uuid::Uuid;
+use fleet_workflow::machine::kept::{
+    Choice, Choices, EffectKey, History, Inherited, Plan, Preview, Question, UnfinishedChild,
+};
 
 use super::super::FleetService;
 use super::correction::{NewJob, Program};
-use super::drafts::NewJournal;
+use super::drafts::{NewJournal, draft_plan};
 use super::order::{RetryOrder, Start};
 use super::{LOOK_EVERY, retries_of};
 use crate::jobs::Rows;
@@ -68,8 +69,29 @@ struct Pair<'a> {
     job: JobId,
     program: Program,
     start: Start,
-    /// The tasks of its ancestors, each followed by ` > `.
-    above: String,
+    /// The tasks of its ancestors that lead to it.
+    above: Vec<String>,
+    /// Whether the job is certain to start.
+    is_reached: bool,
+}
+
+impl Pair<'_> {
+    /// The name of its `task` for the operator.
+    fn named(&self, task: &str) -> String {
+        self.above.iter().map(|above| format!("{above} > ")).collect::<String>() + task
+    }
+
+    /// The beginning of the ids of its choices.
+    fn prefix(&self) -> String {
+        self.above.iter().map(|above| format!("{above}/")).collect()
+    }
+
+    /// Its part of `all` choices.
+    fn choices(&self, all: &Choices) -> Choices {
+        let prefix = self.prefix();
+        let own = |id: &str| if id == "*" { Some(id.to_owned()) } else { id.strip_prefix(&prefix).map(str::to_owned) };
+        all.iter().filter_map(|(id, choice)| Some((own(id)?, *choice))).collect()
+    }
 }
 
 /// The plan of one job.
@@ -90,18 +112,18 @@ impl FleetService {
     pub(super) async fn plan_retry(&self, rows: &Rows, new: &NewJob, order: &RetryOrder) -> Result<Planned, Error> {
         let (job, old) = (new.submission.job, self.program_of(rows).await?);
         let program = new.corrected.clone().unwrap_or_else(|| old.clone());
-        let pair = Pair { ended: rows, job, program, start: order.start.clone(), above: String::new() };
-        let view = v1::RetryPlan { from_beginning: false, ..Planned::from_beginning(new).plan };
+        let pair = Pair { ended: rows, job, program, start: order.start.clone(), above: Vec::new(), is_reached: true };
+        let view = Planned::from_beginning(new).plan;
         let mut planning = Planning { service: self, order, root: job, view, children: Vec::new() };
         let planned = planning.job(&pair).await?;
         if !planning.view.choices.is_empty() && planning.view.refusal.is_empty() {
             planning.view.refusal = fleet_api::retries::open_choices(&planning.view.choices);
         }
-        if planned.plan.is_empty() {
-            let plan = v1::RetryPlan { from_beginning: true, ..planning.view };
-            return Ok(Planned { plan, continuation: Continuation::None });
-        }
         let is_upgrading = state::site(&self.site.reader()?).map_err(read_failed)?.gate < TEAMS_VERSION;
+        planning.view.from_beginning = planned.plan.is_empty();
+        if planned.plan.is_empty() && (is_upgrading || order.start != Start::Failure || !planned.plan.needs_journal()) {
+            return Ok(Planned { plan: planning.view, continuation: Continuation::None });
+        }
         if is_upgrading && new.corrected.is_none() {
             let (machine, (_, events)) = (self.machine(rows.id, old).await?, self.events_of(rows).await?);
             let PlannedJob { plan, .. } = planned;
@@ -138,6 +160,8 @@ impl FleetService {
     async fn ended_child(&self, child: &UnfinishedChild) -> Result<Option<Rows>, Error> {
         let internal = |source| Error::new(ErrorKind::Internal, "read the id of a child job").with_source(source);
         let id: JobId = child.job.parse().map_err(internal)?;
+        // A child job that was not accepted has left its draft.
+        let id = state::draft(&self.site.reader()?, id).map_err(read_failed)?.map_or(id, |draft| draft.plan.ended);
         let until = tokio::time::Instant::now() + CHILD_ENDS_WITHIN;
         loop {
             let reader = self.site.reader()?;
@@ -178,7 +202,10 @@ impl Planning<'_> {
         let mut history = read.await?.map_err(|reason| cannot_continue(id, reason))?;
         let new = service.machine(pair.job, pair.program.clone()).await?;
         let (mut plan, children) = loop {
-            let (machine, choices) = (new.clone(), self.order.choices.clone());
+            if self.order.version.as_deref() == Some(LATEST) {
+                history.release_versions();
+            }
+            let (machine, choices) = (new.clone(), pair.choices(&self.order.choices));
             let plan;
             (plan, history) = with_big_stack(id, move || (history.plan(&machine, &choices), history)).await?;
             if let Some(children) = self.children_of(&plan, &mut history).await? {
@@ -188,7 +215,7 @@ impl Planning<'_> {
         self.show(pair, &plan);
         for (number, (child, ended)) in plan.children.clone().iter().zip(children).enumerate() {
             let continued = match ended {
-                Some(ended) => Box::pin(self.child(pair, number, child, &ended)).await?,
+                Some(ended) => Some(Box::pin(self.child(pair, number, child, &ended)).await?),
                 None => self.deleted_child(pair, child),
             };
             plan.continue_child(child, continued);
@@ -217,14 +244,14 @@ impl Planning<'_> {
         Ok((!has_results).then_some(children))
     }
 
-    /// Plans the job that continues `ended` for the `child` with this `number`. `None` if it has nothing to keep.
+    /// Plans the job that continues `ended` for the `child` with this `number`.
     async fn child(
         &mut self,
         parent: &Pair<'_>,
         number: usize,
         child: &UnfinishedChild,
         ended: &Rows,
-    ) -> Result<Option<Inherited>, Error> {
+    ) -> Result<Inherited, Error> {
         let version = match &child.workflow.version {
             Some(named) if child.has_other_version => named.as_str(),
             None if child.has_other_version || self.order.version.as_deref() == Some(LATEST) => LATEST,
@@ -241,25 +268,26 @@ impl Planning<'_> {
         let program = Program { definition: found.definition.as_slice().to_vec(), input, interpreter };
         // No task has this path.
         let path = EffectPath(format!("/continued/{number}"));
-        let (job, above) = (JobId::of_child(parent.job, &path.0), format!("{}{} > ", parent.above, child.task));
-        let pair = Pair { ended, job, program, start: Start::Failure, above };
+        let (job, above) =
+            (JobId::of_child(parent.job, &path.0), [parent.above.clone(), vec![child.task.clone()]].concat());
+        let is_reached = parent.is_reached && child.is_reached;
+        let pair = Pair { ended, job, program, start: Start::Failure, above, is_reached };
         let planned = self.job(&pair).await?;
-        if !planned.plan.is_empty() {
-            let journal = self.journal(&pair, planned);
-            self.children.push(journal);
-        }
+        let journal = self.journal(&pair, planned);
+        self.children.push(journal);
         let key = EffectKey { job: parent.job.to_string(), path, earlier_runs: 0, interpreter };
-        Ok(Some(Inherited { key, version: Some(found.spec.workflow.version) }))
+        Ok(Inherited { key, version: Some(found.spec.workflow.version) })
     }
 
     /// A deleted child job can only start from its beginning.
     fn deleted_child(&mut self, parent: &Pair<'_>, child: &UnfinishedChild) -> Option<Inherited> {
-        if self.order.choices.get(&child.task) != Some(&Choice::Again) {
+        let id = parent.prefix() + &child.task;
+        if self.order.choices.get(&id) != Some(&Choice::Again) {
             self.view.choices.push(v1::RetryChoice {
-                id: child.task.clone(),
+                id,
                 reason: format!(
-                    "the child job of task `{}{}` was deleted, so its work is unknown",
-                    parent.above, child.task
+                    "the child job of task `{}` was deleted, so its work is unknown",
+                    parent.named(&child.task)
                 ),
                 keep: String::new(),
                 again: "a new child job starts from the beginning".to_owned(),
@@ -271,16 +299,16 @@ impl Planning<'_> {
     /// Adds `plan` to the view.
     fn show(&mut self, pair: &Pair<'_>, plan: &Plan) {
         let Preview { kept, kept_later, repeated, runs, questions, last_task } = &plan.preview;
-        let named = |task: &String| format!("{}{task}", pair.above);
+        let named = |task: &String| pair.named(task);
         let steps = |steps: &[(String, u64)]| -> Vec<v1::RetrySteps> {
             steps.iter().map(|(task, count)| v1::RetrySteps { task: named(task), count: *count }).collect()
         };
         let view = &mut self.view;
-        view.kept.extend(steps(kept));
+        if pair.is_reached { &mut view.kept } else { &mut view.kept_later }.extend(steps(kept));
         view.kept_later.extend(steps(kept_later));
         view.repeated.extend(steps(repeated));
-        view.runs.extend(runs.iter().map(named));
-        if let Some(error) = plan.error().filter(|_| !plan.is_empty() && view.refusal.is_empty()) {
+        view.runs.extend(runs.iter().filter(|_| pair.is_reached).map(named));
+        if let Some(error) = plan.error().filter(|_| pair.is_reached && !plan.is_empty() && view.refusal.is_empty()) {
             let (id, error) = (pair.ended.id, words(error));
             let who = if pair.above.is_empty() { "it".to_owned() } else { format!("its child job {id}") };
             view.refusal = format!("{who} would fail before any effect: {error}");
@@ -288,13 +316,13 @@ impl Planning<'_> {
                 .as_ref()
                 .map(|task| format!("run a task again with `fleetctl job retry {id} --from {task}`, "));
             view.next_step = format!(
-                "Correct it with `--workflow-version` or `--input`, {}or repeat all tasks with `fleetctl deadletter retry {id} \
-                 --from-beginning`.",
+                "Correct it with `--workflow-version` or `--input`, {}or repeat all tasks with `--from-beginning`.",
                 from.unwrap_or_default()
             );
         }
         for question in questions.iter().filter(|_| plan.error().is_none()) {
-            let (id, [reason, keep, again]) = (question.id(), question.texts());
+            let id = pair.prefix() + &question.id();
+            let [reason, keep, again] = Question { name: pair.named(&question.name), ..question.clone() }.texts();
             if view.choices.iter().all(|known| known.id != id) {
                 view.choices.push(v1::RetryChoice { id, reason, keep, again });
             }
@@ -303,21 +331,17 @@ impl Planning<'_> {
 
     fn journal(&self, pair: &Pair<'_>, planned: PlannedJob) -> NewJournal {
         let (ended, Program { definition, interpreter, .. }) = (pair.ended, &pair.program);
-        let events = planned.plan.journal(&ended.id.to_string(), ended.job.number, SystemClock.now().0);
-        let node = |position: Option<u32>| planned.nodes.get(position? as usize).copied().flatten();
-        let plan = DraftPlan {
-            token: Uuid::new_v4().as_u128(),
-            root: self.root,
-            ended: ended.id,
-            definition: Digest::of(definition),
-            interpreter: *interpreter,
+        let events = match planned.plan.needs_journal() {
+            true => planned.plan.journal(&ended.id.to_string(), ended.job.number, SystemClock.now().0),
+            false => Vec::new(),
         };
+        let node = |position: Option<u32>| planned.nodes.get(position? as usize).copied().flatten();
+        let plan = draft_plan(self.root, ended.id, Digest::of(definition), *interpreter);
         NewJournal { job: pair.job, plan, events: events.into_iter().map(|(at, event)| (node(at), event)).collect() }
     }
 }
 
-/// Title and detail of `error`.
+/// The beginning of the summary of `error`.
 fn words(error: &ErrorObject) -> String {
-    let words: Vec<&str> = [&error.title, &error.detail].into_iter().flatten().map(String::as_str).collect();
-    if words.is_empty() { error.type_uri.clone() } else { fleet_core::text::cut(&words.join(": "), 500).to_owned() }
+    fleet_core::text::cut(&error.summary(), 500).to_owned()
 }

@@ -68,7 +68,7 @@ impl Filter {
     }
 
     /// The specification of the job `id`, if it matches. `reference` is not checked: an index has the jobs with it.
-    pub(super) fn matching(&self, state: &impl StateRead, id: JobId, job: &Listed) -> Result<Option<JobSpec>, Error> {
+    pub fn matching(&self, state: &impl StateRead, id: JobId, job: &Listed) -> Result<Option<JobSpec>, Error> {
         // In the order of their cost.
         if !self.wants_time(job.created_at())
             || !self.wants_state(state, id, job.state())?
