@@ -1,6 +1,7 @@
 // What the pages keep of a job's past: earlier attempts, errors of children, many failures, and very long histories.
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { Api, finish, scenario, temporaryFolder, until } from './harness.mjs';
 import { inspect } from './tour.mjs';
 import { list, order, raise, shell, soldOut, workflow } from './workflows.mjs';
@@ -68,6 +69,38 @@ await scenario('the main button works for a failure in a fork and for a raised e
     await person.page.getByRole('link', { name: label }).first().click();
     await person.sees('This job was already run again');
   }
+});
+
+await scenario('a failed job continues with a corrected version and input', {}, async person => {
+  const input = { folder: temporaryFolder(), amount: 10 };
+  const pay = shell('echo "$2" >> "$1/paid"', '${ $workflow.input.folder }', '${ $workflow.input.amount | tostring }');
+  await api.deploy(workflow('settle', { pay, ship: shell('exit 3') }));
+  const [one, other] = [await api.run('shop/settle', 'failed', { input }), await api.run('shop/settle', 'failed', { input })];
+  await api.deploy(workflow('settle', { pay, ship: shell('true') }, { document: { version: '1.0.1' } }));
+
+  await person.open(`/jobs/${one}`);
+  await person.click('link', 'Continue with version 1.0.1');
+  await person.sees('shop/settle:1.0.1', person.find('dialog'));
+  await person.find('textbox', 'Input').fill(JSON.stringify({ ...input, amount: 20 }));
+  await person.click('button', 'Update the preview');
+  await person.find('radio', /^Keep/).check();
+  await person.checkAccessibility();
+  await person.screenshot('job-retry');
+  await person.click('button', 'Run the job again');
+  await person.seesState('completed');
+
+  await person.open('/jobs?workflow=shop/settle');
+  await person.find('checkbox', `Select ${other}`).check();
+  await person.click('button', 'Run again');
+  await person.find('textbox', /^Workflow version/).fill('latest');
+  await person.click('button', 'Update the preview');
+  await person.sees('shop/settle:1.0.1');
+  assert.equal((await api.get(`/jobs/${other}`)).resolution, null, 'a preview changes nothing');
+  await person.screenshot('jobs-retry');
+  await person.click('button', 'Run the jobs again');
+  await person.sees('Finished: 1 job changed.');
+  await api.untilState((await api.get(`/jobs/${other}`)).resolution.retriedAs, 'completed');
+  assert.equal(readFileSync(`${input.folder}/paid`, 'utf8'), '10\n10\n', 'each job has paid once');
 });
 
 await scenario('many jobs are run again at once', {}, async person => {

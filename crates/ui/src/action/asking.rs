@@ -19,6 +19,8 @@ use crate::visit::{DONE, SITE, Visit};
 
 /// The field with the texts that a form showed at first. A save must not revert what others have changed since then.
 const SHOWN: &str = "shown";
+/// The button that shows the form again, and runs nothing.
+const PREVIEW: &str = "preview";
 
 /// The action of a request.
 struct Asked<'a> {
@@ -64,8 +66,8 @@ impl<'a> Asked<'a> {
         Ok(filled)
     }
 
-    /// Runs the action. If it succeeds, `filled` also gets the texts that were sent.
-    async fn run(&self, filled: &mut Filled) -> Result<Value, Error> {
+    /// The input of the operation for a form with these texts.
+    async fn input(&self, filled: &Filled) -> Result<Map<String, Value>, Error> {
         let before = match filled.get(SHOWN).and_then(|shown| serde_json::from_str(shown).ok()) {
             Some(shown) => shown,
             None => self.filled().await?,
@@ -79,6 +81,12 @@ impl<'a> Asked<'a> {
             let error = Error::new(ErrorKind::InvalidInput, format!("`{name}` cannot be emptied"));
             return Err(error.with_next_step("Enter another value, or delete the object and create it again."));
         }
+        Ok(input)
+    }
+
+    /// Runs the action. If it succeeds, `filled` also gets the texts that were sent.
+    async fn run(&self, filled: &mut Filled) -> Result<Value, Error> {
+        let input = self.input(filled).await?;
         let output = self.visit.call(self.action.operation, Value::Object(input.clone())).await?;
         filled.extend(input.into_iter().filter_map(|(name, value)| Some((name, value.as_str()?.to_owned()))));
         Ok(output)
@@ -117,6 +125,10 @@ impl<'a> Asked<'a> {
     async fn form(&self, filled: &Filled, error: Option<&Error>) -> Page {
         let count = jobs::matching(self.visit, self.action.id, self.fixed.get("filter")).await;
         let (visit, action, [fields, more]) = (self.visit, self.action, self.forms());
+        let preview = match action.id == jobs::RETRY.id {
+            true => Some(jobs::preview(visit, self.input(filled).await).await),
+            false => None,
+        };
         let here = visit.here();
         let consequence = if let Reversal::Final(consequence) = action.reversal { Some(consequence) } else { None };
         let content = html! {
@@ -130,10 +142,12 @@ impl<'a> Asked<'a> {
                 @if let Some(consequence) = consequence { p { (text::message(consequence)) " " strong { "This is final." } } }
                 (fields.render("ask", filled))
                 @if !action.more_fields.is_empty() {
-                    details open[error.is_some()] { summary { "More settings" } (more.render("ask-more", filled)) }
+                    details open[error.is_some() || filled.contains_key(PREVIEW)] { summary { "More settings" } (more.render("ask-more", filled)) }
                 }
+                @if let Some(preview) = &preview { (preview) }
                 div.buttons {
-                    button.main.danger[consequence.is_some() && action.id != jobs::RETRY.id] { (action.title) }
+                    button.main.danger[consequence.is_some() && preview.is_none()] { (action.title) }
+                    @if preview.is_some() { button name=(PREVIEW) value="true" { "Update the preview" } }
                     a.button href=(back(visit)) data-close { "Back" }
                 }
                 @if let Some(command) = self.command() { p.hint { "On the command line: " code { (command) } } }
@@ -163,6 +177,9 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
             Ok(read) => read,
             Err(error) => return respond(&visit, Err(error)).await,
         };
+    if filled.contains_key(PREVIEW) {
+        return respond(&visit, Ok(asked.form(&filled, None).await)).await;
+    }
     let action = asked.action;
     let next = match (asked.run(&mut filled).await, action.then) {
         (Err(error), _) => return respond(&visit, Ok(asked.form(&filled, Some(&error)).await)).await,

@@ -6,7 +6,7 @@ use fleet_core::{Error, ErrorKind, Timestamp};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
-pub(crate) use self::bulk::{ACTIONS, DISCARD, RESOLVE, RETRY, controls, matching};
+pub(crate) use self::bulk::{ACTIONS, DISCARD, RESOLVE, RETRY, controls, matching, preview};
 use crate::address::Address;
 use crate::fields::Fields;
 use crate::page::Page;

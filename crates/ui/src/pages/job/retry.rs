@@ -17,7 +17,7 @@ use crate::parts::{self, notice, text};
 use crate::visit::{DONE, Visit};
 
 /// The start that keeps all finished work.
-pub(super) const FAILED_TASK: &str = "failed-task";
+pub(in crate::pages) const FAILED_TASK: &str = "failed-task";
 /// The start that keeps nothing. No task has this JSON pointer.
 pub(super) const BEGINNING: &str = "/";
 /// The beginning of the name of a field with a choice.
@@ -189,7 +189,7 @@ async fn versions(visit: &Visit, job: &Value, selected: &str) -> Markup {
 }
 
 /// What `plan` keeps, runs and repeats.
-fn described(plan: &Value) -> Markup {
+pub(in crate::pages) fn described(plan: &Value) -> Markup {
     let steps = |member: &str| {
         let named = plan.items(member).iter().map(|steps| match steps.number("count") {
             1 => steps.text("task").to_owned(),

@@ -2,14 +2,19 @@
 
 use fleet_api::changes::Rules;
 use fleet_api::pb::v1::{JobFilter, JobsAction};
+use fleet_core::Error;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
 use crate::action::{Action, BACK, COUNTED, Look, Reversal, Then};
 use crate::fields::{Fields, plain};
+use crate::pages::job::retry;
 use crate::parts::form::Filled;
 use crate::parts::{notice, text};
 use crate::visit::{SITE, Visit};
+
+/// Most jobs whose plans a preview shows.
+const PLANS_SHOWN_MAX: usize = 5;
 
 /// An action that sets the member `action` of the operation `job change`.
 macro_rules! change {
@@ -71,6 +76,39 @@ pub(crate) async fn matching(visit: &Visit, id: &str, conditions: Option<&Value>
     let counted = visit.glance("job change", json!({ "action": "count", "filter": filter })).await;
     let at_least = if counted["next"].is_string() { "at least " } else { "" };
     html! { @if counted.is_object() { p { "This changes " strong { (at_least) (text::count(counted.number("matched"), "job")) } "." } } }
+}
+
+/// What the retries with this `input` of `job change` would keep and run. Jobs that would be left come first.
+pub(crate) async fn preview(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Markup {
+    let read = async {
+        let mut input = input?;
+        input.retain(|name, _| !matches!(name.as_str(), "action" | "page"));
+        if input.get("fromBeginning") != Some(&Value::Bool(true)) {
+            input.insert("from".to_owned(), retry::FAILED_TASK.into());
+        }
+        visit.call("job preview", input.into()).await
+    };
+    let previews = match read.await {
+        Ok(previews) => previews,
+        Err(error) => return notice::error(&error, html! {}),
+    };
+    let mut plans: Vec<&Value> = previews.items("plans").iter().collect();
+    plans.sort_by_key(|plan| plan["refusal"].is_null());
+    let left = plans.iter().filter(|plan| !plan["refusal"].is_null()).count();
+    let first = if previews["next"].is_string() { "the first " } else { "" };
+    html! {
+        h2 { "Preview" }
+        p { "Of " (first) (text::count(plans.len() as u64, "job")) ", " strong { (plans.len() - left) } " can run again." }
+        @for (number, plan) in plans.iter().take(PLANS_SHOWN_MAX).enumerate() {
+            details open[number == 0] {
+                summary { (text::short_id(plan.text("jobId"))) @if !plan["refusal"].is_null() { ": is left" } }
+                (retry::described(plan))
+                @for choice in plan.items("choices") {
+                    p { "Choice " (text::name(choice.text("id"))) ": " (text::message(choice.text("reason"))) }
+                }
+            }
+        }
+    }
 }
 
 /// The buttons for the rows that are selected in a table with `selectable("jobs", …)`, and for all jobs with the `conditions`.
