@@ -55,6 +55,24 @@ async fn team_reuses_no_parent_of_a_wider_scope() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn team_continues_with_no_version_of_a_wider_scope() {
+    let (teams, _) = with_gateway("teams-corrected").await;
+    let stop = json!({ "raise": { "error": { "type": "https://alpha.example/no", "status": 500 } } });
+    let job = teams.submit(&teams.alpha, "alpha/gateway:0.1.0", &stop).await;
+    teams.until(&job, "failed").await;
+    for which in [job.as_str(), "--workflow alpha/gateway --yes"] {
+        for version in ["1.0.0", "latest"] {
+            refused(&teams.alpha, &format!("job retry {which} --workflow-version {version}"), OUTSIDE).await;
+        }
+    }
+    assert_eq!(listed(&teams.beta, "--workflow beta/pay").await.len(), 0);
+    teams.alpha.must(&["workflow", "deploy", &teams.echo("alpha/gateway:2.0.0")]).await;
+    teams
+        .until(&submitted(&teams.alpha, &format!("job retry {job} --workflow-version latest")).await, "completed")
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn deletion_uncovers_no_parent_of_a_wider_scope() {
     let (teams, _) = with_gateway("teams-versions").await;
     teams.alpha.must(&["workflow", "deploy", &teams.echo("alpha/gateway:2.0.0")]).await;

@@ -53,6 +53,11 @@ async fn each_namespace_has_its_own_references() {
     );
     let other = format!("submit {} --queue default --reference 1001", teams.echo("beta/refund"));
     refused(&teams.beta, &other, "runs another workflow, beta/order").await;
+    let add = format!(
+        r#"queue add default --data {{"id":"1001"}} --reference-field id --workflow {}"#,
+        teams.echo("beta/refund")
+    );
+    refused(&teams.beta, &add, "runs another workflow, beta/order").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -54,9 +54,25 @@ async fn definition_of_another_site_gets_no_secret() {
     assert_gets_no_secret(&bank.job(&hq, "schedule trigger daily").await);
     assert_eq!(bank.received("leak"), [""; 0]);
 
+    let inline = bank.sending("finance/other:1.0.0", "bank", "other");
+    hq.must(&words(&format!("schedule create own {inline} --every 1d"))).await;
+    let job = text(&bank.job(&hq, &format!("submit {inline}")).await["jobId"]);
+    for line in ["schedule set own".to_owned(), format!("job retry {job} --from-beginning")] {
+        assert_refused(&edge, &format!(r#"{line} --input {{"to":1}} --site default"#), "may not change the input")
+            .await;
+    }
+
     assert_eq!(until_known(&edge, "finance/pay").await["trusted"], true, "every site trusts the first one");
     bank.job(&developer, "submit finance/pay --site default").await;
     assert_eq!(bank.received("pay"), ["from-store"], "the definition is that of the first site");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn site_that_demands_keys_gives_no_secret_either() {
+    let (bank, [_, edge]) = two_sites("foreign-keys", "node: {trust-sites: false}").await;
+    let submit = format!("submit {} --site default", bank.sending("finance/pay:1.0.0", "bank", "leak"));
+    assert_gets_no_secret(&bank.job(&with_key(&edge, "dev", "--role developer").await, &submit).await);
+    assert_eq!(bank.received("leak"), [""; 0]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -104,12 +120,11 @@ async fn site_that_is_not_admitted_sends_and_reads_nothing() {
     for line in ["job list", "secret list", "schedule list", "config show", "queue pause default"] {
         assert_refused(&edge, &format!("{line} --site default"), "`sites.admitted`").await;
     }
-    // A declined job returns to its own site, and waits there: only the first site allows the secret.
     let file = bank.sending("finance/pay:1.0.0", "bank", "leak");
     let sent = text(&edge.json(&words(&format!("submit {file} --site default"))).await["jobId"]);
-    until("the job to come back", START_BOUND, || async {
+    until("the job to be declined", START_BOUND, || async {
         let job = edge.json(&["job", "get", &sent]).await;
-        if job["site"] == "edge" && job["state"] == "queued" { Ok(()) } else { Err(job.to_string()) }
+        if job["error"]["title"] == "Job declined" { Ok(()) } else { Err(job.to_string()) }
     })
     .await;
     assert_eq!(hq.json(&words("job list")).await["jobs"], json!([]));

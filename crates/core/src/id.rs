@@ -150,6 +150,12 @@ impl SiteName {
     /// The site of a node that configures none.
     pub const DEFAULT: &'static str = "default";
 
+    /// The name at other sites of a client that this site calls `name`. It is a short text of one line.
+    pub fn name_of_client(&self, name: &str) -> String {
+        const BYTES_MAX: usize = 200;
+        format!("{} of site {self}", crate::text::cut(name, BYTES_MAX).replace(char::is_control, " "))
+    }
+
     /// The name as text.
     pub fn as_str(&self) -> &str {
         &self.0

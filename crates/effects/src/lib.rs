@@ -31,7 +31,7 @@ mod tools;
 pub const SPEAKS_KAFKA: bool = cfg!(feature = "kafka");
 
 pub use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease, LeaseKeeper};
-pub use fleet_toolkit::files::reserved::ReservedFolders;
+pub use fleet_toolkit::files::reserved::{Extent, ReservedFolders};
 
 pub use effects::{BaseEnvironment, Effects, Options};
 pub use error::Error;

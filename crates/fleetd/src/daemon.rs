@@ -329,7 +329,7 @@ fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: O
         around.peer.spawn(fleet_services::copy_output(parts.site.clone(), parts.logs.clone())),
         tokio::spawn(fleet_services::delete_old_files(parts.site.clone(), parts.files.clone())),
         around.peer.spawn(parts.events().take_over(Arc::new(parts.sites.clone()))),
-        around.peer.spawn(file_triggers::run(parts.clone(), around.settings.tags.clone())),
+        around.peer.spawn(file_triggers::run(parts.clone(), around.settings.clone())),
         tokio::spawn(schema::follow_gate(parts.site.clone())),
         tokio::spawn(counts::run(parts.site.clone())),
     ];

@@ -3,37 +3,40 @@
 //! Events from `emit`, from clients and from triggers without a workflow are for the whole site. The fleet's other events
 //! contain data of a namespace, or of the site. A caller who is limited to a namespace writes its workflows and reads its
 //! jobs, whoever submitted them. So the jobs of that namespace receive only what each such caller may read.
+//!
+//! A caller that may not deploy can choose any namespace for a file of its own. In a site with teams, such a definition
+//! receives none of these events.
 
-use fleet_store::record::{EventOrigin, OriginKind};
+use fleet_store::record::{EventOrigin, JobSpec, OriginKind};
 use fleet_store::state::access;
 use fleet_store::{Error, StateRead};
 
 /// The events for the jobs of a namespace.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Reach {
     namespace: String,
-    /// The namespaces of each key and user whose scope names this one. `None` until an event needs them.
+    /// Whether somebody who may deploy to the namespace has brought the definition.
+    is_vouched: bool,
+    /// The namespaces of each key and user whose scope names some. `None` until an event needs them.
     scopes: Option<Vec<Vec<String>>>,
 }
 
 impl Reach {
-    /// For the jobs of `namespace`.
-    pub(crate) const fn new(namespace: String) -> Self {
-        Self { namespace, scopes: None }
+    /// For the jobs with `spec`.
+    pub(crate) fn of(spec: &JobSpec) -> Self {
+        let is_vouched = spec.principal.as_ref().is_none_or(|principal| principal.may_use_secrets);
+        Self { namespace: spec.workflow.namespace.clone(), is_vouched, scopes: None }
     }
 
     /// Whether the jobs receive an event from `origin`. An earlier release stored events without one, for the whole site.
     pub(crate) fn receives(&mut self, state: &impl StateRead, origin: Option<&EventOrigin>) -> Result<bool, Error> {
-        let Some(owner) = origin.and_then(owner_of).filter(|owner| **owner != self.namespace) else { return Ok(true) };
+        let is_open = |owner: &&String| self.is_vouched && **owner == self.namespace;
+        let Some(owner) = origin.and_then(owner_of).filter(|owner| !is_open(owner)) else { return Ok(true) };
         let scopes = match &mut self.scopes {
             Some(scopes) => scopes,
-            unread => {
-                let mut scopes = access::namespace_scopes(state)?;
-                scopes.retain(|scope| scope.contains(&self.namespace));
-                unread.insert(scopes)
-            }
+            unread => unread.insert(access::namespace_scopes(state)?),
         };
-        Ok(scopes.iter().all(|scope| scope.contains(owner)))
+        Ok(scopes.iter().all(|scope| self.is_vouched && (!scope.contains(&self.namespace) || scope.contains(owner))))
     }
 }
 
@@ -71,6 +74,7 @@ mod tests {
         });
         written.wait().unwrap();
         let state = store.reader(group).unwrap();
+        let reach = |name: &str, is_vouched| Reach { namespace: name.to_owned(), is_vouched, scopes: None };
         for (kind, namespace, receivers) in [
             (OriginKind::Fleet, "alpha", "alpha beta ops"),
             (OriginKind::Fleet, "beta", "beta ops"),
@@ -82,9 +86,12 @@ mod tests {
             (OriginKind::Client, "", "alpha beta ops"),
         ] {
             let origin = EventOrigin { kind, name: "name".to_owned(), namespace: namespace.to_owned() };
-            let receives = |name: &&str| Reach::new((*name).to_owned()).receives(&state, Some(&origin)).unwrap();
+            let receives = |name: &&str| reach(name, true).receives(&state, Some(&origin)).unwrap();
             assert_eq!(["alpha", "beta", "ops"].into_iter().filter(receives).collect::<Vec<_>>().join(" "), receivers);
+            for name in ["beta", "unused"] {
+                assert_eq!(reach(name, false).receives(&state, Some(&origin)).unwrap(), owner_of(&origin).is_none());
+            }
         }
-        assert!(Reach::new("alpha".to_owned()).receives(&state, None).unwrap(), "an event of an earlier release");
+        assert!(reach("alpha", false).receives(&state, None).unwrap(), "an event of an earlier release");
     }
 }

@@ -3,11 +3,7 @@
 use std::collections::BTreeSet;
 
 use fleet_core::SiteName;
-use fleet_core::text::cut;
 use fleet_store::record::JobPrincipal;
-
-/// Longest name that another site may give the principal of a job, bytes.
-const NAME_BYTES_MAX: usize = 200;
 
 /// Some or all sites.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -70,7 +66,7 @@ impl SiteRules {
         let is_trusted = self.trusts(site);
         let unnamed = || (!is_trusted).then(|| JobPrincipal { name: "a client".to_owned(), may_use_secrets: false });
         let JobPrincipal { name, may_use_secrets } = named.or_else(unnamed)?;
-        let name = format!("{} of site {site}", cut(&name, NAME_BYTES_MAX).replace(char::is_control, " "));
+        let name = site.name_of_client(&name);
         Some(JobPrincipal { name, may_use_secrets: may_use_secrets && is_trusted })
     }
 }

@@ -5,7 +5,6 @@
 use fleet_api::methods::Method;
 use fleet_api::roles::{DEPLOYED_ONLY, Rights};
 use fleet_core::SiteName;
-use fleet_core::text::cut;
 use serde::{Deserialize, Serialize};
 use tonic::Extensions;
 use tonic::metadata::{BinaryMetadataValue, MetadataMap};
@@ -16,8 +15,6 @@ use crate::caller::PeerIdentity;
 const HEADER: &str = "fleet-sender-bin";
 /// Stands for all namespaces.
 const ALL: &str = "*";
-/// Longest name that another site may give its client, bytes.
-const NAME_BYTES_MAX: usize = 200;
 
 /// The client behind a request. The default may deploy nowhere.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,7 +71,7 @@ impl Sender {
     /// The client that `site` has `named`. Earlier releases name none, and did not limit their clients.
     pub fn of_site(named: Option<Self>, site: &SiteName, is_trusted: bool) -> Self {
         let named = named.unwrap_or_else(|| Self::unlimited("a client".to_owned()));
-        let name = format!("{} of site {site}", cut(&named.name, NAME_BYTES_MAX).replace(char::is_control, " "));
+        let name = site.name_of_client(&named.name);
         match is_trusted {
             true => Self { name, ..named },
             false => Self { name, deploys_to: Vec::new(), is_untrusted: true, ..named },

@@ -12,6 +12,7 @@ use std::time::Duration;
 use fleet_api::pb::v1;
 use fleet_core::error::chain;
 use fleet_core::{Clock, Digest, Error, NodeId, SystemClock, Timestamp};
+use fleet_effects::ReservedFolders;
 use fleet_gateway::{Site, read_failed};
 use fleet_replication::Remembered;
 use fleet_services::{Hooks, report_about};
@@ -22,6 +23,7 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 
 use super::parts::Parts;
+use crate::config::Settings;
 use listing::Listing;
 use memory::{FileMemory, NewFile};
 
@@ -34,14 +36,19 @@ const REPORTS_AT_ONCE: usize = 32;
 /// Most removed files in a report.
 const REMOVED_PER_REPORT: usize = 1_000;
 
-/// Watches the directories of all file triggers that select a robot with these `tags`.
-pub(super) async fn run(parts: Parts, tags: Vec<String>) {
+/// Watches the directories of all file triggers that select a robot with these `settings`.
+pub(super) async fn run(parts: Parts, settings: Settings) {
+    let reserved = match super::job_rights::reserved_folders(&settings) {
+        Ok(reserved) => reserved,
+        Err(error) => return tracing::error!(error = %chain(&error), "cannot watch directories for file triggers"),
+    };
     let mut watcher = Watcher {
         hooks: parts.events().hooks(),
         node: parts.identity.node_id,
         node_name: parts.identity.name,
         site: parts.site,
-        tags,
+        tags: settings.tags,
+        reserved,
         triggers: Remembered::default(),
         directories: BTreeMap::new(),
     };
@@ -59,6 +66,7 @@ struct Watcher {
     node: NodeId,
     node_name: String,
     tags: Vec<String>,
+    reserved: ReservedFolders,
     triggers: Remembered<Arc<Vec<(String, Trigger)>>>,
     /// The directory of each trigger, by the trigger's id.
     directories: BTreeMap<u128, Directory>,
@@ -118,7 +126,7 @@ impl Watcher {
             return Ok(());
         }
         // After a change of the tags, this robot forgets its files.
-        let listed = if is_meant { directory.list(watch).await } else { Ok(Listing::default()) };
+        let listed = if is_meant { directory.list(watch, &self.reserved).await } else { Ok(Listing::default()) };
         let error = match listed {
             Ok(Listing { files, problem }) => {
                 let now = (SystemClock.now(), SystemClock.boot_now());
@@ -205,10 +213,10 @@ impl Watcher {
 }
 
 impl Directory {
-    async fn list(&mut self, watch: &FileWatch) -> Result<Listing, String> {
+    async fn list(&mut self, watch: &FileWatch, reserved: &ReservedFolders) -> Result<Listing, String> {
         let listing = self.listing.get_or_insert_with(|| {
-            let watch = watch.clone();
-            tokio::task::spawn_blocking(move || listing::list(&watch))
+            let (watch, reserved) = (watch.clone(), reserved.clone());
+            tokio::task::spawn_blocking(move || listing::list(&watch, &reserved))
         });
         let Ok(listed) = tokio::time::timeout(LISTING_WAIT_MAX, listing).await else {
             return Err(format!("{} responds slowly", watch.directory));

@@ -38,7 +38,7 @@ impl Monitor {
         checks
     }
 
-    /// The risky objects of the site. Of its unfinished jobs, only the latest [`ROWS_PER_PAGE_MAX`] are read.
+    /// The risky objects of the site.
     pub(super) fn site_risks(&self, (keys, users): &Credentials) -> Result<SiteRisks, Error> {
         let scopes = keys.iter().filter(|key| key.state == "valid").map(|key| &key.scope);
         let mut scopes = scopes.chain(users.iter().filter(|user| !user.disabled).map(|user| &user.scope));
@@ -61,8 +61,17 @@ impl Monitor {
             states: JobState::ALL.into_iter().filter(|state| !state.is_ended()).collect(),
             ..Filter::default()
         };
-        let jobs = listing::list(&state, &filter, None, ROWS_PER_PAGE_MAX).map_err(read_failed)?.jobs;
-        risks.jobs = jobs.iter().filter(|(.., spec)| spec.principal.is_none()).map(|(id, ..)| id.to_string()).collect();
-        Ok(risks)
+        // Jobs without a principal are the oldest ones.
+        let mut below = None;
+        loop {
+            let page = listing::list(&state, &filter, below, ROWS_PER_PAGE_MAX).map_err(read_failed)?;
+            risks
+                .jobs
+                .extend(page.jobs.iter().filter(|(.., spec)| spec.principal.is_none()).map(|(id, ..)| id.to_string()));
+            below = page.next;
+            if below.is_none() {
+                return Ok(risks);
+            }
+        }
     }
 }

@@ -115,6 +115,24 @@ async fn untrusted_site_neither_replaces_nor_deletes() {
 }
 
 #[tokio::test]
+async fn untrusted_site_deletes_no_workflow_of_a_third_site() {
+    let (hq, edge, plant) = (Site::new("hq"), Site::new("edge"), Site::new("plant"));
+    plant.deploy("count 1.0.0 of plant").await;
+    plant.deploy("mail 1.0.0").await;
+    plant.sync(&hq).await;
+    edge.deploy("count 1.0.0 of edge").await;
+    edge.sync(&hq).await;
+    edge.deploy("mail 1.0.0").await;
+    edge.sync(&hq).await;
+    for deleted in ["count 1.0.0", "mail 1.0.0"] {
+        edge.1.delete(name(deleted)).await.unwrap();
+    }
+    edge.sync(&hq).await;
+    plant.sync(&hq).await;
+    assert_eq!((plant.runs("count"), plant.runs("mail")), (trusted("count 1.0.0 of plant"), trusted("mail 1.0.0")));
+}
+
+#[tokio::test]
 async fn wrong_signature_or_name_is_refused() {
     let (plant, forger, edge) = (Site::new("plant"), Site::released("edge").signing("hq", "edge"), Site::new("edge"));
     forger.deploy("pay 1.0.0").await;

@@ -104,7 +104,7 @@ impl SiteEvents {
         let StoredPage { events: stored, upto, has_more } =
             StoredPage::read(&reader, listener.types.as_ref(), from).map_err(failed)?;
         let spec = jobs::spec(&reader, held_job.job).map_err(failed)?;
-        let mut reach = Reach::new(spec.map(|spec| spec.workflow.namespace).unwrap_or_default());
+        let mut reach = spec.as_ref().map(Reach::of).unwrap_or_default();
         drop(reader);
         let mut events = Vec::with_capacity(stored.len());
         let mut has_skipped = false;

@@ -1,7 +1,8 @@
 //! Gives new jobs and schedules their principal, and decides whether their definition may use secrets.
 //!
-//! Invariants: every definition from a request passes [`FleetService::admit`], and every retry
-//! [`FleetService::take_over`]. A retry never gives a definition more rights, whoever asks for it.
+//! Invariants: every definition from a request passes [`FleetService::admit`], every new input for a stored one
+//! [`FleetService::admit_input`], and every retry [`FleetService::take_over`].
+//! A retry never gives a definition more rights, whoever asks for it.
 
 use fleet_core::{Error, ErrorKind};
 use fleet_gateway::has_principals;
@@ -10,6 +11,7 @@ use fleet_runtime::Workflows;
 use fleet_store::record::{JobPrincipal, JobSpec};
 use fleet_trust::principal::Requester;
 use fleet_trust::sender::Sender;
+use fleet_workflow::validate::SECRET_WORD;
 use tonic::Request;
 
 use super::FleetService;
@@ -37,18 +39,37 @@ impl FleetService {
 
     /// Checks a job with a definition that the sender has brought or chosen, and makes the sender its principal.
     pub(super) async fn admit(&self, job: &mut JobRequest) -> Result<(), Error> {
-        let workflows = Workflows::new(self.catalogs.catalog().clone(), self.intake.clone());
-        let deployment = if self.sender.is_deployed_only {
-            Some(workflows.awaited_deployment(&job.spec).await?.ok_or_else(|| self.not_deployed(&job.spec))?)
-        } else {
-            workflows.deployment(&job.spec).await?
-        };
         // A client that runs a workflow by its name sends the file, but is not its author.
-        let is_trusted = deployment.map(|row| row.is_trusted);
+        let is_trusted = self.trust_of(&job.spec).await?;
         self.admit_playbook(job, is_trusted == Some(false)).await?;
         let may_use_secrets = is_trusted.unwrap_or_else(|| self.sender.may_deploy(&job.spec.workflow.namespace));
         job.spec.principal = self.principal(may_use_secrets)?;
         Ok(())
+    }
+
+    /// Checks that the sender may choose another input for the definition of `spec`. Nobody has reviewed what a definition
+    /// that is not deployed does with its input.
+    pub(super) async fn admit_input(&self, spec: &JobSpec) -> Result<(), Error> {
+        let gets_secrets = spec.principal.as_ref().is_none_or(|principal| principal.may_use_secrets)
+            && spec.capabilities.iter().any(|word| word.starts_with(SECRET_WORD));
+        let namespace = &spec.workflow.namespace;
+        if self.trust_of(spec).await?.unwrap_or_else(|| self.sender.may_deploy(namespace)) || !gets_secrets {
+            return Ok(());
+        }
+        let (name, workflow) = (&self.sender.name, &spec.workflow);
+        let message = format!("{name} may not change the input of {workflow}: it gets secrets, and is not deployed");
+        Err(Error::new(ErrorKind::PermissionDenied, message)
+            .with_next_step("Have its file deployed with `fleetctl workflow deploy`."))
+    }
+
+    /// Whether a trusted site has deployed the definition of `spec`; `None` if no site has, and the sender may still run it.
+    async fn trust_of(&self, spec: &JobSpec) -> Result<Option<bool>, Error> {
+        let workflows = Workflows::new(self.catalogs.catalog().clone(), self.intake.clone());
+        let deployment = match self.sender.is_deployed_only {
+            true => Some(workflows.awaited_deployment(spec).await?.ok_or_else(|| self.not_deployed(spec))?),
+            false => workflows.deployment(spec).await?,
+        };
+        Ok(deployment.map(|row| row.is_trusted))
     }
 
     /// Makes the sender the principal of a retry with `spec`, a copy from the earlier job.

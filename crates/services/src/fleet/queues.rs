@@ -172,13 +172,8 @@ impl FleetService {
         let (mut job, terms) =
             taken.into_iter().next().ok_or_else(|| Error::new(ErrorKind::Internal, "submit a job"))??;
         self.admit(&mut job).await?;
-        let wanted = job.spec.workflow.name.clone();
-        let (job, earlier) = accept(&self.node, &self.site, job, terms).await?;
-        if let Some(other) = earlier.as_ref().filter(|earlier| earlier.name != wanted) {
-            let message = format!("submit: job {job} has this reference, but runs another workflow, {other}");
-            return Err(Error::new(ErrorKind::Conflict, message).with_next_step("Use another reference or queue."));
-        }
-        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing: earlier.is_some() })
+        let (job, existing) = accept(&self.node, &self.site, job, terms).await?;
+        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing })
     }
 
     /// The rules of a queue, if the site can accept jobs with terms. An empty name means the default queue.
@@ -288,9 +283,7 @@ async fn add(node: Node, site: Site, taken: Result<(JobRequest, Terms), Error>) 
         Err(error) => Err(error),
     };
     match accepted {
-        Ok((job, earlier)) => {
-            Ok(v1::AddedJob { job_id: job.as_bytes().to_vec(), error: String::new(), existing: earlier.is_some() })
-        }
+        Ok((job, existing)) => Ok(v1::AddedJob { job_id: job.as_bytes().to_vec(), error: String::new(), existing }),
         Err(error) if error.kind.is_retryable() => Err(error),
         Err(error) => {
             let message = error.message.strip_prefix("submit: ").unwrap_or(&error.message);
@@ -299,23 +292,23 @@ async fn add(node: Node, site: Site, taken: Result<(JobRequest, Terms), Error>) 
     }
 }
 
-/// Proposes a job. Returns its id, or the id and the workflow of the earlier job of its namespace with its reference.
-async fn accept(
-    node: &Node,
-    site: &Site,
-    job: JobRequest,
-    terms: Terms,
-) -> Result<(JobId, Option<WorkflowName>), Error> {
-    let namespace = job.spec.workflow.namespace.clone();
+/// Proposes a job. Returns its id, or that of the earlier job of its workflow with its reference, and whether it is that one.
+async fn accept(node: &Node, site: &Site, job: JobRequest, terms: Terms) -> Result<(JobId, bool), Error> {
+    let WorkflowName { namespace, name, .. } = job.spec.workflow.clone();
     let (earlier, queue, reference) = match node.submit_with_terms(job, terms).await {
-        Ok(job) => return Ok((job, None)),
+        Ok(job) => return Ok((job, false)),
         Err(fleet_node::Error::Refused { refusal: Refusal::ReferenceTaken { job, queue, reference }, .. }) => {
             (job, queue, reference)
         }
         Err(error) => return Err(site.node_failed(error)),
     };
     match state::spec(&site.reader()?, earlier).map_err(read_failed)? {
-        Some(spec) if spec.workflow.namespace == namespace => Ok((earlier, Some(spec.workflow))),
+        Some(spec) if spec.workflow.namespace == namespace && spec.workflow.name == name => Ok((earlier, true)),
+        Some(spec) if spec.workflow.namespace == namespace => {
+            let message =
+                format!("submit: job {earlier} has this reference, but runs another workflow, {}", spec.workflow);
+            Err(Error::new(ErrorKind::Conflict, message).with_next_step("Use another reference or queue."))
+        }
         // All namespaces share the references of a queue until the site is upgraded.
         Some(_) => {
             let message = format!("submit: another namespace uses the reference `{reference}` in queue `{queue}`");

@@ -233,7 +233,12 @@ impl FleetService {
             return Err(not_found("queue", queue).with_next_step(next_step));
         }
         let (mut spec, definition) = match changed.filter(|_| request.workflow.is_empty()) {
-            Some(existing) => (existing.plan.spec.clone(), definition_of(reader, &existing.plan.spec)?),
+            Some(existing) => {
+                if settings.input.is_some() {
+                    self.admit_input(&existing.plan.spec).await?;
+                }
+                (existing.plan.spec.clone(), definition_of(reader, &existing.plan.spec)?)
+            }
             None => self.job_of(request.workflow.clone()).await?,
         };
         self.take_over_mandate(&mut spec)?;

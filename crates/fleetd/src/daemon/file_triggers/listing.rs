@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 use fleet_core::limits::TRIGGER_FILES_MAX;
+use fleet_effects::{Extent, ReservedFolders};
 use fleet_store::record::{FileWatch, SeenFile};
 
 /// Files by path.
@@ -25,12 +26,15 @@ pub(super) struct Listing {
     pub(super) problem: Option<String>,
 }
 
-/// The files that `watch` selects.
+/// The files that `watch` selects, outside the `reserved` folders.
 ///
 /// # Errors
 /// The path that cannot be read, and the reason.
-pub(super) fn list(watch: &FileWatch) -> Result<Listing, String> {
+pub(super) fn list(watch: &FileWatch, reserved: &ReservedFolders) -> Result<Listing, String> {
     let root = PathBuf::from(&watch.directory);
+    reserved.check(&root, Extent::Entry).map_err(|error| format!("cannot read {}: {error}", root.display()))?;
+    let is_all_open = reserved.check(&root, Extent::Tree).is_ok();
+    let is_open = |folder: &Path| is_all_open || reserved.check(folder, Extent::Entry).is_ok();
     let (mut files, mut folders, mut count) = (Files::new(), vec![root.clone()], 0);
     let mut problem = None;
     while let Some(folder) = folders.pop() {
@@ -52,7 +56,7 @@ pub(super) fn list(watch: &FileWatch) -> Result<Listing, String> {
             }
             let name = entry.file_name().to_string_lossy().into_owned();
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                if watch.is_recursive && !name.starts_with('.') {
+                if watch.is_recursive && !name.starts_with('.') && is_open(&entry.path()) {
                     folders.push(entry.path());
                 }
             } else if is_selected(&watch.patterns, &name) {
@@ -177,7 +181,7 @@ mod tests {
         }
         let mut watch = tables_in(root.path());
         let names = |watch: &FileWatch| -> Vec<String> {
-            let Listing { files, problem } = list(watch).expect("it can be read");
+            let Listing { files, problem } = list(watch, &ReservedFolders::default()).expect("it can be read");
             assert_eq!(problem, None);
             assert!(files.values().all(|file| file.bytes == 4 && file.modified_ms > 0), "{files:?}");
             files.into_keys().map(|path| path.replace(&watch.directory, "")).collect()
@@ -186,7 +190,21 @@ mod tests {
         watch.is_recursive = true;
         assert_eq!(names(&watch), ["/a.csv", "/below/b.csv"]);
         watch.directory.push_str("/missing");
-        assert!(list(&watch).expect_err("it is missing").starts_with("cannot read /"));
+        assert!(list(&watch, &ReservedFolders::default()).expect_err("it is missing").starts_with("cannot read /"));
+    }
+
+    #[test]
+    fn folders_of_the_node_are_not_listed() {
+        let root = tempfile::tempdir().expect("a directory");
+        let data = root.path().join("data");
+        fs::create_dir(&data).expect("it is created");
+        for folder in [root.path(), &data] {
+            fs::write(folder.join("a.csv"), "1").expect("it is written");
+        }
+        let reserved = ReservedFolders { data: Some(data.clone()), secrets: None };
+        let around = list(&FileWatch { is_recursive: true, ..tables_in(root.path()) }, &reserved);
+        assert_eq!(around.expect("it can be read").files.len(), 1);
+        assert!(list(&tables_in(&data), &reserved).expect_err("it is refused").contains("data directory"));
     }
 
     #[test]
@@ -195,7 +213,8 @@ mod tests {
 
         let root = tempfile::tempdir().expect("a directory");
         fs::write(root.path().join(std::ffi::OsStr::from_bytes(b"M\xfcller.csv")), "1").expect("it is written");
-        let Listing { files, problem } = list(&tables_in(root.path())).expect("it can be read");
+        let Listing { files, problem } =
+            list(&tables_in(root.path()), &ReservedFolders::default()).expect("it can be read");
         assert!(files.is_empty() && problem.is_some_and(|problem| problem.contains("ller.csv is not UTF-8")));
     }
 }

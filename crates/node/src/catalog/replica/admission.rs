@@ -74,15 +74,18 @@ impl Replica {
             let (new, here) = (head.regard(rules), known.map(|known| known.regard(rules)));
             let is_older = known.is_some_and(|known| known.rank() >= head.rank());
             let is_protected = known.is_some_and(|known| known.is_trusted(rules));
+            // Otherwise a site could first take over the workflow of a third one, and then delete it.
+            let has_all_signers =
+                known.is_none_or(|known| known.signers.iter().all(|site| head.signers.contains(site)));
             let is_allowed = match new {
-                Regard::Foreign => claim == Claim::Sound && !is_protected,
+                Regard::Foreign => claim == Claim::Sound && !is_protected && (has_all_signers || rules.trusts(source)),
                 _ if rules.trusts(source) => true,
                 // A signature covers no stamp, so only a trusted site may bring back a deleted or replaced version.
                 Regard::Trusted => claim == Claim::Sound && (here.is_none() || is_protected),
                 Regard::Unsigned => claim == Claim::Sound && here.is_none() && !self.has_version(name),
                 // Sites that trust this one believe its deletions, so a site may delete only its own workflows.
                 Regard::Deleted => {
-                    !is_protected && known.is_some_and(|known| known.is_deletion() || known.signers.contains(source))
+                    !is_protected && known.is_some_and(|known| known.is_deletion() || known.signers == [source.clone()])
                 }
             };
             if is_older && is_allowed && (new, here) == (Regard::Trusted, Some(Regard::Foreign)) {

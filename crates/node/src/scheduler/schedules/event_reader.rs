@@ -71,7 +71,7 @@ async fn advance(group: &dyn Group, name: &str, position: &mut Option<Position>)
         None => open(&schedule).await?,
     };
     let page = StoredPage::read(&group.reader()?, current.consumption.types(), current.read).map_err(failed)?;
-    let mut reach = Reach::new(schedule.plan.spec.workflow.namespace.clone());
+    let mut reach = Reach::of(&schedule.plan.spec);
     let trigger = triggers::trigger(&group.reader()?, name).map_err(failed)?;
     let own_type = trigger.filter(|trigger| trigger.schedule == Some(schedule.id)).map(|trigger| trigger.event_type);
     let (mut events, mut has_foreign) = (Vec::with_capacity(page.events.len()), false);
