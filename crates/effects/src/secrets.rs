@@ -142,8 +142,7 @@ impl Secrets {
             let object = serde_json::from_str(&text).ok().filter(Value::is_object);
             values.insert(name.to_owned(), object.unwrap_or(Value::String(text)));
         }
-        let confidential: Vec<Value> =
-            values.iter().flat_map(|(name, secret)| sealed.confidential(name, secret)).collect();
+        let confidential = sealed.confidential(|name| values.get(name));
         Ok((sealed.fill(|name| values.get(name))?, Mask::of(confidential.iter())))
     }
 

@@ -55,7 +55,7 @@ pub(super) fn record(guard_dir: &Path, removal: &Removal) -> io::Result<TempPath
 }
 
 /// Runs `removal`. If it fails, the node that owns `guard_dir` tries again, because the container may still be running.
-pub(super) async fn remove_or_delay(guard_dir: Option<&Path>, removal: &Removal, environment: &[(String, String)]) {
+pub(crate) async fn remove_or_delay(guard_dir: Option<&Path>, removal: &Removal, environment: &[(String, String)]) {
     if !remove(removal, environment).await
         && let Some(guard_dir) = guard_dir
         && let Err(error) = record_delayed(guard_dir, removal, SystemClock.now())

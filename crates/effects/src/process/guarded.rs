@@ -1,7 +1,7 @@
 //! The starter's side of a guard: its process, its pipes and its messages.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use fleet_core::BootInstant;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -27,6 +27,7 @@ pub(crate) struct Guarded {
     buffer: Box<[u8]>,
     decoder: Decoder,
     process_id: Option<i32>,
+    guard_dir: Option<PathBuf>,
     /// The removal that the guard has to run at the end, and its environment.
     removal: Option<(Removal, Vec<(String, String)>)>,
     /// Receives the child's output while it runs.
@@ -63,6 +64,7 @@ impl Guarded {
             buffer: vec![0; READ_BYTES].into_boxed_slice(),
             decoder: Decoder::default(),
             process_id: None,
+            guard_dir: guard_dir.map(Path::to_owned),
             removal: launch.removal.clone().map(|removal| (removal, launch.environment.clone())),
             live: None,
             stdout: Captured::default(),
@@ -140,7 +142,9 @@ impl Guarded {
         }
         if let Some((removal, environment)) = self.removal.take() {
             // A separate task continues if this future is dropped.
-            let removed = tokio::spawn(async move { removal::remove(&removal, &environment).await });
+            let folder = self.guard_dir.clone();
+            let removed =
+                tokio::spawn(async move { removal::remove_or_delay(folder.as_deref(), &removal, &environment).await });
             let _ = removed.await;
         }
     }

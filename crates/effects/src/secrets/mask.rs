@@ -13,6 +13,8 @@ use fleet_workflow::machine::event::Outcome;
 use reqwest::Url;
 use serde_json::Value;
 
+/// A shorter secret stays in the keys of a result. It may be a word such as `orders`, and expressions need the keys.
+const IN_KEYS_BYTES_MIN: usize = 16;
 /// Shorter secrets are not masked: they would match too much other text.
 const MASKED_BYTES_MIN: usize = 4;
 /// Shorter lines of a secret are not masked on their own: they are often names or punctuation.
@@ -136,28 +138,32 @@ impl Mask {
     /// Removes the secrets from an outcome.
     pub(crate) fn outcome(&self, outcome: &mut Outcome) {
         match outcome {
-            Outcome::Ok(value) => self.value(value),
+            Outcome::Ok(value) => self.value(value, IN_KEYS_BYTES_MIN),
             Outcome::Err(error) => {
                 [&mut error.title, &mut error.detail].into_iter().flatten().for_each(|text| self.text(text));
                 if let Some(content) = error.response.as_mut().and_then(|response| response.content.as_mut()) {
-                    self.value(content);
+                    self.value(content, 0);
                 }
             }
         }
     }
 
-    fn value(&self, value: &mut Value) {
+    /// Masks `value`, and in the keys of its objects the secrets with at least `in_keys_min` bytes.
+    fn value(&self, value: &mut Value, in_keys_min: usize) {
         match value {
             Value::String(text) => self.text(text),
             Value::Number(number) if self.texts.contains(&number.to_string()) => {
                 self.note_replacement();
                 *value = Value::from(MASKED);
             }
-            Value::Array(items) => items.iter_mut().for_each(|item| self.value(item)),
+            Value::Array(items) => items.iter_mut().for_each(|item| self.value(item, in_keys_min)),
             Value::Object(members) => {
                 for (mut name, mut member) in std::mem::take(members) {
-                    self.text(&mut name);
-                    self.value(&mut member);
+                    self.replace(&mut name, in_keys_min);
+                    self.value(&mut member, in_keys_min);
+                    while members.contains_key(&name) {
+                        name.push('*');
+                    }
                     members.insert(name, member);
                 }
             }
@@ -167,7 +173,11 @@ impl Mask {
 
     /// Removes the secrets from a text.
     pub(crate) fn text(&self, text: &mut String) {
-        for secret in &self.texts {
+        self.replace(text, 0);
+    }
+
+    fn replace(&self, text: &mut String, bytes_min: usize) {
+        for secret in self.texts.iter().filter(|secret| secret.len() >= bytes_min) {
             if text.contains(secret.as_str()) {
                 self.note_replacement();
                 *text = text.replace(secret.as_str(), MASKED);
@@ -238,6 +248,14 @@ mod tests {
         let mut outcome = failed(r#"{"ab\/cd": "ab\/cd"}"#, json!({"ab/cd": "ab/cd"}));
         Mask::of([json!("ab/cd")].iter()).outcome(&mut outcome);
         assert_eq!(outcome, failed(r#"{"***": "***"}"#, json!({"***": "***"})));
+    }
+
+    #[test]
+    fn keys_of_a_result_lose_only_long_secrets() {
+        let (one, other) = ("0123456789abcdef", "fedcba9876543210");
+        let mut outcome = Outcome::Ok(json!({"orders": 1, one: 2, other: 3}));
+        Mask::of([json!("orders"), json!(one), json!(other)].iter()).outcome(&mut outcome);
+        assert_eq!(outcome, Outcome::Ok(json!({"orders": 1, "***": 2, "****": 3})));
     }
 
     #[test]

@@ -51,10 +51,6 @@ impl SecretPlace {
     fn within(&self, field: &str) -> Option<&str> {
         self.pointer.strip_prefix(field).filter(|rest| rest.is_empty() || rest.starts_with('/'))
     }
-
-    fn is_of(&self, secret: &str) -> bool {
-        self.keys.first().is_some_and(|name| name == secret)
-    }
 }
 
 /// What an expression returns for a secret while an effect is made.

@@ -29,13 +29,14 @@ fn called(endpoint: &str, input: &Value, version: u32) -> Result<String, String>
 #[test]
 fn value_that_selects_another_resource_is_refused() {
     let template = [json!(".."), json!("."), json!(""), Value::Null];
-    let in_text = [" ", "%2e%2E", "7/..", "../7", "..\\7", ".\t.", ".. ", "..?a"].map(Value::from);
+    let in_text = [" ", "%2e%2E", "7/..", "../7", "..\\7", ".\t.", ".. ", "..?a", "#1001", "A#1", "/"].map(Value::from);
     for (endpoint, values) in [
         ("http://h/customers/42/orders/{id}", template.to_vec()),
         ("http://h/customers/{id}/orders?all=1", template.to_vec()),
         ("http://h/customers/42/orders/${ .id }", [&template[..], &in_text[..]].concat()),
         ("http://h/orders/.{id}", vec![json!("."), json!("")]),
         ("http://h/orders/A-${ .id }", vec![Value::Null]),
+        ("http://h/orders?id=${ .id }", vec![json!("#1001")]),
         ("http://{id}/other.example/orders", vec![json!(""), Value::Null]),
         ("http://h:{id}/orders", vec![json!(""), Value::Null]),
     ] {
@@ -61,6 +62,8 @@ fn other_values_give_the_address_of_earlier_versions() {
         ("http://api{id}.example/", json!(""), "http://api.example/"),
         ("http://h/${ .id }", json!("a/b/?c=../d"), "http://h/a/b/?c=../d"),
         ("http://h/orders${ .id }", json!(""), "http://h/orders"),
+        ("http://h/orders${ .id }", json!("/"), "http://h/orders/"),
+        ("http://h/orders/{id}", json!("#1001"), "http://h/orders/%231001"),
         ("${ .id }", json!("http://h/a/../b"), "http://h/a/../b"),
     ] {
         for version in [CHECKED_SINCE - 1, INTERPRETER_VERSION] {

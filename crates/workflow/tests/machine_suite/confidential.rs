@@ -14,7 +14,7 @@ fn masked(with: &str, secrets: &Value) -> Vec<Value> {
     let components = json!({"secrets": secrets.keys().collect::<Vec<_>>()}).to_string();
     let run = run(&with_components(&call, &components), &json!({}), web);
     let Some(Command::Start { effect: Effect::Secret(sealed), .. }) = run.commands.first() else { panic!("a secret") };
-    secrets.iter().flat_map(|(name, secret)| sealed.confidential(name, secret)).collect()
+    sealed.confidential(|name| secrets.get(name))
 }
 
 fn basic(settings: &str) -> String {
@@ -50,4 +50,19 @@ fn key_in_the_place_of_a_user_name_is_masked() {
         masked(&basic("{use: api}"), &json!({"api": {"username": "live-key", "password": ""}})),
         ["live-key", ""]
     );
+}
+
+#[test]
+fn credential_that_is_named_after_its_user_is_masked() {
+    let secrets = json!({"ftp-user": "Zx81-long-pass", "filler": "x"});
+    let sent = "'${ $secrets[\"ftp-user\"] }'";
+    for with in [
+        format!("body: {{password: {sent}}}"),
+        format!("headers: {{Authorization: {sent}}}"),
+        basic(&format!("{{username: ann, password: {sent}}}")),
+        basic(&format!("{{username: {sent}, password: x}}")),
+        basic(&format!("{{username: {sent}, password: '${{ $secrets.filler }}'}}")),
+    ] {
+        assert!(masked(&with, &secrets).contains(&json!("Zx81-long-pass")), "{with}");
+    }
 }

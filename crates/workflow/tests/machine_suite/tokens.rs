@@ -78,7 +78,7 @@ fn only_credentials_in_secret_settings_are_confidential() {
             fields(&token),
             ["grant_type=client_credentials", "client_id=i", "client_secret=${ s }", "scope=read"]
         );
-        assert_eq!(sealed.confidential("shop", &secret), [json!("${ s }")]);
+        assert_eq!(sealed.confidential(|_| Some(&secret)), [json!("${ s }")]);
     }
     for broken in [
         json!("client: {secret: !hunter2 x"),
@@ -88,6 +88,6 @@ fn only_credentials_in_secret_settings_are_confidential() {
     ] {
         let why = settled(&broken).unwrap_err();
         assert!(!why.contains("hunter2"), "{why}");
-        assert_eq!(sealed.confidential("shop", &broken), [broken]);
+        assert_eq!(sealed.confidential(|_| Some(&broken)), [broken]);
     }
 }

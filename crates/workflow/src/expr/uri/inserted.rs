@@ -1,7 +1,7 @@
 //! Checks that the values in an address do not lead to another resource than its author wrote. `/orders/{id}` must not
 //! become `/orders/` or `/`.
 //!
-//! Only the parts before the query are checked: an empty parameter is a usual way to leave out a filter.
+//! A value in the query may be empty: that is a usual way to leave out a filter.
 
 use std::ops::Range;
 
@@ -49,6 +49,14 @@ impl Address {
 
     /// Refuses the first value that leads to another resource.
     pub(super) fn check(&self) -> Result<(), String> {
+        // The part after `#` is never sent. A value with a path may end with such a part on purpose.
+        let cuts = |value: &&Inserted| {
+            self.text.find('#').is_some_and(|at| value.range.contains(&at))
+                && !self.text[value.range.clone()].contains('/')
+        };
+        if let Some(value) = self.values.iter().find(cuts) {
+            return Err(refusal(value, "has a `#`"));
+        }
         let end = self.text.find(['?', '#']).unwrap_or(self.text.len());
         let mut start = 0;
         // Parsers of URLs read a backslash as a slash.
@@ -58,10 +66,7 @@ impl Address {
             let touches = |value: &&Inserted| value.range.start <= range.end && range.start <= value.range.end;
             for value in self.values.iter().filter(touches) {
                 if let Some(what) = self.fault(value, &range) {
-                    let name = &value.name;
-                    return Err(format!(
-                        "{name} of the address {what}, so the request would go to another resource; correct the value"
-                    ));
+                    return Err(refusal(value, what));
                 }
             }
         }
@@ -73,7 +78,9 @@ impl Address {
         let segment = &self.text[range.clone()];
         // Parsers drop tabs and line breaks, and spaces at the end.
         let read = segment.trim_end_matches(|character| character <= ' ').replace(['\t', '\n', '\r'], "");
-        let is_empty = self.text[value.range.clone()].chars().all(|character| character <= ' ');
+        let is_after_slash = self.text[..value.range.start].ends_with('/');
+        let is_blank = |character: char| character <= ' ' || is_after_slash && character == '/';
+        let is_empty = self.text[value.range.clone()].chars().all(is_blank);
         let is_authority = self.text.find("://").is_some_and(|scheme| scheme + 3 == range.start);
         let lacks_port = is_authority && read.ends_with(':');
         if value.is_null || is_empty && (read.is_empty() || lacks_port) {
@@ -81,4 +88,8 @@ impl Address {
         }
         matches!(read.to_ascii_lowercase().replace("%2e", ".").as_str(), "." | "..").then_some("gives `.` or `..`")
     }
+}
+
+fn refusal(value: &Inserted, what: &str) -> String {
+    format!("{} of the address {what}, so the request would go to another resource; correct the value", value.name)
 }

@@ -1,7 +1,7 @@
 //! Decides which parts of a secret are masked in the result of an effect: those that the effect sends, except user names
 //! and port numbers. Other parts are often in the data too, which masking would change.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::super::effect::redacted::Insertion;
 use super::{SecretEffect, SecretPlace, part};
@@ -9,28 +9,40 @@ use crate::dsl::authentication::OAuth2Properties;
 use crate::expr::Val;
 use crate::expr::template::to_text;
 
+/// Words in the names of fields, headers and variables that take a credential.
+const CREDENTIAL_WORDS: [&str; 6] = ["pass", "pwd", "token", "secret", "key", "authorization"];
+
 impl SecretEffect {
-    /// The parts of the secret `name` that no report may contain. Of settings for a token, these are the credentials:
-    /// scopes and addresses are in the data of many calls.
-    pub fn confidential(&self, name: &str, secret: &Value) -> Vec<Value> {
+    /// The parts of the secrets that no report may contain. Of settings for a token, these are the credentials: scopes and
+    /// addresses are in the data of many calls. `secret` gives the value for a name.
+    pub fn confidential<'a>(&self, secret: impl Fn(&str) -> Option<&'a Value>) -> Vec<Value> {
         let mut effect = self.effect.clone();
+        let public = json!(effect);
         let fields = effect.redacted_fields().into_iter();
         let settings: Vec<String> = fields
             .filter(|(_, field)| field.insertion() == Insertion::TokenSettings)
             .map(|(pointer, _)| pointer)
             .collect();
         let mut found = Vec::new();
-        for place in self.secrets.iter().filter(|place| place.is_of(name)) {
-            let Some(sent) = part(&|_| Some(secret), &place.keys) else { continue };
+        for place in &self.secrets {
+            let Some(sent) = part(&secret, &place.keys) else { continue };
+            let password = self.password_beside(place);
             if settings.iter().any(|field| place.within(field).is_some()) {
                 match OAuth2Properties::of(&to_text(&Val::from(sent)), true) {
                     Ok(settings) => found.extend(settings.credentials().into_iter().map(Value::from)),
                     Err(_) => found.push(sent.clone()),
                 }
-            } else if self.is_key_as_user(place, secret) {
-                found.push(sent.clone());
-            } else if self.password_beside(place).is_none() {
-                collect(place.keys.last().map_or("", String::as_str), sent, &mut found);
+            } else if let Some(parent) = place.pointer.strip_suffix("/Basic/username") {
+                // Some services take their API key as the user name, with an empty password or `x`.
+                let written = || public.pointer(&format!("{parent}/Basic/password"));
+                match password.map_or_else(written, |password| part(&secret, &password.keys)).and_then(Value::as_str) {
+                    Some(filler) if filler.len() <= 1 => found.push(sent.clone()),
+                    _ if password.is_some() => {}
+                    _ => collect(place.keys.last().map_or("", String::as_str), sent, &mut found),
+                }
+            } else if password.is_none() {
+                let name = place.keys.last().filter(|_| !takes_credential(&public, place));
+                collect(name.map_or("", String::as_str), sent, &mut found);
             }
         }
         found
@@ -41,17 +53,15 @@ impl SecretEffect {
         let (parent, _) = place.pointer.rsplit_once('/').filter(|(_, field)| matches!(*field, "user" | "username"))?;
         self.secrets.iter().find(|other| other.pointer.strip_prefix(parent) == Some("/password"))
     }
+}
 
-    /// Whether `place` is the user name of basic authentication without a real password. Some services take their API
-    /// key there, with an empty password or `x`.
-    fn is_key_as_user(&self, place: &SecretPlace, secret: &Value) -> bool {
-        let is_filler = |password: &SecretPlace| {
-            let is_same_secret = password.keys.first() == place.keys.first();
-            let text = part(&|_| Some(secret), &password.keys).filter(|_| is_same_secret).and_then(Value::as_str);
-            text.is_some_and(|text| text.len() <= 1)
-        };
-        place.pointer.ends_with("/Basic/username") && self.password_beside(place).is_some_and(is_filler)
-    }
+/// Whether the name of the field, header or variable at `place` in `effect` is that of a credential. A secret that is sent
+/// there is no user name, even if it is named after its user.
+fn takes_credential(effect: &Value, place: &SecretPlace) -> bool {
+    let Some((parent, field)) = place.pointer.rsplit_once('/') else { return false };
+    let of_pair = effect.pointer(&format!("{parent}/0")).and_then(Value::as_str).filter(|_| field == "1");
+    let name = of_pair.unwrap_or(field).to_lowercase();
+    CREDENTIAL_WORDS.iter().any(|word| name.contains(word))
 }
 
 /// Adds the texts and numbers in `value`, which has this `name`, to `found`.
