@@ -2,7 +2,7 @@
 
 use std::io::Write;
 use std::os::unix::process::ExitStatusExt;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -15,7 +15,15 @@ use crate::harness::wait::until;
 const EXAMPLE: &str = "docs/examples/hello.yaml";
 
 fn spawn(operator: &Operator, arguments: &[&str]) -> Child {
-    let mut command = operator.command(arguments);
+    // Tests that a shell has started in the background ignore SIGINT.
+    spawn_with("--default-signal=INT,TERM", operator, arguments)
+}
+
+/// Starts `fleetctl` with this flag of `env`.
+fn spawn_with(signals: &str, operator: &Operator, arguments: &[&str]) -> Child {
+    let (inner, mut command) = (operator.command(arguments), Command::new("env"));
+    command.arg(signals).arg(inner.get_program()).args(inner.get_args()).current_dir(env!("CARGO_MANIFEST_DIR"));
+    command.env_clear().envs(inner.get_envs().filter_map(|(name, value)| Some((name, value?))));
     command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("it starts")
 }
 
@@ -84,4 +92,18 @@ async fn interrupted_commands_say_what_they_have_done() {
     until_jobs(&operator, "late", "queued", 1).await;
     let said = interrupt(slow, Signal::TERM);
     assert!(said.contains("interrupted by SIGTERM") && said.contains(" of 2 jobs "), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ignored_signal_does_not_stop_queue_add() {
+    let cluster = Cluster::start("op-ignore-signal", 1, 4).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    create_paused(&operator, "kept").await;
+    let mut child =
+        spawn_with("--ignore-signal=INT", &operator, &["queue", "add", "kept", "--workflow", EXAMPLE, "--data", "-"]);
+    child.stdin.as_mut().expect("it is piped").write_all("{}\n".repeat(510).as_bytes()).expect("it reads");
+    until_jobs(&operator, "kept", "queued", 500).await;
+    kill_process(Pid::from_child(&child), Signal::INT).expect("the process is ours");
+    assert!(child.wait_with_output().expect("it ends").status.success());
+    until_jobs(&operator, "kept", "queued", 510).await;
 }

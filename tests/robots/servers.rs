@@ -105,6 +105,10 @@ async fn remote_server_needs_its_key_and_keeps_the_session() {
     assert!(refused.code == Some(1) && refused.stderr.contains("401"), "{refused:?}");
     assert_eq!(run(KEY, &file).await.json(0)["rows"], json!([{"n": 7}]));
     assert!(std::fs::read(cluster.root().join("saved/large.bin")).expect("it is saved") == large);
+    let keep = workflow(&json!({"tools": {"files": http("files")}}), &json!([tasks[3]]));
+    let (input, below_file) = (json!({"key": KEY}).to_string(), format!("{saved}/large.bin/below"));
+    let lost = operator.run_with(&["run", "-", "--input", &input, "--files", &below_file], &keep).await;
+    assert!(lost.code == Some(1) && lost.stderr.contains("cannot save `large.bin`"), "{lost:?}");
 
     // Each job waits until the server has been restarted.
     let gate = path_text(&cluster.root().join("gate"));

@@ -14,17 +14,34 @@ pub(crate) struct Stop {
     kind: SignalKind,
 }
 
-/// Resolves at the first signal to stop this process. From this call on, such signals no longer end the process.
+/// Resolves at the first signal to stop this process. From this call on, such signals no longer end the process. A signal that
+/// the caller has chosen to ignore stays ignored.
 pub(crate) fn stop_signal() -> io::Result<impl Future<Output = Stop> + Send> {
-    let interrupt = Stop { name: "INT", kind: SignalKind::interrupt() };
-    let terminate = Stop { name: "TERM", kind: SignalKind::terminate() };
-    let (mut interrupts, mut terminations) = (signal(interrupt.kind)?, signal(terminate.kind)?);
+    let ignored = ignored_signals();
+    let watch = |name, kind: SignalKind| {
+        let signals = (ignored >> (kind.as_raw_value() - 1) & 1 == 0).then(|| signal(kind)).transpose()?;
+        io::Result::Ok(async move {
+            match signals {
+                Some(mut signals) => drop(signals.recv().await),
+                None => std::future::pending().await,
+            }
+            Stop { name, kind }
+        })
+    };
+    let (interrupt, terminate) = (watch("INT", SignalKind::interrupt())?, watch("TERM", SignalKind::terminate())?);
     Ok(async move {
         tokio::select! {
-            _ = interrupts.recv() => interrupt,
-            _ = terminations.recv() => terminate,
+            stop = interrupt => stop,
+            stop = terminate => stop,
         }
     })
+}
+
+/// One bit for each signal that this process ignores. Only Linux tells that without unsafe code.
+fn ignored_signals() -> u64 {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let bits = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    bits.and_then(|bits| u64::from_str_radix(bits.trim(), 16).ok()).unwrap_or_default()
 }
 
 impl Stop {

@@ -217,11 +217,11 @@ impl Runner {
         let (effects, folder) = (self.effects.clone(), self.folder.clone());
         self.running.spawn(async move {
             let started = SystemClock.now();
-            let report = match effect {
+            let mut report = match effect {
                 Effect::Approval(question) if is_interactive() => decide(*question, context.cancelled).await,
                 effect => effects.run(context, &effect).await,
             };
-            report.files.iter().for_each(|(file, bytes)| files::save(&folder, &file.name, bytes));
+            files::save(&folder, &mut report);
             Finished { path, started, report }
         });
     }

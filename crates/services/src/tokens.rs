@@ -18,8 +18,6 @@ const LIFETIME_DEFAULT: Duration = Duration::from_secs(3_600);
 const LIFETIME_MAX: Duration = Duration::from_secs(30 * 86_400);
 /// The largest number of nodes that a token admits.
 const USES_MAX: u32 = 1_000;
-/// The largest number of listed tokens.
-const LISTED_MAX: usize = 1_000;
 /// Tokens per read.
 const READ_AT_ONCE: usize = 1_000;
 
@@ -94,7 +92,6 @@ pub(crate) async fn list(site: &Site) -> Result<v1::ListTokensResponse, Error> {
     let now = SystemClock.now();
     let mut tokens = live(&state, now, READ_AT_ONCE)?;
     tokens.sort_by_key(|(_, token)| token.created_at);
-    tokens.truncate(LISTED_MAX);
     let tokens = tokens
         .into_iter()
         .map(|(id, token)| v1::Token {

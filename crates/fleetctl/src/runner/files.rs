@@ -5,17 +5,30 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use fleet_effects::EffectReport;
+use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use tempfile::NamedTempFile;
 
 use super::say;
 use crate::commands::job::files::local_name;
 
-/// Saves a file in `folder` and prints where. The run continues if that fails.
-pub(super) fn save(folder: &Path, name: &str, bytes: &[u8]) {
-    say(&match write(folder, name, bytes) {
-        Ok(path) => format!("Saved {}", path.display()),
-        Err(error) => format!("warning: cannot save `{name}` in {}: {error}", folder.display()),
-    });
+/// Saves the files of `report` in `folder` and prints where. A task whose file is lost fails, as on a fleet.
+pub(super) fn save(folder: &Path, report: &mut EffectReport) {
+    for (file, bytes) in &report.files {
+        match write(folder, &file.name, bytes) {
+            Ok(path) => say(&format!("Saved {}", path.display())),
+            Err(error) => {
+                let detail = format!("cannot save `{}` in {}: {error}", file.name, folder.display());
+                match &mut report.outcome {
+                    Ok(outcome @ Outcome::Ok(_)) => {
+                        *outcome = Outcome::Err(ErrorObject::standard("runtime", 500, "file not saved", detail));
+                    }
+                    // The task's own error matters more.
+                    _ => say(&format!("warning: {detail}")),
+                }
+            }
+        }
+    }
 }
 
 /// Writes a new file. If the name is taken, it gets a number.

@@ -10,6 +10,7 @@ use fleet_replication::command::{Action, Outcome, Publication, TriggerCommand};
 use fleet_store::record::{
     Ending, Envelope, EventOrigin, EventPlace, OccurrenceResult, OriginKind, Schedule, SeenFile, Timing, Trigger,
 };
+use fleet_store::state::listing::listed;
 use fleet_store::state::tables::EVENT_KEYS;
 use fleet_store::state::{jobs, schedules, triggers};
 use fleet_store::{StateRead, StateReader};
@@ -71,8 +72,9 @@ impl Hooks {
         };
         match (place, schedule.filter(|schedule| starts_directly(schedule, &trigger))) {
             (Some(place), Some(schedule)) => {
-                self.check_started(&request.name, place)?;
-                let response = self.job_after(JobId::of_tick(schedule.id, place.0), wait).await?;
+                let job = JobId::of_tick(schedule.id, place.0);
+                self.check_started(&request.name, place, job)?;
+                let response = self.job_after(job, wait).await?;
                 Ok(v1::FireTriggerResponse { place: place.0, ..response })
             }
             (place, _) => {
@@ -124,11 +126,16 @@ impl Hooks {
         }
     }
 
-    /// Reports an event for which the schedule has started no job.
-    fn check_started(&self, name: &str, place: EventPlace) -> Result<(), Error> {
-        let schedule = schedules::schedule(&self.site.reader()?, name).map_err(read_failed)?;
+    /// Reports an event for which the schedule has not started `job`.
+    fn check_started(&self, name: &str, place: EventPlace, job: JobId) -> Result<(), Error> {
+        let reader = self.site.reader()?;
+        let schedule = schedules::schedule(&reader, name).map_err(read_failed)?;
         let recent = schedule.map(|schedule| schedule.recent).unwrap_or_default();
+        let is_passed = recent.iter().any(|one| one.tick > place.0);
         let reason = match recent.iter().rev().find(|one| one.tick == place.0).map(|one| &one.result) {
+            None if is_passed && listed(&reader, job).map_err(read_failed)?.is_none() => {
+                "this event arrived before, and its job was skipped or has been deleted"
+            }
             None | Some(OccurrenceResult::Started(_)) => return Ok(()),
             Some(OccurrenceResult::Overlapped) => "its schedule skips events while an earlier job runs",
             Some(_) => "its schedule could not start a job",
