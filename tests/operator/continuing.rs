@@ -49,6 +49,17 @@ impl Service {
         self.0.lock().expect("no handler panics")
     }
 
+    /// Waits until this number of paths has been called. Each call has the whole time limit.
+    async fn until_called(&self, paths: usize) {
+        for wanted in 1..=paths {
+            until("the next call", JOB_BOUND, || async {
+                let called = self.ledger().keys.len();
+                if called >= wanted { Ok(()) } else { Err(format!("{called} calls")) }
+            })
+            .await;
+        }
+    }
+
     fn count(&self, label: &str) -> usize {
         self.ledger().keys.get(label).map_or(0, Vec::len)
     }
@@ -87,11 +98,16 @@ async fn deploy(operator: &Operator, workflow: &Value) {
     operator.run_with(&["workflow", "deploy", "-", "-o", "json"], workflow.to_string().as_bytes()).await.json(0);
 }
 
-/// Deploys `shop/NAME` with `tasks`, and adds one item with `input` to its new queue. Returns the dead letter.
-async fn dead_letter(operator: &Operator, name: &str, tasks: &Value, input: &Value) -> String {
+/// Deploys `shop/NAME` with `tasks`, and adds one item with `input` to its new queue. Returns the job.
+async fn queued(operator: &Operator, name: &str, tasks: &Value, input: &Value) -> String {
     deploy(operator, &document(name, "1.0.0", tasks)).await;
     operator.must(&words(&format!("queue create {name} --workflow shop/{name} --retries 1 --retry-delay 0s"))).await;
-    let job = operator.must(&["queue", "add", name, "--data", &input.to_string()]).await.trim().to_owned();
+    operator.must(&["queue", "add", name, "--data", &input.to_string()]).await.trim().to_owned()
+}
+
+/// The same, and waits until the job is a dead letter.
+async fn dead_letter(operator: &Operator, name: &str, tasks: &Value, input: &Value) -> String {
+    let job = queued(operator, name, tasks, input).await;
     until_state(operator, &job, &["dead_lettered"]).await;
     job
 }
@@ -185,7 +201,9 @@ async fn long_loop_continues_with_its_failed_call() {
     let each = json!({ "each": "n", "in": format!("${{ [range({CALLS})] }}") });
     let tasks = json!([{ "all": { "for": each, "do": [call("pay", &format!("${{ \"{url}/\\($n)\" }}"))] } }]);
     service.ledger().broken.insert((CALLS - 10).to_string());
-    let job = dead_letter(&operator, "loop", &tasks, &json!({})).await;
+    let job = queued(&operator, "loop", &tasks, &json!({})).await;
+    service.until_called(CALLS - 10).await;
+    until_state(&operator, &job, &["dead_lettered"]).await;
     service.ledger().broken.clear();
     operator.must(&words("deadletter retry --queue loop --yes")).await;
     retry_completes(&operator, &job).await;
@@ -203,6 +221,7 @@ async fn job_continues_after_its_journal_was_full() {
     let each = json!({ "each": "n", "in": format!("${{ [range({CALLS})] }}") });
     let tasks = json!([{ "all": { "for": each, "do": [call("pay", &format!("${{ \"{url}/\\($n)\" }}"))] } }]);
     let job = operator.submit(document("large", "1.0.0", &tasks).to_string().as_bytes()).await;
+    service.until_called(120).await;
     let failed = until_state(&operator, &job, &["failed"]).await;
     assert!(text(&failed["error"]["detail"]).contains("67108864 bytes"), "{}", failed["error"]);
     operator.must(&["job", "retry", &job, "--from", "failed-task"]).await;
