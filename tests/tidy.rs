@@ -1,5 +1,5 @@
 //! The repository's own rules as tests: what stands at the top, crate edges, which crate names which technology,
-//! sizes, module docs, bounded queues. `docs/architecture.md` says why the rules are as they are.
+//! sizes, module docs, bounded queues. `docs/internals/architecture.md` says why the rules are as they are.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -1,4 +1,4 @@
-//! The judge: checks a run against guarantees 1 to 4 and 8 to 10 of `docs/guarantees.md`. [`judge`] is pure; [`finish`]
+//! The judge: checks a run against guarantees 1 to 4 and 8 to 10 of `docs/reference/guarantees.md`. [`judge`] is pure; [`finish`]
 //! and its variants wait for the end of all jobs first.
 
 use std::collections::{BTreeMap, BTreeSet};

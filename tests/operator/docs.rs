@@ -7,9 +7,9 @@ use crate::harness::cluster::Cluster;
 use crate::harness::tool::{Operator, Output, text};
 use crate::operator::needs::require;
 
-/// The text of `docs/http-api.md`.
+/// The text of `docs/guides/http-api.md`.
 fn page() -> String {
-    fs::read_to_string("docs/http-api.md").expect("the page exists")
+    fs::read_to_string("docs/guides/http-api.md").expect("the page exists")
 }
 
 /// The blocks of code in `language`.

@@ -89,7 +89,7 @@ async fn python_worker_of_the_documentation_completes_a_job() {
     let worker = Worker(port, admin.create_key("pc", &["--role", "robot", "--queues", "letters"]).await);
     until_api(port).await;
     let job = submit(&admin, "letters").await;
-    let program = blocks(include_str!("../../docs/workers.md"), "python")[0].replace("8000", &port.to_string());
+    let program = blocks(include_str!("../../docs/guides/workers.md"), "python")[0].replace("8000", &port.to_string());
     let run = Command::new("python3").args(["-c", &program]).env("FLEET_API_KEY", &worker.1).output().await;
     assert_eq!(admin.json(&["job", "get", &job]).await["output"], json!({ "greeting": "Dear Ada" }), "{run:?}");
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// A guarantee. `docs/guarantees.md` lists the exceptions.
+/// A guarantee. `docs/reference/guarantees.md` lists the exceptions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Invariant {
     /// Promise 1.

@@ -37,7 +37,7 @@ impl Timing {
     pub const CLOCK_MARGIN_PERCENT: u32 = 1;
 
     /// Time allowed for the failover steps other than timeouts: poll, vote, first entry, reconnect and response.
-    /// `docs/performance.md` has the measured values.
+    /// `docs/reference/performance.md` has the measured values.
     pub const FAILOVER_WORK: Duration = Duration::from_millis(150);
 
     /// Extra delay per rank with `voters` voters.

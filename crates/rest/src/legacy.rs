@@ -45,7 +45,7 @@ pub(crate) fn routes(caller: &Caller) -> Router {
     }
     let unknown = || async {
         let error = Error::new(ErrorKind::NotFound, "this path does not exist");
-        casare::failed(&error.with_next_step("See docs/legacy-api.md."))
+        casare::failed(&error.with_next_step("See docs/reference/legacy-api.md."))
     };
     router.route("/api/casare/{*rest}", any(unknown))
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value, json};
 
-/// The specification does not define the behavior that this scenario tests; `docs/language.md` has the decision.
+/// The specification does not define the behavior that this scenario tests; `docs/reference/language.md` has the decision.
 pub(crate) const SILENT: &str = "@silent";
 /// The scenario takes too long or reads events of other jobs, so it runs only in process.
 pub(crate) const IN_PROCESS: &str = "@in-process";

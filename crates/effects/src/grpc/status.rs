@@ -1,4 +1,4 @@
-//! Turns a gRPC status into an error of the workflow language. Pure. `docs/calls.md` has the table.
+//! Turns a gRPC status into an error of the workflow language. Pure. `docs/guides/calls.md` has the table.
 
 use fleet_workflow::machine::event::ErrorObject;
 use tonic::{Code, Status};

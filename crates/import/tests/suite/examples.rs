@@ -52,7 +52,7 @@ fn sources(folder: &Path) -> String {
 #[test]
 fn every_node_type_has_a_test_and_is_in_the_manual() {
     let tests = sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests"));
-    let manual = include_str!("../../../../docs/casare.md");
+    let manual = include_str!("../../../../docs/guides/casare.md");
     let stems = fleet_import::casare_node_types().into_iter().map(|names| names[0].trim_end_matches("Node"));
     let is_covered = |stem: &&str| {
         let is_tested = [format!("\"{stem}Node\""), format!("[\"{stem}\""), format!("(\"{stem}\"")];

@@ -14,7 +14,7 @@ use super::{
 
 /// The version of all commands in the first release. Every program knows them.
 ///
-/// A later command gets the next version: see `docs/compatibility.md`.
+/// A later command gets the next version: see `docs/reference/compatibility.md`.
 pub const BASELINE_VERSION: u32 = 13;
 /// The version that introduced [`Action::Continue`] and the commands about queues, schedules, triggers and approvals.
 pub const CONTINUE_VERSION: u32 = 14;

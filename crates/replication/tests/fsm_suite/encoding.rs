@@ -2,7 +2,7 @@
 //! readable.
 //!
 //! If a fixture no longer matches, the format has changed: raise the version, keep the fixture and add a migration. See
-//! `docs/compatibility.md`.
+//! `docs/reference/compatibility.md`.
 
 use fleet_core::{Digest, Fence, GroupId, SiteName, Timestamp};
 use fleet_replication::command::{

@@ -1,7 +1,7 @@
 //! Event filters of `listen`: the attributes and data that an event must have, and the values that must be equal in all
 //! events.
 //!
-//! The DSL leaves some details open; `docs/language.md` documents them. A text is a regular expression if it contains a
+//! The DSL leaves some details open; `docs/reference/language.md` documents them. A text is a regular expression if it contains a
 //! character that only regular expressions use, and it also matches events with exactly this text. An expression
 //! receives the attribute as `.` and returns true, false or the expected value. If it fails, the event does not match.
 

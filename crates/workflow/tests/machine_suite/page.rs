@@ -1,4 +1,4 @@
-//! Generates `docs/conformance.md` and checks that it is up to date. `FLEET_WRITE_CONFORMANCE=1` updates it. The part
+//! Generates `docs/reference/conformance.md` and checks that it is up to date. `FLEET_WRITE_CONFORMANCE=1` updates it. The part
 //! about the official kit is only checked and updated if `FLEET_CTK_DIR` is set.
 
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ use crate::exceptions::{STRICTER, Stricter};
 use crate::kit::feature::{IN_PROCESS, SILENT, Scenario, own_features, read_folder};
 use crate::machine_suite::conformance::{Verdict, play};
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/conformance.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/conformance.md");
 const KIT: &str = "## Official conformance kit\n";
 const OWN: &str = "## Fleet's own scenarios\n";
 
@@ -120,5 +120,5 @@ fn check_page(kit: &str) {
         fs::write(PAGE, &page).expect("the page can be written");
     }
     let is_same = found == page || std::env::var_os("FLEET_WRITE_CONFORMANCE").is_some();
-    assert!(is_same, "docs/conformance.md is out of date; set FLEET_WRITE_CONFORMANCE=1 to update it");
+    assert!(is_same, "docs/reference/conformance.md is out of date; set FLEET_WRITE_CONFORMANCE=1 to update it");
 }

@@ -1,4 +1,4 @@
-//! The cases in which our validator is stricter than the published schema. `docs/conformance.md` lists them too.
+//! The cases in which our validator is stricter than the published schema. `docs/reference/conformance.md` lists them too.
 
 /// A problem that we report although the schema accepts the document.
 pub(crate) struct Stricter {

@@ -4,7 +4,7 @@
 //! that match, one at a time, and reports how far it has read the others. With `foreach`, the task continues to listen
 //! only after the tasks for the previous event have ended. In the meantime, events remain in the site's log.
 //!
-//! Where the DSL leaves it open (see `docs/language.md`): once a job has consumed an event, tasks that start later do
+//! Where the DSL leaves it open (see `docs/reference/language.md`): once a job has consumed an event, tasks that start later do
 //! not receive it. With `foreach`, the output contains the output of the tasks for each event.
 
 use std::collections::BTreeSet;
