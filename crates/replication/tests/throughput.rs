@@ -1,5 +1,5 @@
 //! Measures durable proposals per second of one node on a real file, and compares them with a loop of fdatasync.
-//! Ignored by default; run it with `cargo test --release -p fleet-replication --test suite throughput -- --ignored
+//! Ignored by default; run it with `cargo test --release -p fleet-replication --test replication throughput -- --ignored
 //! --nocapture`.
 
 #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]

@@ -1,5 +1,5 @@
 //! Measures the time for applying commands. It only prints the result, because the load of the machine varies. Run it
-//! optimized: `cargo test --release -p fleet-replication --test suite cost -- --nocapture`.
+//! optimized: `cargo test --release -p fleet-replication --test replication cost -- --nocapture`.
 
 use std::time::{Duration, Instant};
 
