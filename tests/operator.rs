@@ -19,6 +19,7 @@ mod large;
 mod legacy;
 mod live;
 mod manage_pages;
+mod manual;
 mod mcp;
 pub(crate) mod needs;
 mod nodes;

@@ -559,3 +559,39 @@ fn no_test_skips_or_is_ignored_without_a_reason() {
     }
     report("a test can pass without checking anything, or the scripts in `.ci` cannot tell when to run it", problems);
 }
+
+/// The name of the anchor that a Markdown viewer gives to `heading`.
+fn anchor(heading: &str) -> String {
+    let is_kept = |character: &char| character.is_alphanumeric() || " -_".contains(*character);
+    heading.trim_start_matches('#').trim().to_lowercase().chars().filter(is_kept).collect::<String>().replace(' ', "-")
+}
+
+/// The text of a page outside its blocks of code.
+fn prose(page: &Path) -> String {
+    read(page).split("```").step_by(2).collect()
+}
+
+#[test]
+fn links_of_the_manual_lead_somewhere() {
+    let pages =
+        [files(&root().join("docs"), "md"), files(&root().join(".github"), "md"), vec![root().join("README.md")]];
+    let (pages, mut problems, mut reached) = (pages.concat(), Vec::new(), BTreeSet::new());
+    for page in &pages {
+        let text = prose(page);
+        let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+        for link in links.filter(|link| !link.contains(':')) {
+            let (file, part) = link.split_once('#').unwrap_or((link, ""));
+            let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
+            let has_part = || prose(&target).lines().any(|line| line.starts_with('#') && anchor(line) == part);
+            match target.canonicalize() {
+                Ok(real) if part.is_empty() || has_part() => reached.extend(Some(real).filter(|_| !file.is_empty())),
+                _ => problems.push(format!("{}: {link}", page.display())),
+            }
+        }
+    }
+    let is_lost = |page: &&PathBuf| {
+        page.starts_with(root().join("docs")) && !reached.contains(&page.canonicalize().expect("it exists"))
+    };
+    problems.extend(pages.iter().filter(is_lost).map(|page| format!("no page links to {}", page.display())));
+    report("each link needs its file and heading, and each page a link", problems);
+}
