@@ -1,0 +1,74 @@
+name: CI
+
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: '17 2 * * *'
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  test:
+    name: ${{ github.event_name == 'schedule' && 'full' || 'gate' }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ github.event_name == 'schedule' && 300 || 120 }}
+    # The scripts need Debian and root.
+    container:
+      image: rust:1.95.0-bookworm
+      # Chaos and podman create namespaces and mounts. `--init` reaps the children of killed nodes.
+      options: --privileged --init
+      # Chaos creates loop devices, which appear only in the host's `/dev`.
+      volumes:
+        - /dev:/dev
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # `.ci/full` builds the latest release from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Let root use the runner's checkout
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Install pip
+        run: apt-get update -qq && apt-get install -y -qq --no-install-recommends python3-pip
+      # Debian 12 has Node.js 18, which is too old for Playwright and ESLint.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - uses: Swatinem/rust-cache@v2
+        with:
+          # Only the gate on `main` saves the cache. All other runs read it.
+          save-if: ${{ github.event_name == 'push' && github.ref == 'refs/heads/main' }}
+      # The cache keeps the folders of installed tools, but not their files.
+      - name: Keep only compiled dependencies
+        run: mkdir -p target && find target -mindepth 1 -maxdepth 1 -type d ! -name debug -exec rm -rf {} +
+      - if: github.event_name != 'schedule'
+        run: .ci/run
+      - if: github.event_name == 'schedule'
+        run: .ci/full
+
+  # `.ci/lint` leaves out this check, because it downloads the advisory database from the internet.
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/install-linters
+      - run: target/linters/programs/bin/cargo-deny --locked --workspace check --config .github/deny.toml advisories
