@@ -1,4 +1,4 @@
-//! All limits of the system. A caller that exceeds one gets `resource_exhausted` or `invalid_input`.
+//! The limits that several crates share. A caller that exceeds one gets `resource_exhausted` or `invalid_input`.
 
 use std::time::Duration;
 

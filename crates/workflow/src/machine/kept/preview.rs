@@ -188,7 +188,9 @@ impl Preview {
             *asked.entry((Subject::Session, server)).or_default() += calls.count() as u64;
         }
         let used = || trial.used.iter().map(|number| &steps[*number]);
-        let running = machine.open_paths().into_iter().filter_map(|path| machine.asker(&path));
+        let running =
+            machine.open_paths().into_iter().filter(|path| stopped.iter().all(|claim| claim.request.path != *path));
+        let running = running.filter_map(|path| machine.asker(&path));
         let running = counted(running.map(|asker| machine.workflow.tasks[asker.task].name.as_str()));
         let is_error = |recorded: &&Recorded| recorded.may_differ && recorded.step.request.kind != RequestKind::Read;
         let last = used().rfind(is_error).or_else(|| used().rfind(|recorded| recorded.step.matters()));
