@@ -9,7 +9,7 @@ mod support;
 
 use std::time::Duration;
 
-use fleet_api::pb::v1;
+use fleet_protocol::pb::v1;
 use harness::cluster::Cluster;
 use harness::jobs::submit;
 use harness::tool::until_api;

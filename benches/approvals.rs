@@ -10,8 +10,8 @@ mod support;
 
 use std::time::{Duration, Instant};
 
-use fleet_api::pb::v1;
 use fleet_core::{Clock, SystemClock};
+use fleet_protocol::pb::v1;
 use harness::cluster::{Cluster, START_BOUND};
 use harness::wait::until;
 use serde_json::json;

@@ -10,9 +10,9 @@ mod support;
 
 use std::time::{Duration, Instant};
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::JobId;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 use harness::cluster::{Cluster, START_BOUND};
 use harness::recorder::Recorder;
 use harness::wait::until;

@@ -13,7 +13,7 @@ mod support;
 use std::time::Instant;
 
 use ended_jobs::{JOBS_PER_FAILURE, QUEUE, SLOTS, node_with_history, stop};
-use fleet_api::pb::v1;
+use fleet_protocol::pb::v1;
 use harness::cluster::Cluster;
 use harness::seed::Random;
 use support::compare::compare_submits;

@@ -10,7 +10,7 @@ mod support;
 
 use std::time::{Duration, Instant};
 
-use fleet_api::pb::v1;
+use fleet_protocol::pb::v1;
 use harness::cluster::Cluster;
 use harness::workflows::document;
 use serde_json::json;

@@ -11,9 +11,9 @@ mod support;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::{Clock, SystemClock};
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 use harness::cluster::Cluster;
 use harness::jobs::create_schedule;
 use harness::wait::until;

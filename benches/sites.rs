@@ -14,7 +14,7 @@ mod two_sites;
 
 use std::time::{Duration, Instant};
 
-use fleet_api::pb::v1;
+use fleet_protocol::pb::v1;
 use support::load::{Bound, Load, as_new_job, request};
 use support::options::Options;
 use support::report::Report;

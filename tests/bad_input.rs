@@ -1,7 +1,7 @@
 //! Guarantee 10, end to end: malformed files, inputs, requests, packets, certificates, tokens and credentials against a
 //! real node, one row each. Each row must get its own clear error and leave the fleet unchanged.
 //!
-//! `crates/workflow/tests/refused` has the documents that the language refuses. Here it is enough that each kind of
+//! `crates/language/workflow/tests/refused` has the documents that the language refuses. Here it is enough that each kind of
 //! refusal reaches the sender.
 
 mod certificates;

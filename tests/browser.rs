@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use fleet_api::pb::v1;
+use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 use tokio::process::Command;
 

@@ -1,7 +1,7 @@
 //! The scenarios of the language on a fleet of real nodes: all at the same time, each as its own job; then again while
 //! every node is killed during its jobs.
 //!
-//! `crates/workflow/tests/machine_suite/conformance.rs` runs the same scenarios in process.
+//! `crates/language/workflow/tests/machine_suite/conformance.rs` runs the same scenarios in process.
 
 mod fleet;
 mod names;

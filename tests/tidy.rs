@@ -355,7 +355,7 @@ fn files_stay_readable() {
         problems.push(format!("nine in ten files have up to {} lines, the bound is {FILE_LINES_P90_MAX}", at(90)));
     }
     let core: usize =
-        rust_files(&root().join("crates/core/src")).iter().map(|path| production_lines(&read(path)).len()).sum();
+        rust_files(&root().join("crates/base/core/src")).iter().map(|path| production_lines(&read(path)).len()).sum();
     if core > CORE_LINES_MAX {
         problems.push(format!(
             "fleet-core has {core} lines, the bound is {CORE_LINES_MAX}: it is a foundation, not a drawer"

@@ -6,9 +6,9 @@
 
 use std::time::Duration;
 
-use fleet_api::pb::v1;
 use fleet_core::limits::PRIORITY_NORMAL;
 use fleet_core::{Clock, Fence, GroupId, JobId, NodeId, SessionId, SystemClock};
+use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, Command, Next, NodeAdmission, QueueCommand, Records, Submission};
 use fleet_replication::fsm::{EntryPosition, apply};
 use fleet_store::Store;

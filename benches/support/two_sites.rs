@@ -4,7 +4,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use fleet_api::pb::v1;
+use fleet_protocol::pb::v1;
 
 use crate::chaos::leftovers;
 use crate::chaos::network::{DropRule, Network, Packets};

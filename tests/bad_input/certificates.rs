@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use fleet_api::connect::{Connector, Established};
-use fleet_api::pb::v1;
-use fleet_api::tls::{ALPN_ACTORS, ALPN_CLIENT, ALPN_PEER, CertificateCell, ClientTls};
-use fleet_api::{ClientOptions, FleetClient};
 use fleet_core::ErrorKind::{PermissionDenied, Unauthenticated, Unsupported};
 use fleet_core::{Clock, Error, SystemClock};
+use fleet_protocol::connect::{Connector, Established};
+use fleet_protocol::pb::v1;
+use fleet_protocol::tls::{ALPN_ACTORS, ALPN_CLIENT, ALPN_PEER, CertificateCell, ClientTls};
+use fleet_protocol::{ClientOptions, FleetClient};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair, SanType};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 

@@ -1,10 +1,10 @@
 //! Events over HTTP: callers without permission, and invalid events.
 
-use fleet_api::Credential;
-use fleet_api::pb::v1;
-use fleet_api::tls::ClientTls;
 use fleet_core::ErrorKind::{InvalidInput, NotFound};
 use fleet_core::limits::{EVENT_BYTES_MAX, EVENTS_PER_BATCH_MAX, HTTP_BODY_BYTES_MAX};
+use fleet_protocol::Credential;
+use fleet_protocol::pb::v1;
+use fleet_protocol::tls::ClientTls;
 
 use crate::bad_input::fixture::Fixture;
 use crate::harness::raw;

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use fleet_api::pb::v1;
-use fleet_api::tls::ClientTls;
-use fleet_api::{Credential, FleetClient};
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_protocol::pb::v1;
+use fleet_protocol::tls::ClientTls;
+use fleet_protocol::{Credential, FleetClient};
 
 use crate::harness::cluster::Cluster;
 use crate::harness::history::History;

@@ -3,12 +3,12 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use fleet_api::pb::v1;
-use fleet_api::pb::v1::admission_client::AdmissionClient;
-use fleet_api::status::error_of;
-use fleet_api::tls::ALPN_CLIENT;
 use fleet_core::ErrorKind::{Conflict, InvalidInput, PermissionDenied, Unauthenticated, Unsupported};
 use fleet_core::{Digest, Error, ErrorKind, NodeId};
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::admission_client::AdmissionClient;
+use fleet_protocol::status::error_of;
+use fleet_protocol::tls::ALPN_CLIENT;
 use rcgen::{CertificateParams, KeyPair, SignatureAlgorithm};
 use tonic::transport::Channel;
 

@@ -1,8 +1,8 @@
 //! Requests with invalid fields, by method.
 
-use fleet_api::pb::v1;
 use fleet_core::ErrorKind::{Conflict, FailedPrecondition, InvalidInput, NotFound};
 use fleet_core::{ErrorKind, JobId};
+use fleet_protocol::pb::v1;
 
 use crate::bad_input::fixture::{Fixture, Response};
 use crate::harness::workflows;

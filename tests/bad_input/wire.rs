@@ -1,8 +1,8 @@
 //! Invalid bytes on the two TCP ports: not TLS, not HTTP, not gRPC, or not a message.
 
-use fleet_api::tls::{ALPN_CLIENT, ALPN_PEER, ClientTls};
 use fleet_core::ErrorKind::{self, Internal, InvalidInput, Unsupported};
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
+use fleet_protocol::tls::{ALPN_CLIENT, ALPN_PEER, ClientTls};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::bad_input::fixture::Fixture;

@@ -4,8 +4,8 @@
 
 use std::time::{Duration, Instant};
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 
 use crate::chaos::crossing_judge::judge_places;
 use crate::chaos::line::Shape;

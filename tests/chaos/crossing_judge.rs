@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fleet_api::pb::v1;
 use fleet_core::JobId;
 use fleet_core::invariant::Invariant;
+use fleet_protocol::pb::v1;
 
 use crate::chaos::testbed::Testbed;
 use crate::harness::history::{History, read_jobs};

@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::{ErrorKind, JobId, SiteName};
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 
 use crate::harness::history::{History, SubmitResult};
 use crate::harness::seed::Random;

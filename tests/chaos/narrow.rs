@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use fleet_api::pb::v1;
 use fleet_core::JobId;
+use fleet_protocol::pb::v1;
 
 use crate::chaos::crossing::sites_alive;
 use crate::chaos::line::Shape;

@@ -4,8 +4,8 @@ use std::collections::{BTreeSet, HashSet};
 use std::mem::discriminant;
 use std::time::{Duration, Instant};
 
-use fleet_api::pb::v1;
 use fleet_core::JobId;
+use fleet_protocol::pb::v1;
 
 use crate::chaos::disk::Disk;
 use crate::chaos::line::Shape;

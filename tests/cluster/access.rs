@@ -1,8 +1,8 @@
 //! Access in a fleet of two sites: what the keys of one site's voter can do at the other, and keys at a disconnected site.
 
-use fleet_api::pb::{peer, v1};
-use fleet_api::tls::{ALPN_CLIENT, ALPN_PEER, ClientTls, Trust};
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::pb::{peer, v1};
+use fleet_protocol::tls::{ALPN_CLIENT, ALPN_PEER, ClientTls, Trust};
 use prost::Message;
 
 use crate::harness::cluster::{Cluster, START_BOUND};

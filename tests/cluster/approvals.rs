@@ -1,9 +1,9 @@
 //! Approvals on real nodes: the examples of the documentation, concurrent decisions, and a leader that is killed while
 //! a job waits.
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
 use crate::harness::cluster::Cluster;

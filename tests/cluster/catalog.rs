@@ -3,9 +3,9 @@
 use std::io::Write;
 use std::time::Duration;
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::ErrorKind;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
 use crate::harness::raw::metric;

@@ -1,8 +1,8 @@
 //! Jobs that run other workflows as child jobs: each child runs once and has one result, whichever robot is killed.
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::JobId;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
 use crate::harness::cluster::Cluster;

@@ -1,7 +1,7 @@
 //! Events: listeners get each event once and in order, whichever nodes are killed.
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
 use crate::harness::cluster::Cluster;

@@ -4,7 +4,7 @@
 //! Several checks stop a woken node: the leader refuses its commits, its robot finds the session expired, and guards
 //! check the clock. So these tests cannot prove the check of the lease right before an effect, except for the first
 //! effect of a job, which waits for no commit. `crates/node/src/execution/frozen_tests.rs` and
-//! `crates/effects/src/effects.rs` stop an execution at each step, without the other checks.
+//! `crates/work/effects/src/effects.rs` stop an execution at each step, without the other checks.
 
 use std::time::{Duration, Instant};
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use fleet_api::pb::v1;
 use fleet_core::ErrorKind;
+use fleet_protocol::pb::v1;
 use serde_json::json;
 
 use crate::harness::cluster::Cluster;

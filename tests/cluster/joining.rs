@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
 use crate::harness::history::{History, SubmitResult};

@@ -4,9 +4,9 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::ErrorKind;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 use tokio::net::{TcpSocket, UdpSocket};
 
 use crate::harness::cluster::{Cluster, free_port};

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
 use crate::cluster::transfers::{submit_to, two_sites};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_api::pb::v1;
+use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::{Cluster, free_port};
 use crate::harness::history::History;

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::ErrorKind;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
 use crate::harness::history::{History, SubmitResult};

@@ -1,7 +1,7 @@
 //! Schedules: the examples of the manual on real nodes, and the schedules of deployed workflows.
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
 use crate::harness::cluster::Cluster;

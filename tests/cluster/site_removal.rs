@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use fleet_api::pb::v1;
 use fleet_core::ErrorKind;
+use fleet_protocol::pb::v1;
 
 use crate::cluster::transfers::submit_to;
 use crate::harness::cluster::Cluster;

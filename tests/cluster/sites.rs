@@ -3,14 +3,14 @@
 
 use std::time::Duration;
 
-use fleet_api::chain::{Chain, Issuer};
-use fleet_api::pb::peer::peer_client::PeerClient;
-use fleet_api::pb::peer::{GetKeyringRequest, RenewCertificateRequest};
-use fleet_api::pb::v1;
-use fleet_api::pb::v1::fleet_client::FleetClient as FleetStub;
-use fleet_api::tls::{ALPN_PEER, ClientTls, Trust};
-use fleet_api::{CertificateFacts, FleetClient};
 use fleet_core::{ErrorKind, JobId};
+use fleet_protocol::chain::{Chain, Issuer};
+use fleet_protocol::pb::peer::peer_client::PeerClient;
+use fleet_protocol::pb::peer::{GetKeyringRequest, RenewCertificateRequest};
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient as FleetStub;
+use fleet_protocol::tls::{ALPN_PEER, ClientTls, Trust};
+use fleet_protocol::{CertificateFacts, FleetClient};
 use rustls_pki_types::CertificateDer;
 
 use crate::harness::cluster::Cluster;

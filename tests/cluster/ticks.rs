@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::{Clock, SystemClock};
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, create_schedule};

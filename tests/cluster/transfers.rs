@@ -1,9 +1,9 @@
 //! Jobs sent to another site: each runs once at its target and is visible at its source. A site that is down is waited
 //! for.
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::JobId;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, read, until_state};

@@ -1,7 +1,7 @@
 //! Watchers of a job whose leader dies: whichever node they use, they see the job end.
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 use serde_json::json;
 
 use crate::harness::cluster::Cluster;

@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::timing::Timing;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
 use crate::harness::history::History;

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::JobId;
 use fleet_core::error::chain;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 use serde_json::Value;
 
 use crate::conformance::stub::Stub;

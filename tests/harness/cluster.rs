@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use fleet_api::pb::v1;
-use fleet_api::{ClientOptions, Credential, FleetClient};
 use fleet_core::ErrorKind;
+use fleet_protocol::pb::v1;
+use fleet_protocol::{ClientOptions, Credential, FleetClient};
 
 use super::node::{Machine, TestNode};
 use super::wait::until;

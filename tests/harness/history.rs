@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::{Clock, ErrorKind, JobId, SystemClock};
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 
 use super::recorder::Recorder;
 use super::workflows;

@@ -3,9 +3,9 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::JobId;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 use serde_json::Value;
 
 use super::cluster::START_BOUND;

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use fleet_api::FleetClient;
-use fleet_api::pb::v1;
 use fleet_core::JobId;
 use fleet_core::invariant::Invariant;
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
 
 use super::cluster::Cluster;
 use super::history::{History, RunningJob, SiteView, SubmitResult, read_jobs_by_id, read_outputs, read_site_view};

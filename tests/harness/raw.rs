@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
-use fleet_api::connect::{Connector, Established, NodeStream};
-use fleet_api::status::error_of;
-use fleet_api::tls::{ALPN_HTTP, CertificateCell, ClientTls};
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::connect::{Connector, Established, NodeStream};
+use fleet_protocol::status::error_of;
+use fleet_protocol::tls::{ALPN_HTTP, CertificateCell, ClientTls};
 use http_body_util::{BodyExt, Full};
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};

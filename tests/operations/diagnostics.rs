@@ -5,9 +5,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use fleet_api::client::Repeat;
-use fleet_api::pb::v1;
-use fleet_api::pb::v1::diagnostics_client::DiagnosticsClient;
+use fleet_protocol::client::Repeat;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::diagnostics_client::DiagnosticsClient;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 

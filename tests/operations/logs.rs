@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, Uri};
-use fleet_api::pb::v1;
+use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
 use crate::harness::cluster::{Cluster, START_BOUND};

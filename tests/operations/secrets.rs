@@ -6,10 +6,10 @@ mod vault;
 use std::io::Write;
 use std::process::Command;
 
-use fleet_api::methods::Method;
-use fleet_api::pb::{peer, v1};
-use fleet_api::tls::{ALPN_CLIENT, ALPN_PEER, ClientTls, Trust};
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::{peer, v1};
+use fleet_protocol::tls::{ALPN_CLIENT, ALPN_PEER, ClientTls, Trust};
 use prost::Message;
 use serde_json::{Value, json};
 
@@ -128,7 +128,7 @@ async fn assert_only_holder_reads(cluster: &Cluster, [leader, robot, other]: [us
     assert_eq!(call_as(other, leader, method, &held).await.map_err(kind), denied);
     assert_eq!(call_as(robot, leader, method, &of(JobId::generate())).await.map_err(kind), denied);
 
-    let tls = fleet_api::Credential::read(&cluster.credential_file()).and_then(|admin| admin.client_tls());
+    let tls = fleet_protocol::Credential::read(&cluster.credential_file()).and_then(|admin| admin.client_tls());
     let admin = raw::channel(&tls.expect("it is valid"), ALPN_CLIENT, &leader.endpoint()).await.expect("it connects");
     let read = raw::post(&admin, method.path(), raw::GRPC, raw::frame(&held.encode_to_vec())).await;
     assert_eq!(read.map_err(kind), denied, "not even an administrator reads a value");

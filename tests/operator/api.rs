@@ -1,7 +1,7 @@
 //! The HTTP API: its objects are those of `fleetctl -o json`, and it refuses callers that gRPC refuses.
 
-use fleet_api::Credential;
-use fleet_api::tls::{ClientTls, Trust};
+use fleet_protocol::Credential;
+use fleet_protocol::tls::{ClientTls, Trust};
 use serde_json::{Value, json};
 
 use crate::harness::cluster::{Cluster, START_BOUND};

@@ -1,6 +1,6 @@
 //! `job retry` and `deadletter retry` on a real node: a service outside the fleet sees no finished call twice.
 
-#[path = "../../crates/workflow/tests/machine_suite/kept/generated.rs"]
+#[path = "../../crates/language/workflow/tests/machine_suite/kept/generated.rs"]
 mod generated;
 
 use std::collections::{BTreeMap, BTreeSet};

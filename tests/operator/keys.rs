@@ -1,9 +1,9 @@
 //! API keys, users and the audit log: what callers may do with `fleetctl` and over HTTP, and who did what.
 
-use fleet_api::credential::write_private;
-use fleet_api::pb::v1;
-use fleet_api::tls::{ALPN_PEER, ClientTls, Trust};
 use fleet_core::ErrorKind;
+use fleet_protocol::credential::write_private;
+use fleet_protocol::pb::v1;
+use fleet_protocol::tls::{ALPN_PEER, ClientTls, Trust};
 use prost::Message;
 use serde_json::{Value, json};
 

@@ -1,11 +1,11 @@
 //! Every method with every role and kind of scope, over gRPC, HTTP and the protocol of assistants: the answers are those of the table of methods.
 
 use bytes::Bytes;
-use fleet_api::methods::{Access, Method, Rules, Scoping};
-use fleet_api::roles::Role;
-use fleet_api::status::{error_of, failure_in};
-use fleet_api::{ClientOptions, FleetClient};
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::methods::{Access, Method, Rules, Scoping};
+use fleet_protocol::roles::Role;
+use fleet_protocol::status::{error_of, failure_in};
+use fleet_protocol::{ClientOptions, FleetClient};
 use http_body_util::Full;
 use serde_json::{Value, json};
 use tonic::body::Body;

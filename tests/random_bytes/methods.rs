@@ -2,11 +2,11 @@
 //!
 //! The valid messages name no node of the fleet: a damaged request that is still valid must not remove the node.
 
-use fleet_api::methods::{Access, Method};
-use fleet_api::pb::peer;
-use fleet_api::pb::v1;
-use fleet_api::tls::{ALPN_CLIENT, ALPN_PEER, ClientTls, Trust};
 use fleet_core::{ErrorKind, JobId, NodeId};
+use fleet_protocol::methods::{Access, Method};
+use fleet_protocol::pb::peer;
+use fleet_protocol::pb::v1;
+use fleet_protocol::tls::{ALPN_CLIENT, ALPN_PEER, ClientTls, Trust};
 use prost::Message;
 use tonic::transport::Channel;
 

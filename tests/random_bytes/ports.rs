@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use fleet_api::connect::{Connector, Established};
-use fleet_api::tls::{ALPN_ACTORS, ALPN_CLIENT, ALPN_PEER, ClientTls, Trust};
+use fleet_protocol::connect::{Connector, Established};
+use fleet_protocol::tls::{ALPN_ACTORS, ALPN_CLIENT, ALPN_PEER, ClientTls, Trust};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 

@@ -109,7 +109,7 @@ fn possible_paths(document: &Value) -> BTreeSet<String> {
     let documented = document["paths"].as_object().expect("an object").keys();
     let mut paths: BTreeSet<String> = documented.map(|path| format!("/api/v1{path}")).collect();
     let crates = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates");
-    let mut sources = vec![crates.join("rest/src"), crates.join("ui/src")];
+    let mut sources = vec![crates.join("api/rest/src"), crates.join("api/ui/src")];
     while let Some(source) = sources.pop() {
         if source.is_dir() {
             sources.extend(std::fs::read_dir(source).expect("it is readable").flatten().map(|entry| entry.path()));

@@ -47,7 +47,7 @@ impl Secured {
 
     /// The output of `job` after its end, or its error as JSON.
     pub(super) async fn result(&self, job: &str) -> Result<Value, String> {
-        let has_ended = |job: &fleet_api::pb::v1::Job| matches!(job.state.as_str(), "completed" | "failed");
+        let has_ended = |job: &fleet_protocol::pb::v1::Job| matches!(job.state.as_str(), "completed" | "failed");
         let job = until_job(&self.cluster.client(), job, "ended", has_ended).await;
         match job.state.as_str() {
             "completed" => Ok(serde_json::from_slice(&job.output).expect("the output is JSON")),

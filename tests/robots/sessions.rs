@@ -22,7 +22,8 @@ pub(super) const CONTACTS: [&str; 3] = [
 
 /// A fleet whose browsers reach only this machine.
 async fn robots(name: &str, count: usize) -> Cluster {
-    let browser = concat!("FLEET_BROWSER=", env!("CARGO_MANIFEST_DIR"), "/crates/tools/tests/browser/chromium.sh");
+    let browser =
+        concat!("FLEET_BROWSER=", env!("CARGO_MANIFEST_DIR"), "/crates/bin/fleet-tools/tests/browser/chromium.sh");
     let machine = Machine { launcher: vec!["env".to_owned(), browser.to_owned()], ..Machine::LOOPBACK };
     let mut cluster = Cluster::new(name, 2);
     for _ in 0..count {

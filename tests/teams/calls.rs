@@ -1,11 +1,11 @@
 //! Every RPC, which team alpha calls about the objects of team beta. An RPC without a row fails the test.
 
 use bytes::Bytes;
-use fleet_api::methods::Method;
-use fleet_api::pb::v1;
-use fleet_api::status::error_of;
-use fleet_api::tls::{ALPN_CLIENT, ClientTls, Trust};
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_protocol::status::error_of;
+use fleet_protocol::tls::{ALPN_CLIENT, ClientTls, Trust};
 use http_body_util::{BodyExt, Full};
 use prost::Message;
 use serde_json::json;
@@ -108,9 +108,10 @@ fn about_jobs(method: Method, beta: &Objects) -> Option<Vec<Row>> {
             foreign(&v1::ControlJobRequest { job, action: v1::JobAction::Cancel.into(), ..Default::default() })
         }
         Method::FleetRetryJob => foreign(&v1::RetryJobRequest { job, new_job_id: new_id(), ..Default::default() }),
-        Method::FleetCorrectJobs | Method::FleetPreviewRetries => {
-            foreign(&fleet_api::retries::request(job, v1::RetryOptions { input: b"{}".to_vec(), ..Default::default() }))
-        }
+        Method::FleetCorrectJobs | Method::FleetPreviewRetries => foreign(&fleet_protocol::retries::request(
+            job,
+            v1::RetryOptions { input: b"{}".to_vec(), ..Default::default() },
+        )),
         Method::FleetChangeJobs => foreign(&v1::ChangeJobsRequest {
             jobs: vec![job],
             action: v1::JobsAction::Cancel.into(),

@@ -1,7 +1,7 @@
 //! Child jobs: a team starts no workflow of another team, also not through a workflow or a job of somebody else.
 
-use fleet_api::methods::Method;
-use fleet_api::pb::v1;
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
 use prost::Message;
 use serde_json::json;
 

@@ -1,8 +1,8 @@
 //! Events: nobody forges those of the fleet, and those about a team stay with the team.
 
-use fleet_api::methods::Method;
-use fleet_api::pb::v1;
 use fleet_core::{ErrorKind, JobId};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
 use prost::Message;
 use serde_json::{Value, json};
 

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use fleet_api::methods::Method;
-use fleet_api::pb::v1;
 use fleet_core::{ErrorKind, JobId, SiteName};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
 use prost::Message;
 use serde_json::{Value, json};
 

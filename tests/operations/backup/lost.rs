@@ -3,9 +3,9 @@
 use std::fs;
 use std::sync::Mutex;
 
-use fleet_api::pb::peer::GetKeyringRequest;
-use fleet_api::pb::peer::peer_client::PeerClient;
-use fleet_api::tls::{ALPN_PEER, ClientTls, Trust};
+use fleet_protocol::pb::peer::GetKeyringRequest;
+use fleet_protocol::pb::peer::peer_client::PeerClient;
+use fleet_protocol::tls::{ALPN_PEER, ClientTls, Trust};
 use serde_json::{Value, json};
 
 use super::{admin, large, passphrase, path, restore};

@@ -1,7 +1,7 @@
 //! The pause of one site and of the whole fleet.
 
-use fleet_api::pb::v1;
 use fleet_core::Timestamp;
+use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
 use super::{operator_of, refused, until_shown, words};

@@ -59,7 +59,7 @@ fn reference_is_current_and_complete() {
     let (mut names, documented) = (BTreeSet::new(), documented());
     add_recorded(Path::new("crates"), &mut names);
     names.retain(|name| !documented.contains_key(name));
-    assert!(names.is_empty(), "describe {names:?} in crates/fleetd/src/telemetry/descriptions.rs");
+    assert!(names.is_empty(), "describe {names:?} in crates/bin/fleetd/src/telemetry/descriptions.rs");
 }
 
 fn promtool(arguments: &[&str], input: Stdio) -> Output {

@@ -1,0 +1,143 @@
+//! What an OpenID provider says about a person, and the role that follows from it. Pure.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use fleet_core::limits::OBJECT_NAME_BYTES_MAX;
+use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_protocol::scope::Scope;
+use serde_json::Value;
+
+use super::ProviderSettings;
+
+/// How far the provider's clock may be behind, seconds.
+const SKEW_SECONDS: u64 = 60;
+
+/// A person whom the provider has confirmed.
+#[derive(Debug)]
+pub(crate) struct Person {
+    /// The name of the user. It has an `@`, so it is never that of a role or of a user with a password.
+    pub(crate) name: String,
+    /// The provider's id of the person.
+    pub(crate) subject: String,
+    pub(crate) role: String,
+    pub(crate) scope: Scope,
+}
+
+/// The claims of an ID token that is meant for this sign-in.
+pub(super) fn of_token(settings: &ProviderSettings, token: &str, nonce: &str, now: Timestamp) -> Result<Value, String> {
+    let bytes = token.split('.').nth(1).and_then(|part| URL_SAFE_NO_PAD.decode(part).ok());
+    let claims: Value = bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).ok_or("it sent no ID token")?;
+    let text = |name: &str| claims[name].as_str().unwrap_or_default();
+    let checks = [
+        ("iss", text("iss").trim_end_matches('/') == settings.issuer.trim_end_matches('/')),
+        ("aud", has(&claims["aud"], &settings.client_id)),
+        ("azp", claims["azp"].is_null() || text("azp") == settings.client_id),
+        ("exp", claims["exp"].as_u64().is_some_and(|end| end.saturating_add(SKEW_SECONDS) > now.0 / 1_000)),
+        ("nonce", text("nonce") == nonce),
+        ("sub", !text("sub").is_empty()),
+    ];
+    match checks.into_iter().find(|(_, is_right)| !is_right) {
+        Some((name, _)) => Err(format!("the ID token has a wrong `{name}`")),
+        None => Ok(claims),
+    }
+}
+
+/// Whether `claims` have the address and the groups. Many providers send them only on request.
+pub(super) fn are_complete(settings: &ProviderSettings, claims: &Value) -> bool {
+    !claims["email"].is_null() && !groups(settings, claims).is_null()
+}
+
+/// Adds further claims about the same person.
+pub(super) fn add(claims: &mut Value, more: Value) {
+    if let (true, Value::Object(claims), Value::Object(more)) = (more["sub"] == claims["sub"], claims, more) {
+        // A confirmation counts only for the address that came with it.
+        if more.get("email").is_some_and(|email| claims.get("email") != Some(email)) {
+            claims.remove("email_verified");
+        }
+        claims.extend(more);
+    }
+}
+
+/// The person in checked `claims`.
+pub(super) fn person(settings: &ProviderSettings, claims: &Value) -> Result<Person, Error> {
+    let subject = claims["sub"].as_str().unwrap_or_default().to_owned();
+    // At some providers, people can enter any address.
+    let email = claims["email"].as_str().filter(|email| claims["email_verified"] == true && email.contains('@'));
+    let name = email.map_or_else(|| format!("{subject}@oidc"), str::to_ascii_lowercase);
+    if name.len() > OBJECT_NAME_BYTES_MAX || name.contains(char::is_control) {
+        return Err(Error::new(
+            ErrorKind::PermissionDenied,
+            "the provider's name for you is too long or not printable",
+        ));
+    }
+    let Some(found) = settings.roles.iter().find(|entry| has(groups(settings, claims), &entry.group)) else {
+        let message = format!("no group of {name} in the claim `{}` has a role", settings.groups_claim);
+        return Err(Error::new(ErrorKind::PermissionDenied, message)
+            .with_next_step("Ask an administrator to add one of your groups to `oidc.roles`."));
+    };
+    Ok(Person { name, subject, role: found.role.clone(), scope: found.scope.clone() })
+}
+
+/// The claim with the groups. Its name can be a path, such as `realm_access.roles`.
+fn groups<'a>(settings: &ProviderSettings, claims: &'a Value) -> &'a Value {
+    let name = &settings.groups_claim;
+    claims.get(name).unwrap_or_else(|| name.split('.').fold(claims, |value, part| &value[part]))
+}
+
+/// Whether a claim is `text`, or a list with it.
+fn has(claim: &Value, text: &str) -> bool {
+    claim == text || claim.as_array().is_some_and(|items| items.iter().any(|item| item == text))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::super::GroupRole;
+    use super::*;
+
+    fn settings() -> ProviderSettings {
+        let entry =
+            |group: &str, role: &str| GroupRole { group: group.into(), role: role.into(), scope: Scope::default() };
+        ProviderSettings {
+            issuer: "https://id.example/".into(),
+            client_id: "fleet".into(),
+            groups_claim: "realm.groups".into(),
+            roles: vec![entry("ops", "operator"), entry("staff", "viewer")],
+            ..ProviderSettings::default()
+        }
+    }
+
+    #[test]
+    fn token_for_another_sign_in_is_refused() {
+        let good = json!({ "iss": "https://id.example", "aud": ["fleet"], "exp": 1_000, "nonce": "n", "sub": "7" });
+        let read = |claims: &Value| {
+            of_token(
+                &settings(),
+                &format!("e30.{}.x", URL_SAFE_NO_PAD.encode(claims.to_string())),
+                "n",
+                Timestamp(999_000),
+            )
+        };
+        assert_eq!(read(&good).as_ref(), Ok(&good));
+        let wrong = json!({ "iss": "https://x", "aud": "x", "azp": "x", "exp": 900, "nonce": "x", "sub": "" });
+        for (name, value) in wrong.as_object().unwrap() {
+            let mut claims = good.clone();
+            claims[name] = value.clone();
+            assert!(read(&claims).unwrap_err().contains(name), "{name}");
+        }
+    }
+
+    #[test]
+    fn first_group_gives_the_role_and_names_need_proof() {
+        let mut claims = json!({ "sub": "7", "email": "Ann@example.com" });
+        let groups = json!({ "groups": ["staff", "ops"] });
+        add(&mut claims, json!({ "sub": "8", "realm": groups }));
+        assert_eq!(person(&settings(), &claims).unwrap_err().kind, ErrorKind::PermissionDenied);
+        add(&mut claims, json!({ "sub": "7", "realm": groups }));
+        let found = person(&settings(), &claims).unwrap();
+        assert_eq!((found.name.as_str(), found.role.as_str()), ("7@oidc", "operator"));
+        claims["email_verified"] = json!(true);
+        assert_eq!(person(&settings(), &claims).unwrap().name, "ann@example.com");
+    }
+}

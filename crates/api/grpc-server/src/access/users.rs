@@ -1,0 +1,350 @@
+//! Users who sign in with a password or at a provider. A session is a token of the site: it ends after a day, or when the password changes or
+//! the user is disabled.
+//!
+//! Invariant: the log has only Argon2id digests of passwords.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use argon2::Argon2;
+use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_protocol::api_key::Allowed;
+use fleet_protocol::pb::v1;
+use fleet_protocol::roles::Rights;
+use fleet_protocol::scope::Scope;
+use fleet_site_access::keeper::TrustKeeper;
+use fleet_site_access::{Site, not_found, read_failed};
+use fleet_store::record::AccessKind;
+use fleet_trust::api_key::{self, Users};
+use fleet_trust::caller::PeerIdentity;
+use serde::{Deserialize, Serialize};
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::Instant;
+
+use super::provider::Person;
+use super::{put, roles, row, rows};
+use crate::fleet::is_name;
+
+/// How long a session lasts.
+const SESSION: Duration = Duration::from_secs(86_400);
+/// Failed attempts before a delay.
+const ATTEMPTS_FREE: u32 = 5;
+/// The longest delay after failed attempts.
+const LOCKED_MAX: Duration = Duration::from_secs(15 * 60);
+/// Most names whose failed attempts are counted.
+const COUNTED_MAX: usize = 10_000;
+/// Passwords that are checked at the same time. Each needs 19 MiB.
+static CHECKS: Semaphore = Semaphore::const_new(2);
+/// Longest wait for such a check.
+const TURN_WITHIN: Duration = Duration::from_secs(2);
+/// Longer texts are no passwords.
+const PASSWORD_BYTES_MAX: usize = 1_024;
+/// Characters of passwords, without those that look alike.
+const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
+/// Characters of a password: 100 bits.
+const PASSWORD_CHARACTERS: usize = 20;
+
+/// A user, in the row with the name.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct UserRow {
+    role: String,
+    #[serde(default)]
+    is_disabled: bool,
+    salt: [u8; 16],
+    digest: [u8; 32],
+    /// How often the sessions were ended.
+    changes: u32,
+    #[serde(default, skip_serializing_if = "Scope::is_unlimited")]
+    scope: Scope,
+    /// The provider's id of a user without a password.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    subject: Option<String>,
+}
+
+/// The users of the site, for the checks of sessions.
+pub struct SiteUsers(pub Site);
+
+impl Users for SiteUsers {
+    fn rights(&self, name: &str, changes: Option<u32>) -> Result<Option<Rights>, Error> {
+        let state = self.0.reader()?;
+        let user = row::<UserRow>(&state, AccessKind::User, name)?.map(|(_, user)| user);
+        let user = user.filter(|user| !user.is_disabled && changes.is_none_or(|changes| user.changes == changes));
+        // A role with users is deleted only if both happens at the same time.
+        user.map(|user| roles::rights(&state, &user.role).map(|rights| Rights { scope: user.scope, ..rights }))
+            .transpose()
+            .map_err(|error| {
+                Error::new(ErrorKind::PermissionDenied, format!("user `{name}` has no role")).with_source(error)
+            })
+    }
+}
+
+/// Creates or changes a user.
+///
+/// # Errors
+/// `InvalidInput` for a wrong name or role, `Conflict` or `NotFound` if the user exists or not.
+pub(crate) async fn set(site: &Site, request: v1::PutUserRequest) -> Result<v1::PutUserResponse, Error> {
+    let v1::PutUserRequest { name, role, disabled, create, reset, scope } = request;
+    let refused = |message: &str| Error::new(ErrorKind::InvalidInput, format!("set user `{name}`: {message}"));
+    let state = site.current_reader().await?;
+    if let Some(role) = &role {
+        roles::rights(&state, role)?;
+    }
+    let known = row::<UserRow>(&state, AccessKind::User, &name)?;
+    drop(state);
+    let mut user = match (&known, create) {
+        (Some(_), true) => return Err(Error::new(ErrorKind::Conflict, format!("user `{name}` already exists"))),
+        (Some((_, known)), false) => known.clone(),
+        (None, false) => return Err(not_found("user", &name)),
+        (None, true) if !is_name(&name) => {
+            return Err(refused("the name must have 1 to 63 of a-z, 0-9, `-`, `_` and `.`"));
+        }
+        (None, true) => {
+            let role = role.clone().ok_or_else(|| refused("a new user needs a role"))?;
+            UserRow { role, ..UserRow::default() }
+        }
+    };
+    if user.subject.is_some() && (reset || role.is_some() || scope.is_some()) {
+        return Err(refused("password, role and scope come from the OpenID provider; you can only disable this user"));
+    }
+    user.role = role.unwrap_or(user.role);
+    if scope.is_some() {
+        user.scope = scope.into();
+    }
+    user.scope.check(&user.role)?;
+    user.is_disabled = disabled.unwrap_or(user.is_disabled);
+    let mut password = String::new();
+    if create || reset {
+        password = random_password()?;
+        fill(&mut user.salt)?;
+        user.digest = digest(password.clone(), user.salt, turn().await?).await?;
+    }
+    if reset || disabled == Some(true) {
+        user.changes += 1;
+    }
+    put(site, (AccessKind::User, &name), &user, known.as_ref().map(|(row, _)| row)).await?;
+    let created_ms = known.map_or_else(|| SystemClock.now().0, |(row, _)| row.created_at.0);
+    let user =
+        v1::User { name, role: user.role, disabled: user.is_disabled, created_ms, scope: Some(user.scope.into()) };
+    Ok(v1::PutUserResponse { user: Some(user), password })
+}
+
+/// The users by name.
+///
+/// # Errors
+/// If this node does not lead or the store failed.
+pub(crate) async fn list(site: &Site) -> Result<v1::ListUsersResponse, Error> {
+    let users = rows::<UserRow>(&site.current_reader().await?, AccessKind::User)?.into_iter();
+    let view = |(name, row, user): (String, fleet_store::record::AccessRow, UserRow)| v1::User {
+        name,
+        role: user.role,
+        disabled: user.is_disabled,
+        created_ms: row.created_at.0,
+        scope: Some(user.scope.into()),
+    };
+    Ok(v1::ListUsersResponse { users: users.map(view).collect() })
+}
+
+/// Creates a session for a `person` whom the provider has confirmed. The user gets the current role and scope.
+///
+/// # Errors
+/// `PermissionDenied` if the user is disabled, or if the name belongs to another person.
+pub(crate) async fn admit(site: &Site, keeper: &TrustKeeper, person: Person) -> Result<v1::LogInResponse, Error> {
+    let Person { name, subject, role, scope } = person;
+    let state = site.current_reader().await?;
+    roles::rights(&state, &role)?;
+    let (known, user) = row::<UserRow>(&state, AccessKind::User, &name)?.unzip();
+    // The name changes with the email address.
+    let users = rows::<UserRow>(&state, AccessKind::User)?;
+    let is_disabled = users.iter().any(|(.., user)| user.is_disabled && user.subject.as_ref() == Some(&subject));
+    drop(state);
+    let refused = |why: &str| Error::new(ErrorKind::PermissionDenied, format!("user `{name}` {why}"));
+    let user = match user {
+        _ if is_disabled => return Err(refused("is disabled")),
+        Some(user) if user.subject.as_ref() != Some(&subject) => return Err(refused("belongs to another account")),
+        user => UserRow { role, scope, subject: Some(subject), ..user.unwrap_or_default() },
+    };
+    put(site, (AccessKind::User, &name), &user, known.as_ref()).await?;
+    session(site, keeper, &name, &user)
+}
+
+fn session(site: &Site, keeper: &TrustKeeper, name: &str, user: &UserRow) -> Result<v1::LogInResponse, Error> {
+    let now = SystemClock.now();
+    let times = (now, now.saturating_add(SESSION));
+    let token = api_key::issue(&*keeper.authority(&site.reader()?)?, name, Allowed::Session(user.changes), times)?;
+    Ok(v1::LogInResponse { token: token.as_str().to_owned(), expires_ms: times.1.0 })
+}
+
+/// The name of the user who is the `caller`.
+///
+/// # Errors
+/// `Unauthenticated` for callers without a session.
+pub(crate) fn signed_in(caller: &PeerIdentity) -> Result<String, Error> {
+    match caller {
+        PeerIdentity::Key(holder) if holder.is_user => Ok(holder.key.grant.name.clone()),
+        _ => Err(Error::new(ErrorKind::Unauthenticated, format!("{caller} has no session"))),
+    }
+}
+
+/// Ends all sessions of the user `name`.
+pub(crate) async fn log_out(site: &Site, name: &str) -> Result<v1::LogOutResponse, Error> {
+    let found = row::<UserRow>(&site.current_reader().await?, AccessKind::User, name)?;
+    let (known, user) = found.ok_or_else(|| not_found("user", name))?;
+    put(site, (AccessKind::User, name), &UserRow { changes: user.changes + 1, ..user }, Some(&known)).await?;
+    Ok(v1::LogOutResponse {})
+}
+
+/// Signs users in. Only the leader does, and it counts failed attempts.
+#[derive(Clone, Default)]
+pub(crate) struct LogIns {
+    failures: Arc<Mutex<BTreeMap<String, (u32, Instant)>>>,
+}
+
+impl LogIns {
+    /// Checks the password and creates a session.
+    ///
+    /// # Errors
+    /// `Unauthenticated` for a wrong name or password, `ResourceExhausted` after too many failures.
+    pub(crate) async fn log_in(
+        &self,
+        site: &Site,
+        keeper: &TrustKeeper,
+        request: v1::LogInRequest,
+    ) -> Result<v1::LogInResponse, Error> {
+        let v1::LogInRequest { user: name, password, .. } = request;
+        let has_others = !fleet_store::state::sites::sites(&site.reader()?).map_err(read_failed)?.is_empty();
+        // The text is the same for all names, so that it reveals none.
+        let hint = format!("; users belong to one site, and this is site {}", site.name());
+        let message = format!("the name or the password is wrong{}", if has_others { hint.as_str() } else { "" });
+        let wrong = || Error::new(ErrorKind::Unauthenticated, message.clone());
+        if !is_name(&name) || password.len() > PASSWORD_BYTES_MAX {
+            return Err(wrong());
+        }
+        let turn = turn().await?;
+        if let Some(left) = self.locked(&name) {
+            let message = format!("sign in as `{name}`: too many attempts have failed");
+            return Err(Error::new(ErrorKind::ResourceExhausted, message).with_retry_after(left));
+        }
+        let state = site.current_reader().await?;
+        let user = row::<UserRow>(&state, AccessKind::User, &name)?.map(|(_, user)| user);
+        // An unknown user takes the same time, so that names cannot be found out.
+        let salt = user.as_ref().map_or([0; 16], |user| user.salt);
+        let found = digest(password, salt, turn).await?;
+        let is_right = |user: &UserRow| {
+            !user.is_disabled && aws_lc_rs::constant_time::verify_slices_are_equal(&found, &user.digest).is_ok()
+        };
+        let Some(user) = user.filter(is_right) else {
+            self.note_failure(name);
+            return Err(wrong());
+        };
+        self.failures.lock().unwrap_or_else(PoisonError::into_inner).remove(&name);
+        session(site, keeper, &name, &user)
+    }
+
+    /// The time until `name` may try again.
+    fn locked(&self, name: &str) -> Option<Duration> {
+        let failures = self.failures.lock().unwrap_or_else(PoisonError::into_inner);
+        let (count, last) = failures.get(name)?;
+        let delay = delay_after(*count);
+        delay.checked_sub(last.elapsed()).filter(|left| !left.is_zero())
+    }
+
+    fn note_failure(&self, name: String) {
+        let mut failures = self.failures.lock().unwrap_or_else(PoisonError::into_inner);
+        if failures.len() >= COUNTED_MAX {
+            failures.retain(|_, (_, last)| last.elapsed() < LOCKED_MAX);
+        }
+        if failures.len() < COUNTED_MAX || failures.contains_key(&name) {
+            let entry = failures.entry(name).or_insert((0, Instant::now()));
+            *entry = (entry.0 + 1, Instant::now());
+        }
+    }
+}
+
+/// The delay after this number of failed attempts in a row: it doubles up to a limit.
+fn delay_after(failures: u32) -> Duration {
+    match failures.checked_sub(ATTEMPTS_FREE) {
+        None => Duration::ZERO,
+        Some(more) => Duration::from_secs(1 << more.min(16)).min(LOCKED_MAX),
+    }
+}
+
+/// Waits for the permission to check a password.
+///
+/// # Errors
+/// `ResourceExhausted` if too many others wait.
+async fn turn() -> Result<SemaphorePermit<'static>, Error> {
+    let turn = tokio::time::timeout(TURN_WITHIN, CHECKS.acquire()).await;
+    turn.ok().and_then(Result::ok).ok_or_else(|| {
+        Error::new(ErrorKind::ResourceExhausted, "too many people sign in at the same time")
+            .with_retry_after(TURN_WITHIN)
+    })
+}
+
+async fn digest(password: String, salt: [u8; 16], turn: SemaphorePermit<'static>) -> Result<[u8; 32], Error> {
+    let failed = |source: Box<dyn std::error::Error + Send + Sync>| {
+        Error::new(ErrorKind::Internal, "check a password").with_source(source)
+    };
+    let hashing = tokio::task::spawn_blocking(move || {
+        // Also a call that was given up keeps its turn until the end.
+        let _turn = turn;
+        let mut digest = [0; 32];
+        Argon2::default().hash_password_into(password.as_bytes(), &salt, &mut digest).map(|()| digest)
+    });
+    let digest = hashing.await.map_err(|error| failed(error.into()))?;
+    digest.map_err(|error| failed(error.to_string().into()))
+}
+
+fn random_password() -> Result<String, Error> {
+    let mut bytes = [0; PASSWORD_CHARACTERS];
+    fill(&mut bytes)?;
+    Ok(bytes.iter().map(|byte| char::from(ALPHABET[usize::from(byte % 32)])).collect())
+}
+
+fn fill(bytes: &mut [u8]) -> Result<(), Error> {
+    let failed = |source| Error::new(ErrorKind::Internal, "draw random bytes").with_source(source);
+    aws_lc_rs::rand::fill(bytes).map_err(failed)
+}
+
+/// The changes in `request`, for the audit log.
+pub(crate) fn described(request: &v1::PutUserRequest) -> String {
+    let changes = [
+        request.create.then(|| "created".to_owned()),
+        request.reset.then(|| "new password".to_owned()),
+        request.disabled.map(|is_disabled| if is_disabled { "disabled" } else { "enabled" }.to_owned()),
+        request.role.as_ref().map(|role| format!("role {role}")),
+        request.scope.is_some().then(|| format!("scope {}", Scope::from(request.scope.clone()))),
+    ];
+    format!("{}: {}", request.name, changes.into_iter().flatten().collect::<Vec<_>>().join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn delays_grow_after_the_free_attempts() {
+        let seconds = |failures| delay_after(failures).as_secs();
+        assert_eq!([0, 4, 5, 6, 8, 40].map(seconds), [0, 0, 1, 2, 8, 900]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn failures_lock_only_their_name_for_a_while() {
+        let log_ins = LogIns::default();
+        (0..ATTEMPTS_FREE).for_each(|_| log_ins.note_failure("ann".to_owned()));
+        assert!(log_ins.locked("ann").is_some() && log_ins.locked("bob").is_none());
+        tokio::time::advance(Duration::from_secs(2)).await;
+        assert_eq!(log_ins.locked("ann"), None);
+    }
+
+    #[tokio::test]
+    async fn passwords_are_random_and_their_digests_depend_on_the_salt() {
+        let password = random_password().expect("random bytes");
+        assert!(password.len() == PASSWORD_CHARACTERS && password != random_password().expect("random bytes"));
+        let digest = async |salt: u8| {
+            digest(password.clone(), [salt; 16], turn().await.expect("a turn")).await.expect("a digest")
+        };
+        assert_ne!(digest(1).await, digest(2).await);
+    }
+}

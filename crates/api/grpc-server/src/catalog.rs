@@ -1,0 +1,260 @@
+//! The catalog's services for clients and for other nodes. Every node responds from its own copy.
+
+mod scheduling;
+
+use fleet_core::{Error, ErrorKind, NodeId};
+use fleet_job_runtime::{Intake, InterpreterPort};
+use fleet_membership::{Membership, View};
+use fleet_node::catalog::{Catalog, WorkflowRow};
+use fleet_protocol::pb::peer::CatalogMessage;
+use fleet_protocol::pb::peer::catalog_sync_server::CatalogSync;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::catalog_server::Catalog as CatalogApi;
+use fleet_protocol::status::status_of;
+use fleet_site_access::{Site, read_failed};
+use fleet_store::record::WorkflowName;
+use fleet_trust::caller::PeerIdentity;
+use fleet_workflow::{Problem, Severity};
+use prost::Message;
+use tonic::{Request, Response, Status};
+
+use super::fleet::FleetService;
+use super::page::{PAGE_ITEMS_MAX, Room, page_items};
+use crate::access::audit;
+
+/// Largest number of files in a deployment.
+const FILES_MAX: usize = 1_000;
+
+/// The services.
+#[derive(Clone)]
+pub(crate) struct CatalogService {
+    catalog: Catalog,
+    site: Site,
+    membership: Membership,
+    intake: Intake,
+    reserve_bytes: u64,
+    /// Passes schedules of deployed workflows to the leader.
+    fleet: FleetService,
+}
+
+impl CatalogService {
+    /// Serves `catalog` at `site`, whose nodes `membership` knows. Refuses new workflows if less than `reserve_bytes` are
+    /// free. `fleet` creates the schedules of deployed workflows.
+    pub(crate) fn new(
+        catalog: Catalog,
+        site: Site,
+        membership: Membership,
+        interpreter: InterpreterPort,
+        reserve_bytes: u64,
+        fleet: FleetService,
+    ) -> Result<Self, Error> {
+        let name = site.name().parse().map_err(|reason: String| Error::new(ErrorKind::Internal, reason))?;
+        Ok(Self { catalog, site, membership, intake: Intake::new(name, interpreter), reserve_bytes, fleet })
+    }
+
+    /// The services for the sender of `request`.
+    fn for_sender<T>(&self, request: &mut Request<T>) -> Self {
+        Self { fleet: self.fleet.for_sender(request), ..self.clone() }
+    }
+
+    async fn deploy_here(&self, request: v1::DeployRequest) -> Result<v1::DeployResponse, Error> {
+        if self.site.store().is_below_reserve(self.reserve_bytes).map_err(read_failed)? {
+            let message = format!("deploy: less than {} bytes are free on this node's disk", self.reserve_bytes);
+            return Err(Error::new(ErrorKind::ResourceExhausted, message)
+                .with_next_step("Free space on the node's disk, or deploy on another node."));
+        }
+        let count = request.files.len();
+        if count == 0 || count > FILES_MAX {
+            let message = format!("deploy: {count} files are given, but a request must have 1 to {FILES_MAX}");
+            return Err(Error::new(ErrorKind::InvalidInput, message));
+        }
+        let (mut files, mut schedules) = (Vec::with_capacity(count), Vec::with_capacity(count));
+        for (position, file) in (1..).zip(request.files) {
+            let file = self.intake.standard(fleet_workflow::source::portable(file)).await;
+            let file = file.map_err(|error| at_file(error, position, count))?;
+            let name = self.intake.check(&file).await.map_err(|error| at_file(error, position, count))?;
+            self.fleet.check_deployment(&name, &file).await.map_err(|error| at_file(error, position, count))?;
+            schedules.push(scheduling::read(&file).await.map_err(|error| at_file(error, position, count))?);
+            files.push((name, file));
+        }
+        let deployed = self.catalog.deploy(files).await?;
+        let rows = self.catalog.workflows(None);
+        let mut workflows = Vec::with_capacity(deployed.len());
+        for (one, schedule) in deployed.into_iter().zip(schedules) {
+            let result = self.schedule(&rows, &one.name, schedule).await;
+            workflows.push(v1::DeployedWorkflow {
+                workflow: one.name.to_string(),
+                digest: one.digest.0.to_vec(),
+                is_new: one.is_new,
+                schedule_error: result.as_ref().err().map(ToString::to_string).unwrap_or_default(),
+                schedule: result.unwrap_or_default(),
+            });
+        }
+        Ok(v1::DeployResponse { workflows })
+    }
+
+    async fn check_here(&self, request: v1::CheckFilesRequest) -> Result<v1::CheckFilesResponse, Error> {
+        let mut files = Vec::with_capacity(request.files.len());
+        for file in request.files {
+            let problems =
+                self.intake.problems(fleet_workflow::source::portable(file), fleet_schedule::problems).await?;
+            files.push(v1::FileProblems { problems: problems.into_iter().map(problem).collect() });
+        }
+        Ok(v1::CheckFilesResponse { files })
+    }
+
+    fn list_here(&self, request: &v1::ListWorkflowsRequest) -> Result<v1::ListWorkflowsResponse, Error> {
+        let refused = |message: String| Error::new(ErrorKind::InvalidInput, format!("list workflows: {message}"));
+        let limit = page_items(request.limit, PAGE_ITEMS_MAX, "workflows").map_err(refused)?;
+        let all = self.catalog.workflows(Some(request.namespace.as_str()).filter(|namespace| !namespace.is_empty()));
+        // A page starts after a name, not at a number, because the catalog may change between two pages.
+        let from = match request.page.as_str() {
+            "" => 0,
+            page => {
+                let after = parse_name(page).ok_or_else(|| refused(format!("`{page}` is not a page")))?;
+                all.partition_point(|row| fleet_node::catalog::order(&row.name, &after).is_le())
+            }
+        };
+        let (mut workflows, mut room) = (Vec::new(), Room::beside(0));
+        let mut rows = all.get(from..).unwrap_or_default().iter().peekable();
+        while let Some(row) = rows.peek() {
+            let mut workflow = self.view(row);
+            if request.with_files {
+                // A version that was deleted in the meantime must not be exported as an empty file.
+                let Some(file) = self.catalog.file(&row.name)? else {
+                    rows.next();
+                    continue;
+                };
+                workflow.file = file;
+            }
+            if workflows.len() >= limit || !room.takes(workflow.encoded_len()) {
+                break;
+            }
+            workflows.push(workflow);
+            rows.next();
+        }
+        let last = workflows.last().filter(|_| rows.peek().is_some());
+        let next = last.map(|last| format!("{}/{}:{}", last.namespace, last.name, last.version)).unwrap_or_default();
+        Ok(v1::ListWorkflowsResponse { workflows, next })
+    }
+
+    fn get_here(&self, request: &v1::GetWorkflowRequest) -> Result<v1::Workflow, Error> {
+        let version = Some(request.version.as_str()).filter(|version| !version.is_empty());
+        let (row, file) = self.catalog.workflow(&request.namespace, &request.name, version)?;
+        Ok(v1::Workflow { file, ..self.view(&row) })
+    }
+
+    async fn delete_here(&self, request: v1::DeleteWorkflowRequest) -> Result<v1::DeleteWorkflowResponse, Error> {
+        let v1::DeleteWorkflowRequest { namespace, name, version } = request;
+        let name = WorkflowName { namespace, name, version };
+        if let Some(file) = self.catalog.file(&name)? {
+            self.fleet.check_replacement(&name.namespace, &file).await?;
+        }
+        self.catalog.delete(name).await?;
+        Ok(v1::DeleteWorkflowResponse {})
+    }
+
+    fn view(&self, row: &WorkflowRow) -> v1::Workflow {
+        v1::Workflow {
+            namespace: row.name.namespace.clone(),
+            name: row.name.name.clone(),
+            version: row.name.version.clone(),
+            digest: row.digest.0.to_vec(),
+            file_bytes: row.file_bytes,
+            deployed_ms: row.deployed_at.0,
+            deployed_by: self.node_name(row.deployed_by),
+            file: Vec::new(),
+            sites: row.sites.iter().map(ToString::to_string).collect(),
+            untrusted: !row.is_trusted,
+        }
+    }
+
+    fn node_name(&self, node: NodeId) -> String {
+        let elsewhere = self.membership.wan_view().borrow().clone();
+        name_of(node, &self.membership.current_view(), &elsewhere)
+    }
+}
+
+/// The name of `node`: from `view` for nodes of this site, from `elsewhere` with the site's name for others, or else its id.
+/// Gossip between sites covers only the leader and up to two more voters of each site.
+fn name_of(node: NodeId, view: &View, elsewhere: &View) -> String {
+    let own = view.get(node).and_then(|member| member.metadata.as_ref()).map(|metadata| metadata.name.clone());
+    let other = || {
+        let metadata = elsewhere.get(node)?.metadata.as_ref()?;
+        Some(format!("{}/{}", metadata.site, metadata.name))
+    };
+    own.or_else(other).unwrap_or_else(|| node.to_string())
+}
+
+fn problem(problem: Problem) -> v1::FileProblem {
+    let Problem { pointer, line, column, message, severity } = problem;
+    let severity = match severity {
+        Severity::Error => "error",
+        Severity::Warning => "warning",
+        Severity::Note => "note",
+    };
+    v1::FileProblem { pointer, line, column, severity: severity.to_owned(), message }
+}
+
+/// The name in `namespace/name:version`.
+fn parse_name(text: &str) -> Option<WorkflowName> {
+    let (namespace, rest) = text.split_once('/')?;
+    let (name, version) = rest.split_once(':')?;
+    Some(WorkflowName { namespace: namespace.to_owned(), name: name.to_owned(), version: version.to_owned() })
+}
+
+/// `error` with the name of the file that caused it.
+fn at_file(mut error: Error, position: usize, count: usize) -> Error {
+    let message = error.message.strip_prefix("submit: ").unwrap_or(&error.message);
+    let which = if count > 1 { format!("file {position} of {count}: ") } else { String::new() };
+    error.message = format!("deploy: {which}{message}");
+    error
+}
+
+fn done<T>(result: Result<T, Error>) -> Result<Response<T>, Status> {
+    result.map(Response::new).map_err(|error| status_of(&error))
+}
+
+#[tonic::async_trait]
+impl CatalogApi for CatalogService {
+    async fn deploy(&self, mut request: Request<v1::DeployRequest>) -> Result<Response<v1::DeployResponse>, Status> {
+        let response = done(self.for_sender(&mut request).deploy_here(request.into_inner()).await)?;
+        Ok(audit::about(response, |deployed| {
+            deployed.workflows.iter().map(|one| one.workflow.as_str()).collect::<Vec<_>>().join(", ")
+        }))
+    }
+
+    async fn list_workflows(
+        &self,
+        request: Request<v1::ListWorkflowsRequest>,
+    ) -> Result<Response<v1::ListWorkflowsResponse>, Status> {
+        done(self.list_here(&request.into_inner()))
+    }
+
+    async fn get_workflow(&self, request: Request<v1::GetWorkflowRequest>) -> Result<Response<v1::Workflow>, Status> {
+        done(self.get_here(&request.into_inner()))
+    }
+
+    async fn check_files(
+        &self,
+        request: Request<v1::CheckFilesRequest>,
+    ) -> Result<Response<v1::CheckFilesResponse>, Status> {
+        done(self.check_here(request.into_inner()).await)
+    }
+
+    async fn delete_workflow(
+        &self,
+        mut request: Request<v1::DeleteWorkflowRequest>,
+    ) -> Result<Response<v1::DeleteWorkflowResponse>, Status> {
+        done(self.for_sender(&mut request).delete_here(request.into_inner()).await)
+    }
+}
+
+#[tonic::async_trait]
+impl CatalogSync for CatalogService {
+    async fn ask(&self, request: Request<CatalogMessage>) -> Result<Response<CatalogMessage>, Status> {
+        PeerIdentity::of_request(request.extensions()).require_node().map_err(|error| status_of(&error))?;
+        let answer = self.catalog.answer(&request.into_inner().payload.into()).await;
+        done(answer.map(|payload| CatalogMessage { payload: payload.0.into() }))
+    }
+}

@@ -1,0 +1,202 @@
+//! Clients' calls for another site than the called node's. The call is forwarded unchanged over the link to that site, and
+//! its leader responds. Only calls with one message each way are forwarded, and only those that a node of another site may
+//! make: a node stolen at another site must not create tokens here.
+//!
+//! A watch is a stream, so the called node follows the job itself, by such calls (`watch/there`).
+
+mod calls;
+pub(crate) mod message;
+mod rules;
+#[cfg(test)]
+mod tests;
+
+use std::convert::Infallible;
+use std::future::Future;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use bytes::Bytes;
+use fleet_core::{Error, ErrorKind, SiteName};
+use fleet_node::ports::{SiteTopic, Sites};
+use fleet_protocol::client::SITE_HEADER;
+use fleet_protocol::status::status_of;
+use fleet_site_access::forward::{TIMEOUT_HEADER, parse_timeout};
+use fleet_trust::caller::PeerIdentity;
+use fleet_trust::sender::Sender;
+use prost::Message;
+use tonic::body::Body;
+use tonic::codegen::http::{HeaderMap, Request, Response};
+use tonic::server::NamedService;
+use tower::Service;
+
+pub(crate) use calls::ClientCalls;
+use message::{Call, good, is_unknown_format, named, only_message, write};
+use rules::method_of;
+
+/// The method with a streamed response, which the called node creates itself.
+const WATCH: &str = "WatchJob";
+/// The longest deadline of a call to another site.
+const PATIENCE_MAX: Duration = Duration::from_secs(10);
+/// The deadline if the client sent none. It is shorter than the client's own deadline for an attempt, so that the client
+/// learns which site did not respond.
+const PATIENCE: Duration = Duration::from_millis(4_500);
+
+/// Calls other sites for this site's clients. A cheap handle.
+#[derive(Clone)]
+pub(super) struct OtherSites {
+    sites: Arc<dyn Sites>,
+    /// The client that changes name.
+    sender: Option<Sender>,
+}
+
+impl OtherSites {
+    /// Over the links of `sites`.
+    pub(super) fn new(sites: Arc<dyn Sites>) -> Self {
+        Self { sites, sender: None }
+    }
+
+    /// The same for the client `sender`.
+    pub(super) fn for_sender(&self, sender: Sender) -> Self {
+        Self { sites: Arc::clone(&self.sites), sender: Some(sender) }
+    }
+
+    /// Calls `method` at `site` with `request`, and returns the response that a client of that site would get.
+    ///
+    /// # Errors
+    /// The site's own error; `Unavailable` with the time of the last contact if there is no link.
+    pub(super) async fn ask<Asked, Answer>(
+        &self,
+        site: &SiteName,
+        method: &'static str,
+        request: &Asked,
+    ) -> Result<Answer, Error>
+    where
+        Asked: Message,
+        Answer: Message + Default,
+    {
+        let message = request.encode_to_vec();
+        let call = Call { method: method_of(method)?, key: None, message: &message };
+        let answer = self.ask_bytes(site, &call, PATIENCE).await?;
+        Answer::decode(answer).map_err(|source| {
+            Error::new(ErrorKind::Internal, format!("read the response of site {site} to {method}")).with_source(source)
+        })
+    }
+
+    async fn ask_bytes(&self, site: &SiteName, call: &Call<'_>, patience: Duration) -> Result<Bytes, Error> {
+        let ask = |message| self.sites.ask(site.clone(), SiteTopic::Client, message);
+        let asked = async {
+            let message = write(call);
+            if let Some(sender) = self.sender.as_ref().filter(|_| call.method.rules().is_mutating) {
+                match ask(named(sender, &message)?).await {
+                    Err(error) if is_unknown_format(&error) => {}
+                    answer => return answer,
+                }
+            }
+            ask(message).await
+        };
+        match tokio::time::timeout(patience, asked).await {
+            Ok(answer) => Ok(answer?.0),
+            Err(_) => {
+                let message = format!("call site {site}: timed out after {patience:?}");
+                Err(Error::new(ErrorKind::DeadlineExceeded, message).with_next_step(
+                    "The site is connected, but slow or busy: try again. `fleetctl site list` shows the last contact.",
+                ))
+            }
+        }
+    }
+}
+
+/// The site that a call with `headers` is for, if it is not `own`.
+///
+/// # Errors
+/// `InvalidInput` if the name is malformed.
+pub(crate) fn other_site_meant(headers: &HeaderMap, own: &SiteName) -> Result<Option<SiteName>, Error> {
+    let Some(named) = headers.get(SITE_HEADER) else { return Ok(None) };
+    let wrong = |problem: String| Error::new(ErrorKind::InvalidInput, format!("call another site: {problem}"));
+    let named: SiteName = named.to_str().unwrap_or_default().parse().map_err(wrong)?;
+    Ok((named != *own).then_some(named))
+}
+
+/// As [`other_site_meant`], for a request that tonic has read.
+pub(super) fn other_site_of<T>(request: &tonic::Request<T>, own: &SiteName) -> Result<Option<SiteName>, Error> {
+    other_site_meant(request.metadata().as_ref(), own)
+}
+
+/// Forwards calls for other sites, and passes calls for this site to `Inner`.
+#[derive(Clone)]
+pub(crate) struct ToMeantSite<Inner> {
+    own: SiteName,
+    others: OtherSites,
+    inner: Inner,
+}
+
+impl<Inner> ToMeantSite<Inner> {
+    /// In front of `inner`, which responds for site `own` and follows jobs of any site.
+    pub(crate) fn new(own: SiteName, sites: Arc<dyn Sites>, inner: Inner) -> Self {
+        Self { own, others: OtherSites::new(sites), inner }
+    }
+}
+
+impl<Inner: NamedService> NamedService for ToMeantSite<Inner> {
+    const NAME: &'static str = Inner::NAME;
+}
+
+impl<Inner> Service<Request<Body>> for ToMeantSite<Inner>
+where
+    Inner: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
+    Inner::Future: Send + 'static,
+{
+    type Response = Response<Body>;
+    type Error = Infallible;
+    type Future = Pin<Box<dyn Future<Output = Result<Response<Body>, Infallible>> + Send>>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        self.inner.poll_ready(context)
+    }
+
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
+        let is_watch = request.uri().path().rsplit('/').next() == Some(WATCH);
+        match other_site_meant(request.headers(), &self.own) {
+            Ok(Some(site)) if !is_watch => {
+                let others = self.others.clone();
+                Box::pin(async move {
+                    let answer = pass_on(&others, &site, request).await;
+                    Ok(answer.map_or_else(|error| status_of(&error).into_http(), |message| good(&message)))
+                })
+            }
+            Ok(_) => Box::pin(self.inner.call(request)),
+            Err(error) => Box::pin(std::future::ready(Ok(status_of(&error).into_http()))),
+        }
+    }
+}
+
+async fn pass_on(others: &OtherSites, site: &SiteName, request: Request<Body>) -> Result<Bytes, Error> {
+    let method = method_of(request.uri().path())?;
+    let timeout = request.headers().get(TIMEOUT_HEADER).and_then(|value| parse_timeout(value.to_str().ok()?));
+    let caller = PeerIdentity::of_request(request.extensions());
+    let others = others.for_sender(Sender::of_identity(&caller));
+    let key = match &caller {
+        PeerIdentity::Key(holder) => Some(holder.key.as_str()),
+        PeerIdentity::Admin(_) if method.rules().is_proven => {
+            let message = format!(
+                "call {} at site {site}: a certificate proves its owner only to the called node",
+                method.name()
+            );
+            return Err(Error::new(ErrorKind::PermissionDenied, message)
+                .with_next_step("Call a node of that site, with `--endpoint`, or use an API key."));
+        }
+        _ => None,
+    };
+    let message = only_message(request.into_body()).await?;
+    let patience = timeout.map_or(PATIENCE_MAX, |timeout| timeout.min(PATIENCE_MAX));
+    // Only a site that demands the key for a change receives it.
+    let call = Call { method, key: key.filter(|_| method.rules().is_proven), message: &message };
+    match others.ask_bytes(site, &call, patience).await {
+        Err(error) if error.kind == ErrorKind::Unauthenticated && method.rules().is_mutating && call.key != key => {
+            others.ask_bytes(site, &Call { key, ..call }, patience).await
+        }
+        answer => answer,
+    }
+}

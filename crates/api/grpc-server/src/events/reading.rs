@@ -1,0 +1,112 @@
+//! Lists the site's events. A request for events about jobs makes the site store them from then on.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use fleet_core::limits::{EVENT_RETENTION, LISTENED_TYPES_MAX};
+use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_replication::command::Action;
+use fleet_site_access::forward::answer;
+use fleet_site_access::{check_gate, read_failed};
+use fleet_store::record::{Audience, Envelope, EventOrigin, Milestone, TaskMilestone};
+use fleet_store::state::events;
+use fleet_store::state::tables::{AUDIENCE, TASK_AUDIENCE};
+use fleet_store::{StateRead, StateTable};
+use prost::Message;
+use tonic::{Request, Response, Status};
+
+use super::Events;
+use crate::contents::Contents;
+use crate::page::{PAGE_BYTES_MAX, page_items};
+
+/// Default number of events per page.
+const PAGE_DEFAULT: u32 = 50;
+/// Bytes of events in a response to another site, plus at most one event: a slow link can carry this before the deadline.
+const BYTES_OVER_LINK_MAX: usize = 64 * 1024;
+/// The time after which the request for events about jobs is renewed in the log. So frequent lists cause few writes.
+const RENEWED_EVERY: Duration = Duration::from_secs(60 * 60);
+
+impl Events {
+    pub(crate) async fn list(
+        &self,
+        request: Request<v1::ListEventsRequest>,
+    ) -> Result<Response<v1::ListEventsResponse>, Status> {
+        answer(&self.site, request, |r| self.list_here(r), FleetClient::list_events).await
+    }
+
+    async fn list_here(&self, request: v1::ListEventsRequest) -> Result<v1::ListEventsResponse, Error> {
+        let refused = |what: String| Error::new(ErrorKind::InvalidInput, format!("list events: {what}"));
+        let limit = page_items(request.limit, PAGE_DEFAULT, "events").map_err(refused)?;
+        if request.types.len() > LISTENED_TYPES_MAX {
+            return Err(refused(format!("a request may name at most {LISTENED_TYPES_MAX} types")));
+        }
+        let types: BTreeSet<String> = request.types.into_iter().collect();
+        if types.iter().any(|name| Milestone::of_type(name).is_some()) {
+            self.attend(&AUDIENCE, Action::Attend, "stores events about jobs").await?;
+        }
+        if types.iter().any(|name| TaskMilestone::of_type(name).is_some()) {
+            self.attend(&TASK_AUDIENCE, Action::AttendTasks, "stores events about tasks").await?;
+        }
+        let reader = self.site.current_reader().await?;
+        let last = events::log(&reader).map_err(read_failed)?.last;
+        let types = (!types.is_empty()).then_some(&types);
+        let kept = events::after(&reader, types, request.after, limit).map_err(read_failed)?;
+        let origins: Result<Vec<_>, _> = kept.iter().map(|(place, _)| events::origin(&reader, *place)).collect();
+        drop(reader);
+        let is_whole = kept.len() < limit;
+        let bytes_max = if request.own { BYTES_OVER_LINK_MAX } else { PAGE_BYTES_MAX };
+        let (mut found, mut next, mut bytes) = (Vec::with_capacity(kept.len()), request.after, 0);
+        let contents = Contents::new(self.site.clone());
+        for ((place, event), origin) in kept.into_iter().zip(origins.map_err(read_failed)?) {
+            let event = shown(place, event.at, origin, &contents.read(event.content).await?)?;
+            bytes += event.encoded_len();
+            if bytes > bytes_max && !found.is_empty() {
+                return Ok(self.page(found, next, last));
+            }
+            next = place;
+            if !request.own || event.site.is_empty() {
+                found.push(event);
+            }
+        }
+        Ok(self.page(found, if is_whole { last.max(next) } else { next }, last))
+    }
+
+    fn page(&self, events: Vec<v1::KeptEvent>, next: u64, last: u64) -> v1::ListEventsResponse {
+        let group = self.site.group();
+        let (group_id, epoch) = (group.id().as_bytes().to_vec(), group.status().borrow().epoch);
+        v1::ListEventsResponse { events, next, last, group_id, epoch }
+    }
+
+    /// Makes the site store the events of `audience`, by proposing `action`. `can` describes a program that knows this
+    /// action.
+    async fn attend(
+        &self,
+        audience: &StateTable<(), Audience>,
+        action: Action,
+        can: &'static str,
+    ) -> Result<(), Error> {
+        let reader = self.site.reader()?;
+        check_gate(&reader, action.version(), can, "list events")?;
+        let until = reader.get(audience, &()).map_err(read_failed)?.unwrap_or_default().until;
+        drop(reader);
+        if until.saturating_since(SystemClock.now()) + RENEWED_EVERY >= EVENT_RETENTION {
+            return Ok(());
+        }
+        self.site.propose(action).await.map(drop)
+    }
+}
+
+/// The response form of an event, from its stored JSON and the origin that the state has `noted`.
+fn shown(place: u64, at: Timestamp, noted: Option<EventOrigin>, json: &[u8]) -> Result<v1::KeptEvent, Error> {
+    let Envelope { cloud_event, site, origin } = serde_json::from_slice(json)
+        .map_err(|source| Error::new(ErrorKind::Internal, "read an event of the site").with_source(source))?;
+    let origin = noted.or(origin).map(|EventOrigin { kind, name, namespace }| v1::EventOrigin {
+        kind: kind.as_str().to_owned(),
+        name,
+        namespace,
+    });
+    let event = cloud_event.to_json().to_string().into_bytes();
+    Ok(v1::KeptEvent { place, at_ms: at.0, event, site: site.unwrap_or_default(), origin })
+}

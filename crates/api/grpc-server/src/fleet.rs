@@ -1,0 +1,392 @@
+//! The service for clients. Each method either responds on this node or has the leader respond.
+
+mod approvals;
+pub(crate) mod bulk;
+mod jobs;
+mod leases;
+mod pause;
+mod playbooks;
+mod principals;
+mod queue_reasons;
+mod queues;
+mod retries;
+mod rpc;
+pub(crate) mod schedules;
+mod triggers;
+mod voters;
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock};
+use fleet_http_server::{FactsSource, HealthStatus};
+use fleet_job_runtime::{Intake, InterpreterPort, JobFiles, JobLogs};
+use fleet_membership::Membership;
+use fleet_node::Node;
+use fleet_node::catalog::SiteCatalogSync;
+use fleet_node::links::Links;
+use fleet_node::ports::Sites;
+use fleet_protocol::pb::v1;
+use fleet_protocol::tls::CertificateCell;
+use fleet_replication::command::Action;
+use fleet_site_access::keeper::TrustKeeper;
+use fleet_site_access::{Site, not_found, read_failed};
+use fleet_sites::SiteLinks;
+use fleet_store::StateReader;
+use fleet_store::record::{JobState, NodeRecord, NodeStanding};
+use fleet_store::state::{jobs as state, sites};
+use fleet_trust::identity::Identity;
+use fleet_trust::principal::Requester;
+use fleet_trust::sender::Sender;
+use tokio::sync::watch as tokio_watch;
+
+use super::access::provider::Provider;
+use super::access::users::{self, LogIns};
+use super::elsewhere::OtherSites;
+use super::files::{Files, LocalFiles};
+use super::jobs::Jobs;
+use super::output::ProcessOutput;
+use super::{Events, convert, doctor, live, removal};
+
+/// The service. Each request gets a clone.
+#[derive(Clone)]
+pub(crate) struct FleetService {
+    shared: Arc<Shared>,
+    /// The sender of the current request, for methods that can concern playbooks.
+    requester: Requester,
+    /// The same client, for methods that create jobs or call other sites.
+    sender: Sender,
+}
+
+impl Deref for FleetService {
+    type Target = Shared;
+
+    fn deref(&self) -> &Shared {
+        &self.shared
+    }
+}
+
+/// What all requests use.
+pub(crate) struct Shared {
+    site: Site,
+    node: Node,
+    identity: Identity,
+    membership: Membership,
+    certificate: CertificateCell,
+    root: Digest,
+    keeper: TrustKeeper,
+    pub(crate) intake: Intake,
+    jobs: Jobs,
+    output: ProcessOutput,
+    files: Files,
+    links: Option<Links>,
+    links_wanted: bool,
+    reserve_bytes: u64,
+    events: Events,
+    health: Arc<dyn FactsSource>,
+    other_sites: SiteLinks,
+    catalogs: SiteCatalogSync,
+    others: OtherSites,
+    restart: tokio_watch::Sender<bool>,
+    log_ins: LogIns,
+    provider: Option<Arc<Provider>>,
+    further_checks: doctor::FurtherChecks,
+}
+
+/// The parts of the service.
+pub struct FleetServiceParts {
+    /// The site's group.
+    pub site: Site,
+    /// The node's actors.
+    pub node: Node,
+    /// The node's identity.
+    pub identity: Identity,
+    /// The site's membership.
+    pub membership: Membership,
+    /// The node's certificate.
+    pub certificate: CertificateCell,
+    /// SHA-256 of the fleet's root certificate.
+    pub root: Digest,
+    /// Compiles definitions.
+    pub interpreter: InterpreterPort,
+    /// The output of processes.
+    pub logs: JobLogs,
+    /// The files of jobs on this node.
+    pub files: JobFiles,
+    /// Links to other nodes' actors, if they could be started.
+    pub links: Option<Links>,
+    /// Whether links are enabled.
+    pub links_wanted: bool,
+    /// Free space below which new work is refused, bytes.
+    pub reserve_bytes: u64,
+    /// The facts for `/health`.
+    pub health: Arc<dyn FactsSource>,
+    /// Links to other sites, and their last reports.
+    pub other_sites: SiteLinks,
+    /// The comparison of the catalog with those of other sites.
+    pub catalogs: SiteCatalogSync,
+    /// Set to true to restart the node.
+    pub restart: tokio_watch::Sender<bool>,
+    /// The OpenID provider, if the settings name one.
+    pub provider: Option<Arc<Provider>>,
+    /// The checks of other crates for `doctor`.
+    pub further_checks: doctor::FurtherChecks,
+}
+
+impl FleetService {
+    /// Serves with `parts`. `keeper` has the key of the site's authority.
+    pub(crate) fn new(parts: FleetServiceParts, keeper: TrustKeeper) -> Self {
+        let FleetServiceParts {
+            site,
+            node,
+            identity,
+            membership,
+            certificate,
+            root,
+            interpreter,
+            logs,
+            files,
+            links,
+            links_wanted,
+            reserve_bytes,
+            health,
+            other_sites,
+            catalogs,
+            restart,
+            provider,
+            further_checks,
+        } = parts;
+        let jobs = Jobs::new(site.clone(), interpreter.clone());
+        let intake = Intake::new(identity.site.clone(), interpreter);
+        let output = ProcessOutput::new(site.clone(), membership.clone(), logs);
+        let files = Files::new(site.clone(), membership.clone(), LocalFiles::new(files));
+        let events = Events::new(site.clone(), node.clone(), reserve_bytes);
+        let shared = Shared {
+            site,
+            node,
+            identity,
+            membership,
+            certificate,
+            root,
+            keeper,
+            intake,
+            jobs,
+            output,
+            files,
+            links,
+            links_wanted,
+            reserve_bytes,
+            events,
+            health,
+            others: OtherSites::new(Arc::new(other_sites.clone())),
+            other_sites,
+            catalogs,
+            restart,
+            log_ins: LogIns::default(),
+            provider,
+            further_checks,
+        };
+        Self { shared: Arc::new(shared), requester: Requester::Unknown, sender: Sender::default() }
+    }
+
+    async fn submit_here(self, request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
+        self.check_reserve()?;
+        if queues::has_terms(&request) || self.has_default_rules(&request).await? {
+            // Boxed, because its future is large and most jobs do not need it.
+            return Box::pin(self.submit_with_terms(request)).await;
+        }
+        let mut request = self.intake.take(request).await?;
+        self.admit(&mut request).await?;
+        let job = self.node.submit(request).await.map_err(|error| self.site.node_failed(error))?;
+        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing: false })
+    }
+
+    async fn log_in_here(&self, request: v1::LogInRequest) -> Result<v1::LogInResponse, Error> {
+        match (&request.provider, &self.provider) {
+            (None, _) => self.log_ins.log_in(&self.site, &self.keeper, request).await,
+            (Some(code), Some(provider)) => users::admit(&self.site, &self.keeper, provider.person(code).await?).await,
+            (Some(_), None) => Err(Error::new(ErrorKind::Unauthenticated, "the site's leader has no OpenID provider")
+                .with_next_step("Add the section `oidc` to the settings of every node of the site.")),
+        }
+    }
+
+    async fn provider_here(&self) -> Result<v1::Provider, Error> {
+        let Some(provider) = &self.provider else { return Ok(v1::Provider::default()) };
+        Ok(v1::Provider { authorization_url: provider.authorization_url().await? })
+    }
+
+    fn check_reserve(&self) -> Result<(), Error> {
+        check_reserve(&self.site, self.reserve_bytes)
+    }
+
+    fn record(&self, name: &str) -> Result<NodeRecord, Error> {
+        let nodes = self.site.nodes()?;
+        nodes
+            .into_iter()
+            .find(|node| node.profile.name == name || node.id.to_string() == name)
+            .ok_or_else(|| not_found("node", name))
+    }
+
+    /// The job as in a list, from the state of this node. `None` if it does not exist.
+    pub(crate) fn job_item(&self, job: JobId) -> Result<Option<v1::Job>, Error> {
+        match self.jobs.item(&self.site.reader()?, job) {
+            Err(error) if error.kind == ErrorKind::NotFound => Ok(None),
+            item => item.map(Some),
+        }
+    }
+
+    /// The nodes, with their busy slots from gossip.
+    pub(crate) fn nodes(&self) -> Result<Vec<v1::Node>, Error> {
+        let (view, status) = (self.membership.current_view(), self.site.group().status().borrow().clone());
+        let mut nodes: Vec<v1::Node> =
+            self.site.nodes()?.iter().map(|record| convert::node(record, &view, &status)).collect();
+        nodes.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(nodes)
+    }
+
+    /// The nodes, with the busy slots that they report now, or else those from gossip.
+    async fn live_nodes(&self) -> Result<Vec<v1::Node>, Error> {
+        let mut nodes = self.nodes()?;
+        if let Some(links) = &self.links {
+            let live = live::slots_busy(links, self.identity.node_id).await;
+            for node in &mut nodes {
+                let known = NodeId::from_slice(&node.node_id).and_then(|id| live.get(&id));
+                node.slots_busy = known.copied().unwrap_or(node.slots_busy);
+            }
+        }
+        Ok(nodes)
+    }
+
+    async fn checks(&self, local_only: bool) -> Vec<v1::Check> {
+        let own = doctor::OwnParts {
+            name: &self.identity.name,
+            is_dev: self.identity.dev,
+            site: &self.site,
+            certificate: &self.certificate,
+            links: self.links.as_ref(),
+            links_wanted: self.links_wanted,
+            membership: &self.membership,
+            other_sites: &self.other_sites,
+            catalogs: &self.catalogs,
+            own_address: &self.identity.advertise,
+        };
+        let view = self.membership.current_view();
+        let others = async { if local_only { Vec::new() } else { doctor::ask_others(&self.site, &view).await } };
+        let (own, further, others) = tokio::join!(doctor::run(own), (self.further_checks)(local_only), others);
+        let pause = pause::check(&self.site, &self.identity.name).filter(|_| !local_only);
+        [own, further, others, Vec::from_iter(pause)].concat()
+    }
+
+    async fn drain_here(self, request: v1::DrainNodeRequest) -> Result<v1::Node, Error> {
+        let record = self.record(&request.node)?;
+        if !request.drain {
+            self.node.undrain(record.id).await.map_err(|error| self.site.node_failed(error))?;
+        } else if record.standing != NodeStanding::ISOLATED {
+            let at = |ms| SystemClock.now().saturating_add(std::time::Duration::from_millis(ms));
+            let deadline = request.deadline_ms.map(at);
+            self.node.drain(record.id, deadline).await.map_err(|error| self.site.node_failed(error))?;
+        }
+        let (view, status) = (self.membership.current_view(), self.site.group().status().borrow().clone());
+        Ok(convert::node(&self.record(&request.node)?, &view, &status))
+    }
+
+    async fn remove_here(self, request: v1::RemoveNodeRequest) -> Result<v1::RemoveNodeResponse, Error> {
+        let record = self.record(&request.node)?;
+        if record.id == self.identity.node_id {
+            return Err(Error::new(
+                ErrorKind::FailedPrecondition,
+                format!("cannot remove node {}: it leads the site", request.node),
+            )
+            .with_next_step(
+                "If the site has three or more nodes, stop this node first. The next leader can remove it.",
+            ));
+        }
+        let _alone = self.site.removing().await;
+        removal::check(&self.site, record.id, &format!("cannot remove node {}", request.node)).await?;
+        self.site.propose(Action::RemoveNode { node: record.id }).await?;
+        Ok(v1::RemoveNodeResponse {})
+    }
+
+    fn site_here(&self) -> Result<v1::Site, Error> {
+        let reader = self.site.reader()?;
+        let held = state::site(&reader).map_err(read_failed)?.hold.is_some();
+        Ok(convert::site(self.site.name(), self.site.group(), &self.site.nodes()?, held))
+    }
+
+    /// Every known site, by name.
+    fn sites_here(&self) -> Result<Vec<v1::Site>, Error> {
+        let state = self.site.reader()?;
+        let mut all = self.other_sites_here(&state)?;
+        all.push(self.site_here()?);
+        for (group, removed) in sites::all_removed(&state).map_err(read_failed)? {
+            // If the name is in use again, it means the new site.
+            if !all.iter().any(|site| site.name == removed.site.as_str()) {
+                all.push(convert::removed_site(&removed.site, group));
+            }
+        }
+        all.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(all)
+    }
+
+    /// Every other known site, by name.
+    fn other_sites_here(&self, state: &StateReader) -> Result<Vec<v1::Site>, Error> {
+        let heard = self.other_sites.known().borrow().clone();
+        let noted = sites::sites(state).map_err(read_failed)?;
+        Ok(noted.iter().map(|(name, record)| convert::other_site(name, record, heard.get(name))).collect())
+    }
+
+    fn status_here(&self) -> Result<v1::Status, Error> {
+        let reader = self.site.reader()?;
+        let counters = state::site(&reader).map_err(read_failed)?.counters;
+        let jobs = JobState::ALL.iter().map(|state| (state.as_str().to_owned(), counters.jobs_in(*state))).collect();
+        let known = self.nodes()?;
+        let health = self.health.facts().document();
+        let voters = voters::check(&known, &self.identity.name);
+        let status = match health.status {
+            HealthStatus::Healthy if voters.result != "ok" => HealthStatus::Degraded,
+            status => status,
+        };
+        let mut checks = convert::health_checks(&self.identity.name, health);
+        checks.push(voters);
+        checks.extend(pause::check(&self.site, &self.identity.name));
+        let mut nodes = std::collections::HashMap::new();
+        for node in known {
+            *nodes.entry(node.state).or_default() += 1;
+        }
+        Ok(v1::Status {
+            fleet_id: self.identity.fleet_id.as_bytes().to_vec(),
+            node: self.identity.name.clone(),
+            site: Some(self.site_here()?),
+            other_sites: self.other_sites_here(&reader)?,
+            nodes,
+            jobs,
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            health: status.as_str().to_owned(),
+            dev: self.identity.dev,
+            now_ms: SystemClock.now().0,
+            checks,
+        })
+    }
+}
+
+/// Refuses new work if the disk has less free space than the reserve. Accepted jobs continue.
+pub(super) fn check_reserve(site: &Site, reserve_bytes: u64) -> Result<(), Error> {
+    if !site.store().is_below_reserve(reserve_bytes).map_err(read_failed)? {
+        return Ok(());
+    }
+    let message = format!("accept work: less than {reserve_bytes} bytes are free on the leader's disk");
+    Err(Error::new(ErrorKind::ResourceExhausted, message)
+        .with_retry_after(std::time::Duration::from_secs(10))
+        .with_next_step("Free space on the leader's disk; it then accepts work automatically."))
+}
+
+/// Longest name of a queue or trigger, bytes.
+const NAME_BYTES_MAX: usize = 63;
+
+/// Whether `name` can be the name of a queue or trigger. On the command line, `-x` would be a flag, and in an address, `..`
+/// would be another path.
+pub(crate) fn is_name(name: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"-_.".contains(&byte);
+    let begins_well = name.starts_with(|first: char| first.is_ascii_alphanumeric());
+    begins_well && name.len() <= NAME_BYTES_MAX && name.bytes().all(is_allowed)
+}

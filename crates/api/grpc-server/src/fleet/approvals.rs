@@ -1,0 +1,312 @@
+//! Approvals: lists them and passes decisions to the log.
+//!
+//! The leader checks the data of a form before it proposes a grant. Only the state machine decides which decision is
+//! the first one.
+
+use fleet_core::limits::FORM_DATA_BYTES_MAX;
+use fleet_core::{Error, ErrorKind, JobId, SiteName};
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::roles::Role;
+use fleet_protocol::status::status_of;
+use fleet_replication::command::{ACCESS_VERSION, Action, ApprovalCommand, Outcome};
+use fleet_site_access::forward::answer;
+use fleet_site_access::{check_gate, not_found, read_failed};
+use fleet_store::StateReader;
+use fleet_store::record::{Approval, Content, DEFAULT_QUEUE, Payload};
+use fleet_store::state::listing::Found;
+use fleet_store::state::{approvals as state, jobs, queues};
+use fleet_trust::caller::PeerIdentity;
+use fleet_workflow::machine::effect::approval::check_response;
+use prost::Message;
+use serde_json::Value;
+use tonic::{Request, Response, Status};
+
+use super::FleetService;
+use crate::contents::Contents;
+use crate::page::{Room, page_items, page_name, page_start};
+
+/// Default number of approvals per page.
+const PAGE_DEFAULT: u32 = 100;
+/// Longest note about a decision, bytes.
+pub(super) const NOTE_BYTES_MAX: usize = 4 * 1024;
+
+impl FleetService {
+    /// Decides an approval for the caller of `request`.
+    pub(crate) async fn decide(
+        &self,
+        request: Request<v1::DecideApprovalRequest>,
+    ) -> Result<Response<v1::DecideApprovalResponse>, Status> {
+        let (here, caller) = (self.clone(), PeerIdentity::of_request(request.extensions()));
+        if matches!(caller, PeerIdentity::Key(_)) {
+            // An older leader would not check the approvers.
+            let check = |reader| check_gate(&reader, ACCESS_VERSION, "knows API keys", "decide an approval");
+            self.site.reader().and_then(check).map_err(|error| status_of(&error))?;
+        }
+        let local = |request| here.decide_here(caller, request);
+        answer(&self.site, request, local, FleetClient::decide_approval).await
+    }
+
+    async fn decide_here(
+        self,
+        caller: PeerIdentity,
+        request: v1::DecideApprovalRequest,
+    ) -> Result<v1::DecideApprovalResponse, Error> {
+        let reader = self.site.current_reader().await?;
+        let (id, approval) = self.find_approval(&reader, &request.approval)?;
+        let refused =
+            |reason: String| Error::new(ErrorKind::InvalidInput, format!("cannot decide approval {id}: {reason}"));
+        let is_granted = match request.action() {
+            v1::ApprovalAction::Grant => true,
+            v1::ApprovalAction::Deny => false,
+            v1::ApprovalAction::Unspecified => return Err(refused("no decision was given".to_owned())),
+        };
+        check_approver(&caller, approval.approvers(), request.r#override)?;
+        if request.note.len() > NOTE_BYTES_MAX {
+            return Err(refused(format!("the note is longer than {NOTE_BYTES_MAX} bytes")));
+        }
+        // The data of a repeated or late decision is not used.
+        let data = match approval.decision {
+            None => check_data(&approval, is_granted, &request.data).map_err(|why| {
+                refused(why).with_next_step(format!("Run `fleetctl approval get {id}` for the fields of the form."))
+            })?,
+            Some(_) => Payload::from("null"),
+        };
+        let command = ApprovalCommand::Decide {
+            approval: id,
+            is_granted,
+            by: name_of(&caller),
+            note: request.note,
+            data: Contents::new(self.site.clone()).store(data).await?,
+            is_override: request.r#override,
+        };
+        let action = Action::Approval(Box::new(command));
+        check_gate(&reader, action.version(), "knows approvals", "decide an approval")?;
+        let changed = self.site.propose(action).await? == Outcome::Done;
+        let reader = self.site.reader()?;
+        let decided = state::approval(&reader, id).map_err(read_failed)?.unwrap_or(approval);
+        Ok(v1::DecideApprovalResponse { approval: Some(self.view_of(&reader, id, &decided)?), changed })
+    }
+
+    /// The approval that `text` names: by its id or a unique prefix, or by the job that waits for it.
+    fn find_approval(&self, reader: &StateReader, text: &str) -> Result<(JobId, Approval), Error> {
+        let several = |what: String| {
+            Error::new(ErrorKind::InvalidInput, what).with_next_step("Use an id that `fleetctl approval list` shows.")
+        };
+        let id = match state::find(reader, text).map_err(read_failed)? {
+            Found::One(id) => id,
+            Found::Several => return Err(several(format!("more than one approval id begins with `{text}`"))),
+            Found::None => {
+                let job = self.jobs.id(reader, text).map_err(|error| match error.kind {
+                    ErrorKind::NotFound => not_found("approval", text),
+                    _ => error,
+                })?;
+                let of_job = state::of_job(reader, job).map_err(read_failed)?;
+                // A repeated decision gets the same response.
+                if let [only] = &of_job[..] {
+                    return Ok(only.clone());
+                }
+                let mut open = of_job.into_iter().filter(|(_, approval)| approval.decision.is_none());
+                return match (open.next(), open.next()) {
+                    (Some(only), None) => Ok(only),
+                    (None, _) => {
+                        let error = Error::new(ErrorKind::NotFound, format!("job {job} waits for no approval"));
+                        Err(error.with_next_step(format!("Run `fleetctl job get {job}` for its state and the reason.")))
+                    }
+                    (Some(_), Some(_)) => Err(several(format!("job {job} waits for more than one approval"))),
+                };
+            }
+        };
+        let approval = state::approval(reader, id).map_err(read_failed)?;
+        Ok((id, approval.ok_or_else(|| not_found("approval", text))?))
+    }
+
+    /// A page of approvals.
+    pub(super) async fn list_approvals_here(
+        self,
+        request: v1::ListApprovalsRequest,
+    ) -> Result<v1::ListApprovalsResponse, Error> {
+        let refused = |message: String| Error::new(ErrorKind::InvalidInput, format!("list approvals: {message}"));
+        let limit = page_items(request.limit, PAGE_DEFAULT, "approvals").map_err(refused)?;
+        let after = page_start(&request.page).map_err(refused)?;
+        let reader = self.site.current_reader().await?;
+        if !request.approval.is_empty() {
+            let (id, approval) = self.find_approval(&reader, &request.approval)?;
+            let approvals = vec![self.view_of(&reader, id, &approval)?];
+            return Ok(v1::ListApprovalsResponse { approvals, next: String::new() });
+        }
+        // One more shows whether there is another page.
+        let found = match request.job.as_str() {
+            "" => open_after(&reader, after, limit + 1).map_err(read_failed)?,
+            job => {
+                let mut of_job = state::of_job(&reader, self.jobs.id(&reader, job)?).map_err(read_failed)?;
+                of_job.retain(|(_, approval)| {
+                    (request.decided || approval.decision.is_none())
+                        && after.is_none_or(|after| approval.number > after)
+                });
+                of_job
+            }
+        };
+        let (mut approvals, mut room, mut last) = (Vec::new(), Room::beside(0), None);
+        for (id, approval) in &found {
+            let view = self.view_of(&reader, *id, approval)?;
+            if approvals.len() == limit || !room.takes(view.encoded_len()) {
+                return Ok(v1::ListApprovalsResponse { approvals, next: page_name(last) });
+            }
+            last = Some(approval.number);
+            approvals.push(view);
+        }
+        Ok(v1::ListApprovalsResponse { approvals, next: String::new() })
+    }
+
+    /// The approval from the state of this node. `None` if it does not exist.
+    pub(crate) fn approval_item(&self, id: JobId) -> Result<Option<v1::Approval>, Error> {
+        let reader = self.site.reader()?;
+        let approval = state::approval(&reader, id).map_err(read_failed)?;
+        approval.map(|approval| self.view_of(&reader, id, &approval)).transpose()
+    }
+
+    fn view_of(&self, reader: &StateReader, id: JobId, approval: &Approval) -> Result<v1::Approval, Error> {
+        let spec = jobs::spec(reader, approval.job).map_err(read_failed)?;
+        let workflow = spec.map(|spec| spec.workflow.to_string()).unwrap_or_default();
+        let terms = queues::terms(reader, approval.job).map_err(read_failed)?;
+        let queue = terms.map_or_else(|| DEFAULT_QUEUE.to_owned(), |terms| terms.queue);
+        Ok(v1::Approval { queue, ..view(id, approval, workflow, &self.identity.site) })
+    }
+}
+
+/// At most `limit` open approvals after the number `after`, oldest first.
+fn open_after(
+    reader: &StateReader,
+    after: Option<u64>,
+    limit: usize,
+) -> Result<Vec<(JobId, Approval)>, fleet_store::Error> {
+    let mut found = Vec::new();
+    for (_, id) in state::open(reader, after, limit)? {
+        found.extend(state::approval(reader, id)?.map(|approval| (id, approval)));
+    }
+    Ok(found)
+}
+
+fn view(id: JobId, approval: &Approval, workflow: String, site: &SiteName) -> v1::Approval {
+    let request = &approval.request;
+    let form = match &request.form {
+        Some(Content::Inline(form)) => form.as_slice().to_vec(),
+        Some(Content::Blob { .. }) | None => Vec::new(),
+    };
+    let levels_left = request.levels.len().saturating_sub(approval.level as usize + 1);
+    let decision = approval.decision.as_ref();
+    v1::Approval {
+        approval_id: id.as_bytes().to_vec(),
+        job_id: approval.job.as_bytes().to_vec(),
+        workflow,
+        task: request.task.clone(),
+        title: request.title.clone(),
+        description: request.description.clone(),
+        by: approval.approvers().to_vec(),
+        form,
+        state: approval.state().to_owned(),
+        opened_ms: approval.opened_at.0,
+        due_ms: approval.due.map_or(0, |due| due.0),
+        level: approval.level,
+        levels_left: u32::try_from(levels_left).unwrap_or(u32::MAX),
+        decided_by: decision.map(|decision| decision.by.clone()).unwrap_or_default(),
+        decided_ms: decision.map_or(0, |decision| decision.at.0),
+        note: decision.map(|decision| decision.note.clone()).unwrap_or_default(),
+        overridden: decision.is_some_and(|decision| decision.is_override),
+        site: site.to_string(),
+        queue: String::new(),
+    }
+}
+
+/// Refuses a key or user whose name and role are not among the `approvers`. Certificates have no name and may always decide.
+fn check_approver(caller: &PeerIdentity, approvers: &[String], is_override: bool) -> Result<(), Error> {
+    let PeerIdentity::Key(holder) = caller else { return Ok(()) };
+    let (name, role) = (&holder.key.grant.name, &holder.rights.role);
+    let is_named = approvers.is_empty() || approvers.iter().any(|one| one.eq_ignore_ascii_case(name) || one == role);
+    let message = match (is_override, Role::from_name(role)) {
+        (true, Some(Role::Operator | Role::Admin)) => return Ok(()),
+        (true, _) => format!("{caller} may not override an approval"),
+        (false, _) if is_named => return Ok(()),
+        (false, _) => format!("{caller} is not one of the approvers: {}", approvers.join(", ")),
+    };
+    Err(Error::new(ErrorKind::PermissionDenied, message)
+        .with_next_step("In an emergency, the roles `operator` and `admin` can decide with `--override`."))
+}
+
+/// The caller of a decision, for the history.
+fn name_of(caller: &PeerIdentity) -> String {
+    match caller {
+        PeerIdentity::Development => "operator".to_owned(),
+        other => other.to_string(),
+    }
+}
+
+/// The data for the task's output, JSON.
+fn check_data(approval: &Approval, is_granted: bool, data: &[u8]) -> Result<Payload, String> {
+    if data.len() > FORM_DATA_BYTES_MAX {
+        return Err(format!("the data has {} bytes; the limit is {FORM_DATA_BYTES_MAX}", data.len()));
+    }
+    let Some(Content::Inline(form)) = approval.request.form.as_ref().filter(|_| is_granted) else {
+        return match data {
+            b"" | b"{}" | b"null" => Ok(Payload::from("null")),
+            _ if is_granted => Err("it has no form, so it takes no data".to_owned()),
+            _ => Err("a denial takes no data; give a reason with `--note`".to_owned()),
+        };
+    };
+    let data = if data.is_empty() { b"{}".as_slice() } else { data };
+    let value: Value = serde_json::from_slice(data).map_err(|error| format!("the data is not JSON: {error}"))?;
+    let form: Value =
+        serde_json::from_slice(form.as_slice()).map_err(|error| format!("its form is damaged: {error}"))?;
+    check_response(&form, &value).map_err(|why| format!("the data does not fit the form: {why}"))?;
+    Ok(Payload::from(value.to_string().into_bytes()))
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_core::Timestamp;
+    use fleet_store::record::{ApprovalRequest, EscalationLevel};
+
+    use super::*;
+
+    fn approval(form: Option<&'static str>) -> Approval {
+        let request = ApprovalRequest {
+            approval: JobId::from_bytes([1; 16]),
+            task: "/do/0/a".to_owned(),
+            title: "Pay?".to_owned(),
+            description: String::new(),
+            form: form.map(Content::inline),
+            remind_ms: None,
+            levels: vec![EscalationLevel { by: vec!["finance".to_owned()], within_ms: None }; 2],
+        };
+        let (job, at) = (JobId::from_bytes([2; 16]), Timestamp(1_000));
+        Approval { job, request, number: 1, opened_at: at, level: 0, due: None, remind_at: None, decision: None }
+    }
+
+    #[test]
+    fn data_must_fit_the_form() {
+        let with_form = approval(Some(r#"{"type":"object","required":["limit"]}"#));
+        let without = approval(None);
+        for (approval, is_granted, data, expected) in [
+            (&with_form, true, r#"{"limit": 5}"#, Ok(r#"{"limit":5}"#)),
+            (&with_form, true, "", Err("limit")),
+            (&with_form, true, "{", Err("not JSON")),
+            (&with_form, false, "", Ok("null")),
+            (&with_form, false, r#"{"limit":5}"#, Err("denial")),
+            (&without, true, "{}", Ok("null")),
+            (&without, true, "7", Err("no form")),
+        ] {
+            match (check_data(approval, is_granted, data.as_bytes()), expected) {
+                (Ok(found), Ok(expected)) => assert_eq!(found, Payload::from(expected)),
+                (Err(why), Err(part)) => assert!(why.contains(part), "{why}"),
+                other => panic!("{data}: {other:?}"),
+            }
+        }
+    }
+
+    #[test]
+    fn view_counts_the_levels_that_are_left() {
+        let seen = view(JobId::from_bytes([1; 16]), &approval(None), "shop/pay:1.0.0".to_owned(), &SiteName::default());
+        assert_eq!((seen.state.as_str(), seen.levels_left, seen.by), ("open", 1, vec!["finance".to_owned()]));
+    }
+}

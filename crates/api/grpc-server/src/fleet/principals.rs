@@ -1,0 +1,115 @@
+//! Gives new jobs and schedules their principal, and decides whether their definition may use secrets.
+//!
+//! Invariants: every definition from a request passes [`FleetService::admit`], every new input for a stored one
+//! [`FleetService::admit_input`], and every retry [`FleetService::take_over`].
+//! A retry never gives a definition more rights, whoever asks for it.
+
+use fleet_core::{Error, ErrorKind};
+use fleet_job_runtime::Workflows;
+use fleet_node::JobRequest;
+use fleet_site_access::has_principals;
+use fleet_store::record::{JobPrincipal, JobSpec};
+use fleet_trust::principal::Requester;
+use fleet_trust::sender::Sender;
+use fleet_workflow::validate::SECRET_WORD;
+use tonic::Request;
+
+use super::FleetService;
+use crate::elsewhere::OtherSites;
+
+impl FleetService {
+    /// The service for the sender of `request`. If the request is forwarded, the leader learns who that is.
+    pub(crate) fn for_sender<T>(&self, request: &mut Request<T>) -> Self {
+        let (requester, sender) = (Requester::of(request), Sender::of(request.extensions(), request.metadata()));
+        let service = Self { shared: self.shared.clone(), requester, sender };
+        service.name_sender(request);
+        service
+    }
+
+    /// Names the sender in a `request` that may be forwarded to the leader.
+    pub(super) fn name_sender<T>(&self, request: &mut Request<T>) {
+        request.extensions_mut().insert(self.requester.clone());
+        request.extensions_mut().insert(self.sender.clone());
+    }
+
+    /// The other sites, for changes in the name of the sender.
+    pub(super) fn others_for_sender(&self) -> OtherSites {
+        self.others.for_sender(self.sender.clone())
+    }
+
+    /// Checks a job with a definition that the sender has brought or chosen, and makes the sender its principal.
+    pub(super) async fn admit(&self, job: &mut JobRequest) -> Result<(), Error> {
+        // A client that runs a workflow by its name sends the file, but is not its author.
+        let is_trusted = self.trust_of(&job.spec).await?;
+        self.admit_playbook(job, is_trusted == Some(false)).await?;
+        let may_use_secrets = is_trusted.unwrap_or_else(|| self.sender.may_deploy(&job.spec.workflow.namespace));
+        job.spec.principal = self.principal(may_use_secrets)?;
+        Ok(())
+    }
+
+    /// Checks that the sender may choose another input for the definition of `spec`. Nobody has reviewed what a definition
+    /// that is not deployed does with its input.
+    pub(super) async fn admit_input(&self, spec: &JobSpec) -> Result<(), Error> {
+        let gets_secrets = spec.principal.as_ref().is_none_or(|principal| principal.may_use_secrets)
+            && spec.capabilities.iter().any(|word| word.starts_with(SECRET_WORD));
+        let namespace = &spec.workflow.namespace;
+        if self.trust_of(spec).await?.unwrap_or_else(|| self.sender.may_deploy(namespace)) || !gets_secrets {
+            return Ok(());
+        }
+        let (name, workflow) = (&self.sender.name, &spec.workflow);
+        let message = format!("{name} may not change the input of {workflow}: it gets secrets, and is not deployed");
+        Err(Error::new(ErrorKind::PermissionDenied, message)
+            .with_next_step("Have its file deployed with `fleetctl workflow deploy`."))
+    }
+
+    /// Whether a trusted site has deployed the definition of `spec`; `None` if no site has, and the sender may still run it.
+    async fn trust_of(&self, spec: &JobSpec) -> Result<Option<bool>, Error> {
+        let workflows = Workflows::new(self.catalogs.catalog().clone(), self.intake.clone());
+        let deployment = match self.sender.is_deployed_only {
+            true => Some(workflows.awaited_deployment(spec).await?.ok_or_else(|| self.not_deployed(spec))?),
+            false => workflows.deployment(spec).await?,
+        };
+        Ok(deployment.map(|row| row.is_trusted))
+    }
+
+    /// Makes the sender the principal of a retry with `spec`, a copy from the earlier job.
+    pub(super) fn take_over(&self, spec: &mut JobSpec) -> Result<(), Error> {
+        self.take_over_mandate(spec)?;
+        spec.principal = self.principal_of_retry(spec)?;
+        Ok(())
+    }
+
+    /// The principal of a job that runs the definition of the job with `earlier` again.
+    pub(super) fn principal_of_retry(&self, earlier: &JobSpec) -> Result<Option<JobPrincipal>, Error> {
+        self.principal(earlier.principal.as_ref().is_none_or(|principal| principal.may_use_secrets))
+    }
+
+    /// The sender as a principal; `None` until all nodes of the site can read one.
+    fn principal(&self, may_use_secrets: bool) -> Result<Option<JobPrincipal>, Error> {
+        let principal = || JobPrincipal { name: self.sender.name.clone(), may_use_secrets };
+        Ok(has_principals(&self.site.reader()?)?.then(principal))
+    }
+
+    /// Refuses a deployment at an untrusted site that would replace or remove the schedule `name` of a trusted workflow.
+    pub(super) fn check_deployed_schedule(&self, name: &str) -> Result<(), Error> {
+        let Some((namespace, workflow)) = name.split_once('/').filter(|_| self.sender.is_untrusted) else {
+            return Ok(());
+        };
+        let rows = self.catalogs.catalog().workflows(Some(namespace));
+        if !rows.iter().any(|row| row.name.name == workflow && row.is_trusted) {
+            return Ok(());
+        }
+        let site = self.site.name();
+        let message =
+            format!("a site outside `sites.trusted` of site {site} cannot change the schedule of its workflow {name}");
+        Err(Error::new(ErrorKind::PermissionDenied, message).with_next_step(format!("Deploy the file at site {site}.")))
+    }
+
+    fn not_deployed(&self, spec: &JobSpec) -> Error {
+        let (name, workflow) = (&self.sender.name, &spec.workflow);
+        let message =
+            format!("{name} may run only deployed workflows, and this definition of {workflow} is not deployed");
+        Error::new(ErrorKind::PermissionDenied, message)
+            .with_next_step("Name a deployed workflow, or have the file deployed with `fleetctl workflow deploy`.")
+    }
+}

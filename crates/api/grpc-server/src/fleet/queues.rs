@@ -1,0 +1,352 @@
+//! The methods for queues: their rules, their state, and the jobs that clients add to them.
+
+mod rules;
+
+use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock, limits};
+use fleet_job_runtime::Workflows;
+use fleet_node::catalog::WorkflowRow;
+use fleet_node::{JobRequest, Node};
+use fleet_protocol::pb::v1;
+use fleet_replication::command::{Action, CONTINUE_VERSION, QueueCommand, Refusal, TEAMS_VERSION};
+use fleet_site_access::{Site, check_gate, not_found, read_failed};
+use fleet_store::record::{DEFAULT_QUEUE, JobState, Queue, QueueRules, Terms, WorkflowName};
+use fleet_store::state::queue::{QueuePlace, heads};
+use fleet_store::state::tables::JOBS_BY_QUEUE;
+use fleet_store::state::{jobs as state, queues};
+use fleet_store::{StateRead, StateReader};
+use futures_util::{StreamExt, TryStreamExt};
+
+use super::FleetService;
+use crate::jobs::workflow_name;
+
+/// Most items in one request.
+const ITEMS_MAX: usize = 1_000;
+/// Most bytes of input in one request.
+const ITEMS_BYTES_MAX: usize = 2 * 1024 * 1024;
+/// Most jobs of one request that are proposed at the same time. They share log entries.
+const PROPOSED_AT_ONCE: usize = 128;
+/// Most queued jobs of each priority in which the default queue looks for its oldest one.
+const OLDEST_LOOKED_AT_MAX: usize = 20;
+
+/// Whether the job of `request` needs terms: it names a queue, a reference or a time.
+pub(super) fn has_terms(request: &v1::SubmitRequest) -> bool {
+    !request.queue.is_empty() || !request.reference.is_empty() || request.not_before_ms > 0 || request.deadline_ms > 0
+}
+
+impl FleetService {
+    /// Refuses to limit a queue to namespaces during an upgrade. The called node checks this, because an older leader would
+    /// ignore them.
+    pub(super) fn check_queue_supported(&self, request: &v1::PutQueueRequest) -> Result<(), Error> {
+        if request.rules.as_ref().is_none_or(|rules| rules.namespaces.is_empty()) {
+            return Ok(());
+        }
+        check_gate(&self.site.reader()?, TEAMS_VERSION, "limits queues to namespaces", "change a queue")
+    }
+
+    pub(super) async fn put_queue_here(self, request: v1::PutQueueRequest) -> Result<v1::Queue, Error> {
+        let v1::PutQueueRequest { name, rules: asked, clear, create } = request;
+        let reader = self.site.current_reader().await?;
+        let known = if create {
+            rules::check_name(&name)?;
+            rules::of_new_queue(&name)
+        } else {
+            queue(&reader, &name)?.rules
+        };
+        let asked = asked.unwrap_or_default();
+        let rules = rules::changed(known, &asked, &clear)?;
+        let limited_to = queues::namespaces(&reader, &name).map_err(read_failed)?;
+        // A new queue has no namespaces unless the request names some, also if a queue with its name exists.
+        let namespaces = rules::namespaces(&name, &asked.namespaces, &clear)?.or_else(|| create.then(Vec::new));
+        rules::check_workflow(&rules, namespaces.as_ref().unwrap_or(&limited_to))?;
+        let command = match namespaces.filter(|namespaces| *namespaces != limited_to) {
+            Some(namespaces) => QueueCommand::PutLimited { name: name.clone(), rules, is_new: create, namespaces },
+            None => QueueCommand::Put { name: name.clone(), rules, is_new: create },
+        };
+        self.propose_about_queue(reader, command).await.map_err(|error| match error.kind {
+            ErrorKind::Conflict => error.with_next_step(format!("Change it with `fleetctl queue set {name}`.")),
+            _ => error,
+        })?;
+        self.queue_view(&self.site.reader()?, &name)
+    }
+
+    pub(super) async fn list_queues_here(
+        self,
+        request: v1::ListQueuesRequest,
+    ) -> Result<v1::ListQueuesResponse, Error> {
+        let reader = self.site.current_reader().await?;
+        let names: Vec<String> = if request.name.is_empty() {
+            let all = queues::all(&reader).map_err(read_failed)?;
+            let others = all.into_iter().map(|(name, _)| name).filter(|name| name != DEFAULT_QUEUE);
+            std::iter::once(DEFAULT_QUEUE.to_owned()).chain(others).collect()
+        } else {
+            vec![request.name]
+        };
+        let views = names.iter().map(|name| self.queue_view(&reader, name));
+        Ok(v1::ListQueuesResponse { queues: views.collect::<Result<_, _>>()? })
+    }
+
+    pub(super) async fn control_queue_here(self, request: v1::ControlQueueRequest) -> Result<v1::Queue, Error> {
+        let action = request.action();
+        let name = request.name;
+        let reader = self.site.current_reader().await?;
+        let before = self.queue_view(&reader, &name)?;
+        let command = match action {
+            v1::QueueAction::Pause => QueueCommand::Pause { name: name.clone(), is_paused: true },
+            v1::QueueAction::Resume => QueueCommand::Pause { name: name.clone(), is_paused: false },
+            v1::QueueAction::Delete => QueueCommand::Delete { name: name.clone() },
+            v1::QueueAction::Unspecified => {
+                return Err(Error::new(ErrorKind::InvalidInput, "control a queue: no action given"));
+            }
+        };
+        let done = self.propose_about_queue(reader, command).await;
+        if action != v1::QueueAction::Delete {
+            done?;
+            return self.queue_view(&self.site.reader()?, &name);
+        }
+        match done {
+            // A queue that a schedule uses has another next step.
+            Err(error) if error.kind == ErrorKind::FailedPrecondition && error.next_step.is_none() => {
+                let next_step = format!("Wait for them, or cancel them with `fleetctl job cancel --queue {name}`.");
+                Err(error.with_next_step(next_step))
+            }
+            done => done.map(|()| before),
+        }
+    }
+
+    async fn propose_about_queue(&self, reader: StateReader, command: QueueCommand) -> Result<(), Error> {
+        let action = Action::Queue(Box::new(command));
+        check_gate(&reader, action.version(), "has queues", "change a queue")?;
+        drop(reader);
+        self.site.propose(action).await.map(drop)
+    }
+
+    fn queue_view(&self, reader: &StateReader, name: &str) -> Result<v1::Queue, Error> {
+        let Queue { rules, is_paused, created_at, changed_at } = queue(reader, name)?;
+        let counters = queues::counters(reader, name).map_err(read_failed)?;
+        let count = |state: JobState| counters.jobs[usize::from(state.number())];
+        let namespaces = queues::namespaces(reader, name).map_err(read_failed)?;
+        Ok(v1::Queue {
+            name: name.to_owned(),
+            rules: Some(v1::QueueRules { namespaces, ..rules::message(&rules) }),
+            paused: is_paused,
+            created_ms: created_at.0,
+            changed_ms: changed_at.0,
+            jobs: JobState::ALL.into_iter().map(|state| (state.as_str().to_owned(), count(state))).collect(),
+            oldest_ms: oldest(reader, name).map_err(read_failed)?.unwrap_or_default(),
+            site: self.site.name().to_owned(),
+        })
+    }
+
+    pub(super) async fn add_jobs_here(self, request: v1::AddJobsRequest) -> Result<v1::AddJobsResponse, Error> {
+        self.check_reserve()?;
+        let v1::AddJobsRequest { queue: name, workflow, items } = request;
+        check_items(&items)?;
+        let rules = self.rules_of(&name)?;
+        let file = if workflow.is_empty() { self.workflow_of(&name, &rules).await? } else { workflow };
+        let requests = items.into_iter().map(|item| submission(&name, item)).collect();
+        let mut taken = self.intake.take_queued(file, requests, rules, SystemClock.now()).await?;
+        for (job, _) in taken.iter_mut().flatten() {
+            self.admit(job).await?;
+        }
+        let (node, site) = (&self.node, &self.site);
+        let added = futures_util::stream::iter(taken).map(move |job| add(node.clone(), site.clone(), job));
+        Ok(v1::AddJobsResponse { jobs: added.buffered(PROPOSED_AT_ONCE).try_collect().await? })
+    }
+
+    /// Whether the job of `request` gets the rules of the default queue: an operator has set some, and the job is for this
+    /// site.
+    pub(super) async fn has_default_rules(&self, request: &v1::SubmitRequest) -> Result<bool, Error> {
+        if queue(&self.site.reader()?, DEFAULT_QUEUE)?.rules == QueueRules::default() {
+            return Ok(false);
+        }
+        let job = self.intake.take(request.clone()).await?;
+        Ok(job.site.is_none_or(|site| site.as_str() == self.site.name()))
+    }
+
+    /// Accepts a job with terms. For a reference that is in use, returns the job that has it, if that job runs the same
+    /// workflow.
+    pub(super) async fn submit_with_terms(self, mut request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
+        let rules = self.rules_of(&request.queue)?;
+        let file = std::mem::take(&mut request.workflow);
+        let taken = self.intake.take_queued(file, vec![request], rules, SystemClock.now()).await?;
+        let (mut job, terms) =
+            taken.into_iter().next().ok_or_else(|| Error::new(ErrorKind::Internal, "submit a job"))??;
+        self.admit(&mut job).await?;
+        let (job, existing) = accept(&self.node, &self.site, job, terms).await?;
+        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing })
+    }
+
+    /// The rules of a queue, if the site can accept jobs with terms. An empty name means the default queue.
+    fn rules_of(&self, name: &str) -> Result<QueueRules, Error> {
+        let reader = self.site.reader()?;
+        check_gate(&reader, CONTINUE_VERSION, "has queues", "submit a job")?;
+        Ok(queue(&reader, if name.is_empty() { DEFAULT_QUEUE } else { name })?.rules)
+    }
+
+    /// The file of the deployed workflow `namespace/name` or `namespace/name:version`.
+    pub(crate) async fn deployed_file(&self, workflow: &str) -> Result<Vec<u8>, Error> {
+        let (namespace, name, version) =
+            workflow_name(workflow).map_err(|reason| Error::new(ErrorKind::InvalidInput, reason))?;
+        Workflows::new(self.catalogs.catalog().clone(), self.intake.clone()).file(namespace, name, version).await
+    }
+
+    /// The deployed versions of a workflow, the highest first.
+    pub(crate) fn deployed_versions(&self, namespace: &str, name: &str) -> Vec<WorkflowRow> {
+        let mut rows = self.catalogs.catalog().workflows(Some(namespace));
+        rows.retain(|row| row.name.name == name);
+        rows
+    }
+
+    /// The file of the workflow that a queue names.
+    async fn workflow_of(&self, queue: &str, rules: &QueueRules) -> Result<Vec<u8>, Error> {
+        let Some(workflow) = &rules.workflow else {
+            let message = format!("queue `{queue}` has no workflow for its items");
+            let next_step = format!(
+                "Set one with `fleetctl queue set {queue} --workflow NAMESPACE/NAME`, or add the items with \
+                 `--workflow FILE`."
+            );
+            return Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step));
+        };
+        self.deployed_file(workflow).await
+    }
+}
+
+/// The queue called `name`. The default queue has no row until an operator changes it.
+pub(super) fn queue(reader: &StateReader, name: &str) -> Result<Queue, Error> {
+    match queues::queue(reader, name).map_err(read_failed)? {
+        Some(queue) => Ok(queue),
+        None if name == DEFAULT_QUEUE => Ok(Queue::default()),
+        None => Err(not_found("queue", name).with_next_step(
+            "Run `fleetctl queue list` for the queues of this site, or create it with `fleetctl queue create`.",
+        )),
+    }
+}
+
+/// When the oldest queued job of a queue was submitted, milliseconds.
+fn oldest(reader: &StateReader, name: &str) -> Result<Option<u64>, fleet_store::Error> {
+    let queued = (name.to_owned(), JobState::Queued.number());
+    let mut waiting: Vec<JobId> =
+        reader.scan(&JOBS_BY_QUEUE, &queued, None, 1)?.into_iter().map(|(_, job)| job).collect();
+    if name == DEFAULT_QUEUE {
+        // Jobs without terms are only in the order of the whole site: by priority, then by age.
+        for priority in 0..=limits::PRIORITY_MAX {
+            for (_, job) in heads(reader, Some(QueuePlace::new(priority, 0)), OLDEST_LOOKED_AT_MAX)? {
+                if queues::terms(reader, job)?.is_none() {
+                    waiting.push(job);
+                    break;
+                }
+            }
+        }
+    }
+    let mut submitted = Vec::new();
+    for job in waiting {
+        submitted.extend(state::job(reader, job)?.map(|job| job.created_at.0));
+    }
+    Ok(submitted.into_iter().min())
+}
+
+fn check_items(items: &[v1::JobItem]) -> Result<(), Error> {
+    let bytes: usize = items.iter().map(|item| item.input.len()).sum();
+    if (1..=ITEMS_MAX).contains(&items.len()) && bytes <= ITEMS_BYTES_MAX {
+        return Ok(());
+    }
+    let count = items.len();
+    let message = format!(
+        "add jobs: {count} items with {bytes} bytes are given, but a request must have 1 to {ITEMS_MAX} items with at \
+         most {ITEMS_BYTES_MAX} bytes"
+    );
+    Err(Error::new(ErrorKind::InvalidInput, message))
+}
+
+/// `item` as a submission to `queue`.
+fn submission(queue: &str, item: v1::JobItem) -> v1::SubmitRequest {
+    let v1::JobItem { job_id, input, reference, not_before_ms, deadline_ms, priority } = item;
+    v1::SubmitRequest {
+        job_id,
+        input,
+        queue: queue.to_owned(),
+        reference,
+        not_before_ms,
+        deadline_ms,
+        priority,
+        ..v1::SubmitRequest::default()
+    }
+}
+
+/// Adds a job.
+///
+/// # Errors
+/// Only those after which the client repeats the whole request; that adds no job twice. Others are in the result.
+async fn add(node: Node, site: Site, taken: Result<(JobRequest, Terms), Error>) -> Result<v1::AddedJob, Error> {
+    let accepted = match taken {
+        Ok((job, terms)) => accept(&node, &site, job, terms).await,
+        Err(error) => Err(error),
+    };
+    match accepted {
+        Ok((job, existing)) => Ok(v1::AddedJob { job_id: job.as_bytes().to_vec(), error: String::new(), existing }),
+        Err(error) if error.kind.is_retryable() => Err(error),
+        Err(error) => {
+            let message = error.message.strip_prefix("submit: ").unwrap_or(&error.message);
+            Ok(v1::AddedJob { job_id: Vec::new(), error: message.to_owned(), existing: false })
+        }
+    }
+}
+
+/// Proposes a job. Returns its id, or that of the earlier job of its workflow with its reference, and whether it is that one.
+async fn accept(node: &Node, site: &Site, job: JobRequest, terms: Terms) -> Result<(JobId, bool), Error> {
+    let WorkflowName { namespace, name, .. } = job.spec.workflow.clone();
+    let (earlier, queue, reference) = match node.submit_with_terms(job, terms).await {
+        Ok(job) => return Ok((job, false)),
+        Err(fleet_node::Error::Refused { refusal: Refusal::ReferenceTaken { job, queue, reference }, .. }) => {
+            (job, queue, reference)
+        }
+        Err(error) => return Err(site.node_failed(error)),
+    };
+    match state::spec(&site.reader()?, earlier).map_err(read_failed)? {
+        Some(spec) if spec.workflow.namespace == namespace && spec.workflow.name == name => Ok((earlier, true)),
+        Some(spec) if spec.workflow.namespace == namespace => {
+            let message =
+                format!("submit: job {earlier} has this reference, but runs another workflow, {}", spec.workflow);
+            Err(Error::new(ErrorKind::Conflict, message).with_next_step("Use another reference or queue."))
+        }
+        // All namespaces share the references of a queue until the site is upgraded.
+        Some(_) => {
+            let message = format!("submit: another namespace uses the reference `{reference}` in queue `{queue}`");
+            Err(Error::new(ErrorKind::Conflict, message)
+                .with_next_step("Use another reference or queue, or upgrade fleetd on all nodes of the site."))
+        }
+        None => {
+            let message = format!("submit: the job with the reference `{reference}` was just deleted");
+            Err(Error::new(ErrorKind::Unavailable, message).with_next_step("Try again."))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_new_fields_of_a_request_need_terms() {
+        let plain = v1::SubmitRequest { site: "plant".to_owned(), priority: Some(3), ..v1::SubmitRequest::default() };
+        assert!(!has_terms(&plain));
+        for request in [
+            v1::SubmitRequest { queue: "orders".to_owned(), ..plain.clone() },
+            v1::SubmitRequest { reference: "7".to_owned(), ..plain.clone() },
+            v1::SubmitRequest { not_before_ms: 1, ..plain.clone() },
+            v1::SubmitRequest { deadline_ms: 1, ..plain.clone() },
+        ] {
+            assert!(has_terms(&request), "{request:?}");
+        }
+    }
+
+    #[test]
+    fn request_has_a_limited_number_of_items() {
+        let items = |count, bytes| vec![v1::JobItem { input: vec![b' '; bytes], ..v1::JobItem::default() }; count];
+        for (count, bytes, is_allowed) in
+            [(0, 0, false), (1, 0, true), (ITEMS_MAX, 2_000, true), (ITEMS_MAX + 1, 0, false), (3, 1024 * 1024, false)]
+        {
+            assert_eq!(check_items(&items(count, bytes)).is_ok(), is_allowed, "{count} items of {bytes} bytes");
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! Runs an ended job again as a new job: from the beginning, or with its finished work, and with corrections.
+//!
+//! Invariant: a job starts from the beginning only if the caller asks for that, or if nothing would be repeated.
+
+mod correction;
+mod drafts;
+pub(super) mod order;
+mod planning;
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use fleet_core::{Error, ErrorKind, JobId};
+use fleet_protocol::pb::v1;
+use fleet_replication::command::{Action, DraftCommand, QueueCommand, TEAMS_VERSION};
+use fleet_site_access::{check_gate, read_failed};
+use fleet_store::StateReader;
+use fleet_store::record::{JobState, ResolutionKind};
+use fleet_store::state::listing::listed;
+use fleet_store::state::{jobs as state, queues};
+
+use self::correction::NewJob;
+use self::drafts::{NewJournal, draft_plan};
+use self::order::{RetryOrder, Start};
+use self::planning::{Continuation, Planned};
+use super::FleetService;
+use crate::jobs::Rows;
+
+/// Most retries of retries that are followed.
+const RETRIES_FOLLOWED_MAX: usize = 10_000;
+/// The interval at which a call looks whether another call has finished the same retry.
+const LOOK_EVERY: Duration = Duration::from_millis(20);
+
+/// The result of a retry.
+pub(super) struct Retried {
+    /// What the new job does. With a refusal in it, no job was created.
+    pub(super) plan: v1::RetryPlan,
+    /// Whether this call has created the job.
+    pub(super) is_new: bool,
+}
+
+impl Retried {
+    /// The same, or the refusal as an error.
+    pub(super) fn accepted(self) -> Result<Self, Error> {
+        match self.plan.refusal.is_empty() {
+            true => Ok(self),
+            false => Err(fleet_protocol::retries::refusal(&self.plan)),
+        }
+    }
+}
+
+impl FleetService {
+    pub(super) async fn retry_here(self, request: v1::RetryJobRequest) -> Result<v1::SubmitResponse, Error> {
+        let (new_job_id, start) = match request.from {
+            Some(from) if from.task.is_empty() => return Err(order::refused("`from` names no task")),
+            Some(from) => (from.new_job_id, Start::of(&from.task)),
+            None => (request.new_job_id, Start::Beginning),
+        };
+        let new_job = order::new_job(&new_job_id)?;
+        let id = self.jobs.id(&self.site.current_reader().await?, &request.job)?;
+        self.retry(id, new_job, RetryOrder::plain(start)).await?.accepted()?;
+        Ok(v1::SubmitResponse { job_id: new_job_id, existing: false })
+    }
+
+    /// Runs the ended job `id` again as `new_job`, unless that was done before. The work goes on if the call times out,
+    /// because a long journal may take longer than a client waits for one attempt.
+    pub(super) async fn retry(self, id: JobId, new_job: JobId, order: RetryOrder) -> Result<Retried, Error> {
+        if order.is_preview {
+            return Box::pin(self.retry_now(id, new_job, &order)).await;
+        }
+        let retrying = Retrying::wait_for(new_job).await;
+        let work = tokio::spawn(async move {
+            let _retrying = retrying;
+            Box::pin(self.retry_now(id, new_job, &order)).await
+        });
+        work.await.map_err(|source| Error::new(ErrorKind::Internal, format!("retry job {id}")).with_source(source))?
+    }
+
+    async fn retry_now(&self, id: JobId, new_job: JobId, order: &RetryOrder) -> Result<Retried, Error> {
+        let reader = self.site.reader()?;
+        let retries = retries_of(&reader, id)?;
+        if !order.is_preview && listed(&reader, new_job).map_err(read_failed)?.is_some() {
+            return self.repeated(&reader, &retries, new_job, order).await;
+        }
+        // A later retry may have finished more work.
+        let last = retries.last().copied().unwrap_or(id);
+        let ended = if order.continues() { last } else { id };
+        let rows = self.jobs.rows(&reader, ended)?;
+        // The new job also takes the place of that retry, or both could be continued.
+        let has_ended = state::job(&reader, last).map_err(read_failed)?.is_some_and(|job| job.state.is_ended());
+        let last = if has_ended { last } else { ended };
+        drop(reader);
+        self.check_retry(id, &rows, order)?;
+        let new = self.new_job(&rows, new_job, order).await?;
+        let Planned { mut plan, continuation } = match order.start == Start::Beginning && !order.is_preview {
+            true => Planned::from_beginning(&new),
+            false => self.plan_retry(&rows, &new, order).await?,
+        };
+        plan.job_id = ended.as_bytes().to_vec();
+        if order.is_preview || !plan.refusal.is_empty() {
+            return Ok(Retried { plan, is_new: false });
+        }
+        self.check_reserve()?;
+        self.create((&rows, last), new, continuation, order).await?;
+        self.note_retry(ended, new_job).await?;
+        Ok(Retried { plan: v1::RetryPlan { new_job_id: new_job.as_bytes().to_vec(), ..plan }, is_new: true })
+    }
+
+    /// The result of a call whose `new_job` exists. It must retry one of the jobs in `retries`, with the corrections
+    /// of `order`.
+    async fn repeated(
+        &self,
+        reader: &StateReader,
+        retries: &[JobId],
+        new_job: JobId,
+        order: &RetryOrder,
+    ) -> Result<Retried, Error> {
+        let spec = state::spec(reader, new_job).map_err(read_failed)?;
+        let retried =
+            spec.and_then(|spec| Some((spec.retry_of.filter(|ended| retries.contains(ended))?, spec.workflow)));
+        let Some((ended, workflow)) = retried else {
+            return Err(Error::new(
+                ErrorKind::Conflict,
+                format!("job {new_job} already exists with different content"),
+            ));
+        };
+        if order.has_correction() {
+            let (old, made) = (self.jobs.rows(reader, ended)?, self.jobs.rows(reader, new_job)?);
+            let wanted = self.new_job(&old, new_job, &order.previewed()).await?.corrected;
+            let made = self.program_of(&made).await?;
+            if wanted.is_some_and(|wanted| (wanted.definition, wanted.input) != (made.definition, made.input)) {
+                let message = format!("job {ended} was already retried as job {new_job}, without this correction");
+                return Err(Error::new(ErrorKind::Conflict, message).with_next_step("Retry that job instead."));
+            }
+        }
+        self.note_retry(ended, new_job).await?;
+        let (job_id, new_job_id) = (ended.as_bytes().to_vec(), new_job.as_bytes().to_vec());
+        let plan = v1::RetryPlan { job_id, new_job_id, workflow: workflow.to_string(), ..v1::RetryPlan::default() };
+        Ok(Retried { plan, is_new: false })
+    }
+
+    /// Refuses to retry the job with `rows`, which is the job `named` or its last retry.
+    fn check_retry(&self, named: JobId, rows: &Rows, order: &RetryOrder) -> Result<(), Error> {
+        let (id, state) = (rows.id, rows.job.state);
+        self.check_change(&rows.spec)?;
+        if rows.spec.mandate().is_some() && rows.job.generation > 0 {
+            let message = "retry a job: the playbook came from another site, so its author is unknown";
+            return Err(Error::new(ErrorKind::PermissionDenied, message).with_next_step("Submit the playbook again."));
+        }
+        let refused = |reason: String, next_step: String| {
+            let message = format!("cannot continue job {named}: {reason}");
+            Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step))
+        };
+        if id != named && (!state.is_ended() || state == JobState::Completed) {
+            let reason = format!("it was already retried as job {id}, which is {state}");
+            return refused(reason, format!("Run `fleetctl job get {id}`."));
+        }
+        if !state.is_ended() {
+            return Err(self.site.node_failed(fleet_node::Error::JobNotEnded(id)));
+        }
+        if let Some(site) = rows.job.declined_by().filter(|_| order.has_correction()) {
+            return refused(format!("site {site} declined it"), "Submit it as a new job.".to_owned());
+        }
+        match rows.other_site() {
+            Some(site) if !order.is_plain() => {
+                refused(format!("its journal is at site {site}"), format!("Add `--site {site}`."))
+            }
+            None if order.start == Start::Failure && state == JobState::Completed => {
+                refused("it has completed, so no task failed".to_owned(), "Name the task to run again.".to_owned())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Creates the job `new`, which retries the job with `rows`, and notes it at the job `last`.
+    async fn create(
+        &self,
+        (rows, last): (&Rows, JobId),
+        new: NewJob,
+        how: Continuation,
+        order: &RetryOrder,
+    ) -> Result<(), Error> {
+        let NewJob { submission, terms, .. } = new;
+        let (new_job, failed) = (submission.job, |error| self.site.node_failed(error));
+        self.discard_draft(new_job).await?;
+        let stays = rows.other_site().is_none() && rows.job.declined_by().is_none();
+        let has_drafts = state::site(&self.site.reader()?).map_err(read_failed)?.gate >= TEAMS_VERSION;
+        let how = match how {
+            // With an empty draft, one command creates the job and notes it, so no second retry gets in between.
+            Continuation::None if has_drafts && stays && rows.job.state != JobState::Completed => {
+                let plan = draft_plan(new_job, rows.id, submission.spec.definition, submission.spec.interpreter);
+                let own = Box::new(NewJournal { job: new_job, plan, events: Vec::new() });
+                Continuation::Drafts { own, children: Vec::new() }
+            }
+            how => how,
+        };
+        let action = match (how, terms) {
+            (Continuation::Drafts { mut own, children }, terms) => {
+                own.plan.ended = last;
+                check_gate(&self.site.reader()?, TEAMS_VERSION, "can continue this job", "retry a job")?;
+                for child in children {
+                    self.write_draft(child).await?;
+                }
+                let (token, length) = self.write_draft(*own).await?;
+                let is_only_retry = order.start == Start::Failure;
+                Action::Draft(Box::new(DraftCommand::Begin { submission, terms, token, length, is_only_retry }))
+            }
+            (how, Some(terms)) => {
+                let kept_records = if let Continuation::Records(length) = how { Some(length) } else { None };
+                Action::Queue(Box::new(QueueCommand::Submit { submission, terms, kept_records }))
+            }
+            (Continuation::Records(length), None) => Action::Continue { submission: Box::new(submission), length },
+            // This job runs at the site where the ended one ran.
+            (Continuation::None, None) if !order.has_correction() && rows.spec.mandate().is_none() => {
+                return self.node.retry(rows.id, new_job, submission.spec.principal).await.map(drop).map_err(failed);
+            }
+            (Continuation::None, None) => Action::Submit(Box::new(submission)),
+        };
+        check_gate(&self.site.reader()?, action.version(), "can continue ended jobs", "retry a job")?;
+        self.node.propose("retry a job", action).await.map(drop).map_err(failed)
+    }
+
+    /// Records that `new_job` runs the failed job `id` again, unless there is a decision about it. So `id` leaves the list
+    /// of dead letters, and a later retry finds the work of `new_job`.
+    async fn note_retry(&self, id: JobId, new_job: JobId) -> Result<(), Error> {
+        let reader = self.site.reader()?;
+        let has_failed = state::job(&reader, id)
+            .map_err(read_failed)?
+            .is_some_and(|job| matches!(job.state, JobState::Failed | JobState::TimedOut | JobState::DeadLettered));
+        let can_note = state::site(&reader).map_err(read_failed)?.gate >= fleet_replication::command::CONTINUE_VERSION;
+        if !has_failed || !can_note || queues::resolution(&reader, id).map_err(read_failed)?.is_some() {
+            return Ok(());
+        }
+        drop(reader);
+        match self.resolve(id, ResolutionKind::Retried(new_job), String::new()).await {
+            // Another operator has just decided about it.
+            Err(error) if error.kind == ErrorKind::Conflict => Ok(()),
+            noted => noted.map(drop),
+        }
+    }
+}
+
+/// The job `id`, the job that retried it, the job that retried that one, and so on.
+fn retries_of(reader: &StateReader, id: JobId) -> Result<Vec<JobId>, Error> {
+    let mut retries = vec![id];
+    while let Some(next) = queues::retried_as(reader, retries[retries.len() - 1]).map_err(read_failed)? {
+        if retries.len() == RETRIES_FOLLOWED_MAX {
+            let message = format!("job {id} was retried more than {RETRIES_FOLLOWED_MAX} times");
+            return Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step("Retry its latest retry."));
+        }
+        retries.push(next);
+    }
+    Ok(retries)
+}
+
+/// A retry that has not ended.
+struct Retrying(JobId);
+
+/// The new jobs of the retries that have not ended. Only the leader retries jobs, so all calls for one job are here.
+static RETRYING: Mutex<BTreeSet<JobId>> = Mutex::new(BTreeSet::new());
+
+impl Retrying {
+    /// `None` if another call creates the job.
+    fn begin(job: JobId) -> Option<Self> {
+        RETRYING.lock().unwrap_or_else(PoisonError::into_inner).insert(job).then(|| Self(job))
+    }
+
+    async fn wait_for(job: JobId) -> Self {
+        loop {
+            match Self::begin(job) {
+                Some(retrying) => return retrying,
+                None => tokio::time::sleep(LOOK_EVERY).await,
+            }
+        }
+    }
+}
+
+impl Drop for Retrying {
+    fn drop(&mut self) {
+        RETRYING.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.0);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_of_two_calls_retries_a_job() {
+        let job = JobId::generate();
+        let first = Retrying::begin(job);
+        assert!(first.is_some() && Retrying::begin(job).is_none());
+        drop(first);
+        assert!(Retrying::begin(job).is_some());
+    }
+}

@@ -1,0 +1,130 @@
+//! The job that retries an ended one. A corrected workflow or input is checked like a submitted one.
+
+use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
+use fleet_node::JobRequest;
+use fleet_protocol::pb::v1;
+use fleet_replication::command::{Submission, interpreter_of};
+use fleet_site_access::{not_found, read_failed};
+use fleet_store::record::{JobSpec, Terms, WorkflowName};
+use fleet_store::state::{jobs as state, queues};
+use fleet_workflow::dsl::run::LATEST;
+
+use super::super::FleetService;
+use super::super::queues::queue;
+use super::order::RetryOrder;
+use crate::jobs::{Rows, terms_again};
+
+/// A job that retries an ended one.
+pub(super) struct NewJob {
+    pub(super) submission: Submission,
+    pub(super) terms: Option<Terms>,
+    /// Its definition and input, if one of them is corrected.
+    pub(super) corrected: Option<Program>,
+}
+
+/// What the interpreter of a job needs.
+#[derive(Clone)]
+pub(super) struct Program {
+    /// JSON.
+    pub(super) definition: Vec<u8>,
+    /// JSON.
+    pub(super) input: Vec<u8>,
+    pub(super) interpreter: u32,
+}
+
+impl FleetService {
+    /// The job `new_job`, which retries the job with `rows` as `order` says. A preview stores nothing, so its submission has
+    /// the old input.
+    pub(super) async fn new_job(&self, rows: &Rows, new_job: JobId, order: &RetryOrder) -> Result<NewJob, Error> {
+        let reader = self.site.reader()?;
+        let mut submission = rows.again(&reader, new_job)?;
+        let terms = queues::terms(&reader, rows.id).map_err(read_failed)?;
+        let mut terms = terms.map(|terms| terms_again(terms, SystemClock.now()));
+        drop(reader);
+        if !order.is_preview {
+            self.take_over(&mut submission.spec)?;
+        }
+        if !order.has_correction() {
+            return Ok(NewJob { submission, terms, corrected: None });
+        }
+        let old = self.program_of(rows).await?;
+        let mut job = self.corrected(rows, &old, terms.as_mut(), order).await?;
+        if job.spec.definition != rows.spec.definition {
+            if !order.is_preview {
+                self.admit(&mut job).await?;
+            }
+            submission.spec = JobSpec { retry_of: Some(rows.id), interpreter: self.newest(&job.spec)?, ..job.spec };
+        } else if job.input.as_slice() != old.input {
+            self.admit_input(&rows.spec).await?;
+        }
+        if !order.is_preview {
+            submission.input = self.jobs.contents().store(job.input.clone()).await?;
+            submission.definition = Some(self.jobs.contents().store(job.definition.clone()).await?)
+                .filter(|_| submission.spec.definition != rows.spec.definition);
+        }
+        let (definition, input) = (job.definition.as_slice().to_vec(), job.input.as_slice().to_vec());
+        let corrected = Some(Program { definition, input, interpreter: submission.spec.interpreter });
+        Ok(NewJob { submission, terms, corrected })
+    }
+
+    /// The job with the workflow and input of `order`. Its `terms` get the key of the new input.
+    async fn corrected(
+        &self,
+        rows: &Rows,
+        old: &Program,
+        terms: Option<&mut Terms>,
+        order: &RetryOrder,
+    ) -> Result<JobRequest, Error> {
+        let request = v1::SubmitRequest { job_id: rows.id.as_bytes().to_vec(), ..v1::SubmitRequest::default() };
+        let alone = self.intake.take(v1::SubmitRequest { workflow: old.definition.clone(), ..request.clone() }).await?;
+        // The submitter has added the tags that the old definition does not have.
+        let tags = rows.spec.tags.iter().filter(|tag| !alone.spec.tags.contains(tag)).cloned().collect();
+        let request = v1::SubmitRequest { input: order.input(&old.input)?, tags, ..request };
+        let file = match &order.version {
+            Some(version) => self.version_of(&rows.spec.workflow, version).await?,
+            None => old.definition.clone(),
+        };
+        let mut job = match terms {
+            None => self.intake.take(v1::SubmitRequest { workflow: file, ..request }).await?,
+            Some(terms) => {
+                let rules = queue(&self.site.reader()?, &terms.queue)?.rules;
+                let taken = self.intake.take_queued(file, vec![request], rules, SystemClock.now()).await?.pop();
+                let (job, own) = taken.ok_or_else(|| Error::new(ErrorKind::Internal, "check a corrected job"))??;
+                terms.key = own.key;
+                job
+            }
+        };
+        if order.version.is_none() {
+            (job.spec.definition, job.definition) = (rows.spec.definition, old.definition.clone().into());
+        } else if let Some(site) = job.site.as_ref().filter(|site| **site != self.identity.site) {
+            let message = format!("cannot retry job {} here: {} runs at site {site}", rows.id, job.spec.workflow);
+            return Err(Error::new(ErrorKind::InvalidInput, message).with_next_step("Submit it as a new job."));
+        }
+        Ok(job)
+    }
+
+    /// The file of a deployed `version` of `workflow`, or of the latest one.
+    pub(super) async fn version_of(&self, workflow: &WorkflowName, version: &str) -> Result<Vec<u8>, Error> {
+        let WorkflowName { namespace, name, .. } = workflow;
+        match version {
+            LATEST => self.deployed_file(&format!("{namespace}/{name}")).await,
+            version => self.deployed_file(&format!("{namespace}/{name}:{version}")).await,
+        }
+    }
+
+    /// The interpreter version to which the site would pin a new job with `spec`.
+    pub(super) fn newest(&self, spec: &JobSpec) -> Result<u32, Error> {
+        Ok(spec.interpreter.max(interpreter_of(state::site(&self.site.reader()?).map_err(read_failed)?.gate)))
+    }
+
+    /// The definition and input of the local job with `rows`.
+    pub(super) async fn program_of(&self, rows: &Rows) -> Result<Program, Error> {
+        let reader = self.site.reader()?;
+        let definition = state::definition(&reader, rows.spec.definition).map_err(read_failed)?;
+        let stored = definition.zip(state::input(&reader, rows.id).map_err(read_failed)?);
+        let (definition, input) = stored.ok_or_else(|| not_found("job", &rows.id.to_string()))?;
+        let contents = self.jobs.contents();
+        let (definition, input) = (contents.read(definition).await?, contents.read(input).await?);
+        Ok(Program { definition, input, interpreter: rows.spec.interpreter })
+    }
+}

@@ -1,0 +1,347 @@
+//! Plans a retry that keeps finished work: reads the journals of the ended job and of its unfinished child jobs, and lets
+//! the interpreter decide what each new job keeps.
+
+use std::time::Duration;
+
+use fleet_core::limits::CONTINUED_RECORDS_MAX;
+use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock};
+use fleet_protocol::pb::v1;
+use fleet_replication::command::TEAMS_VERSION;
+use fleet_site_access::read_failed;
+use fleet_store::record::{EXTERNAL_TAG, Ending, JobState};
+use fleet_store::state::jobs as state;
+use fleet_workflow::dsl::run::LATEST;
+use fleet_workflow::machine::Machine;
+use fleet_workflow::machine::command::EffectPath;
+use fleet_workflow::machine::event::{ErrorObject, Event};
+use fleet_workflow::machine::kept::{
+    Choice, Choices, EffectKey, History, Inherited, Plan, Preview, Question, UnfinishedChild,
+};
+
+use super::super::FleetService;
+use super::correction::{NewJob, Program};
+use super::drafts::{NewJournal, draft_plan};
+use super::order::{RetryOrder, Start};
+use super::{LOOK_EVERY, retries_of};
+use crate::jobs::Rows;
+use crate::tasks::with_big_stack;
+
+/// How long a retry waits for a child job that is being cancelled with its parent.
+const CHILD_ENDS_WITHIN: Duration = Duration::from_secs(2);
+
+/// The journal with which the new job begins.
+pub(super) enum Continuation {
+    /// An empty one.
+    None,
+    /// This number of the ended job's records. Used until all nodes know drafts.
+    Records(u32),
+    /// A new one. The child jobs that it continues have their own.
+    Drafts { own: Box<NewJournal>, children: Vec<NewJournal> },
+}
+
+/// A planned retry.
+pub(super) struct Planned {
+    pub(super) plan: v1::RetryPlan,
+    pub(super) continuation: Continuation,
+}
+
+impl Planned {
+    pub(super) fn from_beginning(new: &NewJob) -> Self {
+        let workflow = new.submission.spec.workflow.to_string();
+        let plan = v1::RetryPlan { workflow, from_beginning: true, ..v1::RetryPlan::default() };
+        Self { plan, continuation: Continuation::None }
+    }
+}
+
+/// The plans of a job and its descendants.
+struct Planning<'a> {
+    service: &'a FleetService,
+    order: &'a RetryOrder,
+    /// The job that the request creates.
+    root: JobId,
+    view: v1::RetryPlan,
+    children: Vec<NewJournal>,
+}
+
+/// A new job and the ended one that it continues.
+struct Pair<'a> {
+    ended: &'a Rows,
+    job: JobId,
+    program: Program,
+    start: Start,
+    /// The tasks of its ancestors that lead to it.
+    above: Vec<String>,
+    /// Whether the job is certain to start.
+    is_reached: bool,
+}
+
+impl Pair<'_> {
+    /// The name of its `task` for the operator.
+    fn named(&self, task: &str) -> String {
+        self.above.iter().map(|above| format!("{above} > ")).collect::<String>() + task
+    }
+
+    /// The beginning of the ids of its choices.
+    fn prefix(&self) -> String {
+        self.above.iter().map(|above| format!("{above}/")).collect()
+    }
+
+    /// Its part of `all` choices.
+    fn choices(&self, all: &Choices) -> Choices {
+        let prefix = self.prefix();
+        let own = |id: &str| if id == "*" { Some(id.to_owned()) } else { id.strip_prefix(&prefix).map(str::to_owned) };
+        all.iter().filter_map(|(id, choice)| Some((own(id)?, *choice))).collect()
+    }
+}
+
+/// The plan of one job.
+struct PlannedJob {
+    plan: Plan,
+    /// The node that wrote each record of the ended job.
+    nodes: Vec<Option<NodeId>>,
+}
+
+fn cannot_continue(id: JobId, reason: impl std::fmt::Display) -> Error {
+    Error::new(ErrorKind::FailedPrecondition, format!("cannot continue job {id}: {reason}")).with_next_step(format!(
+        "Run `fleetctl job get {id}` for its tasks, or `fleetctl job retry {id}` to repeat all."
+    ))
+}
+
+impl FleetService {
+    /// Plans the job `new`, which retries the job with `rows`.
+    pub(super) async fn plan_retry(&self, rows: &Rows, new: &NewJob, order: &RetryOrder) -> Result<Planned, Error> {
+        let (job, old) = (new.submission.job, self.program_of(rows).await?);
+        let program = new.corrected.clone().unwrap_or_else(|| old.clone());
+        let pair = Pair { ended: rows, job, program, start: order.start.clone(), above: Vec::new(), is_reached: true };
+        let view = Planned::from_beginning(new).plan;
+        let mut planning = Planning { service: self, order, root: job, view, children: Vec::new() };
+        let planned = planning.job(&pair).await?;
+        if !planning.view.choices.is_empty() && planning.view.refusal.is_empty() {
+            planning.view.refusal = fleet_protocol::retries::open_choices(&planning.view.choices);
+        }
+        let is_upgrading = state::site(&self.site.reader()?).map_err(read_failed)?.gate < TEAMS_VERSION;
+        planning.view.from_beginning = planned.plan.is_empty();
+        if planned.plan.is_empty() && (is_upgrading || order.start != Start::Failure || !planned.plan.needs_journal()) {
+            return Ok(Planned { plan: planning.view, continuation: Continuation::None });
+        }
+        if is_upgrading && new.corrected.is_none() {
+            let (machine, (_, events)) = (self.machine(rows.id, old).await?, self.events_of(rows).await?);
+            let PlannedJob { plan, .. } = planned;
+            let shared = with_big_stack(rows.id, move || plan.shared_length(machine, &events)).await?;
+            let Some(length) = shared.filter(|length| *length as usize <= CONTINUED_RECORDS_MAX) else {
+                let message = format!("cannot continue job {} until all nodes of this site are upgraded", rows.id);
+                return Err(Error::new(ErrorKind::FailedPrecondition, message)
+                    .with_next_step("Upgrade fleetd on all nodes, and start or remove nodes that are down."));
+            };
+            return Ok(Planned { plan: planning.view, continuation: Continuation::Records(length) });
+        }
+        let own = Box::new(planning.journal(&pair, planned));
+        Ok(Planned { plan: planning.view, continuation: Continuation::Drafts { own, children: planning.children } })
+    }
+
+    /// The interpreter of `job` before its first record.
+    async fn machine(&self, job: JobId, program: Program) -> Result<Machine, Error> {
+        let interpreter = self.jobs.interpreter().clone();
+        let begin = move || interpreter.machine(job, &program.definition, program.interpreter, &program.input);
+        with_big_stack(job, begin).await?.map_err(|error| cannot_continue(job, words(&error)))
+    }
+
+    /// The journal of the ended job with `rows`: the node that wrote each record, and the events.
+    async fn events_of(&self, rows: &Rows) -> Result<(Vec<Option<NodeId>>, Vec<Event>), Error> {
+        let (nodes, mut events) = self.jobs.contents().journal(&self.site.reader()?, rows.id).await?;
+        // A robot starts the first effect before the first record is stored.
+        if events.is_empty() && rows.job.attempt > 0 && !rows.spec.tags.iter().any(|tag| tag == EXTERNAL_TAG) {
+            events.push(Event::Started { at_ms: rows.job.created_at.0 });
+        }
+        Ok((nodes, events))
+    }
+
+    /// The child job `child`, or its last retry, after it has ended. `None` if it was deleted.
+    async fn ended_child(&self, child: &UnfinishedChild) -> Result<Option<Rows>, Error> {
+        let internal = |source| Error::new(ErrorKind::Internal, "read the id of a child job").with_source(source);
+        let id: JobId = child.job.parse().map_err(internal)?;
+        // A child job that was not accepted has left its draft.
+        let id = state::draft(&self.site.reader()?, id).map_err(read_failed)?.map_or(id, |draft| draft.plan.ended);
+        let until = tokio::time::Instant::now() + CHILD_ENDS_WITHIN;
+        loop {
+            let reader = self.site.reader()?;
+            let last = retries_of(&reader, id)?.pop().unwrap_or(id);
+            let Some(state) = state::job(&reader, last).map_err(read_failed)?.map(|job| job.state) else {
+                return Ok(None);
+            };
+            if state.is_ended() {
+                return self.jobs.rows(&reader, last).map(Some);
+            }
+            drop(reader);
+            if tokio::time::Instant::now() >= until {
+                let message = format!("cannot continue task `{}`: its child job {last} is {state}", child.task);
+                return Err(Error::new(ErrorKind::FailedPrecondition, message)
+                    .with_next_step("Wait until that job has ended, or cancel it."));
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+    }
+}
+
+impl Planning<'_> {
+    /// Plans the new job of `pair` and its child jobs.
+    async fn job(&mut self, pair: &Pair<'_>) -> Result<PlannedJob, Error> {
+        let (service, id) = (self.service, pair.ended.id);
+        let (nodes, events) = service.events_of(pair.ended).await?;
+        let old = service.machine(id, service.program_of(pair.ended).await?).await?;
+        let start = pair.start.clone();
+        let read = with_big_stack(id, move || {
+            let mut history = History::read(old, events);
+            match start {
+                Start::Beginning => history.repeat_all(),
+                Start::Failure => {}
+                Start::Task(task) => history.repeat_from(&task)?,
+            }
+            Ok::<_, String>(history)
+        });
+        let mut history = read.await?.map_err(|reason| cannot_continue(id, reason))?;
+        let new = service.machine(pair.job, pair.program.clone()).await?;
+        let (mut plan, children) = loop {
+            if self.order.version.as_deref() == Some(LATEST) {
+                history.release_versions();
+            }
+            let (machine, choices) = (new.clone(), pair.choices(&self.order.choices));
+            let plan;
+            (plan, history) = with_big_stack(id, move || (history.plan(&machine, &choices), history)).await?;
+            if let Some(children) = self.children_of(&plan, &mut history).await? {
+                break (plan, children);
+            }
+        };
+        self.show(pair, &plan);
+        for (number, (child, ended)) in plan.children.clone().iter().zip(children).enumerate() {
+            let continued = match ended {
+                Some(ended) => Some(Box::pin(self.child(pair, number, child, &ended)).await?),
+                None => self.deleted_child(pair, child),
+            };
+            plan.continue_child(child, continued);
+        }
+        Ok(PlannedJob { plan, nodes })
+    }
+
+    /// The unfinished child jobs of `plan`. `None` if some have completed after all: then `history` has their results, and
+    /// needs another plan.
+    async fn children_of(&self, plan: &Plan, history: &mut History) -> Result<Option<Vec<Option<Rows>>>, Error> {
+        let (mut children, mut has_results) = (Vec::new(), false);
+        for child in &plan.children {
+            let ended = self.service.ended_child(child).await?;
+            if let Some(rows) = ended.as_ref().filter(|rows| rows.job.state == JobState::Completed) {
+                let ending = state::ending(&self.service.site.reader()?, rows.id).map_err(read_failed)?;
+                let Some(Ending::Output(output)) = ending else {
+                    return Err(cannot_continue(rows.id, "its output was deleted"));
+                };
+                let output = serde_json::from_slice(&self.service.jobs.contents().read(output).await?)
+                    .map_err(|source| Error::new(ErrorKind::Internal, "read a job's output").with_source(source))?;
+                history.child_completed(&child.job, &rows.id.to_string(), &rows.spec.workflow.version, &output);
+                has_results = true;
+            }
+            children.push(ended);
+        }
+        Ok((!has_results).then_some(children))
+    }
+
+    /// Plans the job that continues `ended` for the `child` with this `number`.
+    async fn child(
+        &mut self,
+        parent: &Pair<'_>,
+        number: usize,
+        child: &UnfinishedChild,
+        ended: &Rows,
+    ) -> Result<Inherited, Error> {
+        let version = match &child.workflow.version {
+            Some(named) if child.has_other_version => named.as_str(),
+            None if child.has_other_version || self.order.version.as_deref() == Some(LATEST) => LATEST,
+            _ => ended.spec.workflow.version.as_str(),
+        };
+        let workflow = self.service.version_of(&ended.spec.workflow, version).await?;
+        let request = v1::SubmitRequest { job_id: ended.id.as_bytes().to_vec(), workflow, ..Default::default() };
+        let found = self.service.intake.take(request).await?;
+        let interpreter = match found.spec.definition == ended.spec.definition {
+            true => ended.spec.interpreter,
+            false => self.service.newest(&found.spec)?,
+        };
+        let input = child.workflow.input.to_string().into_bytes();
+        let program = Program { definition: found.definition.as_slice().to_vec(), input, interpreter };
+        // No task has this path.
+        let path = EffectPath(format!("/continued/{number}"));
+        let (job, above) =
+            (JobId::of_child(parent.job, &path.0), [parent.above.clone(), vec![child.task.clone()]].concat());
+        let is_reached = parent.is_reached && child.is_reached;
+        let pair = Pair { ended, job, program, start: Start::Failure, above, is_reached };
+        let planned = self.job(&pair).await?;
+        let journal = self.journal(&pair, planned);
+        self.children.push(journal);
+        let key = EffectKey { job: parent.job.to_string(), path, earlier_runs: 0, interpreter };
+        Ok(Inherited { key, version: Some(found.spec.workflow.version) })
+    }
+
+    /// A deleted child job can only start from its beginning.
+    fn deleted_child(&mut self, parent: &Pair<'_>, child: &UnfinishedChild) -> Option<Inherited> {
+        let id = parent.prefix() + &child.task;
+        if self.order.choices.get(&id) != Some(&Choice::Again) {
+            self.view.choices.push(v1::RetryChoice {
+                id,
+                reason: format!(
+                    "the child job of task `{}` was deleted, so its work is unknown",
+                    parent.named(&child.task)
+                ),
+                keep: String::new(),
+                again: "a new child job starts from the beginning".to_owned(),
+            });
+        }
+        None
+    }
+
+    /// Adds `plan` to the view.
+    fn show(&mut self, pair: &Pair<'_>, plan: &Plan) {
+        let Preview { kept, kept_later, repeated, runs, questions, last_task } = &plan.preview;
+        let named = |task: &String| pair.named(task);
+        let steps = |steps: &[(String, u64)]| -> Vec<v1::RetrySteps> {
+            steps.iter().map(|(task, count)| v1::RetrySteps { task: named(task), count: *count }).collect()
+        };
+        let view = &mut self.view;
+        if pair.is_reached { &mut view.kept } else { &mut view.kept_later }.extend(steps(kept));
+        view.kept_later.extend(steps(kept_later));
+        view.repeated.extend(steps(repeated));
+        view.runs.extend(runs.iter().filter(|_| pair.is_reached).map(named));
+        if let Some(error) = plan.error().filter(|_| pair.is_reached && !plan.is_empty() && view.refusal.is_empty()) {
+            let (id, error) = (pair.ended.id, words(error));
+            let who = if pair.above.is_empty() { "it".to_owned() } else { format!("its child job {id}") };
+            view.refusal = format!("{who} would fail before any effect: {error}");
+            let from = last_task
+                .as_ref()
+                .map(|task| format!("run a task again with `fleetctl job retry {id} --from {task}`, "));
+            view.next_step = format!(
+                "Correct it with `--workflow-version` or `--input`, {}or repeat all tasks with `--from-beginning`.",
+                from.unwrap_or_default()
+            );
+        }
+        for question in questions.iter().filter(|_| plan.error().is_none()) {
+            let id = pair.prefix() + &question.id();
+            let [reason, keep, again] = Question { name: pair.named(&question.name), ..question.clone() }.texts();
+            if view.choices.iter().all(|known| known.id != id) {
+                view.choices.push(v1::RetryChoice { id, reason, keep, again });
+            }
+        }
+    }
+
+    fn journal(&self, pair: &Pair<'_>, planned: PlannedJob) -> NewJournal {
+        let (ended, Program { definition, interpreter, .. }) = (pair.ended, &pair.program);
+        let events = match planned.plan.needs_journal() {
+            true => planned.plan.journal(&ended.id.to_string(), ended.job.number, SystemClock.now().0),
+            false => Vec::new(),
+        };
+        let node = |position: Option<u32>| planned.nodes.get(position? as usize).copied().flatten();
+        let plan = draft_plan(self.root, ended.id, Digest::of(definition), *interpreter);
+        NewJournal { job: pair.job, plan, events: events.into_iter().map(|(at, event)| (node(at), event)).collect() }
+    }
+}
+
+/// The beginning of the summary of `error`.
+fn words(error: &ErrorObject) -> String {
+    fleet_core::text::cut(&error.summary(), 500).to_owned()
+}

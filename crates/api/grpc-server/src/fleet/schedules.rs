@@ -1,0 +1,543 @@
+//! Creates, lists and controls schedules, on the leader. The state machine and the scheduler start their jobs.
+
+mod plan;
+
+use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SiteName, SystemClock, Timestamp, limits};
+use fleet_node::schedules::next_tick;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::status::error_of;
+use fleet_replication::command::{ACCESS_VERSION, Action, ScheduleCommand};
+use fleet_schedule::{Calendar, Recurrence};
+use fleet_site_access::forward::answer;
+use fleet_site_access::{check_gate, not_found, read_failed};
+use fleet_store::StateReader;
+use fleet_store::record::schedule::SCHEDULES_QUEUE;
+use fleet_store::record::{
+    Content, DEFAULT_QUEUE, JobSpec, Occurrence, OccurrenceResult, Payload, Schedule, SchedulePlan, Timing,
+    WorkflowName,
+};
+use fleet_store::state::{jobs, queues, schedules};
+use prost::Message;
+use tonic::{Request, Response};
+use uuid::Uuid;
+
+use super::FleetService;
+use crate::contents::Contents;
+use crate::page::{PAGE_ITEMS_MAX, Room, page_items};
+
+/// Most unfinished jobs in the description of a schedule.
+const RUNNING_SHOWN_MAX: usize = 100;
+/// Default number of ticks in a preview.
+const TICKS_DEFAULT: u32 = 10;
+
+/// The schedule in a workflow file.
+#[derive(Clone, Debug)]
+pub(crate) struct WorkflowSchedule {
+    /// The site in `metadata.fleet.site`.
+    pub(crate) site: Option<SiteName>,
+    settings: v1::SchedulePlan,
+}
+
+impl WorkflowSchedule {
+    /// Reads the schedule of a valid workflow file, on another thread, because large files take long.
+    ///
+    /// # Errors
+    /// `InvalidInput` if the file or its schedule is invalid.
+    pub(crate) async fn read(file: &[u8]) -> Result<Self, Error> {
+        let file = file.to_vec();
+        let read = tokio::task::spawn_blocking(move || fleet_workflow::parse(&file)).await;
+        let read = read.map_err(|source| Error::new(ErrorKind::Internal, "read a workflow").with_source(source))?;
+        let parsed = read.map_err(|problems| {
+            let problem = problems.first().map(ToString::to_string).unwrap_or_default();
+            Error::new(ErrorKind::InvalidInput, format!("the workflow is invalid: {problem}"))
+        })?;
+        let site = parsed.workflow.document.fleet.site.as_deref().map(str::parse::<SiteName>).transpose();
+        let site = site.map_err(|problem| Error::new(ErrorKind::InvalidInput, problem))?;
+        Ok(Self { site, settings: plan::of_workflow(&parsed.workflow) })
+    }
+
+    /// Whether the workflow defines when jobs start.
+    pub(crate) fn has_timing(&self) -> bool {
+        plan::has_timing(&self.settings)
+    }
+
+    /// Checks the settings before the workflow is deployed.
+    ///
+    /// # Errors
+    /// `InvalidInput` that names the setting and a correct value.
+    pub(crate) fn check(&self) -> Result<(), Error> {
+        if !self.has_timing() {
+            return Ok(());
+        }
+        let plan = plan::stored(&self.settings, no_jobs(), Content::inline("{}"))?;
+        let now = SystemClock.now();
+        check_has_tick(&plan, next_tick(&plan, now, now)?)
+    }
+}
+
+/// The specification for settings that start no jobs: they are only checked or previewed.
+fn no_jobs() -> JobSpec {
+    JobSpec {
+        workflow: WorkflowName { namespace: String::new(), name: String::new(), version: String::new() },
+        definition: Digest::default(),
+        interpreter: 1,
+        site: SiteName::default(),
+        tags: Vec::new(),
+        capabilities: Vec::new(),
+        lost_max: 0,
+        finish_within_ms: None,
+        retry_of: None,
+        principal: None,
+    }
+}
+
+/// `error` with the operation in front of its message.
+fn during(operation: &str) -> impl Fn(Error) -> Error + '_ {
+    move |mut error| {
+        let message = error.message.strip_prefix("submit: ").unwrap_or(&error.message);
+        error.message = format!("{operation}: {message}");
+        error
+    }
+}
+
+fn check_name(name: &str) -> Result<(), Error> {
+    let is_valid = !name.trim().is_empty() && !name.contains(char::is_control);
+    if is_valid && name.len() <= limits::OBJECT_NAME_BYTES_MAX {
+        return Ok(());
+    }
+    let message = format!(
+        "the name of a schedule has 1 to {} bytes without line breaks, such as `nightly-report`",
+        limits::OBJECT_NAME_BYTES_MAX
+    );
+    Err(Error::new(ErrorKind::InvalidInput, message))
+}
+
+impl FleetService {
+    /// Has the leader of `site` act on the schedule of a deployed workflow.
+    ///
+    /// # Errors
+    /// The leader's error; `Unavailable` if there is no leader, or no link to the site.
+    pub(crate) async fn put_schedule_at(
+        &self,
+        site: &SiteName,
+        request: v1::PutScheduleRequest,
+    ) -> Result<v1::PutScheduleResponse, Error> {
+        if *site != self.identity.site {
+            return self.others_for_sender().ask(site, "PutSchedule", &request).await;
+        }
+        let here = self.clone();
+        let mut request = Request::new(request);
+        self.name_sender(&mut request);
+        let answered = answer(&self.site, request, |r| here.put_schedule_here(r), FleetClient::put_schedule).await;
+        answered.map(Response::into_inner).map_err(|status| error_of(&status))
+    }
+
+    pub(super) async fn put_schedule_here(
+        self,
+        request: v1::PutScheduleRequest,
+    ) -> Result<v1::PutScheduleResponse, Error> {
+        let operation = format!("set schedule `{}`", request.name);
+        check_name(&request.name).map_err(during(&operation))?;
+        if request.deployed {
+            self.check_deployed_schedule(&request.name)?;
+        }
+        self.check_reserve()?;
+        let file = match request.workflow.as_slice() {
+            [] => None,
+            file => Some(WorkflowSchedule::read(file).await.map_err(during(&operation))?),
+        };
+        let other_site = file.as_ref().and_then(|file| file.site.clone()).filter(|site| *site != self.identity.site);
+        if let Some(site) = other_site.as_ref().filter(|_| !request.deployed) {
+            return self.others_for_sender().ask(site, "PutSchedule", &request).await;
+        }
+        let reader = self.site.current_reader().await?;
+        let existing = schedules::schedule(&reader, &request.name).map_err(read_failed)?;
+        existing.iter().try_for_each(|existing| self.check_change(&existing.plan.spec))?;
+        let is_here = other_site.is_none() && file.as_ref().is_some_and(WorkflowSchedule::has_timing);
+        if request.deployed && !is_here {
+            return self.remove_deployed(&reader, request.name, existing.as_ref(), &operation).await;
+        }
+        if existing.is_none() && !request.create && !request.deployed {
+            return Err(not_found("schedule", &request.name)
+                .with_next_step("Run `fleetctl schedule create` to create it, or `fleetctl schedule list` for all."));
+        }
+        let (plan, definition) =
+            self.new_plan(&reader, &request, file, existing.as_ref()).await.map_err(during(&operation))?;
+        let is_same = |existing: &&Schedule| existing.plan == plan && (existing.is_deployed || !request.deployed);
+        if let Some(existing) = existing.as_ref().filter(is_same) {
+            let schedule = self.schedule_message(&reader, request.name, existing)?;
+            return Ok(v1::PutScheduleResponse { schedule: Some(schedule), result: "unchanged".to_owned() });
+        }
+        let now = SystemClock.now();
+        let created_at = existing.as_ref().map_or(now, |existing| existing.created_at);
+        let next = next_after(&reader, &request.name, &plan, created_at, now).map_err(during(&operation))?;
+        if existing.as_ref().is_none_or(|existing| !existing.plan.has_same_ticks(&plan)) {
+            check_has_tick(&plan, next).map_err(during(&operation))?;
+        }
+        let command = ScheduleCommand::Put {
+            name: request.name.clone(),
+            id: Uuid::new_v4().as_u128(),
+            plan,
+            definition,
+            next: next.filter(|_| existing.as_ref().is_none_or(|existing| !existing.is_paused)),
+            is_new: request.create,
+            is_deployed: request.deployed,
+        };
+        self.propose_schedule(&reader, command, &operation).await?;
+        let result = if existing.is_some() { "changed" } else { "created" };
+        let schedule = self.schedule_now(request.name)?;
+        Ok(v1::PutScheduleResponse { schedule: Some(schedule), result: result.to_owned() })
+    }
+
+    /// Removes the schedule that an earlier version of a workflow created.
+    async fn remove_deployed(
+        &self,
+        reader: &StateReader,
+        name: String,
+        existing: Option<&Schedule>,
+        operation: &str,
+    ) -> Result<v1::PutScheduleResponse, Error> {
+        if !existing.is_some_and(|existing| existing.is_deployed) {
+            return Ok(v1::PutScheduleResponse { schedule: None, result: "none".to_owned() });
+        }
+        self.propose_schedule(reader, ScheduleCommand::Delete { name, only_deployed: true }, operation).await?;
+        Ok(v1::PutScheduleResponse { schedule: None, result: "removed".to_owned() })
+    }
+
+    /// The settings after `request`, and the definition of the jobs.
+    async fn new_plan(
+        &self,
+        reader: &StateReader,
+        request: &v1::PutScheduleRequest,
+        file: Option<WorkflowSchedule>,
+        existing: Option<&Schedule>,
+    ) -> Result<(SchedulePlan, Content), Error> {
+        let changed = existing.filter(|_| !request.create && !request.deployed);
+        let base = match (changed, file) {
+            (Some(existing), _) => plan::message(&existing.plan),
+            (None, Some(file)) => file.settings,
+            (None, None) => {
+                let error = Error::new(ErrorKind::InvalidInput, "a new schedule needs a workflow");
+                return Err(error.with_next_step("Name a workflow file or a deployed workflow."));
+            }
+        };
+        let settings = plan::merged(base, request.plan.clone().unwrap_or_default());
+        if Calendar::from_json(settings.calendar()).is_ok_and(|calendar| calendar.is_at_night()) {
+            check_gate(reader, ACCESS_VERSION, "knows hours that pass midnight", "use this calendar")?;
+        }
+        let queue = settings.queue.as_deref().filter(|queue| !queue.is_empty()).unwrap_or(SCHEDULES_QUEUE);
+        let can_be_missing = [DEFAULT_QUEUE, SCHEDULES_QUEUE].contains(&queue);
+        if !can_be_missing && queues::queue(reader, queue).map_err(read_failed)?.is_none() {
+            let next_step = format!("Run `fleetctl queue create {queue}` first.");
+            return Err(not_found("queue", queue).with_next_step(next_step));
+        }
+        let (mut spec, definition) = match changed.filter(|_| request.workflow.is_empty()) {
+            Some(existing) => {
+                if settings.input.is_some() {
+                    self.admit_input(&existing.plan.spec).await?;
+                }
+                (existing.plan.spec.clone(), definition_of(reader, &existing.plan.spec)?)
+            }
+            None => self.job_of(request.workflow.clone()).await?,
+        };
+        self.take_over_mandate(&mut spec)?;
+        if let Some(known) =
+            existing.map(|existing| &existing.plan.spec).filter(|known| is_repeat(request, known, &spec))
+        {
+            spec.principal.clone_from(&known.principal);
+        }
+        let contents = Contents::new(self.site.clone());
+        let input = match (&settings.input, changed) {
+            (Some(input), _) => contents.store(checked_input(input)?).await?,
+            (None, Some(existing)) => existing.plan.input.clone(),
+            (None, None) => Content::inline("{}"),
+        };
+        Ok((plan::stored(&settings, spec, input)?, definition))
+    }
+
+    /// The specification and the definition of the jobs that run `workflow`, with the same checks as a submit.
+    async fn job_of(&self, workflow: Vec<u8>) -> Result<(JobSpec, Content), Error> {
+        let request = v1::SubmitRequest {
+            job_id: JobId::generate().as_bytes().to_vec(),
+            workflow,
+            ..v1::SubmitRequest::default()
+        };
+        let mut job = self.intake.take(request).await?;
+        self.admit(&mut job).await?;
+        Ok((job.spec, Contents::new(self.site.clone()).store(job.definition).await?))
+    }
+
+    async fn propose_schedule(
+        &self,
+        reader: &StateReader,
+        command: ScheduleCommand,
+        operation: &str,
+    ) -> Result<(), Error> {
+        let action = Action::Schedule(Box::new(command));
+        check_gate(reader, action.version(), "can run schedules", operation)?;
+        self.site.propose(action).await.map(drop).map_err(|error| {
+            let error = during(operation)(error);
+            match error.kind {
+                ErrorKind::Conflict => error.with_next_step("Run `fleetctl schedule set` to change it."),
+                _ => error,
+            }
+        })
+    }
+
+    /// The schedule as applied here, after this node has changed it.
+    fn schedule_now(&self, name: String) -> Result<v1::Schedule, Error> {
+        let reader = self.site.reader()?;
+        let schedule = schedules::schedule(&reader, &name).map_err(read_failed)?;
+        self.schedule_message(&reader, name.clone(), &schedule.ok_or_else(|| not_found("schedule", &name))?)
+    }
+
+    fn schedule_message(&self, reader: &StateReader, name: String, schedule: &Schedule) -> Result<v1::Schedule, Error> {
+        let running = schedules::running(reader, &name, RUNNING_SHOWN_MAX).map_err(read_failed)?;
+        Ok(v1::Schedule {
+            plan: Some(plan::message(&schedule.plan)),
+            workflow: schedule.plan.spec.workflow.to_string(),
+            principal: schedule.plan.spec.principal_name(),
+            deployed: schedule.is_deployed,
+            paused: schedule.is_paused,
+            created_ms: schedule.created_at.0,
+            changed_ms: schedule.changed_at.0,
+            next_ms: schedule.next.map_or(0, |next| next.0),
+            recent: schedule.recent.iter().rev().map(|one| occurrence(one, &schedule.plan.timing)).collect(),
+            started: schedule.counts.started,
+            skipped: schedule.counts.skipped,
+            missed: schedule.counts.missed,
+            running: running.iter().map(|job| job.as_bytes().to_vec()).collect(),
+            site: self.site.name().to_owned(),
+            name,
+        })
+    }
+
+    pub(super) async fn list_schedules_here(
+        self,
+        request: v1::ListSchedulesRequest,
+    ) -> Result<v1::ListSchedulesResponse, Error> {
+        let reader = self.site.current_reader().await?;
+        if !request.name.is_empty() {
+            let schedule = find(&reader, &request.name)?;
+            let mut message = self.schedule_message(&reader, request.name, &schedule)?;
+            // Only here, because inputs may be large.
+            let contents = Contents::new(self.site.clone());
+            let definition = match request.definition {
+                true => contents.read(definition_of(&reader, &schedule.plan.spec)?).await?,
+                false => Vec::new(),
+            };
+            let input = contents.read(schedule.plan.input).await?;
+            message.plan.get_or_insert_default().input = Some(input);
+            return Ok(v1::ListSchedulesResponse { schedules: vec![message], next: String::new(), definition });
+        }
+        let refused = |message: String| Error::new(ErrorKind::InvalidInput, format!("list schedules: {message}"));
+        let limit = page_items(request.limit, PAGE_ITEMS_MAX, "schedules").map_err(refused)?;
+        let after = Some(request.page.as_str()).filter(|page| !page.is_empty());
+        let (mut found, mut room) = (Vec::<v1::Schedule>::new(), Room::beside(0));
+        // One more shows whether there is another page.
+        for (name, schedule) in schedules::list(&reader, after, limit + 1).map_err(read_failed)? {
+            let message = self.schedule_message(&reader, name, &schedule)?;
+            if found.len() == limit || !room.takes(message.encoded_len()) {
+                let next = found.last().map(|last| last.name.clone()).unwrap_or_default();
+                return Ok(v1::ListSchedulesResponse { schedules: found, next, definition: Vec::new() });
+            }
+            found.push(message);
+        }
+        Ok(v1::ListSchedulesResponse { schedules: found, ..v1::ListSchedulesResponse::default() })
+    }
+
+    pub(super) async fn control_schedule_here(
+        self,
+        request: v1::ControlScheduleRequest,
+    ) -> Result<v1::ControlScheduleResponse, Error> {
+        let reader = self.site.current_reader().await?;
+        let schedule = find(&reader, &request.name)?;
+        self.check_change(&schedule.plan.spec)?;
+        let action = request.action();
+        let name = request.name;
+        let (word, command) = match action {
+            v1::ScheduleAction::Pause => {
+                ("pause", ScheduleCommand::Pause { name: name.clone(), is_paused: true, next: None })
+            }
+            v1::ScheduleAction::Resume => {
+                let next = next_after(&reader, &name, &schedule.plan, schedule.created_at, SystemClock.now())?;
+                ("resume", ScheduleCommand::Pause { name: name.clone(), is_paused: false, next })
+            }
+            v1::ScheduleAction::Trigger => {
+                self.check_reserve()?;
+                let job = JobId::from_slice(&request.job_id).ok_or_else(|| {
+                    Error::new(ErrorKind::InvalidInput, "trigger a schedule: the job id is not 16 bytes")
+                })?;
+                ("trigger", ScheduleCommand::Trigger { name: name.clone(), job })
+            }
+            v1::ScheduleAction::Delete => {
+                ("delete", ScheduleCommand::Delete { name: name.clone(), only_deployed: false })
+            }
+            v1::ScheduleAction::Unspecified => {
+                return Err(Error::new(ErrorKind::InvalidInput, "control a schedule: no action given"));
+            }
+        };
+        self.propose_schedule(&reader, command, &format!("{word} schedule `{name}`")).await?;
+        let is_deleted = action == v1::ScheduleAction::Delete;
+        let schedule = if is_deleted { None } else { Some(self.schedule_now(name)?) };
+        Ok(v1::ControlScheduleResponse { schedule, job_id: request.job_id })
+    }
+
+    pub(super) async fn list_ticks_here(self, request: v1::ListTicksRequest) -> Result<v1::ListTicksResponse, Error> {
+        let refused = |message: String| Error::new(ErrorKind::InvalidInput, format!("preview a schedule: {message}"));
+        let count = page_items(request.count, TICKS_DEFAULT, "ticks").map_err(refused)?;
+        let from = if request.from_ms == 0 { SystemClock.now() } else { Timestamp(request.from_ms) };
+        let changes = request.plan.unwrap_or_default();
+        if request.schedule.is_empty() {
+            let plan = plan::stored(&changes, no_jobs(), Content::inline("{}"))?;
+            return preview(&plan, &ticks(&plan, from, from, count)?, &request.local_zone);
+        }
+        let reader = self.site.current_reader().await?;
+        let schedule = find(&reader, &request.schedule)?;
+        let settings = plan::merged(plan::message(&schedule.plan), changes);
+        let plan = plan::stored(&settings, schedule.plan.spec, schedule.plan.input)?;
+        let ticks = match plan.timing {
+            Timing::After(_) => schedule.next.into_iter().collect(),
+            _ => ticks(&plan, schedule.created_at, from, count)?,
+        };
+        preview(&plan, &ticks, &request.local_zone)
+    }
+}
+
+/// Whether `request` with `spec` repeats the creation or deployment of a schedule with `known`, which then keeps its
+/// principal.
+fn is_repeat(request: &v1::PutScheduleRequest, known: &JobSpec, spec: &JobSpec) -> bool {
+    let rights = |spec: &JobSpec| spec.principal.as_ref().map(|principal| principal.may_use_secrets);
+    known.definition == spec.definition && (request.create || request.deployed && rights(known) == rights(spec))
+}
+
+/// Refuses a plan whose times have all passed or never come. `next` is its first tick.
+fn check_has_tick(plan: &SchedulePlan, next: Option<Timestamp>) -> Result<(), Error> {
+    let has_times = matches!(plan.timing, Timing::Every(_) | Timing::Cron { .. } | Timing::At(_));
+    if next.is_some() || !has_times {
+        return Ok(());
+    }
+    let reason = "it would never start a job: its times have passed, do not exist, or are outside of its calendar";
+    let error = Error::new(ErrorKind::InvalidInput, reason);
+    Err(error.with_next_step("`fleetctl schedule preview` shows the times of settings such as `--cron '0 9 * * *'`."))
+}
+
+/// The first `count` ticks of `plan` after `from`.
+fn ticks(plan: &SchedulePlan, created_at: Timestamp, from: Timestamp, count: usize) -> Result<Vec<Timestamp>, Error> {
+    // Later ticks of `after` depend on the end of the next job.
+    let count = if matches!(plan.timing, Timing::After(_)) { count.min(1) } else { count };
+    let (mut ticks, mut last) = (Vec::new(), from);
+    while ticks.len() < count {
+        let Some(tick) = next_tick(plan, created_at, last)? else { break };
+        ticks.push(tick);
+        last = tick;
+    }
+    Ok(ticks)
+}
+
+/// Describes `ticks` in the zone of `plan`, and in `local_zone` unless it is empty.
+fn preview(plan: &SchedulePlan, ticks: &[Timestamp], local_zone: &str) -> Result<v1::ListTicksResponse, Error> {
+    let (zone, recurrence) = match &plan.timing {
+        Timing::Cron { expression, zone } => (zone.as_str(), Some(Recurrence::cron(expression, zone)?)),
+        _ => ("UTC", None),
+    };
+    let describe = |tick: &Timestamp| -> Result<v1::Tick, Error> {
+        let local = if local_zone.is_empty() { String::new() } else { fleet_schedule::format(*tick, local_zone)? };
+        let note = recurrence.as_ref().map(|recurrence| recurrence.describe(*tick)).unwrap_or_default();
+        Ok(v1::Tick { at_ms: tick.0, time: fleet_schedule::format(*tick, zone)?, local, note })
+    };
+    let ticks = ticks.iter().map(describe).collect::<Result<_, Error>>()?;
+    Ok(v1::ListTicksResponse { ticks, zone: zone.to_owned() })
+}
+
+/// The next tick of a schedule that is created, changed or resumed at `now`.
+fn next_after(
+    reader: &StateReader,
+    name: &str,
+    plan: &SchedulePlan,
+    created_at: Timestamp,
+    now: Timestamp,
+) -> Result<Option<Timestamp>, Error> {
+    let Timing::After(delay_ms) = plan.timing else { return next_tick(plan, created_at, now) };
+    // The end of a running job determines the next tick. Without one, the delay starts now.
+    let is_running = !schedules::running(reader, name, 1).map_err(read_failed)?.is_empty();
+    Ok((!is_running).then(|| Timestamp(now.0.saturating_add(delay_ms))))
+}
+
+fn definition_of(reader: &StateReader, spec: &JobSpec) -> Result<Content, Error> {
+    let definition = jobs::definition(reader, spec.definition).map_err(read_failed)?;
+    definition.ok_or_else(|| Error::new(ErrorKind::Internal, format!("definition {} is missing", spec.definition)))
+}
+
+fn find(reader: &StateReader, name: &str) -> Result<Schedule, Error> {
+    let found = schedules::schedule(reader, name).map_err(read_failed)?;
+    found.ok_or_else(|| not_found("schedule", name).with_next_step("Run `fleetctl schedule list` for all schedules."))
+}
+
+/// `input` as stored, if it is JSON and not too large.
+fn checked_input(input: &[u8]) -> Result<Payload, Error> {
+    let refused = |message: String| Error::new(ErrorKind::InvalidInput, message);
+    let (length, bound) = (input.len(), limits::INPUT_BYTES_MAX);
+    if length > bound {
+        return Err(refused(format!("the input has {length} bytes, at most {bound} are allowed")));
+    }
+    serde_json::from_slice::<serde::de::IgnoredAny>(input)
+        .map_err(|error| refused(format!("the input is not JSON: {error}")))?;
+    Ok(Payload::from(input.to_vec()))
+}
+
+fn occurrence(occurrence: &Occurrence, timing: &Timing) -> v1::Occurrence {
+    let (result, job_id, missed) = match &occurrence.result {
+        OccurrenceResult::Started(job) => ("started", job.as_bytes().to_vec(), 0),
+        OccurrenceResult::Pending => ("pending", Vec::new(), 0),
+        OccurrenceResult::Overlapped => ("overlapped", Vec::new(), 0),
+        OccurrenceResult::Missed { count } => ("missed", Vec::new(), *count),
+        OccurrenceResult::LimitReached => ("limit-reached", Vec::new(), 0),
+        OccurrenceResult::Refused => ("refused", Vec::new(), 0),
+    };
+    // For an event, `tick` is its place.
+    let tick_ms = if matches!(timing, Timing::On { .. }) { 0 } else { occurrence.tick };
+    v1::Occurrence { tick_ms, at_ms: occurrence.at.0, result: result.to_owned(), job_id, missed }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// 2026-12-20T12:00:00Z
+    const NOW: Timestamp = Timestamp(1_797_768_000_000);
+
+    fn stored(settings: &v1::SchedulePlan) -> SchedulePlan {
+        plan::stored(settings, no_jobs(), Content::inline("{}")).expect("the settings are valid")
+    }
+
+    #[test]
+    fn schedule_that_never_starts_a_job_is_refused() {
+        let none = v1::SchedulePlan::default;
+        let cron = |expression: &str| v1::SchedulePlan { cron: Some(expression.to_owned()), ..none() };
+        let by_day = Some(r#"{"hours": "08:00-17:00"}"#.to_owned());
+        let on = Some(r#"{"one": {"with": {"type": "paid"}}}"#.to_owned());
+        for (settings, is_possible) in [
+            (cron("0 9 * * *"), true),
+            (cron("0 0 30 2 *"), false),
+            (v1::SchedulePlan { calendar: by_day, ..cron("0 3 * * *") }, false),
+            (v1::SchedulePlan { at_ms: Some(NOW.0 + 1), ..none() }, true),
+            (v1::SchedulePlan { at_ms: Some(NOW.0), ..none() }, false),
+            (v1::SchedulePlan { every_ms: Some(60_000), ends_ms: Some(NOW.0), ..none() }, false),
+            (v1::SchedulePlan { after_ms: Some(60_000), ..none() }, true),
+            (v1::SchedulePlan { on, ..none() }, true),
+        ] {
+            let plan = stored(&settings);
+            let next = next_tick(&plan, NOW, NOW).expect("the settings are valid");
+            assert_eq!(check_has_tick(&plan, next).is_ok(), is_possible, "{settings:?}");
+        }
+    }
+
+    #[test]
+    fn only_the_first_tick_after_a_job_is_known() {
+        let count = |settings: v1::SchedulePlan| ticks(&stored(&settings), NOW, NOW, 5).expect("it is valid").len();
+        assert_eq!(count(v1::SchedulePlan { every_ms: Some(60_000), ..v1::SchedulePlan::default() }), 5);
+        assert_eq!(count(v1::SchedulePlan { after_ms: Some(60_000), ..v1::SchedulePlan::default() }), 1);
+    }
+}

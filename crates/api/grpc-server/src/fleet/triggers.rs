@@ -1,0 +1,196 @@
+//! Creates, lists and controls triggers, on the leader. [`crate::hooks`] creates their events.
+//!
+//! A trigger with a workflow has its own schedule with the same name. The schedule is created first, so that each event
+//! starts a job. If the trigger itself is then refused, the schedule stays, and a repeated command uses it.
+
+mod settings;
+
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::pb::v1;
+use fleet_replication::command::{Action, TriggerCommand};
+use fleet_site_access::{check_gate, not_found, read_failed};
+use fleet_store::StateReader;
+use fleet_store::record::{Trigger, TriggerSource};
+use fleet_store::state::{schedules, triggers};
+
+use super::FleetService;
+use super::schedules::WorkflowSchedule;
+use crate::hooks::{own_schedule, own_strategy};
+
+impl FleetService {
+    pub(super) async fn put_trigger_here(self, request: v1::PutTriggerRequest) -> Result<v1::Trigger, Error> {
+        let operation = format!("set trigger `{}`", request.name);
+        self.put_trigger(request).await.map_err(|mut error| {
+            error.message = format!("{operation}: {}", error.message);
+            error
+        })
+    }
+
+    async fn put_trigger(&self, request: v1::PutTriggerRequest) -> Result<v1::Trigger, Error> {
+        let v1::PutTriggerRequest { name, settings, create, workflow } = request;
+        settings::check_name(&name)?;
+        self.check_reserve()?;
+        let reader = self.site.current_reader().await?;
+        let known = triggers::trigger(&reader, &name).map_err(read_failed)?;
+        if known.is_none() && !create {
+            return Err(unknown(&name));
+        }
+        let changes = settings.unwrap_or_default();
+        let wanted = settings::stored(&name, known.as_ref().filter(|_| !create), &changes)?;
+        if let Some(known) = known.as_ref().filter(|_| create) {
+            self.check_repeated(&reader, &name, known, &wanted, workflow).await?;
+            return self.trigger_message(&reader, &name, known);
+        }
+        let schedule = match &known {
+            Some(known) => self.changed_schedule(&reader, &name, known)?,
+            None => None,
+        };
+        let waits = matches!(&wanted.source, TriggerSource::Webhook(webhook) if webhook.waits);
+        if waits && schedule.is_none() && workflow.is_empty() {
+            return Err(Error::new(ErrorKind::InvalidInput, "only a trigger with a workflow can wait for its job"));
+        }
+        let is_renamed = known.is_some_and(|known| known.event_type != wanted.event_type);
+        let schedule = match schedule {
+            Some(id) if workflow.is_empty() && !is_renamed => Some(id),
+            None if workflow.is_empty() => None,
+            known => Some(self.put_own_schedule(&name, workflow, &wanted.event_type, known.is_none()).await?),
+        };
+        let trigger = Trigger { schedule, ..wanted };
+        self.propose_trigger(&reader, TriggerCommand::Put { name: name.clone(), trigger, is_new: create }).await?;
+        self.trigger_now(&name)
+    }
+
+    /// The id of the schedule of a trigger that the requester changes. Only operators change the trigger of a playbook.
+    fn changed_schedule(&self, reader: &StateReader, name: &str, trigger: &Trigger) -> Result<Option<u128>, Error> {
+        let schedule = own_schedule(reader, name, trigger)?;
+        schedule.map(|schedule| self.check_change(&schedule.plan.spec).map(|()| schedule.id)).transpose()
+    }
+
+    /// Refuses to create a trigger that exists, unless the request repeats the first one.
+    async fn check_repeated(
+        &self,
+        reader: &StateReader,
+        name: &str,
+        known: &Trigger,
+        wanted: &Trigger,
+        workflow: Vec<u8>,
+    ) -> Result<(), Error> {
+        let has_schedule = own_schedule(reader, name, known)?.is_some();
+        let mut is_repeat = settings::are_same(known, wanted) && has_schedule != workflow.is_empty();
+        if is_repeat && has_schedule {
+            // The schedule exists. With the same workflow, it stays unchanged; another workflow is a conflict.
+            match self.put_own_schedule(name, workflow, &wanted.event_type, true).await {
+                Ok(_) => {}
+                Err(error) if error.kind == ErrorKind::Conflict => is_repeat = false,
+                Err(error) => return Err(error),
+            }
+        }
+        if is_repeat {
+            return Ok(());
+        }
+        let error = Error::new(ErrorKind::Conflict, "it already exists with other settings");
+        Err(error.with_next_step(format!("Change it with `fleetctl trigger set {name}`.")))
+    }
+
+    /// Creates the schedule that starts a job for each event, or changes it. Returns its id.
+    async fn put_own_schedule(
+        &self,
+        name: &str,
+        workflow: Vec<u8>,
+        event_type: &str,
+        create: bool,
+    ) -> Result<u128, Error> {
+        if !workflow.is_empty() {
+            let site = WorkflowSchedule::read(&workflow).await?.site;
+            if let Some(site) = site.filter(|site| *site != self.identity.site) {
+                let error = Error::new(ErrorKind::InvalidInput, format!("its workflow belongs to site {site}"));
+                return Err(error.with_next_step(format!("Create the trigger there: add `--site {site}`.")));
+            }
+        }
+        let plan = v1::SchedulePlan { on: Some(own_strategy(event_type)), ..v1::SchedulePlan::default() };
+        let request =
+            v1::PutScheduleRequest { name: name.to_owned(), workflow, plan: Some(plan), create, deployed: false };
+        self.clone().put_schedule_here(request).await?;
+        let schedule = schedules::schedule(&self.site.reader()?, name).map_err(read_failed)?;
+        schedule.map(|schedule| schedule.id).ok_or_else(|| not_found("schedule", name))
+    }
+
+    async fn propose_trigger(&self, reader: &StateReader, command: TriggerCommand) -> Result<(), Error> {
+        let action = Action::Trigger(Box::new(command));
+        check_gate(reader, action.version(), "can run triggers", "change a trigger")?;
+        self.site.propose(action).await.map(drop)
+    }
+
+    /// The trigger as applied here, after this node has changed it.
+    fn trigger_now(&self, name: &str) -> Result<v1::Trigger, Error> {
+        let reader = self.site.reader()?;
+        let trigger = triggers::trigger(&reader, name).map_err(read_failed)?.ok_or_else(|| unknown(name))?;
+        self.trigger_message(&reader, name, &trigger)
+    }
+
+    fn trigger_message(&self, reader: &StateReader, name: &str, trigger: &Trigger) -> Result<v1::Trigger, Error> {
+        let schedule = own_schedule(reader, name, trigger)?;
+        Ok(v1::Trigger {
+            name: name.to_owned(),
+            settings: Some(settings::message(trigger)),
+            enabled: !trigger.is_disabled,
+            created_ms: trigger.created_at.0,
+            changed_ms: trigger.changed_at.0,
+            fired: trigger.stats.fired,
+            last_ms: trigger.stats.last_at.map_or(0, |last| last.0),
+            error: trigger.stats.error.clone(),
+            principal: schedule.as_ref().map(|schedule| schedule.plan.spec.principal_name()).unwrap_or_default(),
+            workflow: schedule.map(|schedule| schedule.plan.spec.workflow.to_string()).unwrap_or_default(),
+            site: self.site.name().to_owned(),
+        })
+    }
+
+    pub(super) async fn list_triggers_here(
+        self,
+        request: v1::ListTriggersRequest,
+    ) -> Result<v1::ListTriggersResponse, Error> {
+        let reader = self.site.current_reader().await?;
+        let mut rows = triggers::all(&reader).map_err(read_failed)?;
+        if !request.name.is_empty() {
+            rows.retain(|(name, _)| *name == request.name);
+            if rows.is_empty() {
+                return Err(unknown(&request.name));
+            }
+        }
+        let triggers = rows.iter().map(|(name, trigger)| self.trigger_message(&reader, name, trigger));
+        Ok(v1::ListTriggersResponse { triggers: triggers.collect::<Result<_, Error>>()? })
+    }
+
+    pub(super) async fn control_trigger_here(self, request: v1::ControlTriggerRequest) -> Result<v1::Trigger, Error> {
+        let reader = self.site.current_reader().await?;
+        let action = request.action();
+        let name = request.name;
+        let known = triggers::trigger(&reader, &name).map_err(read_failed)?.ok_or_else(|| unknown(&name))?;
+        self.changed_schedule(&reader, &name, &known)?;
+        let command = match action {
+            v1::TriggerAction::Enable => TriggerCommand::Enable { name: name.clone(), is_enabled: true },
+            v1::TriggerAction::Disable => TriggerCommand::Enable { name: name.clone(), is_enabled: false },
+            v1::TriggerAction::Delete => {
+                let deleted = self.trigger_message(&reader, &name, &known)?;
+                self.propose_trigger(&reader, TriggerCommand::Delete { name }).await?;
+                return Ok(deleted);
+            }
+            v1::TriggerAction::Unspecified => {
+                return Err(Error::new(ErrorKind::InvalidInput, "control a trigger: no action given"));
+            }
+        };
+        self.propose_trigger(&reader, command).await?;
+        self.trigger_now(&name)
+    }
+
+    pub(super) async fn fire_trigger_here(
+        self,
+        request: v1::FireTriggerRequest,
+    ) -> Result<v1::FireTriggerResponse, Error> {
+        self.events.hooks().fire_here(request).await
+    }
+}
+
+fn unknown(name: &str) -> Error {
+    not_found("trigger", name).with_next_step("Run `fleetctl trigger list` for all triggers.")
+}

@@ -1,0 +1,96 @@
+//! Runs the built-in functions that jobs on this node call, with the current rights of their principals.
+//!
+//! A call passes the same checks as a client's call to this node, and gets the same entry in the audit log.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fleet_core::{Error, ErrorKind, JobId};
+use fleet_protocol::status::http_status;
+use fleet_rest::{Caller, Operation};
+use fleet_site_access::forward::until_led;
+use fleet_site_access::{Site, read_failed};
+use fleet_store::record::JobSpec;
+use fleet_store::state::jobs;
+use fleet_trust::api_key::KeyVerifier;
+use fleet_trust::caller::PeerIdentity;
+use fleet_trust::principal::{ActingJob, Mandate};
+use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use serde_json::Value;
+use tonic::codegen::http::Extensions;
+
+/// Time for this node's state to get a job. The robot may receive it from the leader first.
+const ARRIVES_WITHIN: Duration = Duration::from_secs(30);
+
+/// The built-in functions. A cheap handle.
+#[derive(Clone)]
+pub struct BuiltInFunctions {
+    pub(crate) site: Site,
+    pub(crate) keys: KeyVerifier,
+    pub(crate) caller: Caller,
+}
+
+impl BuiltInFunctions {
+    /// The outcome of a call of `fleet/NAME` by `job`.
+    pub async fn call(self, job: JobId, name: String, arguments: Value) -> Outcome {
+        let result = self.run(job, &name, arguments).await;
+        let outcome = result.as_ref().map_or_else(|error| error.kind.as_str(), |_| "ok");
+        metrics::counter!("fleet_function_calls_total", "outcome" => outcome).increment(1);
+        result.map_or_else(|error| Outcome::Err(for_workflow(&name, &error)), Outcome::Ok)
+    }
+
+    async fn run(&self, job: JobId, name: &str, arguments: Value) -> Result<Value, Error> {
+        let operation = Operation::of_function(name)?;
+        let mandate = until_led(ARRIVES_WITHIN, || std::future::ready(self.mandate(job))).await?;
+        let rights = self.keys.rights_of(&mandate.principal).map_err(|error| {
+            error.with_next_step("Submit the job again, or deploy or set its schedule again, with a valid credential.")
+        })?;
+        let acting = ActingJob { job, rights: mandate.limit(rights), principal: mandate.principal };
+        let mut extensions = Extensions::new();
+        extensions.insert(PeerIdentity::Job(Arc::new(acting)));
+        let Value::Object(mut arguments) = arguments else {
+            return Err(Error::new(ErrorKind::InvalidInput, "`with` must be an object"));
+        };
+        // An expression for an input that the job does not have leaves the default.
+        arguments.retain(|_, value| !value.is_null());
+        operation.call((self.caller)(&extensions), arguments).await
+    }
+
+    fn mandate(&self, job: JobId) -> Result<Mandate, Error> {
+        let state = self.site.reader()?;
+        let (row, spec) = (jobs::job(&state, job).map_err(read_failed)?, jobs::spec(&state, job).map_err(read_failed)?);
+        let behind = || Error::new(ErrorKind::Unavailable, "this node has not received the job from the leader");
+        let (row, spec) = row.zip(spec).ok_or_else(behind)?;
+        // Another site could name any principal.
+        mandate_of(&spec)?.filter(|_| row.generation == 0).ok_or_else(|| {
+            Error::new(ErrorKind::PermissionDenied, "the job has no principal: it is a child job or from another site")
+                .with_next_step("Submit the playbook at this site as an operator. A playbook can use `fleet/submit`.")
+        })
+    }
+}
+
+/// The mandate of the job or schedule with `spec`, if it has one.
+pub(crate) fn mandate_of(spec: &JobSpec) -> Result<Option<Mandate>, Error> {
+    let read = spec.mandate().map(serde_json::from_str).transpose();
+    read.map_err(|source| Error::new(ErrorKind::Internal, "read the principal of a playbook").with_source(source))
+}
+
+/// `error` as a standard error of the language. Its title is the kind.
+fn for_workflow(name: &str, error: &Error) -> ErrorObject {
+    let slug = match error.kind {
+        ErrorKind::InvalidInput => "validation",
+        ErrorKind::Unauthenticated => "authentication",
+        ErrorKind::PermissionDenied => "authorization",
+        ErrorKind::DeadlineExceeded => "timeout",
+        ErrorKind::Unavailable | ErrorKind::NotLeader | ErrorKind::ResourceExhausted => "communication",
+        ErrorKind::Unsupported => "configuration",
+        ErrorKind::NotFound | ErrorKind::Conflict | ErrorKind::FailedPrecondition | ErrorKind::Internal => "runtime",
+    };
+    let next_step = error.next_step.as_ref().map(|step| format!(". {step}")).unwrap_or_default();
+    ErrorObject::standard(
+        slug,
+        http_status(error.kind),
+        error.kind.as_str(),
+        format!("fleet/{name}: {error}{next_step}"),
+    )
+}

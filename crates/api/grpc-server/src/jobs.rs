@@ -1,0 +1,427 @@
+//! Jobs for display, read from the state: row, specification, result, journal and logs. Every response has a size limit, and
+//! names the start of the next page.
+
+mod again;
+mod search;
+mod terms;
+
+use fleet_core::{Error, ErrorKind, JobId, SiteName, Timestamp};
+use fleet_job_runtime::{InterpreterPort, job_logs};
+use fleet_protocol::pb::v1;
+use fleet_site_access::{Site, not_found, read_failed};
+use fleet_store::StateReader;
+use fleet_store::record::{Content, Ending, Job, JobSpec, Mirror, Reason};
+use fleet_store::state::children;
+use fleet_store::state::jobs as state;
+use fleet_store::state::listing::{Found, Listed, find, listed};
+use fleet_workflow::machine::event::{ErrorObject, Event};
+use prost::Message;
+
+pub(super) use self::again::terms_again;
+use self::search::refused;
+pub(super) use self::search::workflow_name;
+use super::contents::{Contents, Names, Records};
+use super::page::{Room, page_items, page_name};
+use super::tasks::Replay;
+
+/// Default number of jobs per page.
+const PAGE_DEFAULT: u32 = 50;
+/// Bytes of a journal that are searched for one page of logs.
+const LOGS_READ_BYTES_MAX: u64 = 16 * 1024 * 1024;
+/// Characters of an error that are shown as a job's reason. `error` has the whole text.
+const REASON_CHARACTERS_MAX: usize = 500;
+
+/// Reads jobs of one site.
+#[derive(Clone)]
+pub(super) struct Jobs {
+    contents: Contents,
+    interpreter: InterpreterPort,
+}
+
+/// A job's row and specification, from one reader.
+pub(super) struct Rows {
+    pub(super) id: JobId,
+    /// The job's row. For a job at another site, the row has the last reported state.
+    pub(super) job: Job,
+    pub(super) spec: JobSpec,
+    /// The job's move, if it is at another site.
+    elsewhere: Option<Elsewhere>,
+}
+
+/// The move of a job to another site.
+struct Elsewhere {
+    site: SiteName,
+    node: String,
+}
+
+impl Rows {
+    /// The other site that has the job, if any.
+    pub(super) fn other_site(&self) -> Option<&SiteName> {
+        self.elsewhere.as_ref().map(|elsewhere| &elsewhere.site)
+    }
+}
+
+/// A listed job: its row as it would be here, and its move.
+fn seen(listed: Listed) -> (Job, Option<Elsewhere>) {
+    match listed {
+        Listed::Here(job) => (job, None),
+        Listed::Elsewhere(moved, Mirror { number, priority, created_at, standing, .. }) => {
+            let reason = match standing.reason.as_str() {
+                "" if standing.state.is_ended() => None,
+                "" => Some(format!("at site {}", moved.to.site)),
+                told => Some(told.to_owned()),
+            };
+            let job = Job {
+                state: standing.state,
+                generation: moved.generation,
+                attempt: standing.attempt,
+                started_at: standing.started_at,
+                ended_at: standing.ended_at,
+                reason: reason.map(Reason::Text),
+                ..Job::queued(number, priority, created_at)
+            };
+            (job, Some(Elsewhere { site: moved.to.site, node: standing.node }))
+        }
+    }
+}
+
+impl Jobs {
+    pub(super) fn new(site: Site, interpreter: InterpreterPort) -> Self {
+        Self { contents: Contents::new(site), interpreter }
+    }
+
+    /// The id for `text`, which is a whole id or a unique prefix.
+    pub(super) fn id(&self, reader: &StateReader, text: &str) -> Result<JobId, Error> {
+        match find(reader, text).map_err(read_failed)? {
+            Found::One(job) => Ok(job),
+            Found::None => Err(not_found("job", text)),
+            Found::Several => {
+                Err(Error::new(ErrorKind::InvalidInput, format!("more than one job id begins with `{text}`"))
+                    .with_next_step("Use a longer prefix or the full id."))
+            }
+        }
+    }
+
+    pub(super) fn rows(&self, reader: &StateReader, id: JobId) -> Result<Rows, Error> {
+        let unknown = || not_found("job", &id.to_string());
+        let (job, elsewhere) = seen(listed(reader, id).map_err(read_failed)?.ok_or_else(unknown)?);
+        let spec = state::spec(reader, id).map_err(read_failed)?.ok_or_else(unknown)?;
+        Ok(Rows { id, job, spec, elsewhere })
+    }
+
+    /// The job without input, output and tasks.
+    pub(super) async fn brief(&self, reader: &StateReader, rows: &Rows) -> Result<v1::Job, Error> {
+        let mut view = row(reader, rows, &self.names()?)?;
+        if let Some(Ending::Error(error)) = state::ending(reader, rows.id).map_err(read_failed)? {
+            view.error = self.contents.read(error).await?;
+            explain(&mut view);
+        }
+        Ok(view)
+    }
+
+    /// The job with its output and failed attempts, if any, but without input and tasks.
+    pub(super) async fn result(&self, reader: &StateReader, rows: &Rows) -> Result<v1::Job, Error> {
+        let mut view = self.brief(reader, rows).await?;
+        if let Some(Ending::Output(output)) = state::ending(reader, rows.id).map_err(read_failed)? {
+            view.output = self.contents.read(output).await?;
+        }
+        view.failed_attempts = self.failed_attempts(reader, rows.id).await?;
+        Ok(view)
+    }
+
+    /// The job with everything but its tasks.
+    async fn whole(&self, reader: &StateReader, rows: &Rows) -> Result<v1::Job, Error> {
+        let mut view = self.result(reader, rows).await?;
+        if let Some(input) = state::input(reader, rows.id).map_err(read_failed)? {
+            view.input = self.contents.read(input).await?;
+        }
+        Ok(view)
+    }
+
+    /// The parts of the job that `request` selects: brief, all with the first tasks, or a later page of tasks.
+    pub(super) async fn view(
+        &self,
+        reader: &StateReader,
+        id: JobId,
+        request: &v1::GetJobRequest,
+    ) -> Result<v1::Job, Error> {
+        let rows = self.rows(reader, id)?;
+        if request.brief {
+            let mut view = self.brief(reader, &rows).await?;
+            if request.definition
+                && let Some(definition) = state::definition(reader, rows.spec.definition).map_err(read_failed)?
+            {
+                view.definition = self.contents.read(definition).await?;
+            }
+            return Ok(view);
+        }
+        let mut view = match request.tasks_from {
+            Some(_) => self.brief(reader, &rows).await?,
+            None if request.outline => self.result(reader, &rows).await?,
+            None => self.whole(reader, &rows).await?,
+        };
+        if rows.elsewhere.is_some() {
+            // Only the site with the job's journal knows its tasks.
+            return Ok(view);
+        }
+        let mut replay = self.replay(reader, &rows).await?;
+        let mut tasks = self.tasks(reader, &rows, &mut replay).await?;
+        if request.outline {
+            for task in &mut tasks {
+                (task.input, task.output) = (Vec::new(), Vec::new());
+            }
+        }
+        // The first journal record may be written only after the first effect.
+        let first = tasks.iter().map(|task| task.started_ms).filter(|ms| *ms > 0).min();
+        if let Some(first) = first.filter(|_| view.started_ms > 0) {
+            // A retried job may have tasks that an earlier job has run.
+            view.started_ms = first.clamp(view.created_ms.min(view.started_ms), view.started_ms);
+        }
+        let from = request.tasks_from.unwrap_or(0);
+        let skipped = tasks.len().min(usize::try_from(from).unwrap_or(usize::MAX));
+        // A later page always has a task, or else the client would request it forever.
+        let mut room = Room::beside(if request.tasks_from.is_some() { 0 } else { view.encoded_len() });
+        let taken = tasks.iter().skip(skipped).take_while(|task| room.takes(task.encoded_len())).count();
+        view.tasks_next = (skipped + taken < tasks.len()).then(|| position(skipped + taken));
+        view.tasks = tasks.drain(skipped..skipped + taken).collect();
+        Ok(view)
+    }
+
+    pub(super) fn contents(&self) -> &Contents {
+        &self.contents
+    }
+
+    pub(super) fn interpreter(&self) -> &InterpreterPort {
+        &self.interpreter
+    }
+
+    /// The interpreter of a job before its first record.
+    pub(super) async fn replay(&self, reader: &StateReader, rows: &Rows) -> Result<Replay, Error> {
+        Replay::begin(&self.contents, &self.interpreter, reader, rows.id, &rows.spec).await
+    }
+
+    /// The job's tasks from its `replay`, which is updated first.
+    pub(super) async fn tasks(
+        &self,
+        reader: &StateReader,
+        rows: &Rows,
+        replay: &mut Replay,
+    ) -> Result<Vec<v1::Task>, Error> {
+        replay.tasks(&self.contents, reader, &rows.job, &self.names()?).await
+    }
+
+    /// The job as in a list.
+    pub(super) fn item(&self, reader: &StateReader, id: JobId) -> Result<v1::Job, Error> {
+        list_item(reader, &self.rows(reader, id)?, &self.names()?)
+    }
+
+    fn names(&self) -> Result<Names, Error> {
+        self.contents.names()
+    }
+
+    /// A page of jobs, newest first.
+    pub(super) async fn list(
+        &self,
+        reader: &StateReader,
+        request: &v1::ListJobsRequest,
+    ) -> Result<v1::ListJobsResponse, Error> {
+        let limit = page_items(request.limit, PAGE_DEFAULT, "jobs").map_err(refused)?;
+        let filter = v1::JobFilter {
+            states: request.states.clone(),
+            workflow: request.workflow.clone(),
+            ..request.filter.clone().unwrap_or_default()
+        };
+        let page = self.search(reader, &filter, &request.page, limit)?;
+        let names = self.names()?;
+        let (mut jobs, mut room, mut next) = (Vec::with_capacity(page.jobs.len()), Room::beside(0), page.next);
+        let mut last = None;
+        for (id, listed, spec) in page.jobs {
+            let number = listed.number();
+            let (job, elsewhere) = seen(listed);
+            let rows = Rows { id, job, spec, elsewhere };
+            let view =
+                if request.contents { self.whole(reader, &rows).await? } else { list_item(reader, &rows, &names)? };
+            if !room.takes(view.encoded_len()) {
+                next = last;
+                break;
+            }
+            last = Some(number);
+            jobs.push(view);
+        }
+        Ok(v1::ListJobsResponse { jobs, next: page_name(next) })
+    }
+
+    /// The journal records of a local job from position `from`.
+    pub(super) async fn journal(
+        &self,
+        reader: &StateReader,
+        id: JobId,
+        from: u32,
+    ) -> Result<v1::GetJournalResponse, Error> {
+        let job = self.rows(reader, id)?.job;
+        let names = self.names()?;
+        let (mut records, mut room) = (Vec::new(), Room::beside(0));
+        let mut journal = Records::from(reader, id, from);
+        loop {
+            let more = journal.more()?;
+            if more.is_empty() {
+                return Ok(v1::GetJournalResponse { records, total: job.journal_length });
+            }
+            for (position, record) in more {
+                let node = names.of_some(record.node);
+                let record = v1::JournalRecord { position, node, event: self.contents.read(record.event).await? };
+                if !room.takes(record.encoded_len()) {
+                    return Ok(v1::GetJournalResponse { records, total: job.journal_length });
+                }
+                records.push(record);
+            }
+        }
+    }
+
+    /// The process output of a local job, from position `from` of its journal.
+    pub(super) async fn logs(&self, reader: &StateReader, id: JobId, from: u32) -> Result<v1::GetLogsResponse, Error> {
+        let names = self.names()?;
+        let (mut chunks, mut room, mut read_bytes) = (Vec::new(), Room::beside(0), 0);
+        let mut journal = Records::from(reader, id, from);
+        loop {
+            let more = journal.more()?;
+            if more.is_empty() {
+                return Ok(v1::GetLogsResponse { chunks, next: None });
+            }
+            for (position, record) in more {
+                if read_bytes > LOGS_READ_BYTES_MAX {
+                    return Ok(v1::GetLogsResponse { chunks, next: Some(position) });
+                }
+                read_bytes += record.event.length();
+                let node = names.of_some(record.node);
+                let event = self.contents.event(record).await?;
+                let mut printed = printed(runner_of(reader, id, event.at_ms())?, event, &node);
+                if !room.takes(printed.iter().map(Message::encoded_len).sum()) {
+                    return Ok(v1::GetLogsResponse { chunks, next: Some(position) });
+                }
+                chunks.append(&mut printed);
+            }
+        }
+    }
+}
+
+/// The job that ran an effect of `job` at `at_ms`. A retried job may have records of earlier jobs.
+fn runner_of(reader: &StateReader, job: JobId, at_ms: u64) -> Result<JobId, Error> {
+    let mut runner = job;
+    while state::job(reader, runner).map_err(read_failed)?.is_some_and(|row| row.created_at.0 > at_ms) {
+        let spec = state::spec(reader, runner).map_err(read_failed)?;
+        let Some(earlier) = spec.and_then(|spec| spec.retry_of) else { break };
+        runner = earlier;
+    }
+    Ok(runner)
+}
+
+/// The process output in `event`, which ends an effect of `job`.
+fn printed(job: JobId, event: Event, node: &str) -> Vec<v1::LogChunk> {
+    let Event::EffectEnded { path, started_ms, at_ms, stdout_tail, stderr_tail, .. } = event else { return Vec::new() };
+    [("stdout", stdout_tail), ("stderr", stderr_tail)]
+        .into_iter()
+        .filter(|(_, text)| !text.is_empty())
+        .map(|(stream, text)| v1::LogChunk {
+            task: path.0.clone(),
+            file: job_logs::file_of(job, &path.0, stream),
+            stream: stream.to_owned(),
+            text,
+            at_ms,
+            node: node.to_owned(),
+            started_ms,
+        })
+        .collect()
+}
+
+fn position(index: usize) -> u32 {
+    u32::try_from(index).unwrap_or(u32::MAX)
+}
+
+fn millis(at: Option<Timestamp>) -> u64 {
+    at.map_or(0, |at| at.0)
+}
+
+/// The job without the data that may be in blobs.
+fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Error> {
+    let Rows { id, job, spec, elsewhere } = rows;
+    let parent = children::parent(reader, *id).map_err(read_failed)?;
+    let mut view = v1::Job {
+        job_id: id.as_bytes().to_vec(),
+        retry_of: spec.retry_of.map(|job| job.as_bytes().to_vec()).unwrap_or_default(),
+        parent: parent.map(|parent| parent.job.as_bytes().to_vec()).unwrap_or_default(),
+        workflow: spec.workflow.to_string(),
+        principal: spec.principal_name(),
+        site: elsewhere.as_ref().map_or(&spec.site, |elsewhere| &elsewhere.site).to_string(),
+        state: job.state.as_str().to_owned(),
+        reason: job.reason.as_ref().map(ToString::to_string).unwrap_or_default(),
+        node: elsewhere.as_ref().map_or_else(|| names.of_some(job.node), |elsewhere| elsewhere.node.clone()),
+        attempt: job.attempt,
+        created_ms: job.created_at.0,
+        started_ms: millis(job.started_at),
+        ended_ms: millis(job.ended_at),
+        priority: u32::from(job.priority),
+        journal_length: job.journal_length,
+        ..v1::Job::default()
+    };
+    terms::add(reader, *id, job.state, &mut view).map_err(read_failed)?;
+    Ok(view)
+}
+
+/// The job for a list. A list does not wait for blobs of other nodes, so only `job get` shows very large errors.
+fn list_item(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Error> {
+    let mut view = row(reader, rows, names)?;
+    if let (true, Some(Ending::Error(Content::Inline(error)))) =
+        (needs_error(rows.job.reason.as_ref()), state::ending(reader, rows.id).map_err(read_failed)?)
+    {
+        let counted = std::mem::take(&mut view.reason);
+        view.error = error.as_slice().to_vec();
+        explain(&mut view);
+        view.error.clear();
+        if view.reason.is_empty() {
+            view.reason = counted;
+        }
+    }
+    Ok(view)
+}
+
+/// Whether a list must show the job's error, because its row has no reason, or only the number of attempts.
+fn needs_error(reason: Option<&Reason>) -> bool {
+    matches!(reason, None | Some(Reason::AttemptsFailed { .. } | Reason::ErrorRepeats { .. }))
+}
+
+/// Sets the reason of a failed job to its error's title and detail, if its row has none.
+fn explain(view: &mut v1::Job) {
+    if !view.reason.is_empty() {
+        return;
+    }
+    let Ok(error) = serde_json::from_slice::<ErrorObject>(&view.error) else { return };
+    view.reason = error.summary().chars().take(REASON_CHARACTERS_MAX).collect();
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn list_shows_errors_instead_of_numbers_of_attempts() {
+        assert!(needs_error(None) && needs_error(Some(&Reason::AttemptsFailed { attempts: 3 })));
+        assert!(needs_error(Some(&Reason::ErrorRepeats { attempt: 1, attempts_max: 3 })));
+        assert!(!needs_error(Some(&Reason::TimeOver)));
+    }
+
+    #[test]
+    fn failed_job_shows_its_error_if_its_row_has_no_reason() {
+        let error = br#"{"type":"t","status":500,"title":"boom","detail":"it broke"}"#.to_vec();
+        let mut view = v1::Job { error: error.clone(), ..v1::Job::default() };
+        explain(&mut view);
+        assert_eq!(view.reason, "boom: it broke");
+        let mut view = v1::Job { error, reason: "timed out".to_owned(), ..v1::Job::default() };
+        explain(&mut view);
+        assert_eq!(view.reason, "timed out");
+        let long = format!(r#"{{"type":"t","status":500,"title":"{}"}}"#, "é".repeat(2 * REASON_CHARACTERS_MAX));
+        let mut view = v1::Job { error: long.into_bytes(), ..v1::Job::default() };
+        explain(&mut view);
+        assert_eq!(view.reason.chars().count(), REASON_CHARACTERS_MAX);
+    }
+}

@@ -1,0 +1,153 @@
+//! Converts the conditions of a request to a filter of the state.
+
+use fleet_core::{Error, ErrorKind, JobId, Timestamp};
+use fleet_protocol::pb::v1;
+use fleet_site_access::{not_found, read_failed};
+use fleet_store::record::{DEFAULT_QUEUE, JobState};
+use fleet_store::state::listing::{Filter, Page, list, listed};
+use fleet_store::state::queues;
+use fleet_store::state::tables::JOBS_BY_QUEUE;
+use fleet_store::{StateRead, StateReader};
+
+use super::Jobs;
+use super::terms::AWAITING_APPROVAL;
+use crate::page::page_start;
+
+impl Jobs {
+    /// At most `limit` jobs that match `given`, newest first. `page` is the name of the requested page, or empty.
+    pub(crate) fn search(
+        &self,
+        reader: &StateReader,
+        given: &v1::JobFilter,
+        page: &str,
+        limit: usize,
+    ) -> Result<Page, Error> {
+        let below = page_start(page).map_err(refused)?;
+        list(reader, &self.checked_filter(reader, given)?, below, limit).map_err(read_failed)
+    }
+
+    /// Whether the job `id` exists and matches the conditions.
+    pub(crate) fn is_selected(&self, reader: &StateReader, given: &v1::JobFilter, id: JobId) -> Result<bool, Error> {
+        let Some(job) = listed(reader, id).map_err(read_failed)? else { return Ok(false) };
+        Ok(self.checked_filter(reader, given)?.matching(reader, id, &job).map_err(read_failed)?.is_some())
+    }
+
+    fn checked_filter(&self, reader: &StateReader, given: &v1::JobFilter) -> Result<Filter, Error> {
+        let mut filter = filter(given)?;
+        if let Some(queue) = &filter.queue {
+            check_queue(reader, queue)?;
+        }
+        if !given.parent.is_empty() {
+            filter.parent = Some(self.id(reader, &given.parent)?);
+        }
+        Ok(filter)
+    }
+}
+
+/// An error in the conditions.
+pub(super) fn refused(message: String) -> Error {
+    Error::new(ErrorKind::InvalidInput, format!("select jobs: {message}"))
+}
+
+/// The conditions, except `parent`, which needs the state.
+fn filter(given: &v1::JobFilter) -> Result<Filter, Error> {
+    let (approvals, states): (Vec<&String>, Vec<&String>) =
+        given.states.iter().partition(|word| *word == AWAITING_APPROVAL);
+    let states = states.into_iter().map(|word| JobState::from_word(word).ok_or_else(|| unknown_state(word)));
+    if !given.workflow.is_empty() {
+        workflow_name(&given.workflow).map_err(refused)?;
+    }
+    let time = |ms: u64| (ms > 0).then_some(Timestamp(ms));
+    let (since, until) = (time(given.since_ms), time(given.until_ms));
+    if let (Some(since), Some(until)) = (since, until)
+        && since >= until
+    {
+        return Err(refused(format!("no time is between {since} and {until}")));
+    }
+    let text = |text: &String| (!text.is_empty()).then(|| text.clone());
+    Ok(Filter {
+        states: states.collect::<Result<_, _>>()?,
+        awaits_approval: !approvals.is_empty(),
+        workflow: text(&given.workflow),
+        queue: text(&given.queue),
+        reference: text(&given.reference),
+        tags: given.tags.clone(),
+        since,
+        until,
+        parent: None,
+        error: text(&given.error.to_lowercase()),
+        schedule: text(&given.schedule),
+        is_unresolved: given.unresolved,
+    })
+}
+
+fn unknown_state(word: &str) -> Error {
+    let known: Vec<&str> = JobState::ALL.iter().map(|state| state.as_str()).chain([AWAITING_APPROVAL]).collect();
+    refused(format!("`{word}` is not a state; use {}", known.join(", ")))
+}
+
+/// Refuses a queue that does not exist, unless it still has jobs.
+fn check_queue(reader: &StateReader, name: &str) -> Result<(), Error> {
+    let is_known = name == DEFAULT_QUEUE
+        || queues::queue(reader, name).map_err(read_failed)?.is_some()
+        || !reader.scan(&JOBS_BY_QUEUE, &name.to_owned(), None, 1).map_err(read_failed)?.is_empty();
+    if is_known {
+        return Ok(());
+    }
+    Err(not_found("queue", name).with_next_step("Run `fleetctl queue list` for the names."))
+}
+
+/// The namespace, name and version in `namespace/name` or `namespace/name:version`.
+///
+/// # Errors
+/// The error message if `text` has another form.
+pub(crate) fn workflow_name(text: &str) -> Result<(&str, &str, Option<&str>), String> {
+    let (path, version) = text.split_once(':').map_or((text, None), |(path, version)| (path, Some(version)));
+    let is_word = |word: &str| !word.is_empty() && !word.contains(['/', ':']);
+    path.split_once('/')
+        .filter(|(namespace, name)| is_word(namespace) && is_word(name) && version.is_none_or(is_word))
+        .map(|(namespace, name)| (namespace, name, version))
+        .ok_or_else(|| format!("`{text}` is not NAMESPACE/NAME or NAMESPACE/NAME:VERSION"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn workflow_needs_namespace_and_name() {
+        assert_eq!(workflow_name("a-1/b_2"), Ok(("a-1", "b_2", None)));
+        assert_eq!(workflow_name("a/b:1.0.0"), Ok(("a", "b", Some("1.0.0"))));
+        for text in ["", "a", "/b", "a/", "a/b:", "a/b:c:d", "a/b/c", ":1"] {
+            assert!(workflow_name(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn absent_conditions_match_every_job() {
+        assert_eq!(filter(&v1::JobFilter::default()).unwrap(), Filter::default());
+        let states = ["failed", "awaiting_approval"].map(str::to_owned).to_vec();
+        let given = v1::JobFilter { states, error: "Server DOWN".to_owned(), since_ms: 5, ..v1::JobFilter::default() };
+        let expected = Filter {
+            states: vec![JobState::Failed],
+            awaits_approval: true,
+            error: Some("server down".to_owned()),
+            since: Some(Timestamp(5)),
+            ..Filter::default()
+        };
+        assert_eq!(filter(&given).unwrap(), expected);
+    }
+
+    #[test]
+    fn impossible_conditions_are_refused() {
+        let message = |given: v1::JobFilter| filter(&given).unwrap_err().message;
+        let asleep = message(v1::JobFilter { states: vec!["asleep".to_owned()], ..v1::JobFilter::default() });
+        for word in ["asleep", "queued", "dead_lettered", "awaiting_approval"] {
+            assert!(asleep.contains(word), "{asleep}");
+        }
+        let never = message(v1::JobFilter { since_ms: 9, until_ms: 9, ..v1::JobFilter::default() });
+        assert!(never.contains("no time is between"), "{never}");
+        let unnamed = message(v1::JobFilter { workflow: "invoice".to_owned(), ..v1::JobFilter::default() });
+        assert!(unnamed.contains("NAMESPACE/NAME"), "{unnamed}");
+    }
+}

@@ -1,0 +1,197 @@
+//! Keeps callers within their scope. The layer is in front of the services, and passes other callers on unchanged.
+//!
+//! It reads the objects that a request names from the site that has them, and removes foreign objects from lists. So the
+//! services, the leader and other sites need not know the scope.
+
+mod jobs;
+mod objects;
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use bytes::Bytes;
+use fleet_core::{Error, ErrorKind, SiteName};
+use fleet_protocol::methods::{Method, Scoping};
+use fleet_protocol::pb::v1;
+use fleet_protocol::scope::Scope;
+use fleet_protocol::status::status_of;
+use fleet_rest::Transport;
+use fleet_trust::caller::PeerIdentity;
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, Either};
+use prost::Message;
+use tonic::body::Body;
+use tonic::codegen::http::request::Parts;
+use tonic::codegen::http::{Request, Response, Uri};
+use tonic::server::NamedService;
+use tower::{Service, ServiceExt};
+
+use crate::elsewhere::message::{body, good, only_message, reply};
+use crate::elsewhere::other_site_meant;
+use crate::fleet::FleetService;
+
+/// What the checks read.
+pub(crate) struct Sources {
+    pub(crate) site: SiteName,
+    /// For workflow files.
+    pub(crate) service: FleetService,
+    /// For the objects of any site, without access checks.
+    pub(crate) fleet: Transport,
+}
+
+/// A service behind the checks.
+#[derive(Clone)]
+pub(crate) struct Scoped<Inner>(pub(crate) Arc<Sources>, pub(crate) Inner);
+
+impl<Inner: NamedService> NamedService for Scoped<Inner> {
+    const NAME: &'static str = Inner::NAME;
+}
+
+impl<Inner> Service<Request<Body>> for Scoped<Inner>
+where
+    Inner: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
+    Inner::Future: Send,
+{
+    type Response = Response<Body>;
+    type Error = Infallible;
+    type Future = Either<Inner::Future, BoxFuture<'static, Result<Response<Body>, Infallible>>>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        self.1.poll_ready(context)
+    }
+
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
+        let Some(scope) = request.extensions().get().and_then(PeerIdentity::scope).cloned() else {
+            return Either::Left(self.1.call(request));
+        };
+        let answer = check(Arc::clone(&self.0), Transport::new(self.1.clone()), scope, request).boxed();
+        Either::Right(answer.map(|answer| Ok(answer.unwrap_or_else(|error| status_of(&error).into_http()))).boxed())
+    }
+}
+
+type Answer = Result<Response<Body>, Error>;
+
+async fn check(sources: Arc<Sources>, inner: Transport, scope: Scope, request: Request<Body>) -> Answer {
+    let (head, body) = request.into_parts();
+    let method = Method::of_path(head.uri.path()).ok_or_else(|| scope.refusal(head.uri.path()))?;
+    let site = other_site_meant(&head.headers, &sources.site)?.unwrap_or_else(|| sources.site.clone());
+    let call = Call { message: only_message(body).await?, sources, inner, scope, head };
+    call.site(site.as_str())?;
+    match method {
+        Method::FleetSubmit => call.submit().await,
+        Method::FleetGetJob => call.about_job(|request: &mut v1::GetJobRequest| &mut request.job).await,
+        Method::FleetWatchJob => call.about_job(|request: &mut v1::WatchJobRequest| &mut request.job).await,
+        Method::FleetGetJournal => call.about_job(|request: &mut v1::GetJournalRequest| &mut request.job).await,
+        Method::FleetGetLogs => call.about_job(|request: &mut v1::GetLogsRequest| &mut request.job).await,
+        Method::FleetGetLiveLogs => call.about_job(|request: &mut v1::GetLiveLogsRequest| &mut request.job).await,
+        Method::FleetListJobFiles => call.about_job(|request: &mut v1::ListJobFilesRequest| &mut request.job).await,
+        Method::FleetGetJobFile => call.about_job(|request: &mut v1::GetJobFileRequest| &mut request.job).await,
+        Method::FleetControlJob => call.about_job(|request: &mut v1::ControlJobRequest| &mut request.job).await,
+        Method::FleetRetryJob => call.retry().await,
+        Method::FleetControlSchedule => call.control_schedule().await,
+        Method::FleetControlLease => call.about_job(|request: &mut v1::ControlLeaseRequest| &mut request.job).await,
+        Method::OutboxRecall => call.about_job(|request: &mut v1::RecallRequest| &mut request.job).await,
+        Method::OutboxAbandon => call.about_job(|request: &mut v1::AbandonRequest| &mut request.job).await,
+        Method::FleetListJobs => call.list_jobs().await,
+        Method::FleetAddJobs => call.add_jobs().await,
+        Method::FleetChangeJobs | Method::FleetCorrectJobs | Method::FleetPreviewRetries => call.change_jobs().await,
+        Method::FleetClaimJob => call.claim_job().await,
+        Method::FleetListApprovals => call.list_approvals().await,
+        Method::FleetDecideApproval => call.decide_approval().await,
+        Method::FleetListQueues => call.list_queues().await,
+        Method::FleetListSchedules => call.list_schedules().await,
+        Method::CatalogListWorkflows => call.list_workflows().await,
+        _ => {
+            call.check_request(method).await?;
+            Ok(call.pass(&call.message).await)
+        }
+    }
+}
+
+/// A call of a caller with a scope.
+struct Call {
+    sources: Arc<Sources>,
+    inner: Transport,
+    scope: Scope,
+    head: Parts,
+    message: Bytes,
+}
+
+impl Call {
+    /// Checks a request that is passed on as it is.
+    async fn check_request(&self, method: Method) -> Result<(), Error> {
+        match method {
+            Method::FleetPutQueue => self.put_queue(self.request()?),
+            Method::FleetControlQueue => self.own_queue(&self.request::<v1::ControlQueueRequest>()?.name),
+            Method::FleetPutSchedule => self.put_schedule(self.request()?).await,
+            Method::FleetListTicks => self.schedule(&self.request::<v1::ListTicksRequest>()?.schedule).await.map(drop),
+            Method::FleetPutTrigger => self.file(&self.request::<v1::PutTriggerRequest>()?.workflow).await.map(drop),
+            Method::FleetSubscribe => self.site(&self.request::<v1::SubscribeRequest>()?.site),
+            Method::CatalogDeploy => self.deploy(self.request()?).await,
+            Method::CatalogGetWorkflow => self.namespace(&self.request::<v1::GetWorkflowRequest>()?.namespace),
+            Method::CatalogDeleteWorkflow => self.delete_workflow(self.request()?).await,
+            // A new method must not pass without its check.
+            _ if method.rules().scoping == Scoping::ByObject => Err(self.scope.refusal(method.rules().action)),
+            _ => Ok(()),
+        }
+    }
+
+    fn request<Asked: Message + Default>(&self) -> Result<Asked, Error> {
+        decode(self.message.clone())
+    }
+
+    /// The response of the service to this call with another `message`.
+    async fn pass(&self, message: &[u8]) -> Response<Body> {
+        send(self.inner.clone(), self.head.clone(), message).await
+    }
+
+    /// The same, after `edit` has removed or corrected parts of it.
+    async fn edited<Found: Message + Default>(&self, message: &[u8], edit: impl FnOnce(&mut Found)) -> Answer {
+        let response = self.pass(message).await;
+        let extensions = response.extensions().clone();
+        let mut found = decode(reply(response).await?)?;
+        edit(&mut found);
+        let mut response = good(&found.encode_to_vec());
+        *response.extensions_mut() = extensions;
+        Ok(response)
+    }
+
+    /// Reads from the site of this call.
+    async fn read<Found: Message + Default>(&self, method: Method, request: impl Message) -> Result<Found, Error> {
+        let mut head = self.head.clone();
+        head.uri = Uri::from_static(method.path());
+        head.extensions.insert(method);
+        decode(reply(send(self.sources.fleet.clone(), head, &request.encode_to_vec()).await).await?)
+    }
+
+    fn require(&self, is_included: bool, kind: &str, name: &str) -> Result<(), Error> {
+        if is_included { Ok(()) } else { Err(self.scope.refusal(format_args!("{kind} `{name}`"))) }
+    }
+
+    fn namespace(&self, workflow: &str) -> Result<(), Error> {
+        self.require(self.scope.has_namespace(workflow), "namespace", workflow.split('/').next().unwrap_or_default())
+    }
+
+    fn queue(&self, name: &str) -> Result<(), Error> {
+        self.require(self.scope.has_queue(name), "queue", name)
+    }
+
+    fn site(&self, name: &str) -> Result<(), Error> {
+        self.require(self.scope.has_site(name), "site", name)
+    }
+}
+
+fn send(to: Transport, mut head: Parts, message: &[u8]) -> BoxFuture<'static, Response<Body>> {
+    head.headers.remove("content-length");
+    to.oneshot(Request::from_parts(head, Body::new(body(message)))).map(|Ok(response)| response).boxed()
+}
+
+fn decode<Found: Message + Default>(bytes: Bytes) -> Result<Found, Error> {
+    Found::decode(bytes).map_err(|source| Error::new(ErrorKind::InvalidInput, "read a message").with_source(source))
+}
+
+/// `name`, or `default` if it is empty.
+fn or<'a>(name: &'a str, default: &'a str) -> &'a str {
+    if name.is_empty() { default } else { name }
+}

@@ -1,0 +1,220 @@
+//! The checks of scopes for workflows, queues and schedules.
+
+use std::collections::BTreeSet;
+
+use fleet_core::{Error, ErrorKind};
+use fleet_job_runtime::Targets;
+use fleet_node::catalog::latest;
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_store::record::schedule::SCHEDULES_QUEUE;
+use prost::Message;
+
+use super::{Answer, Call, or};
+use crate::elsewhere::other_site_meant;
+
+/// Most workflows that are checked for one file.
+const DESCENDANTS_MAX: usize = 256;
+
+impl Call {
+    /// Checks a workflow file with the workflows that it runs. `None` if the request has no file.
+    pub(super) async fn file(&self, file: &[u8]) -> Result<Option<Targets>, Error> {
+        if file.is_empty() {
+            return Ok(None);
+        }
+        let targets = self.sources.service.intake.targets(file.to_vec()).await?;
+        self.namespace(&targets.workflow)?;
+        targets.site.iter().try_for_each(|site| self.site(site))?;
+        if !self.scope.namespaces.is_empty() {
+            self.descendants(targets.clone()).await?;
+        }
+        Ok(Some(targets))
+    }
+
+    /// Checks the workflows that the stored `definition` of a job or schedule runs. Its author may have had a wider scope.
+    pub(super) async fn stored(&self, definition: Vec<u8>) -> Result<(), Error> {
+        if self.scope.namespaces.is_empty() || definition.is_empty() {
+            return Ok(());
+        }
+        self.descendants(self.sources.service.intake.targets(definition).await?).await
+    }
+
+    /// Checks the namespaces of all workflows that `first` runs, also through others.
+    async fn descendants(&self, first: Targets) -> Result<(), Error> {
+        let (mut open, mut seen) = (vec![first], BTreeSet::new());
+        while let Some(targets) = open.pop() {
+            if targets.loads_functions {
+                let refusal = self.scope.refusal("a downloaded function could run any workflow, so it");
+                return Err(refusal.with_next_step("Copy the function into `use.functions`."));
+            }
+            for child in targets.children {
+                self.namespace(&child)?;
+                if seen.insert(child.clone()) {
+                    open.extend(self.deployed(&child).await?);
+                }
+                if seen.len() > DESCENDANTS_MAX {
+                    return Err(self
+                        .scope
+                        .refusal(format_args!("a workflow that runs more than {DESCENDANTS_MAX} others")));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Where a deployed workflow starts jobs; `None` if it is not deployed.
+    async fn deployed(&self, workflow: &str) -> Result<Option<Targets>, Error> {
+        match self.sources.service.deployed_file(workflow).await {
+            Err(error) if error.kind == ErrorKind::NotFound => Ok(None),
+            file => self.sources.service.intake.targets(file?).await.map(Some),
+        }
+    }
+
+    /// All queues and sites share a namespace. So only a scope that names it may change its workflows.
+    pub(super) fn own_namespace(&self, workflow: &str) -> Result<(), Error> {
+        self.require(!self.scope.namespaces.is_empty(), "a change of the workflows in", workflow)?;
+        self.namespace(workflow)
+    }
+
+    pub(super) async fn deploy(&self, request: v1::DeployRequest) -> Result<(), Error> {
+        for file in &request.files {
+            let Some(targets) = self.file(file).await? else { continue };
+            self.own_namespace(&targets.workflow)?;
+            targets.schedule_queue.iter().try_for_each(|queue| self.queue(queue))?;
+            // The new version replaces or removes the schedule of the last one.
+            self.schedule(&targets.workflow).await?;
+            self.deployed(&targets.workflow)
+                .await?
+                .and_then(|last| last.site)
+                .map_or(Ok(()), |site| self.site(&site))?;
+        }
+        Ok(())
+    }
+
+    /// Accepted jobs may run the latest version of the workflow later. So the version that becomes the latest must be in the
+    /// scope too.
+    pub(super) async fn delete_workflow(&self, request: v1::DeleteWorkflowRequest) -> Result<(), Error> {
+        let v1::DeleteWorkflowRequest { namespace, name, version } = request;
+        self.own_namespace(&namespace)?;
+        let mut versions = self.sources.service.deployed_versions(&namespace, &name);
+        if latest(&versions).is_none_or(|row| row.name.version != version) {
+            return Ok(());
+        }
+        versions.retain(|row| row.name.version != version);
+        let Some(next) = latest(&versions) else { return Ok(()) };
+        let Some(targets) = self.deployed(&next.name.to_string()).await? else { return Ok(()) };
+        self.descendants(targets).await.map_err(|mut error| {
+            error.message = format!("{} would become the latest version: {}", next.name, error.message);
+            error.with_next_step(format!("Delete {} first.", next.name))
+        })
+    }
+
+    pub(super) async fn list_workflows(&self) -> Answer {
+        let is_own = |workflow: &v1::Workflow| self.scope.has_namespace(&workflow.namespace);
+        self.edited(&self.message, |page: &mut v1::ListWorkflowsResponse| page.workflows.retain(is_own)).await
+    }
+
+    /// All namespaces share a queue. So a scope with namespaces must name the queue to change it.
+    pub(super) fn own_queue(&self, name: &str) -> Result<(), Error> {
+        self.require(self.scope.has_whole_sites() || !self.scope.queues.is_empty(), "a change of queue", name)?;
+        self.queue(name)
+    }
+
+    pub(super) fn put_queue(&self, request: v1::PutQueueRequest) -> Result<(), Error> {
+        self.own_queue(&request.name)?;
+        request.rules.and_then(|rules| rules.workflow).map_or(Ok(()), |workflow| self.namespace(&workflow))
+    }
+
+    pub(super) async fn list_queues(&self) -> Answer {
+        let name = self.request::<v1::ListQueuesRequest>()?.name;
+        if !name.is_empty() {
+            self.queue(&name)?;
+        }
+        let mut is_hidden = false;
+        let edit = |page: &mut v1::ListQueuesResponse| {
+            page.queues.retain_mut(|queue| self.show_queue(queue));
+            is_hidden = page.queues.is_empty();
+        };
+        let response = self.edited(&self.message, edit).await?;
+        self.require(name.is_empty() || !is_hidden, "queue", &name).map(|()| response)
+    }
+
+    /// Whether the caller may see `queue`. Removes the rules that describe the workflow of another team.
+    fn show_queue(&self, queue: &mut v1::Queue) -> bool {
+        if !self.scope.queues.is_empty() {
+            return self.scope.has_queue(&queue.name);
+        }
+        let Some(rules) = &mut queue.rules else { return true };
+        if rules.workflow.as_ref().is_some_and(|workflow| !self.scope.has_namespace(workflow)) {
+            (rules.workflow, rules.key) = (None, None);
+        }
+        rules.namespaces.is_empty() || rules.namespaces.iter().any(|namespace| self.scope.has_namespace(namespace))
+    }
+
+    fn has_schedule(&self, schedule: &v1::Schedule) -> bool {
+        self.scope.has_jobs(&schedule.workflow, schedule.plan.as_ref().map_or("", |plan| plan.queue()), &schedule.site)
+    }
+
+    /// Refuses a schedule outside the scope. Returns whether the schedule exists.
+    pub(super) async fn schedule(&self, name: &str) -> Result<bool, Error> {
+        if name.is_empty() {
+            return Ok(false);
+        }
+        let request = v1::ListSchedulesRequest { name: name.to_owned(), ..v1::ListSchedulesRequest::default() };
+        let found: v1::ListSchedulesResponse = match self.read(Method::FleetListSchedules, request).await {
+            Err(error) if error.kind == ErrorKind::NotFound => return Ok(false),
+            found => found?,
+        };
+        self.require(found.schedules.iter().all(|schedule| self.has_schedule(schedule)), "schedule", name)?;
+        Ok(!found.schedules.is_empty())
+    }
+
+    /// Checks the workflows that the jobs of the existing schedule `name` run.
+    async fn schedule_jobs(&self, name: &str) -> Result<(), Error> {
+        let request = v1::ListSchedulesRequest { name: name.to_owned(), definition: true, ..Default::default() };
+        let found: v1::ListSchedulesResponse = self.read(Method::FleetListSchedules, request).await?;
+        self.stored(found.definition).await
+    }
+
+    pub(super) async fn put_schedule(&self, request: v1::PutScheduleRequest) -> Result<(), Error> {
+        let exists = self.schedule(&request.name).await?;
+        // The schedules of deployed workflows have such names.
+        if !exists && request.name.contains('/') {
+            self.namespace(&request.name)?;
+        }
+        if exists && request.workflow.is_empty() {
+            self.schedule_jobs(&request.name).await?;
+        }
+        let targets = self.file(&request.workflow).await?;
+        let (site, of_file) = targets.map(|targets| (targets.site, targets.schedule_queue)).unwrap_or_default();
+        // The service would send the request there, where the name may belong to another schedule.
+        let called =
+            other_site_meant(&self.head.headers, &self.sources.site)?.unwrap_or_else(|| self.sources.site.clone());
+        if let Some(site) = site.filter(|site| site != called.as_str()) {
+            return Err(Error::new(ErrorKind::InvalidInput, format!("the workflow runs at site {site}"))
+                .with_next_step(format!("Add `--site {site}`.")));
+        }
+        match request.plan.and_then(|plan| plan.queue) {
+            None if exists && !request.deployed && !request.create => Ok(()),
+            queue => self.queue(or(&queue.or(of_file).unwrap_or_default(), SCHEDULES_QUEUE)),
+        }
+    }
+
+    pub(super) async fn control_schedule(&self) -> Answer {
+        let mut request: v1::ControlScheduleRequest = self.request()?;
+        let starts_jobs = matches!(request.action(), v1::ScheduleAction::Trigger | v1::ScheduleAction::Resume);
+        if self.schedule(&request.name).await? && starts_jobs {
+            self.schedule_jobs(&request.name).await?;
+        }
+        self.separate(&mut request.job_id);
+        Ok(self.pass(&request.encode_to_vec()).await)
+    }
+
+    pub(super) async fn list_schedules(&self) -> Answer {
+        self.schedule(&self.request::<v1::ListSchedulesRequest>()?.name).await?;
+        self.edited(&self.message, |page: &mut v1::ListSchedulesResponse| {
+            page.schedules.retain(|one| self.has_schedule(one))
+        })
+        .await
+    }
+}

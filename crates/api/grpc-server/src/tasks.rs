@@ -1,0 +1,202 @@
+//! The state of a job's tasks: the interpreter replays the journal, and the job's row adds the rest.
+//!
+//! The interpreter does not know operators, leases or lost robots. For it, a task of a cancelled job still runs.
+
+use fleet_core::{Error, ErrorKind, JobId, NodeId};
+use fleet_job_runtime::InterpreterPort;
+use fleet_protocol::pb::v1;
+use fleet_site_access::read_failed;
+use fleet_store::StateReader;
+use fleet_store::record::{Job, JobSpec, JobState};
+use fleet_store::state::jobs as state;
+use fleet_workflow::machine::event::Event;
+use fleet_workflow::machine::retrying::effective;
+use fleet_workflow::machine::{Machine, TaskReport, TaskState, on_big_stack};
+
+use super::contents::{Contents, Names, Records};
+
+/// A job's interpreter, with the journal applied up to a position.
+pub(super) struct Replay {
+    job: JobId,
+    /// The interpreter before the first record. `None` if this version cannot read the definition. Then the job shows no
+    /// tasks.
+    new_machine: Option<Machine>,
+    machine: Option<Machine>,
+    /// Number of journal records that were read.
+    read: u32,
+    /// The node that wrote each applied record.
+    nodes: Vec<Option<NodeId>>,
+}
+
+impl Replay {
+    /// The interpreter of `job` before its first record.
+    pub(super) async fn begin(
+        contents: &Contents,
+        interpreter: &InterpreterPort,
+        reader: &StateReader,
+        job: JobId,
+        spec: &JobSpec,
+    ) -> Result<Self, Error> {
+        let definition = state::definition(reader, spec.definition).map_err(read_failed)?;
+        let input = state::input(reader, job).map_err(read_failed)?;
+        let (Some(definition), Some(input)) = (definition, input) else {
+            return Ok(Self { job, new_machine: None, machine: None, read: 0, nodes: Vec::new() });
+        };
+        let (definition, input) = (contents.read(definition).await?, contents.read(input).await?);
+        let (interpreter, version) = (interpreter.clone(), spec.interpreter);
+        let machine = with_big_stack(job, move || interpreter.machine(job, &definition, version, &input).ok()).await?;
+        Ok(Self { job, new_machine: machine.clone(), machine, read: 0, nodes: Vec::new() })
+    }
+
+    /// Applies new journal records, and returns the tasks of the job with the row `row`.
+    pub(super) async fn tasks(
+        &mut self,
+        contents: &Contents,
+        reader: &StateReader,
+        row: &Job,
+        names: &Names,
+    ) -> Result<Vec<v1::Task>, Error> {
+        let mut records = Records::from(reader, self.job, self.read);
+        loop {
+            let (mut nodes, mut events) = (Vec::new(), Vec::new());
+            for (_, record) in records.more()? {
+                nodes.push(record.node);
+                events.push(contents.event(record).await?);
+            }
+            if events.is_empty() {
+                break;
+            }
+            if events.iter().any(|event| matches!(event, Event::Retried { .. })) {
+                self.read_attempts(contents, reader).await?;
+                break;
+            }
+            self.read = self.read.saturating_add(u32::try_from(events.len()).unwrap_or(u32::MAX));
+            self.apply(events).await?;
+            self.nodes.append(&mut nodes);
+        }
+        let reports = self.machine.as_ref().map(Machine::tasks).unwrap_or_default();
+        Ok(reports.into_iter().map(|report| task(report, &self.nodes, row, names)).collect())
+    }
+
+    /// Reads the whole journal of a job with several attempts, and applies the records that count for the latest one.
+    async fn read_attempts(&mut self, contents: &Contents, reader: &StateReader) -> Result<(), Error> {
+        let (nodes, mut events) = contents.journal(reader, self.job).await?;
+        // Until the next attempt starts, the job shows the tasks of the failed one with their errors.
+        events.pop_if(|event| matches!(event, Event::Retried { .. }));
+        self.read = u32::try_from(events.len()).unwrap_or(u32::MAX);
+        let (positions, events): (Vec<u32>, Vec<Event>) = effective(events).events.into_iter().unzip();
+        let node = |position: u32| nodes.get(usize::try_from(position).ok()?).copied().flatten();
+        self.nodes = positions.into_iter().map(node).collect();
+        self.machine = self.new_machine.clone();
+        self.apply(events).await
+    }
+
+    async fn apply(&mut self, events: Vec<Event>) -> Result<(), Error> {
+        let Some(mut machine) = self.machine.take() else { return Ok(()) };
+        let applied = with_big_stack(self.job, move || {
+            for event in &events {
+                machine.apply(event);
+            }
+            machine
+        });
+        self.machine = Some(applied.await?);
+        Ok(())
+    }
+}
+
+/// Runs the interpreter of `job` on a stack that is large enough.
+pub(super) async fn with_big_stack<T: Send + 'static>(
+    job: JobId,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Error> {
+    let failed = |source: Box<dyn std::error::Error + Send + Sync>| {
+        Error::new(ErrorKind::Internal, format!("replay job {job}")).with_source(source)
+    };
+    let done = tokio::task::spawn_blocking(move || on_big_stack(work)).await;
+    done.map_err(|source| failed(source.into()))?.map_err(|source| failed(source.into()))
+}
+
+/// The phase of a task by the job's `row`. A task that runs or waits by the interpreter pauses and ends with its job.
+fn phase(state: TaskState, row: &Job) -> TaskState {
+    match state {
+        TaskState::Running | TaskState::Waiting if row.state.is_ended() => TaskState::Cancelled,
+        TaskState::Running | TaskState::Waiting if row.state == JobState::Suspended => TaskState::Suspended,
+        state => state,
+    }
+}
+
+fn task(report: TaskReport, nodes: &[Option<NodeId>], row: &Job, names: &Names) -> v1::Task {
+    let json = |value: Option<serde_json::Value>| value.map(|value| value.to_string().into_bytes()).unwrap_or_default();
+    let event = report.last_event.and_then(|event| usize::try_from(event).ok());
+    let recorded = event.and_then(|event| nodes.get(event).copied().flatten());
+    // The journal has the node that last changed a task. A running task is on the node that has the job.
+    let node = if report.state == TaskState::Running { row.node.or(recorded) } else { recorded };
+    let state = phase(report.state, row);
+    let cut_off = row.ended_at.filter(|_| state != report.state).map(|at| at.0);
+    v1::Task {
+        task: report.pointer,
+        name: report.name,
+        state: state.as_str().to_owned(),
+        runs: u32::try_from(report.runs).unwrap_or(u32::MAX),
+        attempt: report.attempt,
+        node: names.of_some(node),
+        started_ms: report.started_ms.unwrap_or(0),
+        ended_ms: report.ended_ms.or(cut_off).unwrap_or(0),
+        input: json(report.input),
+        output: json(report.output),
+        error: report.error.and_then(|error| serde_json::to_vec(&error).ok()).unwrap_or_default(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_core::Timestamp;
+
+    use super::*;
+
+    const US: NodeId = NodeId::from_bytes([1; 16]);
+
+    fn report(state: TaskState) -> TaskReport {
+        TaskReport {
+            pointer: "/do/0/a".to_owned(),
+            name: "a".to_owned(),
+            state,
+            runs: 0,
+            attempt: 1,
+            number: None,
+            started_ms: Some(1),
+            ended_ms: None,
+            input: None,
+            output: None,
+            error: None,
+            last_event: Some(0),
+        }
+    }
+
+    fn shown(state: TaskState, job: JobState) -> v1::Task {
+        let ended_at = job.is_ended().then_some(Timestamp(9));
+        let row = Job { state: job, ended_at, node: Some(US), ..Job::queued(1, 10, Timestamp(1)) };
+        task(report(state), &[None], &row, &Names::default())
+    }
+
+    #[test]
+    fn tasks_of_ended_or_paused_jobs_do_not_run() {
+        for job in [JobState::Cancelled, JobState::TimedOut, JobState::DeadLettered, JobState::Failed] {
+            for state in [TaskState::Running, TaskState::Waiting] {
+                let task = shown(state, job);
+                assert_eq!((task.state.as_str(), task.ended_ms), ("cancelled", 9), "{state:?} of {job:?}");
+            }
+            assert_eq!(shown(TaskState::Completed, job).state, "completed");
+            assert_eq!(shown(TaskState::Pending, job).state, "pending");
+        }
+        let task = shown(TaskState::Running, JobState::Suspended);
+        assert_eq!((task.state.as_str(), task.ended_ms), ("suspended", 0));
+        assert_eq!(shown(TaskState::Waiting, JobState::Waiting).state, "waiting");
+    }
+
+    #[test]
+    fn whoever_has_the_job_runs_what_runs() {
+        assert_eq!(shown(TaskState::Running, JobState::Running).node, US.to_string());
+        assert_eq!(shown(TaskState::Completed, JobState::Running).node, "", "an ended task keeps the journal's node");
+    }
+}

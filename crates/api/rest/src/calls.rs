@@ -1,0 +1,157 @@
+//! Calls of one caller to the gRPC services, in this process or over a connection.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::{Request as HttpRequest, Response as HttpResponse};
+use fleet_core::{Error, ErrorKind, SiteName};
+use fleet_protocol::client::SITE_HEADER;
+use fleet_protocol::methods::Method;
+use fleet_protocol::rpc::{Reply, Stub};
+use fleet_protocol::scope::Scope;
+use fleet_protocol::status::error_of;
+use tokio::time::Instant;
+use tonic::body::Body;
+use tonic::metadata::AsciiMetadataValue;
+use tonic::{Code, Request, Response, Status};
+use tower::util::BoxCloneSyncService;
+
+/// How long a call is repeated while the site has no leader. A new one is elected within about a second.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// The pause between two attempts where the site does not name one.
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// Interval at which a stream checks that its caller was not revoked.
+const CHECK_EVERY: Duration = Duration::from_secs(1);
+
+/// The services, as one caller sees them. They check what the caller may do.
+pub type Transport = BoxCloneSyncService<HttpRequest<Body>, HttpResponse<Body>, Infallible>;
+
+/// The calls of one caller. Cheap to clone.
+#[derive(Clone)]
+pub struct Calls {
+    transport: Transport,
+    /// The site that must handle the calls. `None` means the site of the node.
+    site: Option<AsciiMetadataValue>,
+    check: Arc<Check>,
+    scope: Arc<Scope>,
+    note: Option<Arc<Note>>,
+}
+
+/// Notes a refused request in the audit log.
+type Note = dyn Fn(Method, &Error) + Send + Sync;
+
+/// Whether the caller may call a method.
+type Check = dyn Fn(Method) -> Result<(), Error> + Send + Sync;
+
+impl Calls {
+    /// Calls through `transport`. `check` returns whether the caller may call a method; the services check it again.
+    pub fn new(transport: Transport, check: impl Fn(Method) -> Result<(), Error> + Send + Sync + 'static) -> Self {
+        Self { transport, site: None, check: Arc::new(check), scope: Arc::default(), note: None }
+    }
+
+    /// The same for a caller with this `scope`. The services apply it to calls, this crate only to live updates.
+    #[must_use]
+    pub fn with_scope(self, scope: Scope) -> Self {
+        Self { scope: Arc::new(scope), ..self }
+    }
+
+    /// The same, where `note` learns of requests that are refused before they reach the services.
+    #[must_use]
+    pub fn with_refusals(self, note: impl Fn(Method, &Error) + Send + Sync + 'static) -> Self {
+        Self { note: Some(Arc::new(note)), ..self }
+    }
+
+    pub(crate) fn scope(&self) -> Arc<Scope> {
+        Arc::clone(&self.scope)
+    }
+
+    /// As [`Self::check`], for a request that the caller has made.
+    pub(crate) fn admit(&self, method: Method) -> Result<(), Error> {
+        self.check(method).inspect_err(|refusal| self.note.iter().for_each(|note| note(method, refusal)))
+    }
+
+    /// Completes when the caller may no longer call `method`.
+    pub(crate) fn refused(&self, method: Method) -> impl Future<Output = Error> + Send + use<> {
+        let check = Arc::clone(&self.check);
+        async move {
+            loop {
+                tokio::time::sleep(CHECK_EVERY).await;
+                if let Err(refusal) = check(method) {
+                    return refusal;
+                }
+            }
+        }
+    }
+
+    /// Whether the caller may call `method`.
+    ///
+    /// # Errors
+    /// `Unauthenticated` or `PermissionDenied`.
+    pub(crate) fn check(&self, method: Method) -> Result<(), Error> {
+        (self.check)(method)
+    }
+
+    /// The same calls, which `site` must handle.
+    ///
+    /// # Errors
+    /// `InvalidInput` if `site` is not a valid name.
+    pub(crate) fn at_site(self, site: &str) -> Result<Self, Error> {
+        let wrong = |problem: String| Error::new(ErrorKind::InvalidInput, format!("site: {problem}"));
+        let name = site.parse::<SiteName>().map_err(wrong)?;
+        let value = AsciiMetadataValue::try_from(name.as_str()).map_err(|error| wrong(error.to_string()))?;
+        Ok(Self { site: Some(value), ..self })
+    }
+
+    /// The site that must handle the calls, if it is not that of the node.
+    pub(crate) fn site(&self) -> Option<&str> {
+        self.site.as_ref().and_then(|site| site.to_str().ok())
+    }
+
+    /// Calls a method of any service. Repeats the call for a few seconds while the site has no leader, so it must be safe to
+    /// repeat: messages that create something have its id.
+    pub(crate) async fn fleet<Client: Stub, Req: Clone, Res>(
+        &self,
+        method: fn(&mut Client, Request<Req>) -> Reply<Res>,
+        message: Req,
+    ) -> Result<Res, Error> {
+        let until = Instant::now() + PATIENCE;
+        loop {
+            let error = match self.fleet_once(method, message.clone()).await {
+                Err(error) if matches!(error.kind, ErrorKind::Unavailable | ErrorKind::NotLeader) => error,
+                result => return result,
+            };
+            let pause = error.retry_after.unwrap_or(PAUSE);
+            if Instant::now() + pause >= until {
+                return Err(error);
+            }
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    /// Calls a method once.
+    pub(crate) async fn fleet_once<Client: Stub, Req, Res>(
+        &self,
+        method: fn(&mut Client, Request<Req>) -> Reply<Res>,
+        message: Req,
+    ) -> Result<Res, Error> {
+        received(method(&mut Client::over(self.transport.clone()), self.request(message)).await)
+    }
+
+    fn request<Req>(&self, message: Req) -> Request<Req> {
+        let mut request = Request::new(message);
+        if let Some(site) = &self.site {
+            request.metadata_mut().insert(SITE_HEADER, site.clone());
+        }
+        request
+    }
+}
+
+fn received<Res>(result: Result<Response<Res>, Status>) -> Result<Res, Error> {
+    result.map(Response::into_inner).map_err(|status| match status.code() {
+        // From the limits of this client.
+        Code::OutOfRange => Error::new(ErrorKind::InvalidInput, "the request has more bytes than a node accepts"),
+        _ => error_of(&status),
+    })
+}

@@ -1,0 +1,126 @@
+//! Jobs and their leases. A robot of CasareRPA that claims jobs is a worker outside the fleet.
+
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::pb::v1::{ControlLeaseRequest, LeaseAction};
+use fleet_protocol::views::Lease;
+use serde_json::{Value, json};
+
+use super::{STATUSES, now};
+use crate::legacy::job::has_ended;
+use crate::legacy::request::{Reply, Request, invalid, ok, text};
+
+/// The shortest extension. A report of progress is not meant to extend the lease.
+const PROGRESS_LEASE_MS: u64 = 1_000;
+
+/// The name of the worker. The original takes it from the API key.
+async fn worker(request: &Request) -> Result<String, Error> {
+    match request.optional("robot_id")? {
+        Some(robot) => Ok(robot.to_owned()),
+        None => Ok(text(&request.run("whoami", json!({})).await?["name"]).to_owned()),
+    }
+}
+
+fn lease_ms(request: &Request, name: &str) -> Result<u64, Error> {
+    Ok(request.number(name, 5..=3600)?.unwrap_or(30) as u64 * 1000)
+}
+
+pub(in crate::legacy) async fn claim(request: Request) -> Reply {
+    let environment = request.optional("environment")?.unwrap_or("default");
+    let (lease_ms, worker) = (lease_ms(&request, "visibility_timeout_seconds")?, worker(&request).await?);
+    let input =
+        json!({ "worker": worker, "tags": [environment], "leaseMs": lease_ms, "queue": request.optional("queue")? });
+    let claim = request.run("lease claim", input).await?;
+    let Some(id) = claim["lease"]["jobId"].as_str() else { return ok(Value::Null) };
+    // The worker holds the lease now, so it gets the job even if the details cannot be read.
+    let may_read = request.calls.check(Method::FleetGetJob).is_ok();
+    let job = if may_read { request.job(id).await.unwrap_or_default() } else { Value::Null };
+    let document = &claim["definition"]["document"];
+    let workflow_id = ["namespace", "name", "version"].map(|part| text(&document[part])).join(":");
+    ok(json!({
+        "job_id": id,
+        "workflow_id": workflow_id,
+        "workflow_name": document["name"],
+        "workflow_json": claim["definition"].to_string(),
+        "priority": job["priority"],
+        "environment": environment,
+        "variables": claim["input"],
+        "created_at": job["createdAt"],
+        "claimed_at": now().to_string(),
+        "retry_count": job["failures"],
+        "max_retries": null,
+        "fence": claim["lease"]["fence"],
+    }))
+}
+
+/// Changes the lease. The native operations cannot do this without a fence.
+async fn control(request: &Request, action: LeaseAction, details: ControlLeaseRequest) -> Result<Value, Error> {
+    let message = ControlLeaseRequest {
+        job: request.required("job")?.to_owned(),
+        fence: request.optional("fence")?.unwrap_or_default().to_owned(),
+        worker: worker(request).await?,
+        action: action.into(),
+        ..details
+    };
+    let lease = Box::pin(request.calls.fleet(FleetClient::control_lease, message)).await?;
+    Ok(json!(Lease::from(&lease)))
+}
+
+pub(in crate::legacy) async fn complete(request: Request) -> Reply {
+    let output = request.input.get("result").map(|result| result.to_string().into_bytes()).unwrap_or_default();
+    let lease = control(&request, LeaseAction::Complete, ControlLeaseRequest { output, ..Default::default() }).await?;
+    ok(json!({ "job_id": lease["jobId"], "completed": true }))
+}
+
+pub(in crate::legacy) async fn fail(request: Request) -> Reply {
+    let note = request.required("error_message")?.to_owned();
+    let lease = control(&request, LeaseAction::Fail, ControlLeaseRequest { note, ..Default::default() }).await?;
+    // A job that waits for its next attempt has no robot.
+    let status = if lease["state"] == "waiting" { "pending" } else { STATUSES.of(&lease) };
+    ok(json!({ "job_id": lease["jobId"], "status": status }))
+}
+
+pub(in crate::legacy) async fn release(request: Request) -> Reply {
+    let lease = control(&request, LeaseAction::Release, ControlLeaseRequest::default()).await?;
+    ok(json!({ "job_id": lease["jobId"], "released": true }))
+}
+
+pub(in crate::legacy) async fn extend(request: Request) -> Reply {
+    let lease_ms = Some(lease_ms(&request, "extension_seconds")?);
+    let lease = control(&request, LeaseAction::Extend, ControlLeaseRequest { lease_ms, ..Default::default() }).await?;
+    ok(json!({ "job_id": lease["jobId"], "extended": true }))
+}
+
+pub(in crate::legacy) async fn progress(request: Request) -> Reply {
+    let percent = request.number("progress", 0..=100)?.ok_or_else(|| invalid("progress: it is required"))?;
+    let (step, message) = (request.optional("current_node")?, request.optional("message")?);
+    let note = step.into_iter().chain(message).fold(format!("{percent} %"), |note, part| format!("{note}, {part}"));
+    let details = ControlLeaseRequest { note, lease_ms: Some(PROGRESS_LEASE_MS), ..Default::default() };
+    let lease = control(&request, LeaseAction::Extend, details).await?;
+    ok(json!({ "job_id": lease["jobId"], "progress": percent, "current_node": step }))
+}
+
+pub(in crate::legacy) async fn cancel(request: Request) -> Reply {
+    let job = request.job(request.required("job")?).await?;
+    let is_open = !has_ended(&job);
+    if is_open {
+        request.run("job cancel", json!({ "job": job["jobId"] })).await?;
+    }
+    let message = if is_open { "The job is cancelled." } else { "The job has already ended." };
+    ok(
+        json!({ "job_id": job["jobId"], "cancelled": is_open, "previous_status": STATUSES.of(&job), "message": message }),
+    )
+}
+
+pub(in crate::legacy) async fn retry(request: Request) -> Reply {
+    let job = request.job(request.required("job")?).await?;
+    let id = text(&job["jobId"]);
+    // Fleet would run it again, but clients of the original rely on the refusal.
+    if job["state"] == "completed" {
+        let error = Error::new(ErrorKind::FailedPrecondition, format!("cannot retry job {id}: it has completed"));
+        return Err(error.with_next_step(format!("Run `fleetctl job retry {id}` to repeat it.")));
+    }
+    let new = request.run("job retry", json!({ "job": id })).await?;
+    ok(json!({ "original_job_id": id, "new_job_id": new["jobId"], "message": "The new job is queued." }))
+}

@@ -1,0 +1,70 @@
+//! The API of Demon. A run is a job, a ritual is the name of a workflow, and a tenant or app is its namespace.
+
+pub(super) mod approvals;
+pub(super) mod rituals;
+pub(super) mod runs;
+pub(super) mod streams;
+mod timeline;
+
+use axum::Json;
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::response::{IntoResponse, Response};
+use fleet_core::{Error, ErrorKind};
+use serde_json::{Value, json};
+
+use super::job::{ACTIVE, PENDING, Statuses, WorkflowName};
+use super::request::{Reply, Request};
+
+const VERSION_HEADER: &str = "x-demon-api-version";
+const VERSION: &str = "v1";
+
+const STATUSES: Statuses = Statuses(&[
+    ("Pending", PENDING),
+    ("Running", ACTIVE),
+    ("Completed", &["completed"]),
+    ("Failed", &["failed", "timed_out", "dead_lettered"]),
+    ("Canceled", &["cancelled"]),
+    ("awaiting_approval", &["awaiting_approval"]),
+]);
+
+/// The refusal of a request for another version of the API.
+pub(super) fn other_version(headers: &HeaderMap) -> Option<Response> {
+    let requested = headers.get(VERSION_HEADER).filter(|version| *version != VERSION)?.to_str().ok();
+    let body =
+        json!({ "error": "unsupported API version", "requested_version": requested, "supported_versions": [VERSION] });
+    Some((StatusCode::NOT_ACCEPTABLE, Json(body)).into_response())
+}
+
+/// The response with the version of the API.
+pub(super) fn finish(reply: Reply) -> Response {
+    let mut response = reply.unwrap_or_else(|mut error| {
+        let leader = error.leader_hint.as_ref().map(|leader| format!("Send the request to the leader, {leader}."));
+        error.next_step = error.next_step.take().or(leader);
+        fleet_http_server::failed(&error)
+    });
+    response.headers_mut().insert(VERSION_HEADER, HeaderValue::from_static(VERSION));
+    response
+}
+
+/// Whether the job belongs to the tenant or app of the request.
+fn is_in_namespace(request: &Request, job: &Value) -> bool {
+    let namespace = WorkflowName::of(job).namespace;
+    request.selects(&json!({ "tenant": namespace, "app": namespace }), &["tenant", "app"])
+}
+
+/// The job in the path, if it belongs to the tenant, app and ritual of the request.
+async fn named_job(request: &Request) -> Result<Value, Error> {
+    let missing = || Error::new(ErrorKind::NotFound, "Run not found");
+    let job = request.job(request.required("job")?).await.map_err(|error| match error.kind {
+        // Every text is a valid id in the original.
+        ErrorKind::NotFound | ErrorKind::InvalidInput => missing(),
+        _ => error,
+    })?;
+    let is_ritual = request.optional("ritual")?.is_none_or(|ritual| ritual == WorkflowName::of(&job).name);
+    if is_ritual && is_in_namespace(request, &job) { Ok(job) } else { Err(missing()) }
+}
+
+/// The open and decided approvals of the job, oldest first.
+async fn approvals_of(request: &Request, job: &Value) -> Result<Vec<Value>, Error> {
+    request.find("approval", json!({ "job": job["jobId"] }), usize::MAX, &|approval| Some(approval.clone())).await
+}

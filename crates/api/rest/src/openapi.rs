@@ -1,0 +1,209 @@
+//! The OpenAPI document of all operations.
+
+use fleet_http_server::PROBLEM_JSON;
+use fleet_protocol::methods::Method;
+use fleet_protocol::roles::Role;
+use schemars::generate::SchemaSettings;
+use serde_json::{Map, Value, json};
+
+use crate::feed::Kind;
+use crate::files;
+use crate::live;
+use crate::operation::{Operation, Verb};
+use crate::router::PREFIX;
+
+/// The document, OpenAPI 3.1.
+pub(crate) fn document(operations: &[Operation]) -> Value {
+    let settings = SchemaSettings::draft2020_12().for_serialize().with(|settings| {
+        settings.meta_schema = None;
+        settings.definitions_path = "/components/schemas".into();
+    });
+    let mut generator = settings.into_generator();
+    let mut paths = Map::new();
+    for operation in operations {
+        let output = (operation.output)(&mut generator);
+        let path = paths.entry(operation.path).or_insert_with(|| json!({}));
+        path[verb(operation.verb)] = described(operation, &output.into());
+    }
+    paths.insert(files::PATH.to_owned(), json!({ "get": file_content() }));
+    paths.insert(live::JOB_PATH.to_owned(), json!({ "get": live_job() }));
+    paths.insert(live::ALL_PATH.to_owned(), json!({ "get": live_all() }));
+    let mut schemas = generator.take_definitions(true);
+    schemas.insert("Problem".to_owned(), problem());
+    let mut document = json!({
+        "openapi": "3.1.0",
+        "info": { "title": "Fleet", "version": env!("CARGO_PKG_VERSION") },
+        "servers": [{ "url": PREFIX }],
+        "paths": paths,
+        "components": { "schemas": schemas },
+    });
+    without_booleans(&mut document);
+    document
+}
+
+/// Replaces the schema `true` by `{}`, which has the same meaning. Generators of clients refuse the first.
+fn without_booleans(value: &mut Value) {
+    if let Some(properties) = value.get_mut("properties").and_then(Value::as_object_mut) {
+        properties.values_mut().filter(|schema| **schema == true).for_each(|schema| *schema = json!({}));
+    }
+    match value {
+        Value::Object(members) => members.values_mut().for_each(without_booleans),
+        Value::Array(items) => items.iter_mut().for_each(without_booleans),
+        _ => {}
+    }
+}
+
+/// The name of an HTTP method.
+pub(crate) fn verb(verb: Verb) -> &'static str {
+    match verb {
+        Verb::Get => "get",
+        Verb::Post => "post",
+        Verb::Put => "put",
+        Verb::Patch => "patch",
+        Verb::Delete => "delete",
+    }
+}
+
+/// The place of a parameter in a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Place {
+    /// Part of the address.
+    Path,
+    /// After `?`.
+    Query,
+    /// A member of the body.
+    Body,
+}
+
+/// The names and schemas of the parameters of `operation`.
+pub(crate) fn parameters(operation: &Operation) -> impl Iterator<Item = (&String, &Value, Place)> {
+    let properties = operation.input["properties"].as_object();
+    properties.into_iter().flatten().map(|(name, schema)| {
+        let place = if operation.path.contains(&format!("{{{name}}}")) {
+            Place::Path
+        } else if matches!(operation.verb, Verb::Get | Verb::Delete) {
+            Place::Query
+        } else {
+            Place::Body
+        };
+        (name, schema, place)
+    })
+}
+
+/// Whether a request must have the parameter `name`.
+pub(crate) fn is_required(operation: &Operation, name: &str) -> bool {
+    operation.input["required"].as_array().is_some_and(|required| required.iter().any(|one| one == name))
+}
+
+fn described(operation: &Operation, output: &Value) -> Value {
+    let (mut outside, mut body, mut required) = (Vec::new(), Map::new(), Vec::new());
+    for (name, schema, place) in parameters(operation) {
+        let is_required = is_required(operation, name);
+        let at = match place {
+            Place::Path => "path",
+            Place::Query => "query",
+            Place::Body => {
+                body.insert(name.clone(), schema.clone());
+                required.extend(is_required.then_some(name));
+                continue;
+            }
+        };
+        let description = &schema["description"];
+        outside.push(json!({
+            "name": name, "in": at, "required": is_required, "description": description, "schema": schema,
+        }));
+    }
+    let command = operation.command().map(|command| format!("Same as `{command}`. ")).unwrap_or_default();
+    let mut described = json!({
+        "operationId": operation.id(),
+        "summary": operation.summary,
+        "description": format!("{command}{}", access(operation.method)),
+        "parameters": outside,
+        "responses": responses("application/json", output),
+    });
+    if !body.is_empty() {
+        let schema = json!({ "type": "object", "properties": body, "required": required });
+        described["requestBody"] =
+            json!({ "required": !required.is_empty(), "content": { "application/json": { "schema": schema } } });
+    }
+    described
+}
+
+/// Who may call `method`.
+fn access(method: Method) -> String {
+    let rules = method.rules();
+    let roles: Vec<&str> = Role::ALL.into_iter().filter(|role| role.allows(rules)).map(Role::as_str).collect();
+    format!("Action: `{}`. Roles: {}.", rules.action, roles.join(", "))
+}
+
+fn responses(media_type: &str, schema: &Value) -> Value {
+    let problem = json!({ "schema": { "$ref": "#/components/schemas/Problem" } });
+    let refused = |description: &str| json!({ "description": description, "content": { PROBLEM_JSON: problem } });
+    json!({
+        "200": { "description": "Success", "content": { media_type: { "schema": schema } } },
+        "4XX": refused("The request is refused"),
+        "5XX": refused("The request failed"),
+    })
+}
+
+fn file_content() -> Value {
+    let text = json!({ "type": "string" });
+    let mut responses = responses(files::BYTES, &json!({}));
+    for image_type in files::IMAGE_TYPES {
+        responses["200"]["content"][image_type] = json!({ "schema": {} });
+    }
+    json!({
+        "operationId": "job_file_download",
+        "summary": "Download a file of a job",
+        "description": access(Method::FleetGetJobFile),
+        "parameters": [
+            { "name": "job", "in": "path", "required": true, "schema": text },
+            { "name": "file", "in": "path", "required": true, "schema": text },
+            { "name": "site", "in": "query", "required": false, "schema": { "type": "string", "minLength": 1 } },
+        ],
+        "responses": responses,
+    })
+}
+
+fn live_job() -> Value {
+    let text = json!({ "type": "string" });
+    json!({
+        "operationId": "job_watch",
+        "summary": "Receive every change of a job as server-sent events until it ends",
+        "parameters": [
+            { "name": "job", "in": "path", "required": true, "schema": text },
+            { "name": "site", "in": "query", "required": false, "schema": { "type": "string", "minLength": 1 } },
+        ],
+        "responses": responses("text/event-stream", &text),
+    })
+}
+
+fn live_all() -> Value {
+    let kinds = json!({ "type": "array", "items": { "type": "string", "enum": Kind::ALL.map(Kind::as_str) } });
+    json!({
+        "operationId": "watch",
+        "summary": "Receive every change of jobs, nodes and approvals as server-sent events",
+        "parameters": [
+            { "name": "kind", "in": "query", "required": false, "schema": kinds },
+            { "name": "Last-Event-ID", "in": "header", "required": false, "schema": { "type": "string" } },
+        ],
+        "responses": responses("text/event-stream", &json!({ "type": "string" })),
+    })
+}
+
+fn problem() -> Value {
+    let text = json!({ "type": "string" });
+    json!({
+        "type": "object",
+        "description": "An error (RFC 9457)",
+        "required": ["type", "title", "status", "detail", "kind", "nextStep"],
+        "properties": {
+            "type": text,
+            "title": text,
+            "status": { "type": "integer" },
+            "detail": text,
+            "kind": { "type": "string", "description": "The kind of the error, such as `not_found`" },
+            "nextStep": { "type": ["string", "null"], "description": "What to do about it" },
+        },
+    })
+}

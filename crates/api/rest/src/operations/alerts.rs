@@ -1,0 +1,136 @@
+//! Alerts, silences, announcements and messages.
+
+use fleet_core::{Error, text};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::alerts_client::AlertsClient;
+use fleet_protocol::views::{AlertRules, Alerts, Announcement, NotifiedReceivers, Silence, TestedReceivers};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use uuid::Uuid;
+
+use super::Nothing;
+use crate::calls::Calls;
+use crate::input::Moment;
+use crate::operation::Operation;
+use crate::operation::Verb::{Delete, Get, Post, Put};
+
+/// Digits in the id of a silence.
+const SILENCE_ID_DIGITS: usize = 12;
+
+#[rustfmt::skip]
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        Operation::new("alert list", Method::AlertsListAlerts, (Get, "/alerts"), "List firing and pending alerts, silences and receivers", list),
+        Operation::new("alert rules", Method::AlertsListAlertRules, (Get, "/alerts/rules"), "List the alert rules", rules),
+        Operation::new("alert silence", Method::AlertsSilenceAlerts, (Post, "/alerts/silences"), "Keep matching alerts from firing for some time", silence),
+        Operation::new("alert unsilence", Method::AlertsUnsilenceAlerts, (Delete, "/alerts/silences/{silence}"), "End a silence", unsilence),
+        Operation::new("alert test", Method::AlertsTestAlertReceivers, (Post, "/alerts/test"), "Send a test to the receivers of notifications", test),
+        Operation::new("notify", Method::AlertsNotify, (Post, "/notifications"), "Send a message to the receivers of notifications", notify),
+        Operation::new("announce", Method::AlertsAnnounce, (Put, "/announcement"), "Show a text on every page, and send it to the receivers", announce),
+        Operation::new("announcement get", Method::AlertsGetAnnouncement, (Get, "/announcement"), "Show the announcement", announcement),
+        Operation::new("announcement clear", Method::AlertsAnnounce, (Delete, "/announcement"), "Remove the announcement", clear),
+    ]
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Listing {
+    /// Respond from the state of the called node, without pending alerts.
+    #[serde(default)]
+    local: bool,
+}
+
+async fn list(calls: Calls, listing: Listing) -> Result<Alerts, Error> {
+    let request = v1::ListAlertsRequest { local_only: listing.local };
+    Ok(Alerts::from(&calls.fleet(AlertsClient::list_alerts, request).await?))
+}
+
+async fn rules(calls: Calls, _: Nothing) -> Result<AlertRules, Error> {
+    Ok(AlertRules::from(&calls.fleet(AlertsClient::list_alert_rules, v1::ListAlertRulesRequest {}).await?))
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct NewSilence {
+    /// The name of an alert, or `LABEL=VALUE`; also `!=`, `=~` and `!~`. All must match.
+    matchers: Vec<String>,
+    /// Its length, milliseconds. The default is one hour.
+    duration_ms: Option<u64>,
+    /// Its end, instead of a length.
+    until: Option<Moment>,
+    /// The reason.
+    comment: Option<String>,
+}
+
+async fn silence(calls: Calls, new: NewSilence) -> Result<Silence, Error> {
+    let request = v1::SilenceAlertsRequest {
+        silence_id: text::cut(&Uuid::new_v4().simple().to_string(), SILENCE_ID_DIGITS).to_owned(),
+        matchers: new.matchers,
+        until_ms: new.until.map_or(0, Moment::ms),
+        duration_ms: new.duration_ms.unwrap_or_default(),
+        comment: new.comment.unwrap_or_default(),
+        by: String::new(),
+    };
+    Ok(Silence::from(&calls.fleet(AlertsClient::silence_alerts, request).await?))
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct WhichSilence {
+    /// Id of the silence.
+    silence: String,
+}
+
+async fn unsilence(calls: Calls, which: WhichSilence) -> Result<Silence, Error> {
+    let request = v1::UnsilenceAlertsRequest { silence_id: which.silence };
+    Ok(Silence::from(&calls.fleet(AlertsClient::unsilence_alerts, request).await?))
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Test {
+    /// Name of one receiver. The default is all.
+    receiver: Option<String>,
+}
+
+async fn test(calls: Calls, test: Test) -> Result<TestedReceivers, Error> {
+    let request = v1::TestAlertReceiversRequest { receiver: test.receiver.unwrap_or_default() };
+    Ok(TestedReceivers::from(&calls.fleet(AlertsClient::test_alert_receivers, request).await?))
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Message {
+    /// The message. Its first line is the title.
+    text: String,
+    /// `info`, `warning` or `critical`. The default is `info`.
+    severity: Option<String>,
+}
+
+async fn notify(calls: Calls, Message { text, severity }: Message) -> Result<NotifiedReceivers, Error> {
+    let (request_id, severity) = (Uuid::new_v4().to_string(), severity.unwrap_or_default());
+    let response = calls.fleet(AlertsClient::notify, v1::NotifyRequest { request_id, text, severity }).await?;
+    Ok(NotifiedReceivers::from(&response))
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct NewAnnouncement {
+    /// The text. It replaces an earlier announcement; an empty one removes it.
+    text: String,
+    /// When the banner disappears. The default is in one day.
+    until: Option<Moment>,
+}
+
+async fn announce(calls: Calls, new: NewAnnouncement) -> Result<Announcement, Error> {
+    replace(calls, new.text, new.until.map_or(0, Moment::ms)).await
+}
+
+async fn clear(calls: Calls, _: Nothing) -> Result<Announcement, Error> {
+    replace(calls, String::new(), 0).await
+}
+
+async fn replace(calls: Calls, text: String, until_ms: u64) -> Result<Announcement, Error> {
+    let request = v1::AnnounceRequest { request_id: Uuid::new_v4().to_string(), text, until_ms, by: String::new() };
+    Ok(Announcement::from(&calls.fleet(AlertsClient::announce, request).await?))
+}
+
+async fn announcement(calls: Calls, _: Nothing) -> Result<Announcement, Error> {
+    Ok(Announcement::from(&calls.fleet(AlertsClient::get_announcement, v1::GetAnnouncementRequest {}).await?))
+}

@@ -1,0 +1,103 @@
+//! Approvals.
+
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::views::{Approval, Approvals, DecidedApproval};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::calls::Calls;
+use crate::operation::Operation;
+use crate::operation::Verb::{Get, Post};
+
+#[rustfmt::skip]
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        Operation::new("approval list", Method::FleetListApprovals, (Get, "/approvals"), "List open approvals, or all approvals of a job", list),
+        Operation::new("approval get", Method::FleetListApprovals, (Get, "/approvals/{approval}"), "Show an approval with its form and its decision", get),
+        Operation::new("approval grant", Method::FleetDecideApproval, (Post, "/approvals/{approval}/grant"), "Grant an approval: the job continues", grant),
+        Operation::new("approval deny", Method::FleetDecideApproval, (Post, "/approvals/{approval}/deny"), "Deny an approval: its task fails with status 403", deny),
+    ]
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Page {
+    /// Only approvals of this job, also decided ones.
+    #[serde(default)]
+    job: String,
+    /// Maximum number of approvals, 1 to 1000. The default is 100.
+    #[serde(default)]
+    limit: u32,
+    /// `next` of the previous page.
+    #[serde(default)]
+    page: String,
+}
+
+async fn list(calls: Calls, page: Page) -> Result<Approvals, Error> {
+    let decided = !page.job.is_empty();
+    let request = v1::ListApprovalsRequest {
+        approval: String::new(),
+        job: page.job,
+        decided,
+        page: page.page,
+        limit: page.limit,
+    };
+    Ok(Approvals::from(&calls.fleet(FleetClient::list_approvals, request).await?))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Which {
+    /// Id of the approval or of the job that waits for it, or a unique prefix.
+    approval: String,
+}
+
+async fn get(calls: Calls, which: Which) -> Result<Approval, Error> {
+    let missing = || Error::new(ErrorKind::NotFound, format!("approval `{}` does not exist", which.approval));
+    let request = v1::ListApprovalsRequest { approval: which.approval.clone(), ..v1::ListApprovalsRequest::default() };
+    let response = calls.fleet(FleetClient::list_approvals, request).await?;
+    response.approvals.first().map(Approval::from).ok_or_else(missing)
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Decision {
+    /// Id of the approval or of the job that waits for it, or a unique prefix.
+    approval: String,
+    /// Note or reason, kept with the decision.
+    #[serde(default)]
+    note: String,
+    /// Emergency override: decide in place of the approvers. The decision is marked.
+    #[serde(default, rename = "override")]
+    is_override: bool,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Grant {
+    #[serde(flatten)]
+    decision: Decision,
+    /// Data of the form. It becomes the output of the task.
+    #[serde(default)]
+    data: Value,
+}
+
+async fn grant(calls: Calls, grant: Grant) -> Result<DecidedApproval, Error> {
+    let data = if grant.data.is_null() { Vec::new() } else { grant.data.to_string().into_bytes() };
+    decide(&calls, grant.decision, v1::ApprovalAction::Grant, data).await
+}
+
+async fn deny(calls: Calls, decision: Decision) -> Result<DecidedApproval, Error> {
+    decide(&calls, decision, v1::ApprovalAction::Deny, Vec::new()).await
+}
+
+async fn decide(
+    calls: &Calls,
+    decision: Decision,
+    action: v1::ApprovalAction,
+    data: Vec<u8>,
+) -> Result<DecidedApproval, Error> {
+    let Decision { approval, note, is_override } = decision;
+    let request = v1::DecideApprovalRequest { approval, action: action.into(), data, note, r#override: is_override };
+    Ok(DecidedApproval::from(&calls.fleet(FleetClient::decide_approval, request).await?))
+}

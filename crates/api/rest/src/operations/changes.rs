@@ -1,0 +1,107 @@
+//! Changes of many jobs.
+
+use fleet_core::Error;
+use fleet_protocol::changes::Rules;
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::retries;
+use fleet_protocol::views::ChangedJobs;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::filter::Conditions;
+use super::retries::Corrections;
+use crate::calls::Calls;
+use crate::operation::Operation;
+use crate::operation::Verb::Post;
+
+#[rustfmt::skip]
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        Operation::new("job change", Method::FleetChangeJobs, (Post, "/jobs/changes"), "Count, cancel, pause, resume, retry, resolve or discard all jobs that match a filter, up to 1000 per request", change),
+    ]
+}
+
+/// What to do with the jobs.
+#[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum Action {
+    /// Only count them.
+    Count,
+    /// Cancel them.
+    Cancel,
+    /// Pause them.
+    Pause,
+    /// Resume them.
+    Resume,
+    /// Run ended jobs again, as new jobs.
+    Retry,
+    /// Mark dead-lettered jobs as resolved.
+    Resolve,
+    /// Mark dead-lettered jobs as not needed.
+    Discard,
+}
+
+impl From<Action> for v1::JobsAction {
+    fn from(action: Action) -> Self {
+        match action {
+            Action::Count => Self::Count,
+            Action::Cancel => Self::Cancel,
+            Action::Pause => Self::Pause,
+            Action::Resume => Self::Resume,
+            Action::Retry => Self::Retry,
+            Action::Resolve => Self::Resolve,
+            Action::Discard => Self::Discard,
+        }
+    }
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct Change {
+    /// What to do with the jobs. `count` changes nothing.
+    action: Action,
+    /// Conditions for the jobs. At least one is required, except to count. Without `state`, the action applies to the jobs
+    /// that it usually changes: `retry`, for example, to failed ones.
+    filter: Option<Conditions>,
+    /// Ids of jobs, instead of conditions.
+    #[serde(default)]
+    jobs: Vec<String>,
+    /// The note of `resolve` and `discard`.
+    #[serde(default)]
+    note: String,
+    /// For `retry`: repeat all steps, also completed ones.
+    #[serde(default)]
+    from_beginning: bool,
+    #[serde(flatten)]
+    corrections: Corrections,
+    /// Most jobs to change in this request, 1 to 1000. The default is 1000.
+    #[serde(default)]
+    limit: u32,
+    /// `next` of the previous response.
+    #[serde(default)]
+    page: String,
+}
+
+async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
+    let action = v1::JobsAction::from(change.action);
+    let filter = change.filter.map(|conditions| Rules::of(action).narrow(conditions.into())).transpose()?;
+    let request = v1::ChangeJobsRequest {
+        filter,
+        action: action.into(),
+        note: change.note,
+        page: change.page,
+        limit: change.limit,
+        jobs: change.jobs,
+        ..v1::ChangeJobsRequest::default()
+    };
+    let from = (!change.from_beginning).then(|| retries::FAILED.to_owned());
+    let request =
+        retries::with_options(request, retries::starting(change.corrections.options(), from, change.from_beginning)?);
+    let response = match request.retry.is_some() {
+        true => calls.fleet(FleetClient::correct_jobs, request).await?,
+        false => calls.fleet(FleetClient::change_jobs, request).await?,
+    };
+    Ok(ChangedJobs::from(&response))
+}

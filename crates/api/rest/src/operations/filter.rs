@@ -1,0 +1,53 @@
+//! Conditions for jobs.
+
+use fleet_protocol::pb::v1;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::input::{Moment, Text};
+
+/// Conditions for jobs. A job must match all of them.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Conditions {
+    /// Only jobs in these states. `awaiting_approval` matches jobs with an open approval.
+    state: Vec<String>,
+    /// Only jobs of this workflow: `namespace/name` or `namespace/name:version`.
+    workflow: Text,
+    /// Only jobs of this queue.
+    queue: Text,
+    /// Only jobs with this reference.
+    reference: Text,
+    /// Only jobs that need these robot tags.
+    tag: Vec<String>,
+    /// Only jobs submitted at this time or later.
+    since: Moment,
+    /// Only jobs submitted before this time.
+    until: Moment,
+    /// Only jobs that this job started.
+    parent: Text,
+    /// Only jobs whose error or reason contains this text; case does not matter.
+    error: Text,
+    /// Only jobs of this schedule.
+    schedule: Text,
+    /// Omit dead-lettered jobs that were resolved, discarded or retried.
+    unresolved: bool,
+}
+
+impl From<Conditions> for v1::JobFilter {
+    fn from(conditions: Conditions) -> Self {
+        Self {
+            states: conditions.state,
+            workflow: conditions.workflow.0,
+            queue: conditions.queue.0,
+            reference: conditions.reference.0,
+            tags: conditions.tag,
+            since_ms: conditions.since.ms(),
+            until_ms: conditions.until.ms(),
+            parent: conditions.parent.0,
+            error: conditions.error.0,
+            schedule: conditions.schedule.0,
+            unresolved: conditions.unresolved,
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! Jobs.
+
+use std::time::Duration;
+
+use fleet_core::{Error, JobId};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pages;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::pb::v1::outbox_client::OutboxClient;
+use fleet_protocol::views::{Job, JobDefinition, JobFiles, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout_at};
+
+use super::filter::Conditions;
+use super::workflows::Source;
+use crate::calls::Calls;
+use crate::input::{Moment, Text};
+use crate::operation::Operation;
+use crate::operation::Verb::{Get, Post};
+
+/// Jobs in a response, unless the request says otherwise.
+const LIMIT_DEFAULT: u32 = 50;
+/// Longest wait for the end of a job in one request.
+const WAIT_MAX: Duration = Duration::from_secs(60);
+/// Jobs that are read with all their tasks at the same time. Each may need several times the 64 MiB of its journal.
+static WHOLE_JOBS: Semaphore = Semaphore::const_new(8);
+
+#[rustfmt::skip]
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        Operation::new("submit", Method::FleetSubmit, (Post, "/jobs"), "Run a workflow", submit),
+        Operation::new("job list", Method::FleetListJobs, (Get, "/jobs"), "List jobs, newest first", list),
+        Operation::new("job get", Method::FleetGetJob, (Get, "/jobs/{job}"), "Show a job and its tasks", get),
+        Operation::new("job wait", Method::FleetWatchJob, (Get, "/jobs/{job}/wait"), "Wait until a job ends, for up to a minute; `state` of the job tells whether it has ended", wait),
+        Operation::new("job journal", Method::FleetGetJournal, (Get, "/jobs/{job}/journal"), "Show the journal of a job, and the input and output of its tasks", journal),
+        Operation::new("job definition", Method::FleetGetJob, (Get, "/jobs/{job}/definition"), "Show the workflow as a job runs it", definition),
+        Operation::new("job logs", Method::FleetGetLiveLogs, (Get, "/jobs/{job}/logs"), "Show the output of a job's processes (last 64 KiB per process), also while it runs", logs),
+        Operation::new("job files", Method::FleetListJobFiles, (Get, "/jobs/{job}/files"), "List the files of a job, such as screenshots and reports", files),
+        Operation::new("job cancel", Method::FleetControlJob, (Post, "/jobs/{job}/cancel"), "Cancel a job", cancel),
+        Operation::new("job pause", Method::FleetControlJob, (Post, "/jobs/{job}/pause"), "Pause a job before its next effect", pause),
+        Operation::new("job resume", Method::FleetControlJob, (Post, "/jobs/{job}/resume"), "Resume a paused job", resume),
+        Operation::new("job recall", Method::OutboxRecall, (Post, "/jobs/{job}/recall"), "Recall a job that is being sent to another site", recall),
+        Operation::new("outbox abandon", Method::OutboxAbandon, (Post, "/jobs/{job}/abandon"), "Queue a job here again because the site that it was sent to is lost; it may run twice", abandon),
+    ]
+}
+
+/// Selects a job.
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Which {
+    /// Id of the job, or a unique prefix.
+    job: String,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct Submission {
+    #[serde(flatten)]
+    source: Source,
+    /// Input of the workflow. The default is `{}`.
+    #[serde(default)]
+    input: Value,
+    /// Site that runs the job. The default is the site that the workflow names, else that of the called node.
+    #[serde(default)]
+    site: Text,
+    /// Tags that the robot must have.
+    #[serde(default)]
+    tags: Vec<String>,
+    /// Priority, 0 to 20; higher runs first.
+    priority: Option<u32>,
+    /// Submit only once: a repeated request with the same key returns the same job. Also the header `Idempotency-Key`.
+    #[serde(default)]
+    idempotency_key: Text,
+    /// Queue of the job.
+    #[serde(default)]
+    queue: Text,
+    /// Unique name of the job in its queue.
+    #[serde(default)]
+    reference: Text,
+    /// Start the job not before this time.
+    #[serde(default)]
+    not_before: Moment,
+    /// Time until which the job must have ended.
+    #[serde(default)]
+    deadline: Moment,
+}
+
+async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
+    let input = if job.input.is_null() { json!({}) } else { job.input };
+    let request = v1::SubmitRequest {
+        job_id: JobId::generate().as_bytes().to_vec(),
+        workflow: job.source.required(&calls).await?,
+        input: input.to_string().into_bytes(),
+        site: job.site.0,
+        tags: job.tags,
+        priority: job.priority,
+        idempotency_key: job.idempotency_key.0,
+        queue: job.queue.0,
+        reference: job.reference.0,
+        not_before_ms: job.not_before.ms(),
+        deadline_ms: job.deadline.ms(),
+    };
+    Ok(SubmittedJob::from(&calls.fleet(FleetClient::submit, request).await?))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Page {
+    #[serde(flatten)]
+    conditions: Conditions,
+    /// Maximum number of jobs, 1 to 1000. The default is 50.
+    limit: Option<u32>,
+    /// `next` of the previous page. The default is the first page.
+    #[serde(default)]
+    page: Text,
+    /// Search only the next 10,000 jobs. The response is fast, but can have fewer jobs than `limit` and still have `next`.
+    #[serde(default)]
+    partial: bool,
+}
+
+async fn list(calls: Calls, page: Page) -> Result<Jobs, Error> {
+    let mut filter = v1::JobFilter::from(page.conditions);
+    let request = v1::ListJobsRequest {
+        states: std::mem::take(&mut filter.states),
+        workflow: std::mem::take(&mut filter.workflow),
+        limit: page.limit.unwrap_or(LIMIT_DEFAULT),
+        page: page.page.0,
+        filter: Some(filter).filter(|filter| *filter != v1::JobFilter::default()),
+        contents: false,
+    };
+    let list = |request| calls.fleet(FleetClient::list_jobs, request);
+    let jobs = if page.partial {
+        let jobs = list(request.clone()).await?;
+        pages::check_filtered(&request, &jobs).map(|()| jobs)?
+    } else {
+        pages::jobs(request, list).await?
+    };
+    Ok(Jobs::from(&jobs))
+}
+
+async fn whole(calls: &Calls, job: String) -> Result<v1::Job, Error> {
+    pages::whole_job(|request| calls.fleet(FleetClient::get_job, request), job).await
+}
+
+async fn get(calls: Calls, which: Which) -> Result<Job, Error> {
+    let _permit = WHOLE_JOBS.acquire().await;
+    Ok(Job::from(&whole(&calls, which.job).await?))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct Wait {
+    /// Id of the job, or a unique prefix.
+    job: String,
+    /// Longest wait, milliseconds, at most a minute. The default is a minute.
+    timeout_ms: Option<u64>,
+}
+
+async fn wait(calls: Calls, wait: Wait) -> Result<Job, Error> {
+    let longest = wait.timeout_ms.map_or(WAIT_MAX, |timeout| Duration::from_millis(timeout).min(WAIT_MAX));
+    let until = Instant::now() + longest;
+    let request = v1::WatchJobRequest { job: wait.job.clone(), tasks: false };
+    let mut changes = calls.fleet(FleetClient::watch_job, request).await?;
+    // A broken stream ends the wait early, and the job shows that it has not ended.
+    while let Ok(Ok(Some(change))) = timeout_at(until, changes.message()).await {
+        if change.job.is_some_and(|job| job.ended_ms > 0) {
+            break;
+        }
+    }
+    get(calls, Which { job: wait.job }).await
+}
+
+async fn definition(calls: Calls, which: Which) -> Result<JobDefinition, Error> {
+    let request = v1::GetJobRequest { job: which.job, brief: true, definition: true, ..v1::GetJobRequest::default() };
+    Ok(JobDefinition::from(&calls.fleet(FleetClient::get_job, request).await?))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct Journal {
+    /// Id of the job, or a unique prefix.
+    job: String,
+    /// Omit the tasks. The node then does not replay the journal.
+    #[serde(default)]
+    records_only: bool,
+}
+
+async fn journal(calls: Calls, which: Journal) -> Result<JobJournal, Error> {
+    let _permit = WHOLE_JOBS.acquire().await;
+    let read = |request| calls.fleet(FleetClient::get_journal, request);
+    let records = pages::all_records(read, which.job.clone()).await?;
+    let tasks = if which.records_only { Vec::new() } else { whole(&calls, which.job).await?.tasks };
+    Ok(JobJournal::new(&records, &tasks))
+}
+
+async fn logs(calls: Calls, which: Which) -> Result<JobLogs, Error> {
+    let _permit = WHOLE_JOBS.acquire().await;
+    let chunks = pages::output(|request| calls.fleet(FleetClient::get_live_logs, request), which.job).await?;
+    Ok(JobLogs::from(&chunks[..]))
+}
+
+async fn files(calls: Calls, which: Which) -> Result<JobFiles, Error> {
+    let _permit = WHOLE_JOBS.acquire().await;
+    let files = pages::files(|request| calls.fleet(FleetClient::list_job_files, request), which.job).await?;
+    Ok(JobFiles::from(&files[..]))
+}
+
+async fn cancel(calls: Calls, which: Which) -> Result<Job, Error> {
+    control(&calls, which, v1::JobAction::Cancel).await
+}
+
+async fn pause(calls: Calls, which: Which) -> Result<Job, Error> {
+    control(&calls, which, v1::JobAction::Pause).await
+}
+
+async fn resume(calls: Calls, which: Which) -> Result<Job, Error> {
+    control(&calls, which, v1::JobAction::Resume).await
+}
+
+async fn control(calls: &Calls, which: Which, action: v1::JobAction) -> Result<Job, Error> {
+    let request_id = JobId::generate().as_bytes().to_vec();
+    let request = v1::ControlJobRequest { job: which.job, action: action.into(), request_id };
+    Ok(Job::from(&calls.fleet(FleetClient::control_job, request).await?))
+}
+
+async fn recall(calls: Calls, which: Which) -> Result<MovedJob, Error> {
+    Ok(MovedJob::from(&calls.fleet_once(OutboxClient::recall, v1::RecallRequest { job: which.job }).await?))
+}
+
+async fn abandon(calls: Calls, which: Which) -> Result<MovedJob, Error> {
+    Ok(MovedJob::from(&calls.fleet_once(OutboxClient::abandon, v1::AbandonRequest { job: which.job }).await?))
+}

@@ -1,0 +1,121 @@
+//! Retries of ended jobs, and their previews.
+
+use fleet_core::{Error, JobId};
+use fleet_protocol::changes::Rules;
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::retries;
+use fleet_protocol::views::{RetryPlans, SubmittedJob};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::filter::Conditions;
+use crate::calls::Calls;
+use crate::operation::Operation;
+use crate::operation::Verb::Post;
+
+#[rustfmt::skip]
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        Operation::new("job retry", Method::FleetRetryJob, (Post, "/jobs/{job}/retry"), "Run an ended job again as a new job: from the beginning, or with its finished work and a corrected workflow or input", retry),
+        Operation::new("job preview", Method::FleetPreviewRetries, (Post, "/jobs/previews"), "Show what the retries of jobs would keep and run, and which choices they need; changes nothing", preview),
+    ]
+}
+
+/// What differs between an ended job and its retry. These members need the action `job.correct`.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Corrections {
+    /// For a retry: run this deployed version of the workflow, or `latest`.
+    #[serde(default)]
+    workflow_version: String,
+    /// For a retry: replace the input.
+    input: Option<Value>,
+    /// For a retry: change members of the input (JSON Merge Patch); `null` removes a member.
+    input_patch: Option<Value>,
+    /// For a retry: ids of choices whose steps count as done. `*` answers all choices about finished steps.
+    #[serde(default)]
+    keep: Vec<String>,
+    /// For a retry: ids of choices whose steps may run again.
+    #[serde(default)]
+    again: Vec<String>,
+}
+
+impl Corrections {
+    /// The options of a retry from the beginning.
+    pub(super) fn options(self) -> v1::RetryOptions {
+        let json = |value: Option<Value>| value.map(|value| value.to_string().into_bytes()).unwrap_or_default();
+        let Self { workflow_version, input, input_patch, keep, again } = self;
+        let (input, input_patch) = (json(input), json(input_patch));
+        v1::RetryOptions { workflow_version, input, input_patch, keep, again, ..v1::RetryOptions::default() }
+    }
+}
+
+/// Where a retry starts, and what it corrects.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct Options {
+    /// `failed-task` keeps all finished work. The name or JSON pointer of a task repeats that task and all later ones. The
+    /// default is `failed-task` with a correction or choice, and otherwise to repeat all steps.
+    from: Option<String>,
+    /// Repeat all steps, also with a correction.
+    #[serde(default)]
+    from_beginning: bool,
+    #[serde(flatten)]
+    corrections: Corrections,
+}
+
+impl Options {
+    fn read(self) -> Result<v1::RetryOptions, Error> {
+        retries::starting(self.corrections.options(), self.from, self.from_beginning)
+    }
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Retry {
+    /// Id of the job, or a unique prefix.
+    job: String,
+    #[serde(flatten)]
+    options: Options,
+}
+
+async fn retry(calls: Calls, retry: Retry) -> Result<SubmittedJob, Error> {
+    let options = v1::RetryOptions { new_job_id: JobId::generate().as_bytes().to_vec(), ..retry.options.read()? };
+    let response = match retries::is_correcting(&options) {
+        false => calls.fleet(FleetClient::retry_job, retries::plain_request(retry.job, options)).await?,
+        true => {
+            let corrected = calls.fleet(FleetClient::correct_jobs, retries::request(retry.job, options)).await?;
+            v1::SubmitResponse { job_id: retries::only_plan(corrected)?.new_job_id, existing: false }
+        }
+    };
+    Ok(SubmittedJob::from(&response))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Preview {
+    /// Ids of jobs, or unique prefixes.
+    #[serde(default)]
+    jobs: Vec<String>,
+    /// Conditions for the jobs, instead of ids. Without `state`, they select failed jobs.
+    filter: Option<Conditions>,
+    #[serde(flatten)]
+    options: Options,
+    /// `next` of the previous response.
+    #[serde(default)]
+    page: String,
+}
+
+async fn preview(calls: Calls, preview: Preview) -> Result<RetryPlans, Error> {
+    let action = v1::JobsAction::Retry;
+    let request = v1::ChangeJobsRequest {
+        filter: preview.filter.map(|conditions| Rules::of(action).narrow(conditions.into())).transpose()?,
+        action: action.into(),
+        page: preview.page,
+        jobs: preview.jobs,
+        retry: Some(preview.options.read()?),
+        ..v1::ChangeJobsRequest::default()
+    };
+    Ok(RetryPlans::from(&calls.fleet(FleetClient::preview_retries, request).await?))
+}

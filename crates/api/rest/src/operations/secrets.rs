@@ -1,0 +1,78 @@
+//! Stored secrets.
+
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::secrets_client::SecretsClient;
+use fleet_protocol::views::{Secret, Secrets};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::Nothing;
+use crate::calls::Calls;
+use crate::operation::Operation;
+use crate::operation::Verb::{Delete, Get, Post, Put};
+
+#[rustfmt::skip]
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        Operation::new("secret list", Method::SecretsListSecrets, (Get, "/secrets"), "List the stored secrets, without their values", list),
+        Operation::new("secret set", Method::SecretsSetSecret, (Put, "/secrets/{name}"), "Store a secret for jobs", set),
+        Operation::new("secret rotate", Method::SecretsRotateSecret, (Post, "/secrets/{name}/rotate"), "Replace the value of a secret; the next effect uses it", rotate),
+        Operation::new("secret delete", Method::SecretsDeleteSecret, (Delete, "/secrets/{name}"), "Delete a secret", delete),
+    ]
+}
+
+async fn list(calls: Calls, _: Nothing) -> Result<Secrets, Error> {
+    Ok(Secrets::from(calls.fleet(SecretsClient::list_secrets, v1::ListSecretsRequest {}).await?.secrets.as_slice()))
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Which {
+    /// Name of the secret, as workflows write it in `use.secrets`.
+    name: String,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct NewValue {
+    #[serde(flatten)]
+    which: Which,
+    /// A text or a JSON object, at most 64 KiB. Nobody can read it afterwards.
+    #[schemars(extend("type" = ["string", "object"], "writeOnly" = true))]
+    value: Value,
+}
+
+impl NewValue {
+    /// The name and the text of the value. The parser would repeat a value of the wrong type in its error.
+    fn split(self) -> Result<(String, String), Error> {
+        match self.value {
+            Value::String(text) => Ok((self.which.name, text)),
+            object @ Value::Object(_) => Ok((self.which.name, object.to_string())),
+            _ => Err(Error::new(ErrorKind::InvalidInput, "value: it must be a string or an object")),
+        }
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct NewSecret {
+    #[serde(flatten)]
+    new: NewValue,
+    /// Namespaces whose jobs may use it, or `*` for all. Without any, all namespaces may use a new secret, and an existing one keeps its namespaces.
+    #[serde(default)]
+    namespaces: Vec<String>,
+}
+
+async fn set(calls: Calls, NewSecret { new, namespaces }: NewSecret) -> Result<Secret, Error> {
+    let (name, value) = new.split()?;
+    Ok(Secret::from(&calls.fleet(SecretsClient::set_secret, v1::SetSecretRequest { name, value, namespaces }).await?))
+}
+
+async fn rotate(calls: Calls, new: NewValue) -> Result<Secret, Error> {
+    let (name, value) = new.split()?;
+    Ok(Secret::from(&calls.fleet(SecretsClient::rotate_secret, v1::RotateSecretRequest { name, value }).await?))
+}
+
+async fn delete(calls: Calls, Which { name }: Which) -> Result<Secret, Error> {
+    Ok(Secret::from(&calls.fleet_once(SecretsClient::delete_secret, v1::DeleteSecretRequest { name }).await?))
+}

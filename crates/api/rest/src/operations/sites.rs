@@ -1,0 +1,91 @@
+//! Sites, and the jobs that this site sent to others.
+
+use fleet_core::{Error, ErrorKind, JobId};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::pb::v1::outbox_client::OutboxClient;
+use fleet_protocol::views::{Outbox, Recovery, RemovedSite, Site, Sites};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::Nothing;
+use crate::calls::Calls;
+use crate::operation::Operation;
+use crate::operation::Verb::{Delete, Get, Post};
+
+#[rustfmt::skip]
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        Operation::new("site list", Method::FleetListSites, (Get, "/sites"), "List the sites of the fleet", list),
+        Operation::new("site get", Method::FleetListSites, (Get, "/sites/{name}"), "Show a site", get),
+        Operation::new("site remove", Method::FleetRemoveSite, (Delete, "/sites/{name}"), "Remove a site and all its nodes permanently", remove),
+        Operation::new("site recover", Method::FleetRecoverSite, (Post, "/sites/{name}/recover"), "Recover a site that lost most of its voters; shows the consequences first", recover),
+        Operation::new("outbox list", Method::OutboxList, (Get, "/outbox"), "List jobs that wait for other sites or run there", outbox),
+    ]
+}
+
+async fn list(calls: Calls, _: Nothing) -> Result<Sites, Error> {
+    Ok(Sites::from(&calls.fleet(FleetClient::list_sites, v1::ListSitesRequest {}).await?))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Which {
+    /// Name of the site.
+    name: String,
+}
+
+async fn get(calls: Calls, which: Which) -> Result<Site, Error> {
+    let sites = calls.fleet(FleetClient::list_sites, v1::ListSitesRequest {}).await?.sites;
+    let missing = || Error::new(ErrorKind::NotFound, format!("site `{}` does not exist", which.name));
+    sites.iter().find(|site| site.name == which.name).map(Site::from).ok_or_else(missing)
+}
+
+async fn remove(calls: Calls, which: Which) -> Result<RemovedSite, Error> {
+    let request = v1::RemoveSiteRequest { site: which.name };
+    calls.fleet_once(FleetClient::remove_site, request.clone()).await?;
+    Ok(RemovedSite::from(&request))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct Recover {
+    /// Name of the site.
+    name: String,
+    /// Recover the site. Data that only the lost voters had is lost. The default is to only show the consequences.
+    #[serde(default)]
+    accept_loss: bool,
+    /// Run the jobs again that are on hold after a recovery.
+    #[serde(default)]
+    release_hold: bool,
+}
+
+async fn recover(calls: Calls, recover: Recover) -> Result<Recovery, Error> {
+    let Recover { name, accept_loss, release_hold } = recover;
+    let request = v1::RecoverSiteRequest { site: name, accept_loss, release_hold };
+    Ok(Recovery::from(&calls.fleet_once(FleetClient::recover_site, request).await?))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Page {
+    /// Only jobs for this site.
+    #[serde(default)]
+    to: String,
+    /// Maximum number of jobs, 1 to 1000. The default is 50.
+    #[serde(default)]
+    limit: u32,
+    /// `next` of the previous page.
+    page: Option<String>,
+}
+
+async fn outbox(calls: Calls, page: Page) -> Result<Outbox, Error> {
+    let after = match page.page {
+        None => Vec::new(),
+        Some(next) => {
+            let wrong = |_| Error::new(ErrorKind::InvalidInput, format!("page: `{next}` is not `next` of a response"));
+            next.parse::<JobId>().map_err(wrong)?.as_bytes().to_vec()
+        }
+    };
+    let request = v1::ListOutboxRequest { site: page.to, limit: page.limit, after };
+    Ok(Outbox::from(&calls.fleet_once(OutboxClient::list, request).await?))
+}

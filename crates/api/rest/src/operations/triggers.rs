@@ -1,0 +1,168 @@
+//! Webhooks and file triggers.
+
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::views::{Trigger, Triggers};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::Nothing;
+use super::workflows::Source;
+use crate::calls::Calls;
+use crate::operation::Operation;
+use crate::operation::Verb::{Delete, Get, Patch, Post};
+
+#[rustfmt::skip]
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        Operation::new("trigger list", Method::FleetListTriggers, (Get, "/triggers"), "List triggers with their last error", list),
+        Operation::new("trigger create", Method::FleetPutTrigger, (Post, "/triggers"), "Create a webhook, or a trigger for new files", create),
+        Operation::new("trigger get", Method::FleetListTriggers, (Get, "/triggers/{trigger}"), "Show the settings, the number of events and the last error of a trigger", get),
+        Operation::new("trigger set", Method::FleetPutTrigger, (Patch, "/triggers/{trigger}"), "Change settings of a trigger; all others stay as they are", set),
+        Operation::new("trigger delete", Method::FleetControlTrigger, (Delete, "/triggers/{trigger}"), "Delete a trigger and the schedule that was created with it; its jobs continue", delete),
+        Operation::new("trigger enable", Method::FleetControlTrigger, (Post, "/triggers/{trigger}/enable"), "Create events again", enable),
+        Operation::new("trigger disable", Method::FleetControlTrigger, (Post, "/triggers/{trigger}/disable"), "Create no events until the trigger is enabled", disable),
+    ]
+}
+
+/// Selects a trigger.
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Which {
+    /// Name of the trigger.
+    trigger: String,
+}
+
+/// The settings of a trigger.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", default)]
+struct Settings {
+    /// Type of the events. The default is `io.fleet.trigger.NAME`.
+    event_type: Option<String>,
+    /// Least time between two events, milliseconds.
+    cooldown_ms: Option<u64>,
+    /// Webhook: how callers identify themselves: `none`, `basic`, `header`, `hmac` or `jwt`. Required for a new one.
+    auth: Option<String>,
+    /// Webhook: secret of the callers; `USER:PASSWORD` for `basic`.
+    secret: Option<String>,
+    /// Webhook: header with the secret or the signature.
+    header: Option<String>,
+    /// Webhook: required audience of a JSON Web Token.
+    audience: Option<String>,
+    /// Webhook: allowed HTTP methods. The default is `POST`.
+    methods: Option<Vec<String>>,
+    /// Webhook: largest body, bytes.
+    max_body_bytes: Option<u64>,
+    /// Webhook: respond with the output of the job, not with its id.
+    wait: Option<bool>,
+    /// Webhook: header with the id of a delivery.
+    delivery_header: Option<String>,
+    /// Files: the directory on the robots. Without it, a new trigger is a webhook.
+    directory: Option<String>,
+    /// Files: patterns of file names, such as `*.csv`.
+    patterns: Option<Vec<String>>,
+    /// Files: watch the directories below too.
+    recursive: Option<bool>,
+    /// Files: only robots with these tags watch.
+    tags: Option<Vec<String>>,
+    /// Files: how long a file must stay the same, milliseconds.
+    stable_ms: Option<u64>,
+    /// Files: whether the robots share the directory.
+    shared: Option<bool>,
+}
+
+impl From<Settings> for v1::TriggerSettings {
+    fn from(settings: Settings) -> Self {
+        let list = |items: Option<Vec<String>>| items.map(|items| items.join(","));
+        Self {
+            source: None,
+            event_type: settings.event_type,
+            cooldown_ms: settings.cooldown_ms,
+            methods: list(settings.methods),
+            auth: settings.auth,
+            secret: settings.secret,
+            header: settings.header,
+            audience: settings.audience,
+            body_bytes_max: settings.max_body_bytes,
+            wait: settings.wait,
+            delivery_header: settings.delivery_header,
+            directory: settings.directory,
+            patterns: list(settings.patterns),
+            recursive: settings.recursive,
+            tags: list(settings.tags),
+            stable_ms: settings.stable_ms,
+            shared: settings.shared,
+        }
+    }
+}
+
+async fn list(calls: Calls, _: Nothing) -> Result<Triggers, Error> {
+    Ok(Triggers::from(&calls.fleet(FleetClient::list_triggers, v1::ListTriggersRequest::default()).await?))
+}
+
+async fn get(calls: Calls, which: Which) -> Result<Trigger, Error> {
+    let missing = || Error::new(ErrorKind::NotFound, format!("trigger `{}` does not exist", which.trigger));
+    let request = v1::ListTriggersRequest { name: which.trigger.clone() };
+    let response = calls.fleet(FleetClient::list_triggers, request).await?;
+    response.triggers.first().map(Trigger::from).ok_or_else(missing)
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct New {
+    /// Name of the trigger: 1 to 63 of a-z, 0-9, `-`, `_` and `.`.
+    name: String,
+    #[serde(flatten)]
+    source: Source,
+    #[serde(flatten)]
+    settings: Settings,
+}
+
+async fn create(calls: Calls, new: New) -> Result<Trigger, Error> {
+    let source = if new.settings.directory.is_some() { "files" } else { "webhook" };
+    let settings = v1::TriggerSettings { source: Some(source.to_owned()), ..new.settings.into() };
+    put(&calls, new.name, settings, new.source, true).await
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Change {
+    /// Name of the trigger.
+    trigger: String,
+    #[serde(flatten)]
+    source: Source,
+    #[serde(flatten)]
+    settings: Settings,
+}
+
+async fn set(calls: Calls, change: Change) -> Result<Trigger, Error> {
+    put(&calls, change.trigger, change.settings.into(), change.source, false).await
+}
+
+async fn put(
+    calls: &Calls,
+    name: String,
+    settings: v1::TriggerSettings,
+    source: Source,
+    create: bool,
+) -> Result<Trigger, Error> {
+    let workflow = source.optional(calls).await?;
+    let request = v1::PutTriggerRequest { name, settings: Some(settings), create, workflow };
+    Ok(Trigger::from(&calls.fleet(FleetClient::put_trigger, request).await?))
+}
+
+async fn delete(calls: Calls, which: Which) -> Result<Trigger, Error> {
+    control(&calls, which, v1::TriggerAction::Delete).await
+}
+
+async fn enable(calls: Calls, which: Which) -> Result<Trigger, Error> {
+    control(&calls, which, v1::TriggerAction::Enable).await
+}
+
+async fn disable(calls: Calls, which: Which) -> Result<Trigger, Error> {
+    control(&calls, which, v1::TriggerAction::Disable).await
+}
+
+async fn control(calls: &Calls, which: Which, action: v1::TriggerAction) -> Result<Trigger, Error> {
+    let request = v1::ControlTriggerRequest { name: which.trigger, action: action.into() };
+    Ok(Trigger::from(&calls.fleet(FleetClient::control_trigger, request).await?))
+}

@@ -1,0 +1,147 @@
+//! Users, their sessions, and roles.
+
+use fleet_core::Error;
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::scope::Scope;
+use fleet_protocol::views::{Caller, ChangedUser, DeletedRole, Role, Roles, Session, Users};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::Nothing;
+use crate::calls::Calls;
+use crate::operation::Operation;
+use crate::operation::Verb::{Delete, Get, Patch, Post, Put};
+
+#[rustfmt::skip]
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        Operation::new("login", Method::FleetLogIn, (Post, "/auth/login"), "Sign in with a password; the token is used like an API key for a day", log_in),
+        Operation::new("logout", Method::FleetLogOut, (Post, "/auth/logout"), "End all sessions of the calling user", log_out),
+        Operation::new("whoami", Method::FleetGetCaller, (Get, "/auth/me"), "Show the name, role and scope of the caller", caller),
+        Operation::new("user list", Method::FleetListUsers, (Get, "/users"), "List the users of the site", list),
+        Operation::new("user create", Method::FleetPutUser, (Post, "/users"), "Create a user; the password is shown only in this response", create),
+        Operation::new("user set", Method::FleetPutUser, (Patch, "/users/{user}"), "Change the role of a user, or disable the user", set),
+        Operation::new("user reset", Method::FleetPutUser, (Post, "/users/{user}/reset"), "Set a new password and end the sessions of a user", reset),
+        Operation::new("role list", Method::FleetListRoles, (Get, "/roles"), "List the roles with their actions", roles),
+        Operation::new("role set", Method::FleetPutRole, (Put, "/roles/{name}"), "Create a role, or change its actions; existing keys keep theirs", set_role),
+        Operation::new("role delete", Method::FleetDeleteRole, (Delete, "/roles/{name}"), "Delete a role; existing keys keep its actions", delete_role),
+    ]
+}
+
+/// What somebody enters to sign in. It has no `Debug`, which would print the password.
+#[derive(Deserialize, JsonSchema)]
+struct Credentials {
+    /// Name of the user.
+    #[serde(alias = "user")]
+    username: String,
+    /// The password.
+    password: String,
+}
+
+async fn log_in(calls: Calls, credentials: Credentials) -> Result<Session, Error> {
+    let request = v1::LogInRequest { user: credentials.username, password: credentials.password, provider: None };
+    Ok(Session::from(&calls.fleet_once(FleetClient::log_in, request).await?))
+}
+
+async fn log_out(calls: Calls, _: Nothing) -> Result<Caller, Error> {
+    let user = caller(calls.clone(), Nothing {}).await?;
+    calls.fleet(FleetClient::log_out, v1::LogOutRequest {}).await.map(|_| user)
+}
+
+async fn caller(calls: Calls, _: Nothing) -> Result<Caller, Error> {
+    Ok(Caller::from(&calls.fleet(FleetClient::get_caller, v1::GetCallerRequest {}).await?))
+}
+
+async fn list(calls: Calls, _: Nothing) -> Result<Users, Error> {
+    Ok(Users::from(&calls.fleet(FleetClient::list_users, v1::ListUsersRequest {}).await?))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct New {
+    /// Name of the user: 1 to 63 of a-z, 0-9, `-`, `_` and `.`.
+    name: String,
+    /// Name of a role.
+    role: String,
+    /// The namespaces, queues and sites to which the role applies. The default is all.
+    scope: Option<Scope>,
+}
+
+async fn create(calls: Calls, new: New) -> Result<ChangedUser, Error> {
+    let request = v1::PutUserRequest {
+        name: new.name,
+        role: Some(new.role),
+        create: true,
+        scope: new.scope.map(Into::into),
+        ..v1::PutUserRequest::default()
+    };
+    put(&calls, request).await
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Change {
+    /// Name of the user.
+    user: String,
+    /// Name of a role.
+    role: Option<String>,
+    /// Whether the user cannot sign in. Also ends the sessions of the user.
+    disabled: Option<bool>,
+    /// The namespaces, queues and sites to which the role applies. It replaces the whole scope.
+    scope: Option<Scope>,
+}
+
+async fn set(calls: Calls, change: Change) -> Result<ChangedUser, Error> {
+    let Change { user: name, role, disabled, scope } = change;
+    put(
+        &calls,
+        v1::PutUserRequest { name, role, disabled, scope: scope.map(Into::into), ..v1::PutUserRequest::default() },
+    )
+    .await
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Who {
+    /// Name of the user.
+    user: String,
+}
+
+async fn reset(calls: Calls, who: Who) -> Result<ChangedUser, Error> {
+    put(&calls, v1::PutUserRequest { name: who.user, reset: true, ..v1::PutUserRequest::default() }).await
+}
+
+async fn put(calls: &Calls, request: v1::PutUserRequest) -> Result<ChangedUser, Error> {
+    Ok(ChangedUser::from(&calls.fleet_once(FleetClient::put_user, request).await?))
+}
+
+async fn roles(calls: Calls, _: Nothing) -> Result<Roles, Error> {
+    Ok(Roles::from(&calls.fleet(FleetClient::list_roles, v1::ListRolesRequest {}).await?))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct RoleActions {
+    /// Name of the role: 1 to 63 of a-z, 0-9, `-`, `_` and `.`.
+    name: String,
+    /// Actions such as `job.submit`, or `job.*` for all actions about jobs.
+    actions: Vec<String>,
+    /// Whether its holders may run only deployed workflows. The default is no for a new role, and no change otherwise.
+    deployed_only: Option<bool>,
+}
+
+async fn set_role(calls: Calls, role: RoleActions) -> Result<Role, Error> {
+    let request = v1::PutRoleRequest { name: role.name, actions: role.actions, deployed_only: role.deployed_only };
+    Ok(Role::from(&calls.fleet(FleetClient::put_role, request).await?))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Which {
+    /// Name of the role.
+    name: String,
+}
+
+async fn delete_role(calls: Calls, which: Which) -> Result<DeletedRole, Error> {
+    let request = v1::DeleteRoleRequest { name: which.name };
+    calls.fleet_once(FleetClient::delete_role, request.clone()).await?;
+    Ok(DeletedRole::from(&request))
+}

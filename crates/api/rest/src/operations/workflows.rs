@@ -1,0 +1,166 @@
+//! The catalog of workflows, and the workflow in a request.
+
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::catalog_client::CatalogClient;
+use fleet_protocol::views::{DeletedWorkflow, DeployedWorkflows, FileReport, Validation, Workflow, Workflows};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::calls::Calls;
+use crate::operation::Operation;
+use crate::operation::Verb::{Delete, Get, Post};
+
+#[rustfmt::skip]
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        Operation::new("workflow deploy", Method::CatalogDeploy, (Post, "/workflows"), "Deploy workflows, all or none; a `schedule` in them is created or changed", deploy),
+        Operation::new("workflow list", Method::CatalogListWorkflows, (Get, "/workflows"), "List deployed workflows", list),
+        Operation::new("workflow get", Method::CatalogGetWorkflow, (Get, "/workflows/{namespace}/{name}"), "Show a deployed workflow with its file", get),
+        Operation::new("validate", Method::CatalogCheckFiles, (Post, "/workflows/check"), "Check workflow files for errors without deploying them", check),
+        Operation::new("workflow delete", Method::CatalogDeleteWorkflow, (Delete, "/workflows/{namespace}/{name}"), "Delete a version of a workflow; its jobs continue", delete),
+    ]
+}
+
+/// A workflow to run.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(super) struct Source {
+    /// The workflow: a deployed one as `namespace/name` (its latest release) or `namespace/name:version`, or a definition as a
+    /// JSON object.
+    workflow: Value,
+    /// The definition as text, JSON or YAML, instead of `workflow`.
+    file: Option<String>,
+}
+
+impl Source {
+    /// The definition. Empty if the request names no workflow.
+    pub(super) async fn optional(self, calls: &Calls) -> Result<Vec<u8>, Error> {
+        match (self.workflow, self.file) {
+            (Value::Null, None) => Ok(Vec::new()),
+            (Value::Null, Some(text)) => Ok(text.into_bytes()),
+            (Value::String(name), None) => {
+                let request = named(&name)?;
+                Ok(calls.fleet_once(CatalogClient::get_workflow, request).await?.file)
+            }
+            (definition @ Value::Object(_), None) => Ok(definition.to_string().into_bytes()),
+            (_, None) => Err(wrong("workflow: use `namespace/name`, or a definition as a JSON object")),
+            (_, Some(_)) => Err(wrong("use either `workflow` or `file`")),
+        }
+    }
+
+    /// The definition.
+    pub(super) async fn required(self, calls: &Calls) -> Result<Vec<u8>, Error> {
+        let file = self.optional(calls).await?;
+        if file.is_empty() {
+            Err(wrong("name a deployed workflow in `workflow`, or send its text in `file`"))
+        } else {
+            Ok(file)
+        }
+    }
+}
+
+fn wrong(message: impl Into<String>) -> Error {
+    Error::new(ErrorKind::InvalidInput, message)
+}
+
+/// The request for the workflow called `namespace/name[:version]`.
+fn named(text: &str) -> Result<v1::GetWorkflowRequest, Error> {
+    let refused = || wrong(format!("workflow: `{text}` is not `namespace/name` or `namespace/name:version`"));
+    let (namespace, rest) = text.split_once('/').ok_or_else(refused)?;
+    let (name, version) = rest.split_once(':').unwrap_or((rest, ""));
+    if namespace.is_empty() || name.is_empty() || rest.ends_with(':') {
+        return Err(refused());
+    }
+    Ok(v1::GetWorkflowRequest { namespace: namespace.to_owned(), name: name.to_owned(), version: version.to_owned() })
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Deployment {
+    /// The definitions as text, JSON or YAML, at most 1 MiB each and 2 MiB together.
+    files: Vec<String>,
+}
+
+async fn deploy(calls: Calls, deployment: Deployment) -> Result<DeployedWorkflows, Error> {
+    let files = deployment.files.into_iter().map(String::into_bytes).collect();
+    let response = calls.fleet_once(CatalogClient::deploy, v1::DeployRequest { files }).await?;
+    Ok(DeployedWorkflows::from(&response.workflows[..]))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Files {
+    /// The definitions as text, JSON or YAML, at most 1 MiB each and 2 MiB together.
+    files: Vec<String>,
+}
+
+async fn check(calls: Calls, files: Files) -> Result<Validation, Error> {
+    let files = files.files.into_iter().map(String::into_bytes).collect();
+    let response = calls.fleet_once(CatalogClient::check_files, v1::CheckFilesRequest { files }).await?;
+    let named = response.files.iter().enumerate();
+    Ok(Validation::new(named.map(|(index, file)| FileReport::of(&format!("files[{index}]"), file)).collect()))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct List {
+    /// Only workflows of this namespace.
+    #[serde(default)]
+    namespace: String,
+}
+
+async fn list(calls: Calls, list: List) -> Result<Workflows, Error> {
+    let (mut workflows, mut page) = (Vec::new(), String::new());
+    loop {
+        let request = v1::ListWorkflowsRequest { namespace: list.namespace.clone(), page, limit: 0, with_files: false };
+        let response = calls.fleet_once(CatalogClient::list_workflows, request).await?;
+        workflows.extend(response.workflows);
+        page = response.next;
+        if page.is_empty() {
+            return Ok(Workflows::from(&workflows[..]));
+        }
+    }
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+struct Which {
+    /// Namespace of the workflow.
+    namespace: String,
+    /// Name of the workflow.
+    name: String,
+    /// Version of the workflow. To read, the default is the latest release.
+    #[serde(default)]
+    version: String,
+}
+
+async fn get(calls: Calls, which: Which) -> Result<Workflow, Error> {
+    let Which { namespace, name, version } = which;
+    let request = v1::GetWorkflowRequest { namespace, name, version };
+    Ok(Workflow::with_file(&calls.fleet_once(CatalogClient::get_workflow, request).await?))
+}
+
+async fn delete(calls: Calls, which: Which) -> Result<DeletedWorkflow, Error> {
+    let Which { namespace, name, version } = which;
+    if version.is_empty() {
+        return Err(wrong("version: it is required, because only single versions can be deleted"));
+    }
+    let request = v1::DeleteWorkflowRequest { namespace, name, version };
+    calls.fleet_once(CatalogClient::delete_workflow, request.clone()).await?;
+    Ok(DeletedWorkflow::from(&request))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn version_of_a_workflow_is_optional() {
+        let parts = |text: &str| named(text).map(|request| (request.namespace, request.name, request.version));
+        let expected = |version: &str| ("a".to_owned(), "b".to_owned(), version.to_owned());
+        assert_eq!(parts("a/b").unwrap(), expected(""));
+        assert_eq!(parts("a/b:1.0.0").unwrap(), expected("1.0.0"));
+        for text in ["", "a", "/b", "a/", "a/b:"] {
+            assert_eq!(named(text).unwrap_err().kind, ErrorKind::InvalidInput, "{text}");
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! Shows the form of an action, and runs the action.
+
+use axum::body::Body;
+use axum::response::{IntoResponse, Redirect, Response};
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::ui::{HOME, is_own_address};
+use fleet_rest::Operation;
+use maud::{Markup, html};
+use serde_json::{Map, Value, json};
+
+use super::{Action, BACK, Reversal, Then, find, fixed, input};
+use crate::address::Address;
+use crate::fields::plain;
+use crate::page::{Page, respond};
+use crate::pages::jobs;
+use crate::parts::form::{self, Filled, Form};
+use crate::parts::{self, notice, text};
+use crate::visit::{DONE, SITE, Visit};
+
+/// The field with the texts that a form showed at first. A save must not revert what others have changed since then.
+const SHOWN: &str = "shown";
+/// The button that shows the form again, and runs nothing.
+const PREVIEW: &str = "preview";
+
+/// The action of a request.
+struct Asked<'a> {
+    visit: &'a Visit,
+    action: &'static Action,
+    operation: &'static Operation,
+    fixed: Map<String, Value>,
+    /// The schemas of `fields` and `more_fields`.
+    schemas: [Value; 2],
+}
+
+impl<'a> Asked<'a> {
+    fn of(visit: &'a Visit) -> Result<Self, Error> {
+        let action = find(visit.segment("action"))
+            .ok_or_else(|| Error::new(ErrorKind::NotFound, "this action does not exist"))?;
+        let operation = Operation::named(action.operation)?;
+        action.check(visit)?;
+        let is_fixable = |name: &str| action.fixable.contains(&name) || operation.path.contains(&format!("{{{name}}}"));
+        let (fixed, keywords) =
+            (input::typed(&operation.input, &fixed(&visit.here()), is_fixable)?, (action.keywords)());
+        let schemas = [action.fields, action.more_fields].map(|names| {
+            let open: Vec<&str> = names.iter().copied().filter(|name| !fixed.contains_key(*name)).collect();
+            input::form_schema(&operation.input, &open, &keywords)
+        });
+        Ok(Self { visit, action, operation, fixed, schemas })
+    }
+
+    fn forms(&self) -> [Form<'_>; 2] {
+        self.schemas.each_ref().map(|schema| Form::new(schema, "", ""))
+    }
+
+    /// The texts of all fields before the visitor changes them.
+    async fn filled(&self) -> Result<Filled, Error> {
+        let Some((operation, values)) = self.action.current else {
+            return Ok(self.forms().iter().flat_map(|form| form.filled(&Value::Null)).collect());
+        };
+        let (known, mut which) = (&Operation::named(operation)?.input["properties"], self.fixed.clone());
+        which.retain(|name, _| known.get(name).is_some());
+        let current =
+            values(self.visit.read(operation, Value::Object(which)).await?, &Value::Object(self.fixed.clone()));
+        let mut filled: Filled = self.forms().iter().flat_map(|form| form.filled(&current)).collect();
+        filled.insert(SHOWN.to_owned(), json!(filled).to_string());
+        Ok(filled)
+    }
+
+    /// The input of the operation for a form with these texts.
+    async fn input(&self, filled: &Filled) -> Result<Map<String, Value>, Error> {
+        let before = match filled.get(SHOWN).and_then(|shown| serde_json::from_str(shown).ok()) {
+            Some(shown) => shown,
+            None => self.filled().await?,
+        };
+        let mut input = self.fixed.clone();
+        for (form, names) in self.forms().iter().zip([self.action.fields, self.action.more_fields]) {
+            input.extend(input::changes(&form.read(&before).unwrap_or_default(), &form.read(filled)?, names));
+        }
+        (self.action.prepare)(&mut input);
+        if let Some((name, _)) = input.iter().find(|(_, value)| value.is_null()) {
+            let error = Error::new(ErrorKind::InvalidInput, format!("`{name}` cannot be emptied"));
+            return Err(error.with_next_step("Enter another value, or delete the object and create it again."));
+        }
+        Ok(input)
+    }
+
+    /// Runs the action. If it succeeds, `filled` also gets the texts that were sent.
+    async fn run(&self, filled: &mut Filled) -> Result<Value, Error> {
+        let input = self.input(filled).await?;
+        let output = self.visit.call(self.action.operation, Value::Object(input.clone())).await?;
+        filled.extend(input.into_iter().filter_map(|(name, value)| Some((name, value.as_str()?.to_owned()))));
+        Ok(output)
+    }
+
+    /// The site and all fixed input.
+    fn objects(&self) -> Markup {
+        let site = self.operation.input["properties"].get(SITE).map_or("", |_| self.visit.query(SITE));
+        let mut facts = vec![(text::capital(SITE), text::name(site))];
+        for (name, value) in &self.fixed {
+            match value {
+                Value::Object(members) => {
+                    facts.extend(members.iter().map(|(name, value)| (text::capital(name), text::name(&plain(value)))));
+                }
+                Value::Array(items) if items.len() > 3 => {
+                    facts.push((
+                        text::capital(name),
+                        html! { details { summary { (items.len()) " selected" } (plain(value)) } },
+                    ));
+                }
+                _ => facts.push((text::capital(name), text::name(&plain(value)))),
+            }
+        }
+        parts::facts(facts.iter().map(|(label, value)| (label.as_str(), value.clone())))
+    }
+
+    /// The command that does the same. Changes of many jobs have one for each verb.
+    fn command(&self) -> Option<String> {
+        match self.action.id.strip_prefix("jobs_") {
+            Some(verb @ ("resolve" | "discard")) => Some(format!("fleetctl deadletter {verb}")),
+            Some(verb) => Some(format!("fleetctl job {verb}")),
+            None => self.operation.command(),
+        }
+    }
+
+    async fn form(&self, filled: &Filled, error: Option<&Error>) -> Page {
+        let count = jobs::matching(self.visit, self.action.id, self.fixed.get("filter")).await;
+        let (visit, action, [fields, more]) = (self.visit, self.action, self.forms());
+        let preview = match action.id == jobs::RETRY.id {
+            true => Some(jobs::preview(visit, self.input(filled).await).await),
+            false => None,
+        };
+        let here = visit.here();
+        let consequence = if let Reversal::Final(consequence) = action.reversal { Some(consequence) } else { None };
+        let content = html! {
+            form.ask method="post" action=(here) {
+                (visit.token_field())
+                @if let Some(shown) = filled.get(SHOWN) { input type="hidden" name=(SHOWN) value=(shown); }
+                h1 { (action.title) }
+                @if let Some(error) = error { (notice::error(error, html! {})) }
+                (self.objects())
+                (count)
+                @if let Some(consequence) = consequence { p { (text::message(consequence)) " " strong { "This is final." } } }
+                (fields.render("ask", filled))
+                @if !action.more_fields.is_empty() {
+                    details open[error.is_some() || filled.contains_key(PREVIEW)] { summary { "More settings" } (more.render("ask-more", filled)) }
+                }
+                @if let Some(preview) = &preview { (preview) }
+                div.buttons {
+                    button.main.danger[consequence.is_some() && preview.is_none()] { (action.title) }
+                    @if preview.is_some() { button name=(PREVIEW) value="true" { "Update the preview" } }
+                    a.button href=(back(visit)) data-close { "Back" }
+                }
+                @if let Some(command) = self.command() { p.hint { "On the command line: " code { (command) } } }
+            }
+        };
+        let page = Page::new(action.title, content);
+        error.into_iter().fold(page, Page::failing)
+    }
+}
+
+/// The page with the button.
+pub(crate) fn back(visit: &Visit) -> Address {
+    Address::new(Some(visit.query(BACK)).filter(|back| is_own_address(back)).unwrap_or(HOME))
+}
+
+pub(super) async fn ask(visit: Visit) -> Response {
+    let page = async {
+        let asked = Asked::of(&visit)?;
+        Ok(asked.form(&asked.filled().await?, None).await)
+    };
+    respond(&visit, page.await).await
+}
+
+pub(super) async fn run(visit: Visit, body: Body) -> Response {
+    let (asked, mut filled) =
+        match async { Ok((Asked::of(&visit)?, form::posted(&fleet_http_server::read_body(body).await?))) }.await {
+            Ok(read) => read,
+            Err(error) => return respond(&visit, Err(error)).await,
+        };
+    if filled.contains_key(PREVIEW) {
+        return respond(&visit, Ok(asked.form(&filled, None).await)).await;
+    }
+    let action = asked.action;
+    let next = match (asked.run(&mut filled).await, action.then) {
+        (Err(error), _) => return respond(&visit, Ok(asked.form(&filled, Some(&error)).await)).await,
+        (Ok(output), Then::Show(show)) => {
+            let content = html! {
+                div.ask { h1 { (action.done) } (show(&visit, &output, &filled)) div.buttons { a.button href=(back(&visit)) { "Back" } } }
+            };
+            return respond(&visit, Ok(Page::new(action.done, content))).await;
+        }
+        (Ok(output), Then::Open(address)) => address(&visit, &output),
+        (Ok(_), Then::Back) => back(&visit),
+    };
+    let here = visit.here();
+    let done = fixed(&here).into_iter().fold(Address::new(action.id), |done, (name, value)| done.and(name, value));
+    Redirect::to(&next.with(DONE, done).to_string()).into_response()
+}

@@ -1,0 +1,82 @@
+//! The workflow viewer: the graph of a file, with the live states of its newest job.
+
+use axum::Extension;
+use axum::response::Response;
+use fleet_diagram::Graph;
+use maud::html;
+use serde_json::Value;
+
+use super::document::{self, Document};
+use super::{DocumentKind, Port, state};
+use crate::fields::{Fields, plain};
+use crate::heavy;
+use crate::page::{Page, respond};
+use crate::parts::{self, graph, json, text};
+use crate::visit::Visit;
+
+/// The parameter that stops live updates.
+const PAUSED: &str = "paused";
+
+pub(super) async fn metadata(Extension(documents): Port, visit: Visit) -> Response {
+    super::metadata("workflow", document::of_visit(&visit, &*documents, DocumentKind::Workflow).await)
+}
+
+pub(super) async fn page(Extension(documents): Port, visit: Visit) -> Response {
+    let page = match document::of_visit(&visit, &*documents, DocumentKind::Workflow).await {
+        Ok(workflow) => {
+            let head = workflow.content.field("document");
+            let name = format!("{}/{}:{}", head.text("namespace"), head.text("name"), head.text("version"));
+            // The file is worth showing also without a job, or while the site has no leader.
+            let job = if head.is_object() { state::newest_job(&visit, &name).await.ok() } else { None };
+            let visit = visit.clone();
+            heavy::run(move || show(&visit, &workflow, &job.unwrap_or_default())).await
+        }
+        Err(error) => document::choice(&visit, &*documents, DocumentKind::Workflow, &error).await,
+    };
+    respond(&visit, page).await
+}
+
+fn show(visit: &Visit, workflow: &Document, job: &Value) -> Page {
+    let content = &workflow.content;
+    let first = |keys: &[&str]| keys.iter().map(|key| plain(content.field(key))).find(|text| !text.is_empty());
+    let name = first(&["/document/name", "name", "id"]).unwrap_or_else(|| workflow.id.clone());
+    let marks = graph::marks(job);
+    let selected = Some(visit.query("task")).filter(|task| task.starts_with('/') && content.pointer(task).is_some());
+    let is_paused = !visit.query(PAUSED).is_empty();
+    let buttons = html! {
+        a.button.scripted href=(visit.here().with(PAUSED, if is_paused { "" } else { "true" })) {
+            @if is_paused { "Resume updates" } @else { "Pause updates" }
+        }
+        a.button href=(visit.to("/ui/workflow")) { "Open another file" }
+    };
+    let newest = match job["jobId"].as_str() {
+        Some(id) => {
+            html! { a href=(visit.to("/jobs").below(id)) { (text::short_id(id)) } " " (parts::state::badge(job.text("state"))) }
+        }
+        None => html! { span.quiet { "None found" } },
+    };
+    let fact = |keys: &[&str]| text::name(&first(keys).unwrap_or_default());
+    let facts = parts::facts([
+        ("Title", fact(&["/document/title", "description"])),
+        ("Version", fact(&["/document/version", "version"])),
+        ("Source", text::name(workflow.source.strip_prefix("remote:").unwrap_or(visit.query("workflowPath")))),
+        ("Newest job", newest),
+    ]);
+    let definition = match selected {
+        Some(task) => json::viewer(visit, "Selected task", "task", content.field(task)),
+        None => json::viewer(visit, "File", "workflow", content),
+    };
+    let body = html! {
+        (parts::heading(&name, html! { span.quiet { "Workflow viewer" } }, buttons))
+        div.columns {
+            (parts::sheet("Graph", graph::drawn(visit, Graph::from_file(content.to_string().as_bytes()), marks, selected, true)))
+            (parts::sheet("Details", html! { div.stack { (facts) (definition) } }))
+        }
+    };
+    let page = Page::new(name, body);
+    match job["jobId"].as_str() {
+        _ if is_paused => page,
+        Some(id) if state::is_active(job) => page.following(Some(format!("/api/v1/jobs/{id}/live")), 10_000),
+        _ => page.live(&["job"]),
+    }
+}

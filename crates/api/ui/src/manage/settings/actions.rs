@@ -1,0 +1,43 @@
+//! The actions about the session, join tokens, policies and subscriptions.
+
+use maud::html;
+
+use crate::action::{Action, Reversal, Then};
+
+/// Its address is [`fleet_protocol::ui::SIGN_OUT`].
+pub(super) const SIGN_OUT: Action = Action {
+    then: Then::Show(|_, _, _| html! { p { "All your sessions have ended." } }),
+    ..Action::new("logout", "logout", ["Sign out", "Sign out", "You are signed out"])
+};
+pub(super) const REVOKE_TOKEN: Action = Action {
+    reversal: Reversal::Final("No more machines can join with this token. Those that have joined stay."),
+    ..Action::new("token_revoke", "token revoke", ["Revoke", "Revoke the token", "The token is revoked"])
+};
+pub(super) const SET_POLICY: Action = Action {
+    fields: &["namespace", "capability", "quota", "periodMs", "calendar", "slots", "maxPriority"],
+    ..Action::new("policy_set", "policy set", ["Set a policy", "Create or replace the policy", "The policy is set"])
+};
+pub(super) const DELETE_POLICY: Action = Action {
+    reversal: Reversal::Final("Jobs that wait because of this policy can start at once."),
+    ..Action::new("policy_delete", "policy delete", ["Delete", "Delete the policy", "The policy is deleted"])
+};
+pub(super) const SUBSCRIBE: Action = Action {
+    fields: &["from", "types"],
+    ..Action::new(
+        "event_subscribe",
+        "event subscribe",
+        ["Subscribe", "Subscribe to events", "The site receives these events"],
+    )
+};
+pub(super) const UNSUBSCRIBE: Action = Action {
+    reversal: Reversal::Final(
+        "Events of that site no longer arrive here. A new subscription does not bring the missed ones.",
+    ),
+    ..Action::new(
+        "event_unsubscribe",
+        "event unsubscribe",
+        ["End", "End the subscription", "The subscription has ended"],
+    )
+};
+pub(in crate::manage) const ACTIONS: &[Action] =
+    &[SIGN_OUT, REVOKE_TOKEN, SET_POLICY, DELETE_POLICY, SUBSCRIBE, UNSUBSCRIBE];

@@ -1,0 +1,248 @@
+//! The form that runs an ended job again: where it starts, with which version and input, and what that keeps and repeats.
+
+use axum::body::Body;
+use axum::response::{IntoResponse, Redirect, Response};
+use fleet_core::{Error, ErrorKind};
+use maud::{Markup, html};
+use serde_json::{Value, json};
+
+use super::outcome::RETRY;
+use crate::action::Look;
+use crate::address::Address;
+use crate::fields::{Fields, plain};
+use crate::page::{Page, respond};
+use crate::pages::jobs::{self, workflow_of};
+use crate::parts::form::{self, Filled};
+use crate::parts::{self, notice, text};
+use crate::visit::{DONE, Visit};
+
+/// The start that keeps all finished work.
+pub(in crate::pages) const FAILED_TASK: &str = "failed-task";
+/// The start that keeps nothing. No task has this JSON pointer.
+pub(super) const BEGINNING: &str = "/";
+/// The beginning of the name of a field with a choice.
+const CHOICE: &str = "choice:";
+
+fn address(visit: &Visit, job: &Value) -> Address {
+    visit.to("/jobs").below(job.text("jobId")).below("retry")
+}
+
+/// A link to the form, with the start `from` and a `version` that may be empty.
+pub(super) fn link(visit: &Visit, job: &Value, label: &str, [from, version]: [&str; 2], look: Look) -> Markup {
+    let address = address(visit, job).with("from", from).with("version", version);
+    html! { @if visit.may(RETRY.operation) { a class=(look.class()) href=(address) data-dialog { (label) } } }
+}
+
+/// A button that runs the job again from `from`. It opens the form if the job was run again before, or needs a choice.
+pub(super) fn button(visit: &Visit, job: &Value, label: &str, from: &str, look: Look) -> Markup {
+    html! {
+        @if !job["resolution"].is_null() {
+            (link(visit, job, label, [from, ""], look))
+        } @else if visit.may(RETRY.operation) {
+            form method="post" action=(address(visit, job)) {
+                (visit.token_field())
+                input type="hidden" name="from" value=(from);
+                button class=(look.class()) name="run" value="true" { (label) }
+            }
+        }
+    }
+}
+
+fn field<'a>(filled: &'a Filled, name: &str) -> &'a str {
+    filled.get(name).map_or("", String::as_str)
+}
+
+/// The ids of the choices in the form, each with its answer.
+fn chosen(filled: &Filled) -> impl Iterator<Item = (&str, &str)> {
+    filled.iter().filter_map(|(name, answer)| Some((name.strip_prefix(CHOICE)?, answer.as_str())))
+}
+
+/// The members of `job retry` and `job preview` that the form sets.
+fn options(job: &Value, filled: &Filled) -> Result<Value, Error> {
+    let not_json = |error| Error::new(ErrorKind::InvalidInput, format!("the input is not JSON: {error}"));
+    let input: Option<Value> =
+        filled.get("input").map(|text| serde_json::from_str(text)).transpose().map_err(not_json)?;
+    let input = input.filter(|input| *input != job["input"]);
+    if input == Some(Value::Null) {
+        return Err(Error::new(ErrorKind::InvalidInput, "the input is null").with_next_step("Write `{}` for no input."));
+    }
+    let from = field(filled, "from");
+    let with = |wanted: &str| -> Vec<&str> {
+        chosen(filled).filter(|(_, answer)| *answer == wanted && from != BEGINNING).map(|(id, _)| id).collect()
+    };
+    Ok(json!({
+        "from": (from != BEGINNING).then_some(from),
+        "fromBeginning": from == BEGINNING,
+        "workflowVersion": field(filled, "version"),
+        "input": input,
+        "keep": with("keep"),
+        "again": with("again"),
+    }))
+}
+
+pub(in crate::pages) async fn page(visit: Visit) -> Result<Page, Error> {
+    let job = visit.read("job get", json!({ "job": visit.segment("job") })).await?;
+    let from = Some(visit.query("from")).filter(|from| !from.is_empty()).unwrap_or(FAILED_TASK);
+    let filled = [("from", from), ("version", visit.query("version"))];
+    build(&visit, &job, &filled.map(|(name, text)| (name.to_owned(), text.to_owned())).into(), None).await
+}
+
+/// Runs the job again, or shows the form with a new preview.
+pub(in crate::pages) async fn post(visit: Visit, body: Body) -> Response {
+    let read = async {
+        let filled = form::posted(&fleet_http_server::read_body(body).await?);
+        Ok((visit.call("job get", json!({ "job": visit.segment("job") })).await?, filled))
+    };
+    let (job, filled) = match read.await {
+        Ok(read) => read,
+        Err(error) => return respond(&visit, Err(error)).await,
+    };
+    let run = async {
+        let mut input = options(&job, &filled)?;
+        input["job"] = job["jobId"].clone();
+        visit.call(RETRY.operation, input).await
+    };
+    let refused = match if filled.contains_key("run") { Some(run.await) } else { None } {
+        Some(Ok(new)) => {
+            return Redirect::to(&jobs::address(&visit, &new).with(DONE, RETRY.id).to_string()).into_response();
+        }
+        Some(Err(error)) => Some(error),
+        None => None,
+    };
+    respond(&visit, build(&visit, &job, &filled, refused).await).await
+}
+
+async fn build(visit: &Visit, job: &Value, filled: &Filled, refused: Option<Error>) -> Result<Page, Error> {
+    visit.check(RETRY.operation)?;
+    let preview = async {
+        let mut input = options(job, filled)?;
+        input["jobs"] = json!([job["jobId"]]);
+        visit.call("job preview", input).await
+    };
+    let (plan, unplanned) = match preview.await {
+        Ok(mut previews) => (previews["plans"][0].take(), None),
+        Err(error) => (Value::Null, Some(error)),
+    };
+    // The preview explains a refusal in the words of this form.
+    let error = refused.or(unplanned).filter(|_| plan["refusal"].is_null());
+    let input = filled.get("input").cloned().unwrap_or_else(|| format!("{:#}", job["input"]));
+    let content = html! {
+        form.ask method="post" action=(address(visit, job)) {
+            (visit.token_field())
+            h1 { (RETRY.title) }
+            @if let Some(error) = &error { (notice::error(error, html! {})) }
+            @if !job["resolution"].is_null() {
+                p { strong { "This job was already run again or resolved. " } "A start at a task or at the beginning repeats effects." }
+            }
+            (starts(job, field(filled, "from")))
+            (versions(visit, job, field(filled, "version")).await)
+            div.field {
+                label for="retry-input" { "Input" }
+                textarea.code #retry-input name="input" rows="6" spellcheck="false" { (input) }
+            }
+            (described(&plan))
+            (choices(&plan, filled))
+            div.buttons {
+                button.main name="run" value="true" { (RETRY.title) }
+                button formnovalidate { "Update the preview" }
+                a.button href=(jobs::address(visit, job)) data-close { "Back" }
+            }
+            p.hint { "On the command line: " code { "fleetctl job retry " (job.text("jobId")) " --from failed-task --dry-run" } }
+        }
+    };
+    Ok(error.iter().fold(Page::new(RETRY.title, content), Page::failing))
+}
+
+fn starts(job: &Value, from: &str) -> Markup {
+    html! {
+        div.field {
+            label for="retry-from" { "Start" }
+            select #retry-from name="from" {
+                @if job["state"] != "completed" {
+                    option value=(FAILED_TASK) selected[from == FAILED_TASK] { "Continue, and keep all finished work" }
+                }
+                @for task in job.items("tasks").iter().filter(|task| task["state"] != "pending") {
+                    option value=(task.text("task")) selected[task["task"] == from] {
+                        "Repeat " (text::short(task.text("name"), 60)) " and all later tasks"
+                    }
+                }
+                option value=(BEGINNING) selected[from == BEGINNING] { "Repeat all tasks" }
+            }
+        }
+    }
+}
+
+async fn versions(visit: &Visit, job: &Value, selected: &str) -> Markup {
+    let (namespace, name) = workflow_of(job).split_once('/').unwrap_or_default();
+    let deployed = visit.glance("workflow list", json!({ "namespace": namespace })).await;
+    let others =
+        deployed.items("workflows").iter().filter(|one| one["name"] == name && one["workflow"] != job["workflow"]);
+    html! {
+        div.field {
+            label for="retry-version" { "Version" }
+            select #retry-version name="version" {
+                option value="" { (job.text("workflow").split_once(':').unwrap_or_default().1) " (as before)" }
+                @for other in others { option selected[other["version"] == selected] { (other.text("version")) } }
+            }
+        }
+    }
+}
+
+/// What `plan` keeps, runs and repeats.
+pub(in crate::pages) fn described(plan: &Value) -> Markup {
+    let steps = |member: &str| {
+        let named = plan.items(member).iter().map(|steps| match steps.number("count") {
+            1 => steps.text("task").to_owned(),
+            count => format!("{} ({} times)", steps.text("task"), text::number(count)),
+        });
+        text::name(&text::short(&named.collect::<Vec<_>>().join(", "), 600))
+    };
+    let runs: Vec<String> = plan.items("runs").iter().map(plain).collect();
+    let facts = [
+        ("Workflow", text::name(plan.text("workflow"))),
+        (
+            "Keeps",
+            if plan["fromBeginning"] == true {
+                html! { "nothing" }
+            } else {
+                steps("kept")
+            },
+        ),
+        ("Runs next", text::name(&text::short(&runs.join(", "), 600))),
+        ("Keeps later", steps("keptLater")),
+        ("Repeats", steps("repeated")),
+    ];
+    html! {
+        (parts::facts(facts))
+        @if let Some(refusal) = plan["refusal"].as_str().filter(|_| plan.items("choices").is_empty()) {
+            (notice::warning(html! { "The job cannot run again in this way" }, text::message(&text::capital(refusal)), html! {}))
+        }
+    }
+}
+
+/// The open choices of `plan`, and those that the visitor has made.
+fn choices(plan: &Value, filled: &Filled) -> Markup {
+    let group = |id: &str, legend: Markup, answers: [(&str, Option<String>); 2]| {
+        let name = format!("{CHOICE}{id}");
+        html! {
+            fieldset {
+                legend { (legend) }
+                @for (answer, label) in answers {
+                    @if let Some(label) = label {
+                        label.choice { input type="radio" name=(name) value=(answer) required checked[field(filled, &name) == answer]; (label) }
+                    }
+                }
+            }
+        }
+    };
+    let is_open = |id: &str| plan.items("choices").iter().any(|choice| choice["id"] == id);
+    html! {
+        @for choice in plan.items("choices") {
+            @let answer = |member: &'static str, word: &str| (member, choice[member].as_str().map(|meaning| format!("{word}: {meaning}")));
+            (group(choice.text("id"), text::message(&text::capital(choice.text("reason"))), [answer("keep", "Keep"), answer("again", "Run again")]))
+        }
+        @for (id, _) in chosen(filled).filter(|(id, _)| !is_open(id)) {
+            (group(id, html! { "Your choice for " (text::name(id)) }, [("keep", Some("Keep".to_owned())), ("again", Some("Run again".to_owned()))]))
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! Changes of the selected jobs, or of all jobs that match the filters.
+
+use fleet_core::Error;
+use fleet_protocol::changes::Rules;
+use fleet_protocol::pb::v1::{JobFilter, JobsAction};
+use maud::{Markup, html};
+use serde_json::{Map, Value, json};
+
+use crate::action::{Action, BACK, COUNTED, Look, Reversal, Then};
+use crate::fields::{Fields, plain};
+use crate::pages::job::retry;
+use crate::parts::form::Filled;
+use crate::parts::{notice, text};
+use crate::visit::{SITE, Visit};
+
+/// Most jobs whose plans a preview shows.
+const PLANS_SHOWN_MAX: usize = 5;
+
+/// An action that sets the member `action` of the operation `job change`.
+macro_rules! change {
+    ($verb:literal, $texts:expr) => {
+        Action {
+            fixable: &["jobs", "filter", "page"],
+            prepare: |input| drop(input.insert("action".to_owned(), $verb.into())),
+            then: Then::Show(progress),
+            ..Action::new(concat!("jobs_", $verb), "job change", $texts)
+        }
+    };
+}
+
+pub(crate) const RETRY: Action = Action {
+    fields: &["workflowVersion", "fromBeginning"],
+    more_fields: &["inputPatch", "keep", "again"],
+    reversal: Reversal::Final(
+        "Each job runs again as a new job that keeps its finished work. Jobs that need a choice are left and named.",
+    ),
+    ..change!("retry", ["Run again", "Run the jobs again", "Running jobs again"])
+};
+const CANCEL: Action = Action {
+    reversal: Reversal::Final("Running tasks are stopped. Their effects so far remain."),
+    ..change!("cancel", ["Cancel", "Cancel the jobs", "Cancelling jobs"])
+};
+const PAUSE: Action = change!("pause", ["Pause", "Pause the jobs", "Pausing jobs"]);
+const RESUME: Action = change!("resume", ["Resume", "Resume the jobs", "Resuming jobs"]);
+pub(crate) const RESOLVE: Action = Action {
+    fields: &["note"],
+    reversal: Reversal::Final("The jobs are marked as solved in another way."),
+    ..change!("resolve", ["Resolve", "Resolve the jobs", "Resolving jobs"])
+};
+pub(crate) const DISCARD: Action = Action {
+    fields: &["note"],
+    reversal: Reversal::Final("The jobs are marked as not needed."),
+    ..change!("discard", ["Discard", "Discard the jobs", "Discarding jobs"])
+};
+pub(crate) const ACTIONS: [Action; 6] = [RETRY, CANCEL, PAUSE, RESUME, RESOLVE, DISCARD];
+
+/// The conditions of the jobs that the action `id` changes, if it can change jobs with these `conditions`.
+fn narrowed(id: &str, conditions: &Value) -> Option<Value> {
+    let kind = JobsAction::from_str_name(&format!("JOBS_ACTION_{}", id.strip_prefix("jobs_")?.to_uppercase()))?;
+    let filter = JobFilter { states: conditions.items("state").iter().map(plain).collect(), ..JobFilter::default() };
+    let (filter, mut narrowed) = (Rules::of(kind).narrow(filter).ok()?, conditions.as_object()?.clone());
+    narrowed.insert("state".to_owned(), filter.states.into());
+    narrowed.extend(filter.unresolved.then(|| ("unresolved".to_owned(), true.into())));
+    Some(narrowed.into())
+}
+
+/// The actions that can change jobs with these `conditions`.
+pub(super) fn fitting(conditions: &Map<String, Value>) -> Vec<Action> {
+    let conditions = Value::Object(conditions.clone());
+    [RETRY, CANCEL, PAUSE, RESUME].into_iter().filter(|action| narrowed(action.id, &conditions).is_some()).collect()
+}
+
+/// How many jobs the action `id` would change; nothing if it has no `conditions`.
+pub(crate) async fn matching(visit: &Visit, id: &str, conditions: Option<&Value>) -> Markup {
+    let Some(filter) = conditions.and_then(|conditions| narrowed(id, conditions)) else { return html! {} };
+    let counted = visit.glance("job change", json!({ "action": "count", "filter": filter })).await;
+    let at_least = if counted["next"].is_string() { "at least " } else { "" };
+    html! { @if counted.is_object() { p { "This changes " strong { (at_least) (text::count(counted.number("matched"), "job")) } "." } } }
+}
+
+/// What the retries with this `input` of `job change` would keep and run. Jobs that would be left come first.
+pub(crate) async fn preview(visit: &Visit, input: Result<Map<String, Value>, Error>) -> Markup {
+    let read = async {
+        let mut input = input?;
+        input.retain(|name, _| !matches!(name.as_str(), "action" | "page"));
+        if input.get("fromBeginning") != Some(&Value::Bool(true)) {
+            input.insert("from".to_owned(), retry::FAILED_TASK.into());
+        }
+        visit.call("job preview", input.into()).await
+    };
+    let previews = match read.await {
+        Ok(previews) => previews,
+        Err(error) => return notice::error(&error, html! {}),
+    };
+    let mut plans: Vec<&Value> = previews.items("plans").iter().collect();
+    plans.sort_by_key(|plan| plan["refusal"].is_null());
+    let left = plans.iter().filter(|plan| !plan["refusal"].is_null()).count();
+    let first = if previews["next"].is_string() { "the first " } else { "" };
+    html! {
+        h2 { "Preview" }
+        p { "Of " (first) (text::count(plans.len() as u64, "job")) ", " strong { (plans.len() - left) } " can run again." }
+        @for (number, plan) in plans.iter().take(PLANS_SHOWN_MAX).enumerate() {
+            details open[number == 0] {
+                summary { (text::short_id(plan.text("jobId"))) @if !plan["refusal"].is_null() { ": is left" } }
+                (retry::described(plan))
+                @for choice in plan.items("choices") {
+                    p { "Choice " (text::name(choice.text("id"))) ": " (text::message(choice.text("reason"))) }
+                }
+            }
+        }
+    }
+}
+
+/// The buttons for the rows that are selected in a table with `selectable("jobs", …)`, and for all jobs with the `conditions`.
+pub(crate) fn controls(visit: &Visit, actions: &[Action], conditions: &Map<String, Value>) -> Markup {
+    let filter = Value::Object(conditions.clone()).to_string();
+    html! {
+        @if visit.may("job change") && !actions.is_empty() {
+            div.selection {
+                form.buttons #jobs data-selection {
+                    input type="hidden" name=(BACK) value=(visit.here());
+                    input type="hidden" name=(SITE) value=(visit.query(SITE));
+                    span.quiet { "Selected:" }
+                    @for action in actions { button.small formaction={ "/ui/do/" (action.id) } { (action.label) } }
+                }
+                @if !conditions.is_empty() {
+                    div.buttons {
+                        span.quiet { "All that match:" }
+                        @for action in actions { (action.asking_button(visit, &[("filter", &filter)], Look::Small)) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The result of one step. If more jobs match, the script continues with the next one.
+fn progress(visit: &Visit, step: &Value, entered: &Filled) -> Markup {
+    let changed = visit.query(COUNTED).parse().unwrap_or(0_u64).saturating_add(step.number("changed"));
+    let errors = html! { ul { @for error in step.items("errors") { li { (text::message(&plain(error))) } } }
+        p { @for job in step.items("left").iter().map(plain) { a href=(visit.to("/jobs").below(&job)) { (text::short_id(&job)) } " " } }
+    };
+    let has_errors = !step.items("errors").is_empty();
+    html! {
+        @match step["next"].as_str() {
+            None => p { "Finished: " strong { (text::count(changed, "job")) } " changed." },
+            Some(next) => {
+                p { strong { (text::count(changed, "job")) } " changed so far. Leave this page to stop." }
+                progress aria-label="Changing jobs" {}
+                form method="post" action=(visit.here().with("page", next).with(COUNTED, changed)) data-continue[!has_errors] {
+                    (visit.token_field())
+                    @for (name, text) in entered.iter().filter(|(name, _)| name.starts_with('/')) { input type="hidden" name=(name) value=(text); }
+                    button.main { "Continue" }
+                }
+            }
+        }
+        @if has_errors { (notice::warning(html! { "Some jobs were not changed" }, errors, html! {})) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_actions_that_fit_the_states_are_offered() {
+        let ids = |conditions: Value| -> Vec<&str> {
+            fitting(conditions.as_object().unwrap()).iter().map(|action| action.id).collect()
+        };
+        assert_eq!(ids(json!({ "state": ["failed"] })), ["jobs_retry"]);
+        assert_eq!(ids(json!({ "state": ["queued"] })), ["jobs_cancel", "jobs_pause"]);
+        assert_eq!(ids(json!({})).len(), 4);
+    }
+}

@@ -1,0 +1,83 @@
+//! The playbooks that come with Fleet, as cards on the page of workflows.
+
+use maud::{Markup, html};
+use serde_json::{Map, Value, json};
+
+use super::workflow;
+use crate::action::{Action, Look};
+use crate::parts;
+use crate::visit::Visit;
+
+/// Workflow, description and file.
+const PLAYBOOKS: [[&str; 3]; 7] = [
+    [
+        "fleet/restart",
+        "Restarts a node that runs out of memory.",
+        include_str!("../../../../../config/playbooks/restart.yaml"),
+    ],
+    ["fleet/drain", "Drains a node while it is unhealthy.", include_str!("../../../../../config/playbooks/drain.yaml")],
+    [
+        "fleet/free-disk",
+        "Archives logs when a disk is almost full.",
+        include_str!("../../../../../config/playbooks/free-disk.yaml"),
+    ],
+    [
+        "fleet/scale",
+        "Resumes spare nodes when jobs pile up.",
+        include_str!("../../../../../config/playbooks/scale.yaml"),
+    ],
+    [
+        "fleet/maintenance",
+        "Drains, restarts and checks the node that you name.",
+        include_str!("../../../../../config/playbooks/maintenance.yaml"),
+    ],
+    [
+        "fleet/daily-report",
+        "Sends the figures of the last day at 07:00 UTC.",
+        include_str!("../../../../../config/playbooks/daily-report.yaml"),
+    ],
+    ["fleet/backup", "Backs up the site at 02:00 UTC.", include_str!("../../../../../config/playbooks/backup.yaml")],
+];
+
+const INSTALL: Action = Action {
+    fixable: &["playbook"],
+    prepare: file,
+    ..Action::new(
+        "playbook_install",
+        "workflow deploy",
+        ["Install", "Install the playbook", "The playbook is installed"],
+    )
+};
+pub(super) const ACTIONS: [Action; 1] = [INSTALL];
+
+/// Replaces the name of a playbook by its file.
+fn file(input: &mut Map<String, Value>) {
+    let name = input.remove("playbook").unwrap_or_default();
+    if let Some([.., file]) = PLAYBOOKS.iter().find(|[other, ..]| name == *other) {
+        input.insert("files".to_owned(), json!([file]));
+    }
+}
+
+/// The cards, for visitors who operate the fleet. `deployed` has a row with the `name` of each workflow.
+pub(super) fn sheet(visit: &Visit, deployed: &[Value]) -> Markup {
+    if !visit.may("node drain") {
+        return html! {};
+    }
+    let cards = html! {
+        p.quiet { "Playbooks operate the fleet with the rights of the person who installs them. You can edit them afterwards." }
+        div.cards {
+            @for [name, description, _] in PLAYBOOKS {
+                article.card {
+                    h3 { (name) }
+                    p.quiet { (description) }
+                    @if deployed.iter().any(|row| row["name"] == name) {
+                        a.button href=(workflow::address(visit, name)) { "Show" }
+                    } @else {
+                        (INSTALL.button(visit, &[("playbook", name)], Look::Plain))
+                    }
+                }
+            }
+        }
+    };
+    parts::sheet("Playbooks", cards)
+}

@@ -1,0 +1,95 @@
+//! The graph of a workflow in a page, with zoom and search. The groups that the visitor has toggled are in the address.
+
+use std::collections::BTreeMap;
+
+use fleet_diagram::{Graph, Mark, View};
+use fleet_workflow::Problem;
+use maud::{Markup, PreEscaped, html};
+use serde_json::Value;
+
+use crate::address::Address;
+use crate::fields::Fields;
+use crate::visit::Visit;
+
+/// The parameter with the key of a group that the visitor has opened or closed. It may be repeated.
+const GROUP: &str = "group";
+/// Toggled groups in one address. Beyond this, the oldest returns to its default.
+const GROUPS_MAX: usize = 40;
+
+/// The states of the tasks of `job`.
+pub(crate) fn marks(job: &Value) -> BTreeMap<String, Mark> {
+    let mark = |task: &Value| {
+        let runs = task.number("runs").try_into().unwrap_or(u32::MAX);
+        (task.text("task").to_owned(), Mark { state: task.text("state").to_owned(), runs })
+    };
+    job.items("tasks").iter().map(mark).collect()
+}
+
+/// The graph of `file` with the states in `marks`, for a side panel. If `links`, a click on a task sets the parameter `task`.
+pub(crate) fn graph(
+    visit: &Visit,
+    file: &[u8],
+    marks: BTreeMap<String, Mark>,
+    selected: Option<&str>,
+    links: bool,
+) -> Markup {
+    drawn(visit, Graph::from_file(file).map(Graph::narrow), marks, selected, links)
+}
+
+/// The same for a graph that may be wide, because it is the main content of its page.
+pub(crate) fn drawn(
+    visit: &Visit,
+    graph: Result<Graph, Vec<Problem>>,
+    marks: BTreeMap<String, Mark>,
+    selected: Option<&str>,
+    links: bool,
+) -> Markup {
+    let graph = match graph {
+        Ok(graph) => graph,
+        Err(problems) => {
+            let reason = problems.first().map(|problem| problem.message.as_str()).unwrap_or_default();
+            return html! { p.quiet { "The definition cannot be drawn: " (super::text::message(reason)) } };
+        }
+    };
+    let here = visit.here();
+    let link = |task: &str| here.clone().with("task", task).to_string();
+    let toggle_link = |key: &str| toggle(&here, key).to_string();
+    let toggled = here.all(GROUP).take(GROUPS_MAX).map(str::to_owned).collect();
+    let view = View { marks, selected, link: links.then_some(&link), toggled, toggle_link: Some(&toggle_link) };
+    html! {
+        div.graph-part {
+            div.graph-tools.scripted {
+                input type="search" placeholder="Find a task" aria-label="Find a task in the graph";
+                output data-keep {}
+                button.small type="button" data-zoom="-1" aria-label="Zoom out" { "−" }
+                button.small type="button" data-zoom="1" aria-label="Zoom in" { "+" }
+                button.small type="button" data-zoom="fit" { "Fit" }
+            }
+            div.drawing data-keep tabindex="0" role="group" aria-label="Graph" { (PreEscaped(graph.svg(&view))) }
+        }
+    }
+}
+
+/// `here` with the group `key` added or removed.
+fn toggle(here: &Address, key: &str) -> Address {
+    let mut keys: Vec<&str> = here.all(GROUP).filter(|other| *other != key).collect();
+    if here.all(GROUP).all(|other| other != key) {
+        keys.push(key);
+    }
+    let newest = &keys[keys.len().saturating_sub(GROUPS_MAX)..];
+    newest.iter().fold(here.clone().without(GROUP), |address, key| address.and(GROUP, key))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn toggling_twice_restores_the_address() {
+        let here = Address::new("/jobs/1?tab=logs&group=a");
+        assert_eq!(toggle(&here, "b").to_string(), "/jobs/1?tab=logs&group=a&group=b");
+        assert_eq!(toggle(&toggle(&here, "b"), "b"), here);
+        let many = (0..100).fold(here, |address, key| toggle(&address, &key.to_string()));
+        assert_eq!((many.all(GROUP).count(), many.all(GROUP).last()), (GROUPS_MAX, Some("99")));
+    }
+}

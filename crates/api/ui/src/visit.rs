@@ -1,0 +1,211 @@
+//! One request for a page: its address, and the operations of its visitor.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use axum::extract::{FromRequestParts, RawPathParams};
+use axum::http::request::Parts;
+use axum::response::Response;
+use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_http_server::session::CSRF;
+use fleet_rest::{Caller, Calls, Operation};
+use maud::{Markup, html};
+use serde_json::{Map, Value};
+use tokio::time::{Instant, timeout_at};
+
+use crate::address::Address;
+use crate::fields::Fields;
+
+/// The parameter that selects another site.
+pub(crate) const SITE: &str = "site";
+/// The parameter that names the action which has led to a page.
+pub(crate) const DONE: &str = "done";
+/// The time for all reads of a page.
+const READ_TIME: Duration = Duration::from_secs(15);
+/// The same while the site is known to have no leader or no link. The visitor should learn that quickly.
+const READ_TIME_IN_TROUBLE: Duration = Duration::from_millis(700);
+
+/// A request. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Visit(Arc<Inner>);
+
+struct Inner {
+    calls: Calls,
+    address: Address,
+    done: String,
+    segments: Vec<(String, String)>,
+    csrf: String,
+    status: Value,
+    now_ms: u64,
+    began: Instant,
+    download: OnceLock<Download>,
+}
+
+/// A file that the visitor receives instead of the page.
+pub(crate) struct Download {
+    pub(crate) name: String,
+    pub(crate) media_type: &'static str,
+    pub(crate) content: Vec<u8>,
+}
+
+impl FromRequestParts<Caller> for Visit {
+    type Rejection = Response;
+
+    async fn from_request_parts(head: &mut Parts, caller: &Caller) -> Result<Self, Response> {
+        let calls = caller(&head.extensions);
+        let status = async {
+            let status = Operation::named("status")?;
+            status.check(&calls)?;
+            status.call(calls.clone(), Map::new()).await
+        };
+        let status = match status.await {
+            Err(error) if error.kind == ErrorKind::Unauthenticated => return Err(fleet_http_server::problem(&error)),
+            // Some roles may not read the status.
+            status => status.unwrap_or_default(),
+        };
+        let segments = RawPathParams::from_request_parts(head, &()).await.ok();
+        let segments = segments.iter().flatten().map(|(name, text)| (name.to_owned(), text.to_owned())).collect();
+        let address = Address::new(head.uri.path_and_query().map_or("/", |address| address.as_str()));
+        Ok(Self(Arc::new(Inner {
+            calls,
+            done: address.get(DONE).to_owned(),
+            address: address.without(DONE),
+            segments,
+            csrf: head.headers.get(CSRF).and_then(|token| token.to_str().ok()).unwrap_or_default().to_owned(),
+            status,
+            now_ms: SystemClock.now().0,
+            began: Instant::now(),
+            download: OnceLock::new(),
+        })))
+    }
+}
+
+impl Visit {
+    /// Runs an operation of the API at the selected site. Members of `input` that are `null` or empty text are omitted.
+    pub(crate) async fn call(&self, name: &str, input: Value) -> Result<Value, Error> {
+        let operation = Operation::named(name)?;
+        let Value::Object(mut input) = input else { return Err(Error::new(ErrorKind::Internal, "input is no object")) };
+        input.retain(|_, value| !value.is_null() && value.as_str() != Some(""));
+        if operation.input["properties"].get(SITE).is_some() && !self.query(SITE).is_empty() {
+            input.entry(SITE).or_insert_with(|| self.query(SITE).into());
+        }
+        operation.call(self.0.calls.clone(), input).await
+    }
+
+    /// The same for an operation that changes nothing, within the time of the page.
+    pub(crate) async fn read(&self, name: &str, input: Value) -> Result<Value, Error> {
+        let trouble = self.trouble();
+        let until = self.0.began + if trouble.is_some() { READ_TIME_IN_TROUBLE } else { READ_TIME };
+        match (timeout_at(until, self.call(name, input)).await, trouble) {
+            (Ok(Err(error)), Some(trouble)) if error.kind.is_retryable() => Err(trouble),
+            (Ok(result), _) => result,
+            (Err(_), Some(trouble)) => Err(trouble),
+            (Err(_), None) => Err(Error::new(ErrorKind::DeadlineExceeded, "the site did not respond in time")),
+        }
+    }
+
+    /// The same for an optional part of a page: `null` if it fails, or if the visitor may not read it.
+    pub(crate) async fn glance(&self, name: &str, input: Value) -> Value {
+        if self.may(name) { self.read(name, input).await.unwrap_or_default() } else { Value::Null }
+    }
+
+    /// Whether the visitor may run an operation.
+    pub(crate) fn may(&self, name: &str) -> bool {
+        self.check(name).is_ok()
+    }
+
+    /// The same with the reason.
+    pub(crate) fn check(&self, name: &str) -> Result<(), Error> {
+        Operation::named(name)?.check(&self.0.calls)
+    }
+
+    /// The result of the operation `status` at this node; `null` if the visitor may not read it.
+    pub(crate) fn status(&self) -> &Value {
+        &self.0.status
+    }
+
+    /// The selected site, as this node knows it.
+    pub(crate) fn site(&self) -> &Value {
+        let other = self.status().items("otherSites").iter().find(|site| site.text("name") == self.query(SITE));
+        other.unwrap_or_else(|| self.status().field("site"))
+    }
+
+    /// Whether the visitor has selected another site than that of this node.
+    pub(crate) fn is_elsewhere(&self) -> bool {
+        !["", self.status().text("/site/name")].contains(&self.query(SITE))
+    }
+
+    /// Why the selected site cannot respond, if this node knows a reason.
+    pub(crate) fn trouble(&self) -> Option<Error> {
+        let name = self.site().text("name");
+        let (message, next_step) = match self.site().text("state") {
+            "leaderless" => (
+                format!("site {name} has no leader"),
+                "Running steps continue. The site accepts and shows jobs again when most of its voting nodes are connected.",
+            ),
+            "silent" | "unheard" => (
+                format!("site {name} is disconnected"),
+                "If its machines run, it works on its own, and each of its nodes serves these pages. Jobs for it wait here.",
+            ),
+            _ => return None,
+        };
+        Some(Error::new(ErrorKind::Unavailable, message).with_next_step(next_step))
+    }
+
+    /// The address of this page.
+    pub(crate) fn here(&self) -> Address {
+        self.0.address.clone()
+    }
+
+    /// The address of another page at the selected site.
+    pub(crate) fn to(&self, path: &str) -> Address {
+        Address::new(path).with(SITE, self.query(SITE))
+    }
+
+    /// A parameter of the query; empty if it has none.
+    pub(crate) fn query(&self, name: &str) -> &str {
+        self.0.address.get(name)
+    }
+
+    /// A named segment of the path.
+    pub(crate) fn segment(&self, name: &str) -> &str {
+        self.0.segments.iter().find(|(other, _)| other == name).map_or("", |(_, text)| text)
+    }
+
+    /// The value of [`DONE`].
+    pub(crate) fn done(&self) -> &str {
+        &self.0.done
+    }
+
+    pub(crate) fn now_ms(&self) -> u64 {
+        self.0.now_ms
+    }
+
+    /// The CSRF token; empty without a session.
+    pub(crate) fn token(&self) -> &str {
+        &self.0.csrf
+    }
+
+    /// The first field of every form that is posted.
+    pub(crate) fn token_field(&self) -> Markup {
+        html! { input type="hidden" name=(CSRF) value=(self.token()); }
+    }
+
+    /// Offers a file that is part of this page, and returns its address. If that is the address of this visit, the response is
+    /// the file. `name` has only letters, digits, `-` and `.`.
+    pub(crate) fn offer<Content: Into<Vec<u8>>>(
+        &self,
+        name: &str,
+        media_type: &'static str,
+        content: impl FnOnce() -> Content,
+    ) -> Address {
+        if self.query("export") == name {
+            self.0.download.get_or_init(|| Download { name: name.to_owned(), media_type, content: content().into() });
+        }
+        self.here().with("export", name)
+    }
+
+    pub(crate) fn download(&self) -> Option<&Download> {
+        self.0.download.get()
+    }
+}

@@ -1,0 +1,100 @@
+//! The server `browser`: a client of the DevTools protocol of Chromium, Chrome and Edge.
+//!
+//! `connection` exchanges messages with the browser and gives its events to `model`. A tool is a function of a
+//! `page::Page`, which has the time limit of one call. `session` owns the browser and completes every result.
+
+mod arguments;
+mod connection;
+mod diagnosis;
+mod download;
+mod grid;
+mod input;
+mod keys;
+mod launch;
+mod message;
+mod model;
+mod navigation;
+mod output;
+mod page;
+mod reading;
+mod screenshot;
+mod selector;
+mod session;
+mod table;
+mod tabs;
+mod url;
+
+use fleet_tool_server::{Call, Failure, Reply, Server, Toolset};
+
+use arguments::Timed;
+use page::Page;
+use session::Session;
+
+/// Why this machine cannot run a browser, if so.
+pub(crate) fn obstacle() -> Option<String> {
+    launch::find().err()
+}
+
+/// A new session.
+pub(crate) fn server() -> Box<dyn Server> {
+    let tools = Toolset::new(Session::default())
+        .tool(
+            "open",
+            "Opens a page, and starts the browser if necessary. Returns `url`, `title` and `status`.",
+            Session::open,
+        )
+        .tool("click", "Clicks an element, and waits for a page that the click opens.", on_page(input::click))
+        .tool("type", "Enters text into a field.", on_page(input::type_text))
+        .tool("press", "Presses a key in an element, or in the element that has the focus.", on_page(input::press))
+        .tool("select", "Chooses options of a `select` element. Returns their `values`.", on_page(input::select))
+        .tool("check", "Sets a checkbox or radio button.", on_page(input::check))
+        .tool("hover", "Scrolls to an element and moves the mouse over it.", on_page(input::hover))
+        .tool(
+            "wait",
+            "Waits for an element, a text, a URL or the end of loading. Returns `found`.",
+            on_page(reading::wait),
+        )
+        .tool(
+            "read",
+            "Reads an element or the page. Returns `value`, or with `all`, `values` and `count`.",
+            on_page(reading::read),
+        )
+        .tool(
+            "table",
+            "Reads a table. Returns `columns`, `rows` as objects, `count`, `pages` and `more`.",
+            on_page(table::read),
+        )
+        .tool(
+            "screenshot",
+            "Stores an image of the page or an element. Returns `name`, `size` and `path`.",
+            on_page(screenshot::take),
+        )
+        .tool(
+            "download",
+            "Downloads a file by a click or from a URL. Returns `name`, `size` and `path`.",
+            on_page(download::download),
+        )
+        .tool("upload", "Chooses files for a file field, or for a button that asks for files.", on_page(input::upload))
+        .tool("evaluate", "Runs JavaScript in the page. Returns `value`.", on_page(reading::evaluate))
+        .tool("dialog", "Sets the response to the next alert, confirmation or prompt.", Session::dialog)
+        .tool("frames", "Lists the frames of the page. Returns `frames`.", on_page(reading::frames))
+        .tool("tabs", "Lists the tabs and popups. Returns `tabs`.", on_page(tabs::list))
+        .tool(
+            "switchTab",
+            "Waits for a tab and makes it the current one. Default: the newest other tab.",
+            on_page(tabs::switch),
+        )
+        .tool("closeTab", "Closes a tab. Default: the current one.", on_page(tabs::close))
+        .tool("back", "Goes to the previous page.", on_page(navigation::back))
+        .tool("forward", "Goes to the next page.", on_page(navigation::forward))
+        .tool("reload", "Loads the page again.", on_page(navigation::reload))
+        .tool("close", "Closes the browser and deletes its profile.", Session::close);
+    Box::new(tools)
+}
+
+/// A tool that needs an open browser.
+fn on_page<A: Timed, R: Into<Reply>>(
+    tool: fn(&Page, A) -> Result<R, Failure>,
+) -> impl Fn(&mut Session, A, &Call) -> Result<Reply, Failure> {
+    move |session, arguments, _| session.run(arguments.limit()?, |page| tool(page, arguments).map(Into::into))
+}

@@ -1,0 +1,109 @@
+//! Turns the cells of an HTML table into named columns and rows.
+
+use std::collections::BTreeSet;
+
+use fleet_tool_server::Failure;
+use serde::Deserialize;
+
+const COLUMNS_MAX: usize = 1_000;
+/// Spans multiply the text of a cell, so a small table can describe a huge grid.
+const BYTES_MAX: usize = 64 << 20;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Row {
+    /// Whether it is in `thead`.
+    is_head: bool,
+    cells: Vec<Cell>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Cell {
+    text: String,
+    /// 0 means all remaining rows.
+    rows: usize,
+    columns: usize,
+    is_header: bool,
+}
+
+impl Cell {
+    fn height(&self) -> usize {
+        if self.rows == 0 { usize::MAX } else { self.rows }
+    }
+}
+
+/// A table in which every row has a text for every column.
+#[derive(PartialEq)]
+pub(super) struct Grid {
+    /// Distinct names.
+    pub(super) columns: Vec<String>,
+    pub(super) rows: Vec<Vec<String>>,
+}
+
+impl Grid {
+    pub(super) fn new(mut rows: Vec<Row>, has_header: bool) -> Result<Self, Failure> {
+        rows.retain(|row| !row.cells.is_empty());
+        let has_notices = rows.iter().any(|row| row.cells.len() > 1);
+        // The number of rows into which cells from above still reach.
+        let mut covered: usize = 0;
+        // One cell across the table is a title or a notice such as "Loading", not data.
+        rows.retain(|row| {
+            let is_notice = has_notices && covered == 0 && matches!(&row.cells[..], [only] if only.columns > 1);
+            let spans = row.cells.iter().map(|cell| cell.height() - 1);
+            covered = spans.chain([covered.saturating_sub(1)]).max().unwrap_or_default();
+            !is_notice
+        });
+        let marked = match rows.iter().take_while(|row| row.is_head).count() {
+            0 => rows.iter().take_while(|row| row.cells.iter().all(|cell| cell.is_header)).count(),
+            head => head,
+        };
+        let header_length = if has_header { marked.max(1).min(rows.len()) } else { 0 };
+        let mut texts = expand(&rows)?;
+        let width = texts.iter().map(Vec::len).max().unwrap_or_default();
+        texts.iter_mut().for_each(|row| row.resize(width, String::new()));
+        Ok(Self { rows: texts.split_off(header_length), columns: names(&texts, width) })
+    }
+}
+
+/// Repeats the text of each cell in all rows and columns that it spans.
+fn expand(rows: &[Row]) -> Result<Vec<Vec<String>>, Failure> {
+    // For each column: the text from above, and the number of rows that it still covers.
+    let mut spans: Vec<(&str, usize)> = Vec::new();
+    let (mut result, mut bytes) = (Vec::new(), 0);
+    for row in rows {
+        let mut column = 0;
+        for cell in &row.cells {
+            column += spans.iter().skip(column).take_while(|(_, left)| *left > 0).count();
+            let end = column + cell.columns.clamp(1, COLUMNS_MAX);
+            spans.resize(spans.len().max(end), ("", 0));
+            spans[column..end].fill((&cell.text, cell.height()));
+            column = end;
+        }
+        bytes += spans.iter().map(|(text, _)| text.len() + size_of::<String>()).sum::<usize>();
+        if spans.len() > COLUMNS_MAX || bytes > BYTES_MAX {
+            return Err(Failure::invalid(format!("the table exceeds {COLUMNS_MAX} columns or {BYTES_MAX} bytes")));
+        }
+        result.push(spans.iter().map(|&(text, left)| if left > 0 { text } else { "" }.to_owned()).collect());
+        spans.iter_mut().for_each(|(_, left)| *left = left.saturating_sub(1));
+    }
+    Ok(result)
+}
+
+/// Joins the texts above each column. Empty names become `column1` and so on, and repeated ones gain a number.
+fn names(header: &[Vec<String>], width: usize) -> Vec<String> {
+    let mut used = BTreeSet::new();
+    let name = |column: usize| {
+        let mut parts: Vec<_> =
+            header.iter().filter_map(|row| row.get(column)).filter(|text| !text.is_empty()).cloned().collect();
+        parts.dedup();
+        let plain = if parts.is_empty() { format!("column{}", column + 1) } else { parts.join(" ") };
+        let (mut name, mut number) = (plain.clone(), 1);
+        while !used.insert(name.clone()) {
+            number += 1;
+            name = format!("{plain} {number}");
+        }
+        name
+    };
+    (0..width).map(name).collect()
+}

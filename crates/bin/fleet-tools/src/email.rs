@@ -1,0 +1,87 @@
+//! The server `email`: sends with SMTP, and reads and sorts with IMAP. Each call has its own connection.
+
+mod compose;
+mod imap;
+mod message;
+mod read;
+mod send;
+mod sort;
+mod syntax;
+
+use fleet_tool_server::files::stateless;
+use fleet_tool_server::{Server, Toolset};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+/// Largest message, in bytes.
+const MESSAGE_BYTES_MAX: usize = 50 << 20;
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(untagged, expecting = "give one value or a list of values")]
+#[schemars(inline)]
+enum OneOrMany<T> {
+    One(T),
+    Many(Vec<T>),
+}
+
+impl<T> OneOrMany<T> {
+    fn as_slice(&self) -> &[T] {
+        match self {
+            Self::One(one) => std::slice::from_ref(one),
+            Self::Many(many) => many,
+        }
+    }
+}
+
+impl<T> Default for OneOrMany<T> {
+    fn default() -> Self {
+        Self::Many(Vec::new())
+    }
+}
+
+/// Declares the arguments of a tool with those of its connection. `deny_unknown_fields` rules out `serde(flatten)`.
+macro_rules! arguments {
+    ($(#[$server:meta])* struct $name:ident { $($fields:tt)* }) => {
+        #[derive(serde::Deserialize, schemars::JsonSchema)]
+        #[serde(rename_all = "camelCase", deny_unknown_fields)]
+        pub(super) struct $name {
+            $(#[$server])*
+            server: String,
+            /// The name of the account.
+            user: Option<String>,
+            /// The password of the account.
+            password: Option<String>,
+            $($fields)*
+            /// Whether smtp:// and imap:// use STARTTLS. Default: true, except on loopback.
+            tls: Option<bool>,
+            /// A PEM file with the authorities to trust. Default: those of the system.
+            ca_file: Option<std::path::PathBuf>,
+            /// The time limit. Default: 60.
+            timeout_seconds: Option<f64>,
+        }
+
+        impl $name {
+            fn login(&self) -> crate::endpoint::Login<'_> {
+                let (user, password, ca_file) = (self.user.as_deref(), self.password.as_deref(), self.ca_file.as_deref());
+                crate::endpoint::Login { url: &self.server, user, password, tls: self.tls, ca_file }
+            }
+        }
+    };
+}
+use arguments;
+
+pub(crate) fn server() -> Box<dyn Server> {
+    let tools = Toolset::new(())
+        .tool("send", "Sends a message. Returns `messageId` and `recipients`.", |(), message, call| {
+            send::send(message, call)
+        })
+        .tool(
+            "read",
+            "Finds messages and leaves them unread. Returns `messages`, `count` and `total`.",
+            stateless(read::read),
+        )
+        .tool("mark", "Marks messages as read, unread, flagged or unflagged. Returns `count`.", stateless(sort::mark))
+        .tool("move", "Moves messages to another folder. Returns `count`.", stateless(sort::relocate))
+        .tool("delete", "Deletes messages permanently. Returns `count`.", stateless(sort::delete));
+    Box::new(tools)
+}

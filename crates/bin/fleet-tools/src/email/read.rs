@@ -1,0 +1,123 @@
+//! The tool `read`. It opens the folder read-only, so messages stay unread.
+
+use std::path::PathBuf;
+
+use fleet_tool_server::Failure;
+use fleet_tool_server::files::{RESULT_BYTES_MAX, disk, too_large};
+use mail_parser::MessageParser;
+use serde_json::{Value, json};
+
+use super::imap::{Imap, with_connection};
+use super::syntax::Command;
+use super::{MESSAGE_BYTES_MAX, arguments, message};
+
+const LIMIT_DEFAULT: usize = 20;
+
+arguments! {
+    /// The IMAP server: imaps://HOST:993 or imap://HOST:143.
+    struct ReadMessages {
+        /// The folder. Default: INBOX.
+        folder: Option<String>,
+        /// Only unread messages, or with false only read ones.
+        unread: Option<bool>,
+        /// Only flagged messages, or with false only the others.
+        flagged: Option<bool>,
+        /// Only messages whose sender contains this text.
+        from: Option<String>,
+        /// Only messages whose subject contains this text.
+        subject: Option<String>,
+        /// Only messages that arrived on this day or later, such as 2025-03-31.
+        since: Option<String>,
+        /// Only the message with this `uid`.
+        uid: Option<std::num::NonZeroU32>,
+        /// Whether to start with the oldest message instead of the newest.
+        #[serde(default)]
+        oldest_first: bool,
+        /// How many messages to skip.
+        #[serde(default)]
+        offset: usize,
+        /// The most messages to return. Default: 20.
+        limit: Option<usize>,
+        /// Whether to return the HTML of messages as well.
+        #[serde(default)]
+        html: bool,
+        /// The folder on the robot for attachments, which are saved as UID-NAME. Default: they are only listed.
+        save_to: Option<PathBuf>,
+    }
+}
+
+pub(super) fn read(arguments: ReadMessages) -> Result<Value, Failure> {
+    let search = search(&arguments)?;
+    with_connection(arguments.login(), arguments.timeout_seconds, async |imap| {
+        imap.open("EXAMINE", arguments.folder.as_deref()).await?;
+        let mut uids = imap.search(&search).await?;
+        if !arguments.oldest_first {
+            uids.reverse();
+        }
+        let (mut messages, mut size) = (Vec::new(), 0);
+        for uid in uids.iter().skip(arguments.offset).take(arguments.limit.unwrap_or(LIMIT_DEFAULT)) {
+            let Some(message) = fetch(imap, *uid, &arguments).await? else { continue };
+            size += message.to_string().len() + 1;
+            if size > RESULT_BYTES_MAX {
+                return Err(too_large(&format!("read in parts with `offset` and a `limit` of {}", messages.len())));
+            }
+            messages.push(message);
+        }
+        Ok(json!({"messages": messages, "count": messages.len(), "total": uids.len()}))
+    })
+}
+
+fn search(arguments: &ReadMessages) -> Result<Command, Failure> {
+    let texts = [("FROM", &arguments.from), ("SUBJECT", &arguments.subject)];
+    // Exchange rejects every search that names a character set.
+    let is_ascii = texts.iter().all(|(_, text)| text.as_deref().is_none_or(str::is_ascii));
+    let mut command =
+        Command::new(if is_ascii { "UID SEARCH UNDELETED" } else { "UID SEARCH CHARSET UTF-8 UNDELETED" });
+    for (wanted, yes, no) in [(arguments.unread, "UNSEEN", "SEEN"), (arguments.flagged, "FLAGGED", "UNFLAGGED")] {
+        if let Some(wanted) = wanted {
+            command.words(if wanted { yes } else { no });
+        }
+    }
+    for (key, text) in texts {
+        if let Some(text) = text {
+            command.words(key);
+            command.text(text);
+        }
+    }
+    if let Some(uid) = arguments.uid {
+        command.words(&format!("UID {uid}"));
+    }
+    if let Some(since) = &arguments.since {
+        let day = since.trim().trim_end_matches('Z').parse::<jiff::civil::Date>();
+        let day = day.map_err(|_| Failure::invalid(format!("`since`: `{since}` is not a date such as 2025-03-31")))?;
+        command.words(&day.strftime("SINCE %d-%b-%Y").to_string());
+    }
+    Ok(command)
+}
+
+/// `None` if another client has removed the message in the meantime.
+async fn fetch(imap: &mut Imap, uid: u32, arguments: &ReadMessages) -> Result<Option<Value>, Failure> {
+    let summary = imap.fetch(uid, "FLAGS RFC822.SIZE").await?;
+    let is_too_large = summary.size > MESSAGE_BYTES_MAX;
+    let fetched = imap.fetch(uid, if is_too_large { "BODY.PEEK[HEADER]" } else { "BODY.PEEK[]" }).await?;
+    let Some(bytes) = fetched.bytes else { return Ok(None) };
+    let parsed = MessageParser::default().parse(&bytes).unwrap_or_default();
+    let mut attachments = Vec::new();
+    for message::Attachment { name, media_type, bytes } in message::attachments(&parsed) {
+        let path = arguments.save_to.as_ref().map(|folder| folder.join(format!("{uid}-{name}")));
+        if let Some(path) = &path {
+            disk::write(path, bytes)?;
+        }
+        attachments.push(json!({"name": name, "mediaType": media_type, "size": bytes.len(), "path": path}));
+    }
+    let has_flag = |name| summary.flags.iter().any(|flag| flag == name);
+    let mut result = message::describe(&parsed, arguments.html);
+    result["uid"] = uid.into();
+    result["unread"] = (!has_flag("\\seen")).into();
+    result["flagged"] = has_flag("\\flagged").into();
+    result["attachments"] = attachments.into();
+    if is_too_large {
+        result["truncated"] = true.into();
+    }
+    Ok(Some(result))
+}

@@ -1,0 +1,127 @@
+//! The tools `mark`, `move` and `delete`. They skip messages that are gone, so a repeated task succeeds.
+
+use std::num::NonZeroU32;
+
+use fleet_tool_server::{Failure, FailureKind};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::imap::{Imap, with_connection};
+use super::syntax::{self, Command};
+use super::{OneOrMany, arguments};
+
+/// Servers limit the length of a command.
+const UIDS_MAX: usize = 1000;
+
+#[derive(Clone, Copy, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+enum Mark {
+    Read,
+    Unread,
+    Flagged,
+    Unflagged,
+}
+
+arguments! {
+    /// The IMAP server: imaps://HOST:993 or imap://HOST:143.
+    struct MarkMessages {
+        /// The folder of the messages. Default: INBOX.
+        folder: Option<String>,
+        /// The `uid` of a message, or a list of them.
+        uid: OneOrMany<NonZeroU32>,
+        /// The new state.
+        #[serde(rename = "as")]
+        mark: Mark,
+    }
+}
+
+arguments! {
+    /// The IMAP server: imaps://HOST:993 or imap://HOST:143.
+    struct MoveMessages {
+        /// The folder of the messages. Default: INBOX.
+        folder: Option<String>,
+        /// The `uid` of a message, or a list of them.
+        uid: OneOrMany<NonZeroU32>,
+        /// The new folder. It is created if it is missing.
+        to: String,
+    }
+}
+
+arguments! {
+    /// The IMAP server: imaps://HOST:993 or imap://HOST:143.
+    struct DeleteMessages {
+        /// The folder of the messages. Default: INBOX.
+        folder: Option<String>,
+        /// The `uid` of a message, or a list of them.
+        uid: OneOrMany<NonZeroU32>,
+    }
+}
+
+pub(super) fn mark(arguments: MarkMessages) -> Result<Value, Failure> {
+    let change = match arguments.mark {
+        Mark::Read => r"+FLAGS.SILENT (\Seen)",
+        Mark::Unread => r"-FLAGS.SILENT (\Seen)",
+        Mark::Flagged => r"+FLAGS.SILENT (\Flagged)",
+        Mark::Unflagged => r"-FLAGS.SILENT (\Flagged)",
+    };
+    with_connection(arguments.login(), arguments.timeout_seconds, async |imap| {
+        let store = async |imap: &mut Imap, set: &str| imap.run(format!("UID STORE {set} {change}")).await;
+        change_existing(imap, arguments.folder.as_deref(), arguments.uid.as_slice(), store).await
+    })
+}
+
+pub(super) fn relocate(arguments: MoveMessages) -> Result<Value, Failure> {
+    let to = syntax::folder(&arguments.to);
+    let relocate = async |imap: &mut Imap, set: &str| {
+        // The server refuses if the folder exists. Any other cause also fails the next command.
+        match imap.run(format!("CREATE {to}")).await {
+            Err(failure) if failure.kind != FailureKind::Failed => return Err(failure),
+            _ => {}
+        }
+        if imap.has_capability("MOVE").await? {
+            return imap.run(format!("UID MOVE {set} {to}")).await;
+        }
+        imap.run(format!("UID COPY {set} {to}")).await?;
+        remove(imap, set).await
+    };
+    with_connection(arguments.login(), arguments.timeout_seconds, async |imap| {
+        change_existing(imap, arguments.folder.as_deref(), arguments.uid.as_slice(), relocate).await
+    })
+}
+
+pub(super) fn delete(arguments: DeleteMessages) -> Result<Value, Failure> {
+    with_connection(arguments.login(), arguments.timeout_seconds, async |imap| {
+        change_existing(imap, arguments.folder.as_deref(), arguments.uid.as_slice(), remove).await
+    })
+}
+
+/// Applies `change` to the set of those `uids` that exist, and returns their number.
+async fn change_existing(
+    imap: &mut Imap,
+    folder: Option<&str>,
+    uids: &[NonZeroU32],
+    change: impl AsyncFnOnce(&mut Imap, &str) -> Result<(), Failure>,
+) -> Result<Value, Failure> {
+    if uids.len() > UIDS_MAX {
+        return Err(Failure::invalid(format!("`uid` has more than {UIDS_MAX} messages; change them in parts")));
+    }
+    imap.open("SELECT", folder).await?;
+    let mut uids: Vec<_> = uids.iter().map(|uid| uid.get()).collect();
+    if !uids.is_empty() {
+        uids = imap.search(&Command::new(format!("UID SEARCH UNDELETED UID {}", syntax::set(&uids)))).await?;
+    }
+    if !uids.is_empty() {
+        change(imap, &syntax::set(&uids)).await?;
+    }
+    Ok(json!({"count": uids.len()}))
+}
+
+/// Without UIDPLUS, messages stay marked as deleted: a plain `EXPUNGE` would also remove those that a person has marked.
+async fn remove(imap: &mut Imap, set: &str) -> Result<(), Failure> {
+    imap.run(format!(r"UID STORE {set} +FLAGS.SILENT (\Deleted)")).await?;
+    if imap.has_capability("UIDPLUS").await? {
+        imap.run(format!("UID EXPUNGE {set}")).await?;
+    }
+    Ok(())
+}

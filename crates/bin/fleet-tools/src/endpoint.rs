@@ -1,0 +1,176 @@
+//! The address, credentials and encryption of a mail or database server.
+//!
+//! A connection uses TLS with a verified certificate unless the host is loopback or the workflow turns TLS off. There is no
+//! fallback to an unencrypted connection.
+
+use std::net::IpAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use fleet_tool_server::files::disk;
+use fleet_tool_server::{Failure, FailureKind};
+use percent_encoding::percent_decode_str;
+use rustls::{ClientConfig, RootCertStore};
+use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::PemObject;
+use tokio::runtime::{Builder, Runtime};
+use url::Url;
+
+/// The advice for a server without TLS.
+pub(crate) const NO_TLS: &str = "the server does not offer TLS; set `tls: false` to connect without encryption";
+
+const CA_FILE_BYTES_MAX: usize = 4 << 20;
+const TIMEOUT_SECONDS_DEFAULT: f64 = 60.0;
+const TIMEOUT_SECONDS_MAX: f64 = 86_400.0;
+
+/// Where and how to connect. It has no `Debug`, because it contains a password.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Endpoint {
+    pub(crate) scheme: String,
+    pub(crate) host: String,
+    pub(crate) port: u16,
+    /// Without the first slash.
+    pub(crate) path: String,
+    pub(crate) user: Option<String>,
+    pub(crate) password: Option<String>,
+    pub(crate) uses_tls: bool,
+    /// The content of `caFile`.
+    authorities: Vec<CertificateDer<'static>>,
+}
+
+/// The arguments of a tool that determine an [`Endpoint`].
+#[derive(Clone, Copy)]
+pub(crate) struct Login<'a> {
+    pub(crate) url: &'a str,
+    pub(crate) user: Option<&'a str>,
+    pub(crate) password: Option<&'a str>,
+    pub(crate) tls: Option<bool>,
+    pub(crate) ca_file: Option<&'a Path>,
+}
+
+/// Runs an async client on the calling thread. Dropping it does not wait for a name lookup that hangs.
+pub(crate) struct Executor(Option<Runtime>);
+
+impl Endpoint {
+    /// `schemes` are the accepted schemes with their default ports. Errors do not quote the URL: it may hold a password.
+    pub(crate) fn new(login: Login<'_>, schemes: &[(&str, u16)]) -> Result<Self, Failure> {
+        let wrong = || {
+            let forms: Vec<_> = schemes.iter().map(|(scheme, _)| format!("{scheme}://HOST:PORT")).collect();
+            let forms = forms.join(" or ");
+            Failure::invalid(format!("the URL must have the form {forms}; give the password as `password`"))
+        };
+        let url = Url::parse(login.url.trim()).map_err(|_| wrong())?;
+        let (_, port) = schemes.iter().find(|(scheme, _)| *scheme == url.scheme()).ok_or_else(wrong)?;
+        let host = url.host_str().filter(|_| url.fragment().is_none()).ok_or_else(wrong)?.trim_matches(['[', ']']);
+        let is_loopback = host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback());
+        let decode = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
+        let given = |argument: Option<&str>| argument.filter(|text| !text.is_empty()).map(str::to_owned);
+        Ok(Self {
+            scheme: url.scheme().to_owned(),
+            host: host.to_owned(),
+            port: url.port().unwrap_or(*port),
+            path: decode(url.path().trim_start_matches('/')),
+            user: given(login.user).or_else(|| given(Some(&decode(url.username())))),
+            password: given(login.password).or_else(|| url.password().map(decode)),
+            uses_tls: login.tls.or(tls_of_query(&url)?).unwrap_or(!is_loopback || login.ca_file.is_some()),
+            authorities: login.ca_file.map(read_authorities).transpose()?.unwrap_or_default(),
+        })
+    }
+
+    /// The certificates of `caFile`, or else those of the system. If it has none, the libraries' built-in ones apply.
+    pub(crate) fn authorities(&self) -> Vec<CertificateDer<'static>> {
+        if !self.authorities.is_empty() {
+            return self.authorities.clone();
+        }
+        let mut system = rustls_native_certs::load_native_certs().certs;
+        system.retain(|certificate| RootCertStore::empty().add(certificate.clone()).is_ok());
+        system
+    }
+
+    pub(crate) fn tls_config(&self) -> Result<ClientConfig, Failure> {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(self.authorities());
+        if roots.is_empty() {
+            roots.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
+        }
+        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
+        let builder = builder.with_safe_default_protocol_versions().map_err(|error| self.broken(&error))?;
+        Ok(builder.with_root_certificates(roots).with_no_client_auth())
+    }
+
+    /// The action in messages about this server.
+    pub(crate) fn action(&self) -> String {
+        format!("use {}://{}:{}", self.scheme, self.host, self.port)
+    }
+
+    /// A failure at this server. A server may quote a password in `reason`.
+    pub(crate) fn failure(&self, kind: FailureKind, reason: &str) -> Failure {
+        let reason = self.password.as_ref().map_or_else(|| reason.to_owned(), |secret| reason.replace(secret, "***"));
+        Failure::new(kind, format!("cannot {}: {reason}", self.action()))
+    }
+
+    /// The failure for an error of the connection.
+    pub(crate) fn broken(&self, error: &dyn std::error::Error) -> Failure {
+        let mut reason = error.to_string();
+        for cause in std::iter::successors(error.source(), |error| error.source()).map(ToString::to_string) {
+            if !reason.contains(&cause) {
+                reason = format!("{reason}: {cause}");
+            }
+        }
+        // The libraries wrap the errors of rustls in different ways, some only as text.
+        if reason.contains("invalid peer certificate") {
+            self.failure(FailureKind::Denied, &format!("{reason}; check the host name, or set `caFile`"))
+        } else {
+            self.failure(FailureKind::Unreachable, &reason)
+        }
+    }
+}
+
+impl Executor {
+    pub(crate) fn new() -> Result<Self, Failure> {
+        let runtime = Builder::new_current_thread().enable_all().build();
+        runtime.map(|runtime| Self(Some(runtime))).map_err(|error| Failure::io("start a client", &error))
+    }
+
+    /// The result of `work`, or `None` if it takes longer than `limit`.
+    pub(crate) fn run<T>(&self, limit: Duration, work: impl Future<Output = T>) -> Option<T> {
+        let work = Box::pin(work);
+        self.0.as_ref()?.block_on(async { tokio::time::timeout(limit, work).await.ok() })
+    }
+}
+
+impl Drop for Executor {
+    fn drop(&mut self) {
+        if let Some(runtime) = self.0.take() {
+            runtime.shutdown_background();
+        }
+    }
+}
+
+/// The argument `timeoutSeconds` as a duration.
+pub(crate) fn time_limit(seconds: Option<f64>) -> Result<Duration, Failure> {
+    match seconds.unwrap_or(TIMEOUT_SECONDS_DEFAULT) {
+        seconds @ 0.001..=TIMEOUT_SECONDS_MAX => Ok(Duration::from_secs_f64(seconds)),
+        _ => Err(Failure::invalid(format!("`timeoutSeconds` must be above 0 and at most {TIMEOUT_SECONDS_MAX}"))),
+    }
+}
+
+/// The URLs that database providers hand out often end with `?sslmode=require`.
+fn tls_of_query(url: &Url) -> Result<Option<bool>, Failure> {
+    url.query_pairs().try_fold(None, |_, (key, value)| match (key.as_ref(), value.to_lowercase().as_str()) {
+        ("sslmode" | "ssl-mode", "disable" | "disabled") => Ok(Some(false)),
+        ("sslmode" | "ssl-mode", "allow" | "prefer" | "preferred") => Ok(None),
+        ("sslmode" | "ssl-mode", _) => Ok(Some(true)),
+        _ => Err(Failure::invalid("the only supported option in the URL is `sslmode`; remove the others")),
+    })
+}
+
+fn read_authorities(path: &Path) -> Result<Vec<CertificateDer<'static>>, Failure> {
+    let certificates: Vec<_> =
+        CertificateDer::pem_slice_iter(&disk::read(path, CA_FILE_BYTES_MAX)?).flatten().collect();
+    match RootCertStore::empty().add_parsable_certificates(certificates.clone()) {
+        (1.., 0) => Ok(certificates),
+        _ => Err(disk::refuse("read", path, "`caFile` must contain certificates in PEM format")),
+    }
+}

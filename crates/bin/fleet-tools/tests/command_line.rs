@@ -1,0 +1,74 @@
+//! The commands `list`, `describe`, `call` and `completion`.
+
+use serde_json::{Value, json};
+
+use crate::client::{Client, program};
+
+/// The exit code, the output and the error output of a command on a machine without programs and display.
+fn run(arguments: &[&str]) -> (i32, String, String) {
+    let output = program().args(arguments).env_clear().output().expect("it starts");
+    let text = |bytes| String::from_utf8(bytes).expect("it is UTF-8");
+    (output.status.code().expect("it exits"), text(output.stdout), text(output.stderr))
+}
+
+fn json_of(arguments: &[&str]) -> Value {
+    serde_json::from_str(&run(arguments).1).expect("it is JSON")
+}
+
+#[test]
+fn list_gives_the_reason_for_an_unavailable_server() {
+    let list = json_of(&["list", "-o", "json"]);
+    let servers = list["servers"].as_array().expect("it is a list");
+    let server = |name: &str| servers.iter().find(|server| server["name"] == name).expect("it is listed");
+    assert_eq!((&server("files")["available"], &server("files")["reason"]), (&json!(true), &Value::Null));
+    assert_eq!(server("browser")["available"], false);
+    assert!(server("browser")["reason"].is_string());
+    assert!(run(&["list"]).1.contains("browser  no "));
+}
+
+#[test]
+fn designer_has_the_current_schemas() {
+    let stored: Value =
+        serde_json::from_str(include_str!("../../../language/editor/src/tools.json")).expect("it is JSON");
+    let is_current = stored == json_of(&["describe", "-o", "json"]);
+    assert!(is_current, "run `fleet-tools describe -o json > crates/language/editor/src/tools.json`");
+}
+
+#[test]
+fn every_tool_has_a_closed_schema_with_help() {
+    for (server, tools) in json_of(&["describe", "-o", "json"]).as_object().expect("it is an object") {
+        assert_eq!(&Client::start(server).request("tools/list", json!({}))["tools"], tools);
+        for tool in tools.as_array().expect("it is a list") {
+            let (name, schema) = (format!("{server}.{}", tool["name"]), &tool["inputSchema"]);
+            assert!(tool["description"].as_str().is_some_and(|text| text.ends_with('.')), "{name}");
+            assert_eq!((&schema["type"], &schema["additionalProperties"]), (&json!("object"), &json!(false)), "{name}");
+            assert!(!schema.to_string().contains("\"$ref\""), "{name}");
+            for (argument, property) in schema["properties"].as_object().into_iter().flatten() {
+                let help = property["description"].as_str().unwrap_or_default();
+                assert!(!help.is_empty() && !argument.contains('_'), "{name}: {argument}");
+            }
+        }
+    }
+}
+
+#[test]
+fn wrong_calls_name_the_mistake_and_exit_with_2() {
+    let cases: [(&[&str], &str); 6] = [
+        (&["call", "open"], "such as `browser.open`"),
+        (&["call", "web.open"], "no server `web`"),
+        (&["call", "browser.fly"], "no tool `fly`"),
+        (&["call", "browser.open", "{"], "not JSON"),
+        (&["call", "browser.click", r#"{"csss": "a"}"#], "unknown field `csss`"),
+        (&["stdio", "web"], "possible values: browser"),
+    ];
+    for (arguments, part) in cases {
+        let (code, _, error) = run(arguments);
+        assert!(code == 2 && error.contains(part), "{arguments:?}: {code} {error}");
+    }
+}
+
+#[test]
+fn help_and_completion_name_the_servers() {
+    assert!(run(&["describe", "browser"]).1.contains("Required. The text to enter."));
+    assert!(run(&["completion", "bash"]).1.contains("browser"));
+}

@@ -1,0 +1,33 @@
+//! `checklist`: checks the items of a checklist against the running fleet.
+
+use clap::Args;
+use fleet_core::ErrorKind;
+use fleet_protocol::views::Checklist;
+
+use crate::error::Failure;
+use crate::render;
+use crate::session::Session;
+
+/// Flags of `checklist`.
+#[derive(Args, Debug)]
+#[command(after_help = "Examples:\n  fleetctl checklist post-deploy\n  fleetctl checklist production -o json")]
+pub(crate) struct Flags {
+    /// Name of the checklist
+    #[arg(value_parser = fleet_rest::CHECKLISTS)]
+    name: String,
+}
+
+pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
+    let checks = session.call(Box::pin(fleet_rest::checklist(session.calls(), &flags.name))).await?;
+    render::data(session.format, &Checklist::new(&flags.name, &checks), || {
+        let rows = checks.iter().map(|check| {
+            let finding = format!("{}\n{}", check.detail, check.next_step);
+            vec![check.result.clone(), check.name.clone(), finding.trim_end().to_owned()]
+        });
+        render::wrapped(&["RESULT", "ITEM", "FINDING AND ACTION"], rows)
+    })?;
+    if checks.iter().any(|check| check.result == "fail") {
+        return Err(Failure::Printed(ErrorKind::FailedPrecondition));
+    }
+    Ok(())
+}

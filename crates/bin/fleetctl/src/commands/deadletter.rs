@@ -1,0 +1,246 @@
+//! `deadletter`: lists jobs that failed for good, runs them again, or marks them as done.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use fleet_core::ErrorKind;
+use fleet_protocol::pb::v1;
+use fleet_protocol::views::{self, ChangedJobs, Jobs};
+use fleet_protocol::{pages, retries};
+
+use crate::commands::follow::why;
+use crate::commands::job;
+use crate::commands::selection::{ChangeOptions, Selection, change, preview_selected, say_left};
+use crate::error::{Failure, invalid};
+use crate::input::parse_rate;
+use crate::render;
+use crate::session::Session;
+use crate::table::Column;
+
+/// The state of dead letters.
+const STATE: &str = "dead_lettered";
+
+/// Columns of the list.
+const COLUMNS: [Column; 7] = [
+    Column::whole("JOB"),
+    Column::name("QUEUE").hidden(2),
+    Column::name("REFERENCE").hidden(1),
+    Column::name("WORKFLOW").hidden(4),
+    Column::whole("FAILED UTC").hidden(3),
+    Column::whole("RETRIES").hidden(5),
+    Column::text("ERROR"),
+];
+
+/// Selects dead letters: by id, by their properties, or all.
+#[derive(Args, Debug)]
+pub(crate) struct Which {
+    /// Ids of the jobs, or unique prefixes
+    #[arg(value_name = "JOB")]
+    jobs: Vec<String>,
+    /// Properties of the jobs.
+    #[command(flatten)]
+    selection: Selection,
+    /// All dead letters of the site
+    #[arg(long, conflicts_with = "jobs")]
+    all: bool,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    yes: bool,
+    /// Site of the jobs [default: the site of the endpoint]
+    #[arg(long)]
+    site: Option<String>,
+}
+
+/// Commands of `deadletter`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// List the jobs that failed for good, newest first
+    List {
+        /// Properties of the jobs.
+        #[command(flatten)]
+        selection: Box<Selection>,
+        /// Also list jobs that were retried, resolved or discarded
+        #[arg(long)]
+        all: bool,
+        /// Maximum number of jobs, 1 to 1000
+        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1000))]
+        limit: u32,
+        /// Page to show, as printed below the previous page [default: the first page]
+        #[arg(long, value_name = "NEXT")]
+        page: Option<String>,
+        /// Site to list [default: the site of the endpoint]
+        #[arg(long)]
+        site: Option<String>,
+    },
+    /// Show a job with its error, its attempts and its tasks
+    Get(job::Which),
+    /// Run jobs again, as new jobs that keep all finished work
+    Retry {
+        /// The jobs
+        #[command(flatten)]
+        which: Box<Which>,
+        /// Run all tasks again
+        #[arg(long)]
+        from_beginning: bool,
+        /// Most jobs to start in a period, such as 10/s [default: no limit]
+        #[arg(long, value_parser = parse_rate, value_name = "COUNT/PERIOD")]
+        rate: Option<(u32, Duration)>,
+        /// The corrections
+        #[command(flatten)]
+        corrections: Box<job::retry::Corrections>,
+    },
+    /// Mark jobs as not needed
+    Discard {
+        /// The jobs
+        #[command(flatten)]
+        which: Box<Which>,
+        /// Reason, for the record
+        #[arg(long, default_value = "")]
+        note: String,
+    },
+    /// Mark jobs as done in another way
+    Resolve {
+        /// The jobs
+        #[command(flatten)]
+        which: Box<Which>,
+        /// What was done, for the record
+        #[arg(long, default_value = "")]
+        note: String,
+    },
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+    match command {
+        Command::List { selection, all, limit, page, site } => {
+            let filter = v1::JobFilter { unresolved: !all, ..selection.filter()? };
+            let request = v1::ListJobsRequest {
+                states: vec![STATE.to_owned()],
+                workflow: filter.workflow.clone(),
+                limit,
+                page: page.unwrap_or_default(),
+                filter: Some(filter),
+                ..v1::ListJobsRequest::default()
+            };
+            list(session, request, site.as_deref()).await
+        }
+        Command::Get(which) => Box::pin(job::run(session, job::Command::Get(which))).await,
+        Command::Retry { which, from_beginning, rate, corrections } => {
+            let (is_preview, from) = (corrections.dry_run, (!from_beginning).then(|| retries::FAILED.to_owned()));
+            let retry = retries::starting(corrections.options()?, from, from_beginning)?;
+            if is_preview {
+                return preview(session, *which, retry).await;
+            }
+            let per_second = rate.map(|(count, period)| f64::from(count) / period.as_secs_f64());
+            let options = ChangeOptions { yes: which.yes, note: String::new(), per_second, retry: Some(retry) };
+            apply(session, *which, v1::JobsAction::Retry, options).await
+        }
+        Command::Discard { which, note } => {
+            let options = ChangeOptions { yes: which.yes, note, per_second: None, retry: None };
+            apply(session, *which, v1::JobsAction::Discard, options).await
+        }
+        Command::Resolve { which, note } => {
+            let options = ChangeOptions { yes: which.yes, note, per_second: None, retry: None };
+            apply(session, *which, v1::JobsAction::Resolve, options).await
+        }
+    }
+}
+
+async fn list(session: &Session, request: v1::ListJobsRequest, site: Option<&str>) -> Result<(), Failure> {
+    let client = session.client_at(site)?;
+    let found = session.call(pages::jobs(request, |request| client.list_jobs(request))).await?;
+    render::data(session.format, &Jobs::from(&found), || render::columns(&COLUMNS, found.jobs.iter().map(row)))?;
+    render::say_next(session.format, "jobs", &found.next);
+    Ok(())
+}
+
+fn row(job: &v1::Job) -> Vec<String> {
+    vec![
+        views::job_id(&job.job_id).unwrap_or_default(),
+        job.queue.clone(),
+        job.reference.clone(),
+        job.workflow.clone(),
+        render::minute(job.ended_ms),
+        job.failures.to_string(),
+        why(job).unwrap_or_default(),
+    ]
+}
+
+impl Which {
+    /// The filter for the selected jobs. `None` if they are named.
+    fn filter(&self) -> Result<Option<v1::JobFilter>, Failure> {
+        match (self.jobs.is_empty(), self.selection.is_empty()) {
+            (true, true) if !self.all => Err(invalid("no job selected")
+                .with_next_step("Name jobs, select them with a flag such as `--queue`, or add `--all`.")
+                .into()),
+            (true, _) => Ok(Some(v1::JobFilter {
+                states: vec![STATE.to_owned()],
+                unresolved: true,
+                ..self.selection.filter_to_change()?
+            })),
+            (false, true) => Ok(None),
+            (false, false) => Err(invalid("jobs are selected either by id or by their properties, not by both").into()),
+        }
+    }
+}
+
+/// Prints the plans for the retries of the jobs that `which` selects.
+async fn preview(session: &Session, which: Which, retry: v1::RetryOptions) -> Result<(), Failure> {
+    let client = session.client_at(which.site.as_deref())?;
+    if let Some(filter) = which.filter()? {
+        return preview_selected(session, &client, filter, retry).await;
+    }
+    let request = v1::ChangeJobsRequest { jobs: which.jobs, ..retries::request(String::new(), retry) };
+    job::retry::preview(session, &client, request).await
+}
+
+/// Changes the jobs that `which` selects.
+async fn apply(session: &Session, which: Which, action: v1::JobsAction, options: ChangeOptions) -> Result<(), Failure> {
+    let client = session.client_at(which.site.as_deref())?;
+    if let Some(filter) = which.filter()? {
+        return change(session, &client, filter, action, options).await;
+    }
+    if options.per_second.is_some() {
+        return Err(invalid("`--rate` needs jobs that are selected by their properties, or `--all`").into());
+    }
+    let request = v1::ChangeJobsRequest { jobs: which.jobs, ..options.request(action) };
+    let response = session.call(options.client(&client).change_jobs(request)).await?;
+    let text = || format!("{} of {} jobs changed", response.changed, response.matched);
+    render::data(session.format, &ChangedJobs::from(&response), text)?;
+    if response.errors.is_empty() {
+        if response.changed < response.matched {
+            render::say("The others were changed before. `fleetctl job get ID` shows the decision and the retry.");
+        }
+        return Ok(());
+    }
+    response.errors.iter().for_each(|error| render::say(&render::one_line(error)));
+    say_left(&response);
+    Err(Failure::Printed(ErrorKind::FailedPrecondition))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::table::{Long, format};
+
+    #[test]
+    fn list_shows_job_and_error_at_any_width() {
+        let job = v1::Job {
+            job_id: vec![1; 16],
+            workflow: "shop/import:1.0.0".to_owned(),
+            queue: "orders".to_owned(),
+            reference: "order-7".to_owned(),
+            failures: 3,
+            ended_ms: 1_797_773_618_250,
+            error: br#"{"title": "Communication Error", "detail": "the server responded with status 503"}"#.to_vec(),
+            ..v1::Job::default()
+        };
+        for (width, shown) in
+            [(80, "JOB REFERENCE ERROR"), (160, "JOB QUEUE REFERENCE WORKFLOW FAILED UTC RETRIES ERROR")]
+        {
+            let text = format(&COLUMNS, vec![row(&job)], Long::Cut, Some(width));
+            assert!(text.lines().all(|line| line.chars().count() <= usize::from(width)), "{text}");
+            let header = text.lines().next().unwrap_or_default();
+            assert_eq!(header.split_whitespace().collect::<Vec<_>>().join(" "), shown, "{width}:\n{text}");
+        }
+    }
+}

@@ -1,0 +1,236 @@
+//! `event`: publishes and lists events, and manages subscriptions.
+
+use std::path::Path;
+
+use clap::Subcommand;
+use fleet_core::{Clock, Error, JobId, SystemClock};
+use fleet_protocol::pb::v1;
+use fleet_protocol::views::{self, Events, PublishedEvent, Subscriptions};
+use fleet_workflow::cloud_event::CloudEvent;
+use fleet_workflow::machine::{TaskMilestone, event_type};
+use serde_json::{Map, Value, json};
+
+use crate::error::{Failure, invalid};
+use crate::input::{STDIN, read_event, read_input};
+use crate::render;
+use crate::session::Session;
+use crate::table::Column;
+
+/// The default source of events.
+const SOURCE: &str = "/fleetctl";
+
+/// The last part of the types of events about jobs.
+const ABOUT_JOBS: [&str; 6] = ["started", "suspended", "resumed", "cancelled", "faulted", "completed"];
+
+/// Columns of the list.
+const COLUMNS: [Column; 8] = [
+    Column::whole("#"),
+    Column::whole("AT").hidden(2),
+    Column::name("FROM SITE").hidden(4),
+    Column::name("ORIGIN").hidden(5),
+    Column::text("TYPE"),
+    Column::name("SOURCE").hidden(3),
+    Column::name("SUBJECT").hidden(1),
+    Column::text("DATA"),
+];
+
+/// Commands of `event`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Publish an event to the site's jobs that listen for it, now or within a day
+    ///
+    /// Publishing the same source and id again has no further effect.
+    Publish {
+        /// Type of the event, or a file with a CloudEvents JSON object; `-` reads it from standard input. Missing
+        /// `specversion`, `id`, `source` and `time` are added
+        #[arg(value_name = "TYPE|FILE|-")]
+        event: String,
+        /// Data of the event: JSON, `@FILE`, or `-` for standard input [default: none]
+        #[arg(long, value_name = "JSON|@FILE|-")]
+        data: Option<String>,
+        /// Source of the event, a URI [default: /fleetctl]
+        #[arg(long, value_name = "URI")]
+        source: Option<String>,
+        /// Subject of the event within its source [default: none]
+        #[arg(long)]
+        subject: Option<String>,
+        /// Id of the event, unique for its source [default: a new UUID]
+        #[arg(long)]
+        id: Option<String>,
+    },
+    /// List the events that the site keeps, oldest first
+    ///
+    /// A site keeps events for a day. It keeps events about jobs and tasks only after `--jobs` or `--tasks` was first
+    /// used, and until a day after the last use.
+    List {
+        /// Only events of this type; can be repeated [default: all types]
+        #[arg(long = "type", value_name = "TYPE")]
+        types: Vec<String>,
+        /// Events about jobs: started, suspended, resumed, cancelled, faulted, completed
+        #[arg(long)]
+        jobs: bool,
+        /// Events about tasks: created, started, retried, cancelled, faulted, completed
+        #[arg(long)]
+        tasks: bool,
+        /// Only events after this number, as in the first column
+        #[arg(long, default_value_t = 0, value_name = "NEXT")]
+        after: u64,
+        /// Maximum number of events, 1 to 1000
+        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1000))]
+        limit: u32,
+    },
+    /// Receive events of another site here, starting now
+    Subscribe {
+        /// Name of the other site
+        site: String,
+        /// Type of the events; can be repeated. Replaces the types of an earlier subscription
+        #[arg(long = "type", value_name = "TYPE", required = true)]
+        types: Vec<String>,
+    },
+    /// Stop receiving events of another site
+    Unsubscribe {
+        /// Name of the other site
+        site: String,
+    },
+    /// List the subscriptions to events of other sites
+    Subscriptions,
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+    match command {
+        Command::Publish { event, data, source, subject, id } => {
+            publish(session, &event, data.as_deref(), [("source", source), ("subject", subject), ("id", id)]).await
+        }
+        Command::List { mut types, jobs, tasks, after, limit } => {
+            if jobs {
+                types.extend(ABOUT_JOBS.map(|word| event_type("workflow", word)));
+            }
+            if tasks {
+                types.extend(TaskMilestone::ALL.map(TaskMilestone::type_name));
+            }
+            list(session, v1::ListEventsRequest { types, after, limit, own: false }).await
+        }
+        Command::Subscribe { site, types } => subscribe(session, site, types).await,
+        Command::Unsubscribe { site } => subscribe(session, site, Vec::new()).await,
+        Command::Subscriptions => {
+            let answer = session.call(session.client().list_subscriptions(v1::ListSubscriptionsRequest {})).await?;
+            subscriptions(session, &answer)
+        }
+    }
+}
+
+async fn subscribe(session: &Session, site: String, types: Vec<String>) -> Result<(), Failure> {
+    let answer = session.call(session.client().subscribe(v1::SubscribeRequest { site, types })).await?;
+    subscriptions(session, &answer)
+}
+
+fn subscriptions(session: &Session, answer: &v1::ListSubscriptionsResponse) -> Result<(), Failure> {
+    Ok(render::data(session.format, &Subscriptions::from(answer), || {
+        let rows = answer.subscriptions.iter().map(|one| {
+            let read = one.read.map_or_else(|| "not connected yet".to_owned(), |read| read.to_string());
+            vec![one.site.clone(), one.types.join(", "), read]
+        });
+        render::table(&["SITE", "TYPES", "READ UP TO"], rows)
+    })?)
+}
+
+async fn list(session: &Session, request: v1::ListEventsRequest) -> Result<(), Failure> {
+    let response = session.call(session.client().list_events(request)).await?;
+    render::data(session.format, &Events::from(&response), || {
+        let rows = response.events.iter().map(|kept| {
+            let event = views::document(&kept.event);
+            let text = |name: &str| event[name].as_str().unwrap_or_default().to_owned();
+            let data = if event["data"].is_null() { String::new() } else { event["data"].to_string() };
+            let at = views::time(kept.at_ms).unwrap_or_default();
+            let origin = kept.origin.as_ref().map(origin_in_words).unwrap_or_default();
+            vec![
+                kept.place.to_string(),
+                at,
+                kept.site.clone(),
+                origin,
+                text("type"),
+                text("source"),
+                text("subject"),
+                data,
+            ]
+        });
+        render::columns(&COLUMNS, rows)
+    })?;
+    if session.format == render::Format::Table && response.next < response.last {
+        render::say(&format!("Later events may match: add `--after {}`", response.next));
+    }
+    Ok(())
+}
+
+/// An origin in a few words, such as `job of shop`.
+fn origin_in_words(origin: &v1::EventOrigin) -> String {
+    match (origin.kind.as_str(), origin.name.as_str()) {
+        ("job", _) => format!("job of {}", origin.namespace),
+        ("trigger", name) => format!("trigger {name}"),
+        ("client", name) if !name.is_empty() => name.to_owned(),
+        (kind, _) => kind.to_owned(),
+    }
+}
+
+async fn publish(
+    session: &Session,
+    event: &str,
+    data: Option<&str>,
+    given: [(&str, Option<String>); 3],
+) -> Result<(), Failure> {
+    let mut members = if is_file(event, data.is_some()) {
+        read_event(event)?
+    } else {
+        Map::from_iter([("type".to_owned(), json!(event))])
+    };
+    if let Some(data) = data {
+        members.insert("data".to_owned(), read_input(event, Some(data))?);
+    }
+    for (name, given) in given {
+        if let Some(text) = given {
+            members.insert(name.to_owned(), Value::from(text));
+        }
+    }
+    let event = complete(members)?;
+    let request = v1::PublishEventRequest { event: event.to_json().to_string().into_bytes() };
+    let response = session.call(session.patient_client().publish_event(request.clone())).await?;
+    let published = PublishedEvent::new(&request, &response);
+    Ok(render::data(session.format, &published, || event.id().to_owned())?)
+}
+
+/// Whether `event` names a file rather than a type. A mistyped file name must not become the type of an empty event.
+fn is_file(event: &str, has_data: bool) -> bool {
+    let has_form = event == STDIN || event.starts_with("./") || (event.ends_with(".json") && !has_data);
+    // A pipe counts, as in `<(…)`.
+    has_form || Path::new(event).metadata().is_ok_and(|facts| !facts.is_dir())
+}
+
+/// The event, with defaults for missing attributes.
+fn complete(mut members: Map<String, Value>) -> Result<CloudEvent, Error> {
+    let now = views::time(SystemClock.now().0).unwrap_or_default();
+    let defaults = [
+        ("specversion", "1.0".to_owned()),
+        ("id", JobId::generate().to_string()),
+        ("source", SOURCE.to_owned()),
+        ("time", now),
+    ];
+    for (name, default) in defaults {
+        members.entry(name).or_insert(Value::from(default));
+    }
+    CloudEvent::new(members).map_err(|what| invalid(format!("invalid event: {what}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_event_attributes_get_defaults() {
+        let given = |value: Value| value.as_object().cloned().expect("an object");
+        let event = complete(given(json!({"type": "a", "id": "7"}))).expect("it is complete");
+        assert_eq!((event.id(), event.source(), event.type_name()), ("7", SOURCE, "a"));
+        assert!(event.to_json()["time"].as_str().is_some_and(|time| time.ends_with('Z')));
+        let refusal = complete(given(json!({"data": 1}))).expect_err("it has no type");
+        assert!(refusal.message.contains("`type` is missing"), "{refusal}");
+    }
+}

@@ -1,0 +1,218 @@
+//! Follows a job to its end and prints its progress.
+
+use std::time::Duration;
+
+use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
+use fleet_protocol::views;
+use serde_json::Value;
+use tokio::time::Instant;
+
+use crate::error::Failure;
+use crate::render::Format;
+use crate::session::Session;
+use crate::{history, progress, render};
+
+/// The changes to print while following a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Shown {
+    /// Changes of the job, on standard output.
+    pub(crate) changes: bool,
+    /// Changes of tasks, on standard error. JSON and YAML have them on standard output.
+    pub(crate) tasks: bool,
+}
+
+/// Follows `job` (an id or a unique prefix) until it has ended, and returns it. A `timeout` ends only the wait, not the
+/// job. If the job did not complete, JSON and YAML have it on standard output, so that scripts find its error there.
+pub(crate) async fn follow(
+    session: &Session,
+    client: &FleetClient,
+    job: &str,
+    shown: Shown,
+    timeout: Option<Duration>,
+) -> Result<v1::Job, Failure> {
+    let following = follow_to_end(session, client, job, shown);
+    let ended = match timeout {
+        None => following.await?,
+        Some(timeout) => tokio::time::timeout(timeout, following).await.unwrap_or_else(|_| {
+            let message = format!("job {job} did not end within {timeout:?}; it continues");
+            let next_step = format!("Run `fleetctl job watch {job}{}` to follow it.", at(client));
+            Err(Error::new(ErrorKind::DeadlineExceeded, message).with_next_step(next_step).into())
+        })?,
+    };
+    // With `changes`, the last printed change is this job.
+    if !shown.changes && session.format != Format::Table && ended.state != "completed" {
+        render::data(session.format, &views::Job::from(&ended), String::new)?;
+    }
+    Ok(ended)
+}
+
+async fn follow_to_end(session: &Session, client: &FleetClient, job: &str, shown: Shown) -> Result<v1::Job, Failure> {
+    let request = v1::WatchJobRequest { job: job.to_owned(), tasks: shown.tasks };
+    let mut watch = session.call(client.watch_job(request)).await?;
+    let mut tasks = TaskChanges::default();
+    let mut last: Option<v1::Job> = None;
+    let start = Instant::now();
+    loop {
+        let change = if shown.changes || shown.tasks {
+            watch.next().await?
+        } else {
+            progress::during_since(&format!("waiting for job {job}"), start, watch.next()).await?
+        };
+        let Some(change) = change else { break };
+        let lines = tasks.lines(&change.tasks);
+        let is_for_programs = shown.changes && session.format != Format::Table;
+        if !is_for_programs {
+            lines.iter().for_each(|line| render::say(line));
+        }
+        let has_job = change.job.is_some();
+        if !shown.changes
+            && let Some(reason) = change.job.as_ref().and_then(|job| queue_reason(job, last.as_ref()))
+        {
+            render::say(&reason);
+        }
+        last = change.job.or(last);
+        if let Some(job) = last.as_ref().filter(|_| shown.changes && (has_job || is_for_programs)) {
+            render::item(session.format, &views::Job::with_tasks(job, &tasks.seen), || line(job))?;
+        }
+    }
+    last.ok_or_else(|| Error::new(ErrorKind::NotFound, format!("no job `{job}`")).into())
+}
+
+/// Why `job` is queued or needs a person, if that is new since the `last` change.
+pub(crate) fn queue_reason(job: &v1::Job, last: Option<&v1::Job>) -> Option<String> {
+    let is_known = last.is_some_and(|last| last.state == job.state && last.reason == job.reason);
+    let needs_reason = matches!(job.state.as_str(), "queued" | "awaiting_approval");
+    let is_news = needs_reason && !job.reason.is_empty() && !is_known;
+    is_news.then(|| render::one_line(&format!("{}: {}", job.state.replace('_', " "), job.reason)))
+}
+
+/// The `--site` flag that finds the job of `client`; empty if it is not needed.
+pub(crate) fn at(client: &FleetClient) -> String {
+    client.site().map_or_else(String::new, |site| format!(" --site {site}"))
+}
+
+/// Fails unless `job`, which `client` found, has completed.
+pub(crate) fn completed(client: &FleetClient, job: &v1::Job) -> Result<(), Failure> {
+    if job.state == "completed" {
+        return Ok(());
+    }
+    let id = views::job_id(&job.job_id).unwrap_or_default();
+    let mut message = format!("job {id} ended with state {}", job.state);
+    if let Some(why) = why(job) {
+        message.push_str(": ");
+        message.push_str(&why);
+    }
+    let error = Error::new(ErrorKind::FailedPrecondition, render::plain(&message));
+    let at = at(client);
+    let next_step =
+        format!("Run `fleetctl job get {id}{at}` for its tasks, `fleetctl job logs {id}{at}` for their output.");
+    Err(error.with_next_step(next_step).into())
+}
+
+/// The error of a job, else the reason for its state.
+pub(crate) fn why(job: &v1::Job) -> Option<String> {
+    words(&job.error).or_else(|| (!job.reason.is_empty()).then(|| job.reason.clone()))
+}
+
+/// Title and detail of an error (RFC 7807).
+pub(crate) fn words(error: &[u8]) -> Option<String> {
+    let error = views::document(error);
+    let parts: Vec<&str> =
+        ["title", "detail"].iter().filter_map(|key| error.get(key).and_then(Value::as_str)).collect();
+    (!parts.is_empty()).then(|| parts.join(": "))
+}
+
+fn line(job: &v1::Job) -> String {
+    let mut line = format!("{} {:<13}", SystemClock.now(), job.state);
+    if !job.node.is_empty() {
+        line.push_str(&format!(" on {}", job.node));
+    }
+    if let Some(why) = why(job) {
+        line.push_str(&format!(" ({why})"));
+    }
+    render::one_line(&line)
+}
+
+/// The last known state of tasks.
+#[derive(Debug, Default)]
+struct TaskChanges {
+    /// Tasks that have started, in the order of their start.
+    seen: Vec<v1::Task>,
+}
+
+impl TaskChanges {
+    /// One line for each changed task.
+    fn lines(&mut self, tasks: &[v1::Task]) -> Vec<String> {
+        let mut lines = Vec::new();
+        let look = |task: &v1::Task| (task.state.clone(), task.node.clone(), task.runs, task.attempt);
+        for task in tasks {
+            let known = self.seen.iter().position(|seen| seen.task == task.task);
+            let is_same = known.is_some_and(|known| look(&self.seen[known]) == look(task));
+            if is_same || task.state == "pending" {
+                continue;
+            }
+            lines.push(history::line(task));
+            match known {
+                Some(known) => self.seen[known] = task.clone(),
+                None => self.seen.push(task.clone()),
+            }
+        }
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_protocol::ClientOptions;
+
+    use super::*;
+
+    #[test]
+    fn each_task_change_is_printed_once() {
+        let task =
+            |state: &str| v1::Task { task: "/do/0/a".to_owned(), state: state.to_owned(), ..v1::Task::default() };
+        let mut changes = TaskChanges::default();
+        assert!(changes.lines(&[task("pending")]).is_empty());
+        assert_eq!(changes.lines(&[task("running")]), ["  running    /do/0/a"]);
+        assert!(changes.lines(&[task("running")]).is_empty());
+        assert_eq!(changes.lines(&[task("completed")]).len(), 1);
+    }
+
+    #[test]
+    fn queue_reason_is_printed_once_per_change() {
+        let job = |state: &str, reason: &str| v1::Job {
+            state: state.to_owned(),
+            reason: reason.to_owned(),
+            ..v1::Job::default()
+        };
+        let (new, full, missing) = (job("queued", ""), job("queued", "full"), job("queued", "no robot"));
+        assert_eq!(queue_reason(&new, None), None);
+        assert_eq!(queue_reason(&full, Some(&new)).as_deref(), Some("queued: full"));
+        assert_eq!(queue_reason(&full, Some(&full)), None);
+        assert_eq!(queue_reason(&missing, Some(&full)).as_deref(), Some("queued: no robot"));
+        assert_eq!(queue_reason(&job("running", "x"), Some(&full)), None);
+        let asked = queue_reason(&job("awaiting_approval", "waits for approval 7: Pay?"), None);
+        assert_eq!(asked.as_deref(), Some("awaiting approval: waits for approval 7: Pay?"));
+    }
+
+    #[test]
+    fn failed_job_is_an_error_with_its_reason() {
+        let client = FleetClient::new(ClientOptions::default()).unwrap();
+        let mut job = v1::Job { state: "completed".to_owned(), ..v1::Job::default() };
+        assert!(completed(&client, &job).is_ok());
+        job.state = "failed".to_owned();
+        job.error = br#"{"type":"x","status":500,"title":"boom","detail":"it broke"}"#.to_vec();
+        let failure = |client: &FleetClient| match completed(client, &job) {
+            Err(Failure::Error(error)) => error,
+            other => panic!("it must fail, not be {other:?}"),
+        };
+        let error = failure(&client);
+        assert!(error.message.ends_with("ended with state failed: boom: it broke"), "{}", error.message);
+        assert_eq!(error.kind.exit_code(), 1);
+        assert!(!error.next_step.unwrap_or_default().contains("--site"), "the site where it was submitted knows it");
+        let next_step = failure(&client.at_site("plant-07").unwrap()).next_step.unwrap_or_default();
+        assert_eq!(next_step.matches(" --site plant-07` ").count(), 2, "{next_step}");
+    }
+}

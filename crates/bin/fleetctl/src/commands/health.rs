@@ -1,0 +1,49 @@
+//! `health`: shows the checks and resources of nodes.
+
+use clap::Args;
+use fleet_core::ErrorKind;
+use fleet_protocol::client::Repeat;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::monitor_client::MonitorClient;
+use fleet_protocol::views::{self, Health};
+
+use crate::error::Failure;
+use crate::render;
+use crate::sections::{findings, paragraphs, percent};
+use crate::session::Session;
+
+const EXAMPLES: &str = "\
+Examples:
+  fleetctl health                        All checks of the node that responds
+  fleetctl health --all --site plant-07  All nodes of another site, and their problems";
+
+/// Flags of `health`.
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Flags {
+    /// Show all nodes of the site
+    #[arg(long)]
+    all: bool,
+    /// Site to check [default: the site of the endpoint]
+    #[arg(long)]
+    site: Option<String>,
+}
+
+pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
+    let (client, request) = (session.client_at(flags.site.as_deref())?, v1::GetHealthRequest { all: flags.all });
+    let response = session.call(client.ask(Repeat::Safe, MonitorClient::get_health, request)).await?;
+    render::data(session.format, &Health::from(&response), || {
+        let rows = response.nodes.iter().map(|node| {
+            let free = node.disk_percent.map(|_| views::size(node.disk_free_bytes)).unwrap_or_default();
+            let [cpu, memory, disk] = [node.cpu_percent, node.memory_percent, node.disk_percent].map(percent);
+            vec![node.node.clone(), node.status.clone(), cpu, memory, disk, free]
+        });
+        let checks = response.nodes.iter().flat_map(|node| &node.checks);
+        let nodes = render::table(&["NODE", "HEALTH", "CPU", "MEMORY", "DISK", "DISK FREE"], rows);
+        paragraphs([nodes, findings(checks.filter(|check| !flags.all || check.result != "ok"))])
+    })?;
+    if response.nodes.iter().any(|node| matches!(node.status.as_str(), "unhealthy" | "down")) {
+        return Err(Failure::Printed(ErrorKind::FailedPrecondition));
+    }
+    Ok(())
+}

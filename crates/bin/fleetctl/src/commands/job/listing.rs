@@ -1,0 +1,232 @@
+//! `job list`: conditions, the table of jobs, and the command for the next page.
+
+use clap::Args;
+use fleet_core::{Clock, SystemClock, Timestamp};
+use fleet_protocol::pages;
+use fleet_protocol::pb::v1;
+use fleet_protocol::views::{self, Jobs};
+
+use crate::commands::follow::{at, why};
+use crate::commands::selection::{self, Selection};
+use crate::error::Failure;
+use crate::session::Session;
+use crate::table::Column;
+use crate::{history, render};
+
+/// The states of a job.
+const STATES: [&str; 13] = [
+    "queued",
+    "assigned",
+    "running",
+    "waiting",
+    "awaiting_approval",
+    "suspended",
+    "stopping",
+    "transferring",
+    "completed",
+    "failed",
+    "cancelled",
+    "timed_out",
+    "dead_lettered",
+];
+
+/// Columns of a list of jobs.
+const COLUMNS: [Column; 10] = [
+    Column::whole("JOB"),
+    Column::name("WORKFLOW"),
+    Column::name("REFERENCE").hidden(1),
+    Column::name("SITE").hidden(7),
+    Column::whole("STATE"),
+    Column::name("NODE").hidden(6),
+    Column::whole("CREATED UTC").hidden(5),
+    Column::whole("ENDED UTC").hidden(4),
+    Column::whole("TOOK").hidden(3),
+    Column::text("REASON"),
+];
+
+/// Conditions for jobs, with their state.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct Conditions {
+    /// Only jobs in this state; can be repeated [default: all states]
+    #[arg(long = "state", value_parser = STATES)]
+    states: Vec<String>,
+    /// The other conditions
+    #[command(flatten)]
+    selection: Selection,
+}
+
+impl Conditions {
+    /// Whether no condition is given.
+    pub(super) fn is_empty(&self) -> bool {
+        self.states.is_empty() && self.selection.is_empty()
+    }
+
+    /// The conditions of a change.
+    pub(super) fn filter(&self) -> Result<v1::JobFilter, Failure> {
+        Ok(v1::JobFilter { states: self.states.clone(), ..self.selection.filter_to_change()? })
+    }
+
+    /// The request for a list. Older nodes know only `states` and `workflow`.
+    pub(super) fn request(&self) -> Result<v1::ListJobsRequest, Failure> {
+        let mut filter = self.selection.filter()?;
+        let workflow = std::mem::take(&mut filter.workflow);
+        let filter = Some(filter).filter(|filter| *filter != v1::JobFilter::default());
+        Ok(v1::ListJobsRequest { states: self.states.clone(), workflow, filter, ..v1::ListJobsRequest::default() })
+    }
+}
+
+/// Flags of `job list`.
+#[derive(Args, Debug)]
+pub(crate) struct Flags {
+    /// The conditions
+    #[command(flatten)]
+    conditions: Conditions,
+    /// Maximum number of jobs, 1 to 1000
+    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    limit: u32,
+    /// Page to show, as printed below the previous page; not a page number [default: the first page]
+    #[arg(long, value_name = "NEXT")]
+    page: Option<String>,
+    /// Site to list [default: the site of the endpoint]
+    #[arg(long)]
+    site: Option<String>,
+}
+
+pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
+    let Flags { conditions, limit, page, site } = flags;
+    let client = session.client_at(site.as_deref())?;
+    let request = v1::ListJobsRequest { limit, page: page.unwrap_or_default(), ..conditions.request()? };
+    let response = session.call(pages::jobs(request.clone(), |request| client.list_jobs(request))).await?;
+    render::data(session.format, &Jobs::from(&response), || table_of(&columns(&request), &response.jobs))?;
+    if session.format == render::Format::Table && !response.next.is_empty() {
+        render::say(&format!("More jobs: run `{}`", next_page(&request, &at(&client), &response.next)));
+    }
+    Ok(())
+}
+
+/// The command for the page after that of `request`. It is complete because `next` looks like a page number.
+fn next_page(request: &v1::ListJobsRequest, site: &str, next: &str) -> String {
+    let filter = v1::JobFilter {
+        states: request.states.clone(),
+        workflow: request.workflow.clone(),
+        ..request.filter.clone().unwrap_or_default()
+    };
+    let flags = selection::flags(&filter);
+    render::one_line(&format!("fleetctl job list{flags} --limit {}{site} --page {next}", request.limit))
+}
+
+/// A table of jobs, also for `top`.
+pub(crate) fn table(jobs: &[v1::Job]) -> String {
+    table_of(&COLUMNS, jobs)
+}
+
+fn table_of(columns: &[Column], jobs: &[v1::Job]) -> String {
+    render::columns(columns, jobs.iter().map(|job| row(job, SystemClock.now())))
+}
+
+/// The columns for the jobs of `request`. The jobs of a queue or schedule usually have the same workflow, so a narrow
+/// terminal has more space for the reason.
+fn columns(request: &v1::ListJobsRequest) -> [Column; 10] {
+    let mut columns = COLUMNS;
+    let is_of_one = |filter: &v1::JobFilter| !filter.queue.is_empty() || !filter.schedule.is_empty();
+    if !request.workflow.is_empty() || request.filter.as_ref().is_some_and(is_of_one) {
+        columns[1] = columns[1].hidden(2);
+    }
+    columns
+}
+
+fn row(job: &v1::Job, now: Timestamp) -> Vec<String> {
+    vec![
+        views::job_id(&job.job_id).unwrap_or_default(),
+        job.workflow.clone(),
+        job.reference.clone(),
+        job.site.clone(),
+        job.state.clone(),
+        job.node.clone(),
+        render::minute(job.created_ms),
+        render::minute(job.ended_ms),
+        took(job, now).unwrap_or_default(),
+        why(job).unwrap_or_default(),
+    ]
+}
+
+/// The time since the job first ran, until its end or `now`. `None` if it has not run.
+pub(super) fn took(job: &v1::Job, now: Timestamp) -> Option<String> {
+    let end = if job.ended_ms > 0 { Timestamp(job.ended_ms) } else { now };
+    let length = |span: std::time::Duration| if span.is_zero() { "<1 ms".to_owned() } else { history::length(span) };
+    (job.started_ms > 0).then(|| length(end.saturating_since(Timestamp(job.started_ms))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::table::{Long, format};
+
+    #[test]
+    fn job_list_fits_common_terminals() {
+        let job = |number: u8, state: &str| v1::Job {
+            job_id: vec![number; 16],
+            workflow: "billing/monthly-invoice:1.0.0".to_owned(),
+            site: "plant-07".to_owned(),
+            state: state.to_owned(),
+            reason: "Communication Error: the server responded with status 503".to_owned(),
+            node: "p07-robot-1".to_owned(),
+            created_ms: 1_797_773_618_250,
+            started_ms: 1_797_773_618_300,
+            ended_ms: 1_797_773_900_000,
+            ..v1::Job::default()
+        };
+        let rows = || vec![row(&job(1, "failed"), Timestamp(0)), row(&job(2, "timed_out"), Timestamp(0))];
+        for (width, hidden) in [
+            (80, ["SITE", "NODE", "CREATED", "ENDED", "TOOK"].as_slice()),
+            (100, &["SITE", "NODE", "CREATED", "ENDED"]),
+            (120, &["SITE", "NODE", "CREATED"]),
+            (160, &[]),
+        ] {
+            let text = format(&COLUMNS, rows(), Long::Cut, Some(width));
+            assert!(text.lines().all(|line| line.chars().count() <= usize::from(width)), "{width}:\n{text}");
+            assert!(text.contains("01010101-0101-0101-0101-010101010101"), "{width}:\n{text}");
+            let header = text.lines().next().unwrap_or_default();
+            let missing: Vec<&str> = ["SITE", "NODE", "CREATED", "ENDED", "TOOK", "WORKFLOW", "REASON"]
+                .into_iter()
+                .filter(|name| !header.contains(name))
+                .collect();
+            assert_eq!(missing, hidden, "{width}:\n{text}");
+        }
+    }
+
+    #[test]
+    fn jobs_of_a_queue_show_their_reason_at_80_columns() {
+        let reason = "queue orders is paused; resume it with `fleetctl queue resume orders`".to_owned();
+        let workflow = "shop/order:1.0.0".to_owned();
+        let job = v1::Job { job_id: vec![1; 16], workflow, state: "queued".to_owned(), reason, ..v1::Job::default() };
+        let filter = Some(v1::JobFilter { queue: "orders".to_owned(), ..v1::JobFilter::default() });
+        let request = v1::ListJobsRequest { filter, ..v1::ListJobsRequest::default() };
+        let text = format(&columns(&request), vec![row(&job, Timestamp(0))], Long::Cut, Some(80));
+        assert!(text.contains("queue orders is paused"), "{text}");
+    }
+
+    #[test]
+    fn command_for_the_next_page_has_all_flags() {
+        let mut request = v1::ListJobsRequest { limit: 50, ..v1::ListJobsRequest::default() };
+        assert_eq!(next_page(&request, "", "5"), "fleetctl job list --limit 50 --page 5");
+        request.states = vec!["failed".to_owned(), "timed_out".to_owned()];
+        request.workflow = "shop/count".to_owned();
+        let expected =
+            "fleetctl job list --state failed --state timed_out --workflow shop/count --limit 50 --site south --page 5";
+        assert_eq!(next_page(&request, " --site south", "5"), expected);
+        request.filter = Some(v1::JobFilter { queue: "orders".to_owned(), ..v1::JobFilter::default() });
+        assert!(next_page(&request, "", "5").contains(" --workflow shop/count --queue orders --limit 50 "));
+    }
+
+    #[test]
+    fn duration_ends_with_the_job() {
+        let job = |started_ms, ended_ms| v1::Job { started_ms, ended_ms, ..v1::Job::default() };
+        let took = |job: v1::Job| took(&job, Timestamp(100_000));
+        assert_eq!(took(job(0, 0)), None, "it is queued");
+        assert_eq!(took(job(0, 9_000)), None, "it was cancelled in the queue");
+        assert_eq!(took(job(90_000, 0)).as_deref(), Some("10.0 s"), "it runs");
+        assert_eq!(took(job(90_000, 91_500)).as_deref(), Some("1.5 s"));
+        assert_eq!(took(job(90_000, 90_000)).as_deref(), Some("<1 ms"));
+    }
+}

@@ -1,0 +1,283 @@
+//! `node`: lists, drains, restarts, isolates and removes nodes.
+
+pub(super) mod restart;
+pub(super) mod verify;
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use fleet_core::{Error, ErrorKind, NodeId};
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
+use fleet_protocol::views::maintenance::NamedNode;
+use fleet_protocol::views::{self, Nodes, RemovedNode};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use crate::error::Failure;
+use crate::input::{milliseconds, parse_duration};
+use crate::session::Session;
+use crate::table::Column;
+use crate::{operation, render};
+
+/// Columns of a list of nodes.
+const COLUMNS: [Column; 7] = [
+    Column::name("NAME"),
+    Column::name("SITE").hidden(3),
+    Column::whole("STATE"),
+    Column::whole("ROLE"),
+    Column::whole("SLOTS"),
+    Column::name("TAGS").hidden(1),
+    Column::name("VERSION").hidden(2),
+];
+
+/// Commands of `node`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// List the nodes of a site
+    List {
+        /// Site to list [default: the site of the endpoint]
+        #[arg(long)]
+        site: Option<String>,
+    },
+    /// Show a node
+    Get {
+        /// Name or id of the node, or a unique prefix of the id
+        node: String,
+        /// Site of the node [default: the site of the endpoint]
+        #[arg(long)]
+        site: Option<String>,
+    },
+    /// Stop placing jobs on a node
+    Drain {
+        /// Name or id of the node
+        node: String,
+        /// Site of the node [default: the site of the endpoint]
+        #[arg(long)]
+        site: Option<String>,
+        /// Move running jobs to other nodes after this time, such as 10m [default: let them finish]
+        #[arg(long, value_parser = parse_duration, value_name = "DURATION")]
+        deadline: Option<Duration>,
+    },
+    /// Place jobs on a drained or isolated node again
+    Resume {
+        /// Name or id of the node
+        node: String,
+        /// Site of the node [default: the site of the endpoint]
+        #[arg(long)]
+        site: Option<String>,
+    },
+    /// Wait until a node runs no jobs; drain it first
+    Wait {
+        #[command(flatten)]
+        target: Target,
+        /// Stop waiting after this time, with exit code 4
+        #[arg(long, value_parser = parse_duration, value_name = "DURATION", default_value = "10m")]
+        timeout: Duration,
+    },
+    /// Restart a node gracefully, and wait until it is back
+    ///
+    /// The node hands over its leadership and its jobs, and executes its program file again. That loads an upgraded
+    /// file and changed settings.
+    #[command(after_help = restart::EXAMPLES)]
+    Restart(restart::Flags),
+    /// Check that a node is up, healthy, caught up with the log and connected; exit code 1 if not
+    Verify(verify::Flags),
+    /// Move the jobs of a node at once, and take leadership and vote from it; `node resume` ends that
+    ///
+    /// The node keeps its certificate and its copy of the data, and still responds. Use `node remove` for a machine that
+    /// you no longer trust.
+    Isolate(Target),
+    /// Remove a node from the fleet permanently and revoke its certificate
+    Remove {
+        /// Name or id of the node
+        node: String,
+        /// Do not ask for confirmation; required without a terminal if the node works and is not drained
+        #[arg(long, short)]
+        yes: bool,
+    },
+}
+
+/// The node of a command.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct Target {
+    /// Name or id of the node
+    pub(super) node: String,
+    /// Site of the node [default: the site of the endpoint]
+    #[arg(long)]
+    pub(super) site: Option<String>,
+}
+
+impl Target {
+    /// Runs the operation `name` for the node, with the further members of `input`.
+    pub(super) async fn run<Output: DeserializeOwned>(
+        &self,
+        session: &Session,
+        name: &str,
+        mut input: Value,
+    ) -> Result<Output, Error> {
+        (input["node"], input["site"]) = (json!(self.node), json!(self.site));
+        operation::run(session, name, input).await
+    }
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+    match command {
+        Command::List { site } => {
+            let client = session.client_at(site.as_deref())?;
+            let response = session.call(client.list_nodes(v1::ListNodesRequest {})).await?;
+            Ok(render::data(session.format, &Nodes::from(&response), || table(&response.nodes))?)
+        }
+        Command::Get { node, site } => {
+            let client = session.client_at(site.as_deref())?;
+            let found = find(session.call(client.list_nodes(v1::ListNodesRequest {})).await?.nodes, &node)?;
+            Ok(render::data(session.format, &views::Node::from(&found), || details(&found))?)
+        }
+        Command::Drain { node, site, deadline } => {
+            let client = session.client_at(site.as_deref())?;
+            let deadline_ms = deadline.map(milliseconds);
+            drain(session, &client, v1::DrainNodeRequest { node, drain: true, deadline_ms }).await
+        }
+        Command::Resume { node, site } => {
+            let client = session.client_at(site.as_deref())?;
+            drain(session, &client, v1::DrainNodeRequest { node, drain: false, deadline_ms: None }).await
+        }
+        Command::Wait { target, timeout } => {
+            let idle: NamedNode =
+                target.run(session, "node wait", json!({ "timeoutMs": milliseconds(timeout) })).await?;
+            Ok(render::data(session.format, &idle, || format!("Node {} runs no jobs.", idle.node))?)
+        }
+        Command::Restart(flags) => restart::run(session, "node restart", &flags).await,
+        Command::Verify(flags) => verify::run(session, &flags).await,
+        Command::Isolate(target) => {
+            let isolated: NamedNode = target.run(session, "node isolate", json!({})).await?;
+            let node = &isolated.node;
+            let text = || format!("Node {node} is isolated.\nTo end that, run `fleetctl node resume {node}`.");
+            Ok(render::data(session.format, &isolated, text)?)
+        }
+        Command::Remove { node, yes } => {
+            if !yes {
+                let nodes = session.call(session.client().list_nodes(v1::ListNodesRequest {})).await?.nodes;
+                confirm_removal(&nodes, &node)?;
+            }
+            let request = v1::RemoveNodeRequest { node };
+            session.call(session.client().remove_node(request.clone())).await?;
+            render::data(session.format, &RemovedNode::from(&request), String::new)?;
+            render::say(&format!("Removed node {}.", request.node));
+            Ok(())
+        }
+    }
+}
+
+/// Asks for confirmation at a terminal. A script needs `--yes` for a node that works; to remove a dead or drained node,
+/// it does not.
+fn confirm_removal(nodes: &[v1::Node], wanted: &str) -> Result<(), Failure> {
+    let question = |state: &str| format!("Remove node {wanted}{state} permanently and revoke its certificate?");
+    if !is_working(nodes, wanted) {
+        return super::confirm(false, &question(""));
+    }
+    let risk = format!("removes node {wanted} permanently, although it works");
+    super::confirm_or_refuse(false, &question(", which works,"), &risk, &format!("fleetctl node remove {wanted} --yes"))
+}
+
+/// Whether the node with this name or id takes part in the fleet and was not drained.
+fn is_working(nodes: &[v1::Node], wanted: &str) -> bool {
+    let node = nodes.iter().find(|node| node.name == wanted || id(node) == wanted);
+    node.is_some_and(|node| matches!(node.state.as_str(), "alive" | "suspect"))
+}
+
+async fn drain(session: &Session, client: &FleetClient, request: v1::DrainNodeRequest) -> Result<(), Failure> {
+    let node = session.call(client.drain_node(request)).await?;
+    Ok(render::data(session.format, &views::Node::from(&node), || details(&node))?)
+}
+
+/// The node with the name `wanted`, else the one whose id starts with it.
+fn find(nodes: Vec<v1::Node>, wanted: &str) -> Result<v1::Node, Error> {
+    if let Some(node) = nodes.iter().find(|node| node.name == wanted) {
+        return Ok(node.clone());
+    }
+    let mut found = nodes.into_iter().filter(|node| !wanted.is_empty() && id(node).starts_with(wanted));
+    match (found.next(), found.next()) {
+        (Some(node), None) => Ok(node),
+        (Some(_), Some(_)) => {
+            Err(crate::error::invalid(format!("`{wanted}` is the prefix of several node ids; use a longer one")))
+        }
+        (None, _) => {
+            let error = Error::new(ErrorKind::NotFound, format!("no node `{wanted}`"));
+            Err(error.with_next_step("Run `fleetctl node list`; add `--site SITE` for another site."))
+        }
+    }
+}
+
+fn id(node: &v1::Node) -> String {
+    NodeId::from_slice(&node.node_id).map(|id| id.to_string()).unwrap_or_default()
+}
+
+/// A table of nodes, also for `top`.
+pub(crate) fn table(nodes: &[v1::Node]) -> String {
+    let rows = nodes.iter().map(|node| {
+        let role = match (node.leader, node.voter) {
+            (true, _) => "leader",
+            (false, true) => "voter",
+            (false, false) => "",
+        };
+        vec![
+            node.name.clone(),
+            node.site.clone(),
+            node.state.clone(),
+            role.to_owned(),
+            format!("{}/{}", node.slots_busy, node.slots),
+            node.tags.join(","),
+            node.version.clone(),
+        ]
+    });
+    render::columns(&COLUMNS, rows)
+}
+
+fn details(node: &v1::Node) -> String {
+    render::list(&[
+        ("node", node.name.clone()),
+        ("id", id(node)),
+        ("site", node.site.clone()),
+        ("state", node.state.clone()),
+        ("leader", node.leader.to_string()),
+        ("voter", node.voter.to_string()),
+        ("slots", format!("{} of {} busy", node.slots_busy, node.slots)),
+        ("tags", node.tags.join(", ")),
+        ("version", node.version.clone()),
+        ("address", node.address.clone()),
+        ("http", node.http_address.clone()),
+    ])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn node(name: &str, first_byte: u8) -> v1::Node {
+        let mut bytes = vec![0; 16];
+        bytes[0] = first_byte;
+        v1::Node { name: name.to_owned(), node_id: bytes, ..v1::Node::default() }
+    }
+
+    #[test]
+    fn nodes_are_found_by_name_or_unique_prefix() {
+        let nodes = || vec![node("a", 0x11), node("b", 0x12), node("11", 0x33)];
+        assert_eq!(find(nodes(), "b").unwrap().name, "b");
+        assert_eq!(find(nodes(), "12").unwrap().name, "b");
+        assert_eq!(find(nodes(), "11").unwrap().name, "11", "a name takes precedence over an id");
+        assert_eq!(find(nodes(), "1").unwrap_err().kind, ErrorKind::InvalidInput);
+        assert_eq!(find(nodes(), "zz").unwrap_err().kind, ErrorKind::NotFound);
+    }
+
+    #[test]
+    fn only_working_nodes_need_a_confirmation() {
+        let state = |state: &str| v1::Node { state: state.to_owned(), ..node("a", 0x11) };
+        for (word, works) in [("alive", true), ("suspect", true), ("draining", false), ("down", false), ("left", false)]
+        {
+            let nodes = [node("b", 0x12), state(word)];
+            assert_eq!((is_working(&nodes, "a"), is_working(&nodes, &id(&nodes[1]))), (works, works), "{word}");
+        }
+        assert!(!is_working(&[state("alive")], "c"), "the fleet reports an unknown node");
+    }
+}

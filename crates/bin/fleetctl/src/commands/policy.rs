@@ -1,0 +1,116 @@
+//! `policy`: quotas and time windows of namespaces.
+
+use std::time::Duration;
+
+use clap::{ArgGroup, Args, Subcommand};
+use fleet_protocol::pb::v1;
+use fleet_protocol::views::{Policies, Policy};
+
+use crate::error::Failure;
+use crate::input::{milliseconds, parse_priority, parse_rate, read_flag};
+use crate::render;
+use crate::session::Session;
+
+/// Commands of `policy`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Create or replace a policy; jobs that it does not allow stay queued
+    #[command(group = ArgGroup::new("limits").required(true).multiple(true))]
+    Set {
+        #[command(flatten)]
+        jobs: Jobs,
+        /// Most jobs of the namespace that start in a period, such as 100/h
+        #[arg(long, group = "limits", value_parser = parse_rate, value_name = "N/PERIOD")]
+        quota: Option<(u32, Duration)>,
+        /// Days and hours on which jobs start, as for schedules: JSON or `@FILE`
+        #[arg(long, group = "limits", value_name = "JSON")]
+        calendar: Option<String>,
+        /// Most jobs of the namespace that robots run at the same time
+        #[arg(long, group = "limits", value_name = "COUNT")]
+        slots: Option<u32>,
+        /// Highest priority with which the jobs compete: 0 to 20, or low, normal, high, critical
+        #[arg(long, group = "limits", value_parser = parse_priority, value_name = "PRIORITY")]
+        max_priority: Option<u32>,
+        /// Start no such job
+        #[arg(long, group = "limits", conflicts_with_all = ["quota", "calendar", "slots", "max_priority", "allow"])]
+        deny: bool,
+        /// Exempt the namespace from the policy for all namespaces
+        #[arg(long, group = "limits", conflicts_with_all = ["quota", "calendar", "slots", "max_priority"])]
+        allow: bool,
+    },
+    /// List the policies, with the starts in the current period
+    List,
+    /// Delete a policy
+    Delete(Jobs),
+}
+
+/// The jobs of a policy.
+#[derive(Debug, Args)]
+pub(crate) struct Jobs {
+    /// Namespace of the jobs; '*' for each one without its own policy
+    namespace: String,
+    /// Only jobs that need this: shell, script, container, kafka, http, secret, or one such as secret:NAME
+    #[arg(long, default_value = "*")]
+    capability: String,
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+    let client = session.client();
+    match command {
+        Command::Set { jobs: Jobs { namespace, capability }, quota, calendar, slots, max_priority, deny, allow: _ } => {
+            let (quota, period) = if deny { Some((0, Duration::from_secs(1))) } else { quota }.unzip();
+            let calendar = calendar.map(|calendar| read_flag("calendar", "", &calendar)).transpose()?;
+            let calendar = calendar.map(|calendar| calendar.to_string()).unwrap_or_default();
+            let period_ms = period.map_or(0, milliseconds);
+            let request = v1::Policy {
+                namespace,
+                capability,
+                quota,
+                period_ms,
+                calendar,
+                slots_max: slots,
+                priority_max: max_priority,
+                ..v1::Policy::default()
+            };
+            let policy = session.call(client.put_policy(request)).await?;
+            render::data(session.format, &Policy::from(&policy), || table(std::slice::from_ref(&policy)))?;
+        }
+        Command::List => {
+            let response = session.call(client.list_policies(v1::ListPoliciesRequest {})).await?;
+            render::data(session.format, &Policies::from(&response), || table(&response.policies))?;
+        }
+        Command::Delete(Jobs { namespace, capability }) => {
+            let policy = session.call(client.delete_policy(v1::DeletePolicyRequest { namespace, capability })).await?;
+            render::data(session.format, &Policy::from(&policy), String::new)?;
+            render::say(&format!(
+                "Deleted the policy for namespace {} and capability {}.",
+                policy.namespace, policy.capability
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn table(policies: &[v1::Policy]) -> String {
+    let rows = policies.iter().map(|policy| {
+        let quota = match policy.quota {
+            None => "unlimited".to_owned(),
+            Some(0) => "denied".to_owned(),
+            Some(count) => format!("{count} per {}", render::duration(policy.period_ms)),
+        };
+        let mut started: Vec<String> = policy.started.iter().map(|(name, count)| format!("{name} {count}")).collect();
+        started.sort();
+        let [slots, priority] =
+            [policy.slots_max, policy.priority_max].map(|max| max.map(|max| max.to_string()).unwrap_or_default());
+        vec![
+            policy.namespace.clone(),
+            policy.capability.clone(),
+            quota,
+            started.join(", "),
+            slots,
+            priority,
+            policy.calendar.clone(),
+        ]
+    });
+    render::table(&["NAMESPACE", "CAPABILITY", "QUOTA", "STARTED", "SLOTS", "MAX PRIORITY", "CALENDAR"], rows)
+}

@@ -1,0 +1,233 @@
+//! `queue`: creates, changes and shows queues, and adds jobs to them.
+
+mod add;
+mod items;
+mod rules;
+
+use clap::{Args, Subcommand};
+use fleet_protocol::pb::v1;
+use fleet_protocol::views::{self, DeletedQueue, Queues};
+
+use self::rules::{CLEARABLE, RuleFlags};
+use crate::commands::confirm;
+use crate::error::{Failure, invalid};
+use crate::render;
+use crate::session::Session;
+use crate::table::Column;
+
+/// Columns of the list.
+const COLUMNS: [Column; 8] = [
+    Column::name("QUEUE"),
+    Column::whole("STATE"),
+    Column::whole("QUEUED"),
+    Column::whole("RUNNING"),
+    Column::whole("WAITING").hidden(2),
+    Column::whole("DEAD"),
+    Column::whole("OLDEST UTC").hidden(1),
+    Column::name("WORKFLOW").hidden(3),
+];
+
+/// Selects a queue.
+#[derive(Args, Debug)]
+pub(crate) struct Which {
+    /// Name of the queue
+    queue: String,
+    /// Site of the queue [default: the site of the endpoint]
+    #[arg(long)]
+    site: Option<String>,
+}
+
+/// Commands of `queue`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Create a queue; its failed jobs run again up to 3 times, unless flags say otherwise
+    Create {
+        /// The queue
+        #[command(flatten)]
+        which: Which,
+        /// Its rules
+        #[command(flatten)]
+        rules: Box<RuleFlags>,
+    },
+    /// List the queues of a site with the number of their jobs
+    List {
+        /// Site to list [default: the site of the endpoint]
+        #[arg(long)]
+        site: Option<String>,
+    },
+    /// Show the rules of a queue and the number of its jobs in each state
+    Get(Which),
+    /// Change rules of a queue; all others stay as they are
+    ///
+    /// Limits, rate and aging apply at once. Retries, priority, key and time limits apply to jobs that are added later.
+    Set {
+        /// The queue
+        #[command(flatten)]
+        which: Which,
+        /// The new rules
+        #[command(flatten)]
+        rules: Box<RuleFlags>,
+        /// Remove a rule; can be repeated
+        #[arg(long, value_name = "RULE", value_parser = CLEARABLE.map(|(flag, _)| flag))]
+        clear: Vec<String>,
+    },
+    /// Stop starting jobs of a queue; running jobs continue
+    Pause(Which),
+    /// Start jobs of a paused queue again
+    Resume(Which),
+    /// Delete a queue without unfinished jobs; the default queue only loses its rules
+    Delete {
+        /// The queue
+        #[command(flatten)]
+        which: Which,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Add jobs to a queue: one for each item of the data
+    Add(Box<add::AddFlags>),
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+    match command {
+        Command::Create { which, rules } => put(session, which, rules.message(), Vec::new(), true).await,
+        Command::List { site } => {
+            let client = session.client_at(site.as_deref())?;
+            let response = session.call(client.list_queues(v1::ListQueuesRequest::default())).await?;
+            let table = || render::columns(&COLUMNS, response.queues.iter().map(row));
+            Ok(render::data(session.format, &Queues::from(&response), table)?)
+        }
+        Command::Get(which) => {
+            let client = session.client_at(which.site.as_deref())?;
+            let response = session.call(client.list_queues(v1::ListQueuesRequest { name: which.queue })).await?;
+            response.queues.iter().try_for_each(|queue| show(session, queue))
+        }
+        Command::Set { which, rules, clear } => {
+            let rules = rules.message();
+            if clear.is_empty() && rules == v1::QueueRules::default() {
+                return Err(invalid("no change given")
+                    .with_next_step("Run `fleetctl queue set --help` for the rules of a queue.")
+                    .into());
+            }
+            let field = |flag: &String| CLEARABLE.iter().find(|(known, _)| known == flag).map(|(_, field)| *field);
+            let clear = clear.iter().filter_map(field).map(str::to_owned).collect();
+            put(session, which, rules, clear, false).await
+        }
+        Command::Pause(which) => {
+            let queue = control(session, &which, v1::QueueAction::Pause).await?;
+            show(session, &queue)
+        }
+        Command::Resume(which) => {
+            let queue = control(session, &which, v1::QueueAction::Resume).await?;
+            show(session, &queue)
+        }
+        Command::Delete { which, yes } => {
+            confirm(yes, &format!("Delete queue {}?", which.queue))?;
+            let queue = control(session, &which, v1::QueueAction::Delete).await?;
+            render::data(session.format, &DeletedQueue::from(&queue), String::new)?;
+            render::say(&format!("Deleted queue {}. Its ended jobs are still listed.", queue.name));
+            Ok(())
+        }
+        Command::Add(flags) => add::run(session, *flags).await,
+    }
+}
+
+async fn put(
+    session: &Session,
+    which: Which,
+    rules: v1::QueueRules,
+    clear: Vec<String>,
+    create: bool,
+) -> Result<(), Failure> {
+    let client = session.client_at(which.site.as_deref())?;
+    let request = v1::PutQueueRequest { name: which.queue, rules: Some(rules), clear, create };
+    let queue = session.call(client.put_queue(request)).await?;
+    show(session, &queue)
+}
+
+async fn control(session: &Session, which: &Which, action: v1::QueueAction) -> Result<v1::Queue, Failure> {
+    let client = session.client_at(which.site.as_deref())?;
+    let request = v1::ControlQueueRequest { name: which.queue.clone(), action: action.into() };
+    Ok(session.call(client.control_queue(request)).await?)
+}
+
+fn show(session: &Session, queue: &v1::Queue) -> Result<(), Failure> {
+    Ok(render::data(session.format, &views::Queue::from(queue), || details(queue))?)
+}
+
+/// The number of jobs of `queue` in `states`.
+fn count(queue: &v1::Queue, states: &[&str]) -> u64 {
+    states.iter().filter_map(|state| queue.jobs.get(*state)).sum()
+}
+
+fn row(queue: &v1::Queue) -> Vec<String> {
+    vec![
+        queue.name.clone(),
+        if queue.paused { "paused" } else { "active" }.to_owned(),
+        count(queue, &["queued"]).to_string(),
+        count(queue, &["assigned", "running", "stopping"]).to_string(),
+        count(queue, &["waiting", "suspended"]).to_string(),
+        count(queue, &["dead_lettered"]).to_string(),
+        render::minute(queue.oldest_ms),
+        queue.rules.as_ref().and_then(|rules| rules.workflow.clone()).unwrap_or_default(),
+    ]
+}
+
+fn details(queue: &v1::Queue) -> String {
+    let state = if queue.paused {
+        format!("paused: its queued jobs start after `fleetctl queue resume {}`", queue.name)
+    } else {
+        "active".to_owned()
+    };
+    let mut rows = vec![("queue", queue.name.clone()), ("site", queue.site.clone()), ("state", state)];
+    rows.extend(rules::rows(queue.rules.as_ref().unwrap_or(&v1::QueueRules::default())));
+    let mut states: Vec<(&String, &u64)> = queue.jobs.iter().filter(|(_, count)| **count > 0).collect();
+    states.sort();
+    let jobs: Vec<String> = states.into_iter().map(|(state, count)| format!("{count} {state}")).collect();
+    rows.push(("jobs", if jobs.is_empty() { "none".to_owned() } else { jobs.join(", ") }));
+    rows.extend(views::time(queue.oldest_ms).map(|time| ("oldest queued job", time)));
+    if count(queue, &["dead_lettered"]) > 0 {
+        // The number above includes those that were retried or resolved.
+        rows.push(("open dead letters", format!("see `fleetctl deadletter list --queue {}`", queue.name)));
+    }
+    render::list(&rows)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::table::{Long, format};
+
+    fn queue() -> v1::Queue {
+        let jobs = [("queued", 7), ("running", 2), ("assigned", 1), ("dead_lettered", 3), ("failed", 0)];
+        v1::Queue {
+            name: "orders".to_owned(),
+            site: "plant-07".to_owned(),
+            rules: Some(v1::QueueRules {
+                workflow: Some("shop/import".to_owned()),
+                retries: Some(0),
+                ..v1::QueueRules::default()
+            }),
+            jobs: jobs.into_iter().map(|(state, count)| (state.to_owned(), count)).collect(),
+            oldest_ms: 1_797_773_618_250,
+            ..v1::Queue::default()
+        }
+    }
+
+    #[test]
+    fn list_fits_a_terminal() {
+        let text = format(&COLUMNS, vec![row(&queue())], Long::Cut, Some(80));
+        assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+        let cells: Vec<&str> = text.lines().nth(1).unwrap_or_default().split_whitespace().collect();
+        assert_eq!(cells[..4], ["orders", "active", "7", "3"], "{text}");
+    }
+
+    #[test]
+    fn details_show_rules_jobs_and_the_reason_for_waiting() {
+        let text = details(&v1::Queue { paused: true, ..queue() });
+        let lines: Vec<&str> = text.lines().collect();
+        assert!(lines[2].ends_with("paused: its queued jobs start after `fleetctl queue resume orders`"), "{text}");
+        assert!(text.contains("1 assigned, 3 dead_lettered, 7 queued, 2 running"), "{text}");
+        assert!(text.contains("oldest queued job  2026-12-20T13:33:38.250Z"), "{text}");
+    }
+}

@@ -1,0 +1,151 @@
+//! `report`: shows the history of a site, its capacity, or findings about its security.
+
+use clap::{Args, ValueEnum};
+use fleet_protocol::client::Repeat;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::monitor_client::MonitorClient;
+use fleet_protocol::views::{self, Report, SecurityReport};
+
+use crate::error::Failure;
+use crate::render;
+use crate::sections::{findings, paragraphs, percent, table_if_any};
+use crate::session::Session;
+use crate::table::Column;
+
+const EXAMPLES: &str = "\
+Examples:
+  fleetctl report                           The last 24 hours
+  fleetctl report capacity --site plant-07  Slots, queue and disks of another site
+  fleetctl report weekly -o json            All figures, for a script";
+
+const PERIODS: [Column; 9] = [
+    Column::whole("FROM UTC"),
+    Column::whole("COMPLETED"),
+    Column::whole("FAILED"),
+    Column::whole("AVG").hidden(3),
+    Column::whole("P95"),
+    Column::whole("SLOTS"),
+    Column::whole("QUEUE MAX"),
+    Column::whole("ONLINE").hidden(1),
+    Column::whole("RECORDED").hidden(2),
+];
+const FAILURES: [Column; 2] = [Column::name("WORKFLOW"), Column::whole("FAILED")];
+const DISKS: [Column; 5] = [
+    Column::name("NODE"),
+    Column::whole("DISK USED"),
+    Column::whole("FREE"),
+    Column::whole("PER DAY"),
+    Column::whole("DAYS UNTIL FULL"),
+];
+
+/// Flags of `report`.
+#[derive(Args, Debug)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Flags {
+    /// The report
+    #[arg(value_enum, default_value_t = Kind::Daily, ignore_case = true)]
+    kind: Kind,
+    /// Site of the report [default: the site of the endpoint]
+    #[arg(long)]
+    site: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Kind {
+    /// The last 24 hours
+    Daily,
+    /// The last 7 days
+    Weekly,
+    /// The last 30 days
+    Monthly,
+    /// Slots, queue and disks in the last 90 days
+    Capacity,
+    /// Keys, certificates, encryption, permissions and refused calls; for admins
+    Security,
+}
+
+pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
+    let client = session.client_at(flags.site.as_deref())?;
+    let kind = match flags.kind {
+        Kind::Daily => "daily",
+        Kind::Weekly => "weekly",
+        Kind::Monthly => "monthly",
+        Kind::Capacity => "capacity",
+        Kind::Security => {
+            let request = v1::GetSecurityReportRequest {};
+            let report =
+                session.call(client.ask(Repeat::AtLeader, MonitorClient::get_security_report, request)).await?;
+            return Ok(render::data(session.format, &SecurityReport::from(&report), || findings(&report.findings))?);
+        }
+    };
+    let request = v1::GetReportRequest { kind: kind.to_owned() };
+    let report = session.call(client.ask(Repeat::Safe, MonitorClient::get_report, request)).await?;
+    Ok(render::data(session.format, &Report::from(&report), || text(&report))?)
+}
+
+fn text(report: &v1::SiteReport) -> String {
+    let has_data = |period: &&v1::ReportPeriod| period.recorded_minutes + period.completed + period.failed > 0;
+    let failures = report.failures.iter().map(|row| vec![row.workflow.clone(), row.failed.to_string()]);
+    paragraphs([
+        summary(report),
+        table_if_any(&PERIODS, report.periods.iter().filter(has_data).map(period)),
+        table_if_any(&FAILURES, failures.filter(|_| report.kind != "capacity")),
+        table_if_any(&DISKS, report.disks.iter().map(disk)),
+        findings(&report.findings),
+    ])
+}
+
+fn summary(report: &v1::SiteReport) -> String {
+    let total = report.total.unwrap_or_default();
+    let [from, to, data_from] = [total.from_ms, report.to_ms, report.data_from_ms].map(render::minute);
+    let data = format!("{} recorded since {data_from}", recorded(&total));
+    let durations = total.durations.map(|all| {
+        let [average, p95, max] = [all.average_ms, all.p95_ms, all.max_ms].map(render::duration);
+        format!("{average} on average, p95 {p95}, longest {max}")
+    });
+    let slots =
+        total.slots_percent.map(|share| format!("{share:.1} % in use, at most {} at once", total.slots_busy_max));
+    let mut rows = vec![
+        ("report", format!("{}, site {}", report.kind, report.site)),
+        ("period", format!("{from} to {to} UTC")),
+        ("data", if data_from.is_empty() { "none yet".to_owned() } else { data }),
+        ("status", report.status.clone()),
+        ("jobs", format!("{} completed, {} failed, {} cancelled", total.completed, total.failed, total.cancelled)),
+        ("success", percent(total.success_percent)),
+        ("duration", durations.unwrap_or_default()),
+        ("slots", slots.unwrap_or_default()),
+        ("queue", format!("{:.1} jobs on average, at most {}", total.queue_average, total.queue_max)),
+        ("nodes online", percent(total.availability_percent)),
+    ];
+    rows.retain(|(_, value)| !value.is_empty());
+    render::list(&rows)
+}
+
+fn recorded(period: &v1::ReportPeriod) -> String {
+    render::duration(period.recorded_minutes.saturating_mul(60_000))
+}
+
+fn period(period: &v1::ReportPeriod) -> Vec<String> {
+    vec![
+        render::minute(period.from_ms),
+        period.completed.to_string(),
+        period.failed.to_string(),
+        period.durations.map(|durations| render::duration(durations.average_ms)).unwrap_or_default(),
+        period.durations.map(|durations| render::duration(durations.p95_ms)).unwrap_or_default(),
+        percent(period.slots_percent),
+        period.queue_max.to_string(),
+        percent(period.availability_percent),
+        recorded(period),
+    ]
+}
+
+fn disk(disk: &v1::DiskForecast) -> Vec<String> {
+    let otherwise = if disk.growth_bytes_per_day.is_some() { "not growing" } else { "needs 6 h of history" };
+    vec![
+        disk.node.clone(),
+        views::size(disk.used_bytes),
+        views::size(disk.free_bytes),
+        disk.growth_bytes_per_day.map(views::growth).unwrap_or_default(),
+        disk.days_until_full.map_or_else(|| otherwise.to_owned(), |days| days.to_string()),
+    ]
+}

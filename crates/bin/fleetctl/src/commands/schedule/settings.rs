@@ -1,0 +1,175 @@
+//! The settings of a schedule as flags.
+
+use std::time::Duration;
+
+use clap::Args;
+use fleet_core::Error;
+use fleet_protocol::pb::v1;
+use serde_json::{Value, json};
+
+use crate::error::invalid;
+use crate::input::{milliseconds, parse_duration, parse_moment, parse_priority, read_flag};
+use crate::render::duration;
+
+/// The settings of a schedule. At most one of the first five is given.
+#[derive(Debug, Args)]
+pub(crate) struct Settings {
+    /// Start jobs at these times: five fields (minute, hour, day, month, weekday), six with seconds first, or an alias
+    /// such as @daily
+    #[arg(long, group = "timing", value_name = "EXPRESSION")]
+    cron: Option<String>,
+    /// Start jobs at this interval, such as 15m
+    #[arg(long, group = "timing", value_parser = parse_duration, value_name = "DURATION")]
+    every: Option<Duration>,
+    /// Start each job this long after the end of the previous one
+    #[arg(long, group = "timing", value_parser = parse_duration, value_name = "DURATION")]
+    after: Option<Duration>,
+    /// Start one job at this time, such as 2026-12-24T18:00:00+01:00
+    #[arg(long, group = "timing", value_parser = parse_moment, value_name = "TIME|DURATION")]
+    at: Option<u64>,
+    /// Start a job for each event of this type, or for a strategy of the workflow language as JSON
+    #[arg(long, group = "timing", value_name = "TYPE|JSON")]
+    on: Option<String>,
+    /// Time zone of the cron expression and the calendar, such as Europe/Berlin [default: UTC]
+    #[arg(long, alias = "zone", value_name = "ZONE")]
+    timezone: Option<String>,
+    /// Input of the jobs: JSON, `@FILE`, or `-` for standard input [default: {}]
+    #[arg(long, value_name = "JSON|@FILE|-")]
+    input: Option<String>,
+    /// Queue of the jobs [default: schedules]
+    #[arg(long)]
+    queue: Option<String>,
+    /// Priority of the jobs: 0 to 20, or low, normal, high, critical
+    #[arg(long, value_parser = parse_priority)]
+    priority: Option<u32>,
+    /// If the previous job is still running: start the next one after it, start both, skip the next one, or cancel the
+    /// previous one [default: queue]
+    #[arg(long, value_parser = ["queue", "allow", "skip", "cancel-previous"])]
+    overlap: Option<String>,
+    /// Times that were missed, such as during a power failure: start a job for the last one, none or all [default: last]
+    #[arg(long, value_parser = ["last", "none", "all"])]
+    catch_up: Option<String>,
+    /// Do not catch up on times that are older than this [default: 1 day]
+    #[arg(long, value_parser = parse_duration, value_name = "DURATION")]
+    catch_up_within: Option<Duration>,
+    /// Start each job with a random delay up to this
+    #[arg(long, value_parser = parse_duration, value_name = "DURATION")]
+    jitter: Option<Duration>,
+    /// Days and hours on which jobs start: JSON or `@FILE` [default: always]
+    #[arg(long, value_name = "JSON|@FILE")]
+    calendar: Option<String>,
+    /// Start no jobs before this time
+    #[arg(long, value_parser = parse_moment, value_name = "TIME|DURATION")]
+    start: Option<u64>,
+    /// Start no jobs from this time on
+    #[arg(long, value_parser = parse_moment, value_name = "TIME|DURATION")]
+    end: Option<u64>,
+    /// Stop after this many jobs; 0 removes the limit
+    #[arg(long, value_name = "NUMBER")]
+    max_runs: Option<u64>,
+}
+
+impl Settings {
+    /// The settings as a message. `workflow` is the workflow's file, because only one file can come from standard input.
+    pub(crate) fn plan(self, workflow: &str) -> Result<v1::SchedulePlan, Error> {
+        let input = self.input.map(|input| read_flag("input", workflow, &input)).transpose()?;
+        let calendar = self.calendar.map(|calendar| read_flag("calendar", workflow, &calendar)).transpose()?;
+        Ok(v1::SchedulePlan {
+            every_ms: self.every.map(milliseconds),
+            cron: self.cron,
+            after_ms: self.after.map(milliseconds),
+            at_ms: self.at,
+            on: self.on.as_deref().map(strategy).transpose()?,
+            zone: self.timezone,
+            input: input.map(|input| input.to_string().into_bytes()),
+            queue: self.queue,
+            priority: self.priority,
+            overlap: self.overlap,
+            catch_up: self.catch_up,
+            catch_up_within_ms: self.catch_up_within.map(milliseconds),
+            jitter_ms: self.jitter.map(milliseconds),
+            starts_ms: self.start,
+            ends_ms: self.end,
+            runs_max: self.max_runs,
+            calendar: calendar.map(|calendar| calendar.to_string()),
+        })
+    }
+}
+
+/// The event strategy for a type, or the given one.
+fn strategy(on: &str) -> Result<String, Error> {
+    if !on.trim_start().starts_with('{') {
+        return Ok(json!({ "one": { "with": { "type": on } } }).to_string());
+    }
+    let strategy =
+        serde_json::from_str::<Value>(on).map_err(|error| invalid(format!("`--on` is not JSON: {error}")))?;
+    Ok(strategy.to_string())
+}
+
+/// When a schedule starts jobs, in words.
+pub(super) fn timing(plan: &v1::SchedulePlan) -> String {
+    if let Some(expression) = &plan.cron {
+        format!("{expression} ({})", plan.zone.as_deref().unwrap_or("UTC"))
+    } else if let Some(interval_ms) = plan.every_ms {
+        format!("every {}", duration(interval_ms))
+    } else if let Some(delay_ms) = plan.after_ms {
+        format!("{} after the previous job", duration(delay_ms))
+    } else if plan.at_ms.is_some() {
+        "once".to_owned()
+    } else if plan.on.is_some() {
+        "for events".to_owned()
+    } else {
+        String::new()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Debug, Parser)]
+    struct Flags {
+        #[command(flatten)]
+        settings: Settings,
+    }
+
+    fn plan(flags: &[&str]) -> Result<v1::SchedulePlan, String> {
+        let flags =
+            Flags::try_parse_from([&["schedule"] as &[&str], flags].concat()).map_err(|error| error.to_string())?;
+        flags.settings.plan("").map_err(|error| error.message)
+    }
+
+    #[test]
+    fn flags_become_settings() {
+        let given = plan(&["--cron", "0 9 * * *", "--timezone", "Europe/Berlin", "--input", "[1]"]).unwrap();
+        assert_eq!((given.cron.as_deref(), given.zone.as_deref()), (Some("0 9 * * *"), Some("Europe/Berlin")));
+        assert_eq!(given.input.as_deref(), Some(b"[1]".as_slice()));
+        assert_eq!(plan(&["--every", "15m"]).unwrap().every_ms, Some(900_000));
+        assert_eq!(plan(&["--on", "order"]).unwrap().on.as_deref(), Some(r#"{"one":{"with":{"type":"order"}}}"#));
+        assert_eq!(plan(&["--on", r#"{"any": []}"#]).unwrap().on.as_deref(), Some(r#"{"any":[]}"#));
+        assert_eq!(plan(&[]).unwrap(), v1::SchedulePlan::default());
+    }
+
+    #[test]
+    fn contradicting_and_invalid_flags_are_refused() {
+        for (flags, part) in [
+            (&["--every", "5m", "--cron", "@daily"] as &[&str], "cannot be used with"),
+            (&["--overlap", "never"], "cancel-previous"),
+            (&["--calendar", "mon-fri"], "the calendar is not JSON"),
+        ] {
+            let error = plan(flags).expect_err(part);
+            assert!(error.contains(part), "{error}");
+        }
+    }
+
+    #[test]
+    fn timings_are_shown_in_words() {
+        let shown = |flags: &[&str]| timing(&plan(flags).unwrap());
+        assert_eq!(shown(&["--cron", "@daily"]), "@daily (UTC)");
+        assert_eq!(shown(&["--every", "90m"]), "every 1h 30m");
+        assert_eq!(shown(&["--after", "30s"]), "30s after the previous job");
+        assert_eq!(shown(&["--on", "a"]), "for events");
+    }
+}

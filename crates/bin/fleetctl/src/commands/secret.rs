@@ -1,0 +1,161 @@
+//! `secret`: the secrets that sites store for their jobs.
+
+mod value;
+
+use clap::{Args, Subcommand};
+use fleet_core::Error;
+use fleet_protocol::FleetClient;
+use fleet_protocol::client::Repeat;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::secrets_client::SecretsClient;
+use fleet_protocol::views::Secrets;
+
+use self::value::ValueFlags;
+use super::confirm;
+use crate::error::{Failure, report};
+use crate::render;
+use crate::session::Session;
+
+const EXAMPLES: &str = "\
+Examples:
+  fleetctl secret set db-password --namespace shop       Ask for the value
+  fleetctl secret set tls-key --from-file key.pem
+  pass show crm | fleetctl secret set crm --site plant-07 --site plant-08";
+
+/// Commands of `secret`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Store a secret; its value comes from a prompt, standard input or a file
+    #[command(after_help = EXAMPLES)]
+    Set {
+        /// Name of the secret, as workflows write it in `use.secrets`
+        name: String,
+        #[command(flatten)]
+        value: ValueFlags,
+        /// Namespace whose jobs may use it, or '*'; can be repeated [default: all if the secret is new, else no change]
+        #[arg(long = "namespace", alias = "namespaces", value_delimiter = ',', value_name = "NAME")]
+        namespaces: Vec<String>,
+        #[command(flatten)]
+        sites: Sites,
+    },
+    /// List the stored secrets, without their values
+    List(Sites),
+    /// Replace the value of an existing secret; the next call of every job uses it
+    Rotate {
+        /// Name of the secret
+        name: String,
+        #[command(flatten)]
+        value: ValueFlags,
+        #[command(flatten)]
+        sites: Sites,
+    },
+    /// Delete a secret
+    Delete {
+        /// Name of the secret
+        name: String,
+        /// Do not ask for confirmation
+        #[arg(short, long)]
+        yes: bool,
+        #[command(flatten)]
+        sites: Sites,
+    },
+}
+
+/// The sites of a command.
+#[derive(Debug, Args)]
+pub(crate) struct Sites {
+    /// Site that stores the secret; can be repeated [default: the site of the called node]
+    #[arg(long = "site", alias = "sites", value_delimiter = ',', value_name = "NAME")]
+    names: Vec<String>,
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+    match command {
+        Command::Set { name, value, namespaces, sites } => {
+            let request = v1::SetSecretRequest { value: value.read(&name)?, name, namespaces };
+            let set = async |client: &FleetClient| {
+                let secret = client.ask(Repeat::AtLeader, SecretsClient::set_secret, request.clone()).await?;
+                if request.namespaces.is_empty() && secret.namespaces == ["*"] {
+                    let site = &secret.site;
+                    render::say(&format!(
+                        "All namespaces of site {site} may use this secret. Limit it with `--namespace`."
+                    ));
+                }
+                Ok(vec![secret])
+            };
+            at_each(session, sites, set).await
+        }
+        Command::Rotate { name, value, sites } => {
+            let request = v1::RotateSecretRequest { value: value.read(&name)?, name };
+            let rotate = async |client: &FleetClient| {
+                Ok(vec![client.ask(Repeat::AtLeader, SecretsClient::rotate_secret, request.clone()).await?])
+            };
+            at_each(session, sites, rotate).await
+        }
+        Command::List(sites) => {
+            let list = async |client: &FleetClient| {
+                Ok(client.ask(Repeat::Safe, SecretsClient::list_secrets, v1::ListSecretsRequest {}).await?.secrets)
+            };
+            at_each(session, sites, list).await
+        }
+        Command::Delete { name, yes, sites } => {
+            confirm(yes, &format!("Delete the secret {}? Jobs that need it will fail.", render::one_line(&name)))?;
+            let request = v1::DeleteSecretRequest { name };
+            let delete = async |client: &FleetClient| {
+                let secret = client.ask(Repeat::OnceAtLeader, SecretsClient::delete_secret, request.clone()).await?;
+                render::say(&format!("Deleted the secret {} at site {}.", secret.name, secret.site));
+                Ok(vec![secret])
+            };
+            at_each(session, sites, delete).await
+        }
+    }
+}
+
+/// Runs `call` at each site and prints the returned secrets. A site that fails does not stop the others.
+async fn at_each(
+    session: &Session,
+    Sites { mut names }: Sites,
+    call: impl AsyncFn(&FleetClient) -> Result<Vec<v1::SecretInfo>, Error>,
+) -> Result<(), Failure> {
+    if names.is_empty() {
+        return Ok(print(session, &session.call(call(session.client())).await?)?);
+    }
+    names.sort();
+    names.dedup();
+    let clients = names.iter().map(|site| session.client_at(Some(site))).collect::<Result<Vec<_>, Error>>()?;
+    let (mut secrets, mut failed, mut kind) = (Vec::new(), Vec::new(), None);
+    for (site, client) in names.iter().zip(&clients) {
+        match session.call(call(client)).await {
+            Ok(found) => secrets.extend(found),
+            Err(error) => {
+                kind = Some(error.kind);
+                failed.push(format!("--site {site}"));
+                report(&at_site(site, error).into());
+            }
+        }
+    }
+    if failed.len() < names.len() {
+        print(session, &secrets)?;
+        if !failed.is_empty() {
+            render::say(&format!("Not all sites succeeded. Repeat the command with `{}`.", failed.join(" ")));
+        }
+    }
+    kind.map_or(Ok(()), |kind| Err(Failure::Printed(kind)))
+}
+
+/// `error` with the name of its site.
+fn at_site(site: &str, mut error: Error) -> Error {
+    if !error.message.contains(&format!("site {site}")) {
+        error.message = format!("site {site}: {}", error.message);
+    }
+    error
+}
+
+fn print(session: &Session, secrets: &[v1::SecretInfo]) -> Result<(), Error> {
+    let rows = secrets.iter().map(|secret| {
+        vec![secret.name.clone(), secret.site.clone(), secret.namespaces.join(", "), render::minute(secret.changed_ms)]
+    });
+    render::data(session.format, &Secrets::from(secrets), || {
+        render::table(&["NAME", "SITE", "NAMESPACES", "CHANGED"], rows)
+    })
+}

@@ -1,0 +1,231 @@
+//! `site`: lists, removes and recovers sites.
+
+use clap::Subcommand;
+use fleet_core::time::age;
+use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
+use fleet_protocol::pb::v1;
+use fleet_protocol::views::{self, Recovery, RemovedSite, Sites};
+
+use crate::error::Failure;
+use crate::render;
+use crate::session::Session;
+use crate::table::Column;
+
+/// Columns of the list.
+const COLUMNS: [Column; 7] = [
+    Column::name("NAME"),
+    Column::whole("STATE"),
+    Column::whole("NODES").hidden(2),
+    Column::whole("EPOCH").hidden(3),
+    Column::name("LEADER"),
+    Column::text("VOTERS").hidden(1),
+    Column::whole("HOLD"),
+];
+
+/// Commands of `site`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// List all sites
+    List,
+    /// Show a site
+    Get {
+        /// Name of the site
+        name: String,
+    },
+    /// Remove a site from the fleet permanently, for example after it was lost or stolen
+    ///
+    /// If a lost site has an encrypted backup, use `fleetd restore` instead. A removed site cannot return.
+    ///
+    /// All nodes of the site lose access to the fleet, and its name can be used again. Jobs that it has not accepted
+    /// are queued again at the sites that sent them, and may run twice. For jobs that it has accepted, use `fleetctl
+    /// outbox abandon --site`.
+    Remove {
+        /// Name of the site
+        name: String,
+        /// Do not ask for confirmation
+        #[arg(long, short)]
+        yes: bool,
+    },
+    /// Rebuild a site from the data of one node, after a majority of its voters was lost permanently
+    ///
+    /// The site gets the data of the node at `--endpoint`. Data that only the lost voters had is lost, and jobs that
+    /// ran there may run twice. The command lists these jobs and asks for confirmation before it changes anything. The
+    /// site then starts no jobs until every remaining node has reported, or until `--release-hold`.
+    Recover {
+        /// Site to recover; it must be the site of the endpoint [default: the site of the endpoint]
+        #[arg(long)]
+        site: Option<String>,
+        /// Accept the loss of data without confirmation
+        #[arg(long)]
+        accept_loss: bool,
+        /// Let the site start jobs again after an earlier recovery; begins no new recovery
+        #[arg(long, conflicts_with = "accept_loss")]
+        release_hold: bool,
+    },
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+    match command {
+        Command::List => {
+            let response = sites(session).await?;
+            Ok(render::data(session.format, &Sites::from(&response), || table(&response.sites))?)
+        }
+        Command::Get { name } => {
+            let site = named(session, &name).await?;
+            Ok(render::data(session.format, &views::Site::from(&site), || details(&site))?)
+        }
+        Command::Remove { name, yes } => {
+            let question = format!(
+                "Remove site {name} and all its nodes permanently? Jobs that are being sent to it are queued again and may run twice."
+            );
+            super::confirm_or_refuse(yes, &question, "removes a site permanently", "--yes")?;
+            let request = v1::RemoveSiteRequest { site: name.clone() };
+            session.call(session.client().remove_site(request.clone())).await?;
+            render::data(session.format, &RemovedSite::from(&request), String::new)?;
+            render::say(&format!("Removed site {name}. Other sites are notified as soon as they are connected."));
+            Ok(())
+        }
+        Command::Recover { site, accept_loss, release_hold } => {
+            let site = match site {
+                Some(site) => site,
+                None => own_site(session).await?,
+            };
+            recover(session, v1::RecoverSiteRequest { site, accept_loss, release_hold }).await
+        }
+    }
+}
+
+/// Without `accept_loss` in the request, shows a preview and asks for confirmation first.
+async fn recover(session: &Session, request: v1::RecoverSiteRequest) -> Result<(), Failure> {
+    let response = session.call(session.client().recover_site(request.clone())).await?;
+    if request.accept_loss || request.release_hold {
+        return Ok(show_recovery(session, &response)?);
+    }
+    if super::is_interactive() {
+        render::say(&recovery(&response));
+    } else {
+        show_recovery(session, &response)?;
+    }
+    let question = "Recover the site? Data that only the lost voters had is lost, and the jobs above may run twice.";
+    super::confirm_or_refuse(false, question, "deletes data", "--accept-loss")?;
+    let request = v1::RecoverSiteRequest { accept_loss: true, ..request };
+    let response = session.call(session.client().recover_site(request)).await?;
+    Ok(show_recovery(session, &response)?)
+}
+
+fn show_recovery(session: &Session, response: &v1::RecoverSiteResponse) -> Result<(), Error> {
+    render::data(session.format, &Recovery::from(response), || recovery(response))
+}
+
+fn recovery(response: &v1::RecoverSiteResponse) -> String {
+    let mut text = format!("epoch {}", response.epoch);
+    if response.applied_index > 0 {
+        text.push_str(&format!(", data up to log entry {}", response.applied_index));
+    }
+    for job in &response.doubtful_jobs {
+        text.push_str("\nmay run twice: ");
+        text.push_str(job);
+    }
+    let more = response.doubtful_count.saturating_sub(response.doubtful_jobs.len() as u64);
+    if more > 0 {
+        text.push_str(&format!("\n…and {more} more"));
+    }
+    text
+}
+
+async fn sites(session: &Session) -> Result<v1::ListSitesResponse, Error> {
+    session.call(session.client().list_sites(v1::ListSitesRequest {})).await
+}
+
+/// The site `name`, also if it was removed.
+pub(super) async fn named(session: &Session, name: &str) -> Result<v1::Site, Error> {
+    let site = sites(session).await?.sites.into_iter().find(|site| site.name == name);
+    site.ok_or_else(|| {
+        Error::new(ErrorKind::NotFound, format!("no site `{name}`")).with_next_step("Run `fleetctl site list`.")
+    })
+}
+
+async fn own_site(session: &Session) -> Result<String, Error> {
+    let status = session.call(session.client().get_status(v1::GetStatusRequest {})).await?;
+    Ok(status.site.unwrap_or_default().name)
+}
+
+fn table(sites: &[v1::Site]) -> String {
+    let rows = sites.iter().map(|site| {
+        let held = if site.held { "held" } else { "" };
+        vec![
+            site.name.clone(),
+            state(site, now()),
+            count(site.nodes),
+            if site.own { site.epoch.to_string() } else { String::new() },
+            site.leader.clone(),
+            site.voters.join(", "),
+            held.to_owned(),
+        ]
+    });
+    render::columns(&COLUMNS, rows)
+}
+
+fn details(site: &v1::Site) -> String {
+    let mut lines = vec![("site", site.name.clone()), ("state", state(site, now())), ("nodes", count(site.nodes))];
+    if site.own {
+        lines.extend([
+            ("epoch", site.epoch.to_string()),
+            ("leader", site.leader.clone()),
+            ("voters", site.voters.join(", ")),
+            ("learners", site.learners.join(", ")),
+            ("held", site.held.to_string()),
+        ]);
+    }
+    lines.push(("contacts", site.contacts.join(", ")));
+    render::list(&lines)
+}
+
+fn count(nodes: Option<u32>) -> String {
+    nodes.map(|nodes| nodes.to_string()).unwrap_or_default()
+}
+
+fn now() -> Timestamp {
+    SystemClock.now()
+}
+
+/// The state of a site, for people.
+pub(super) fn state(site: &v1::Site, now: Timestamp) -> String {
+    match site.state.as_str() {
+        "silent" => format!("last contact {} ago", age(now.saturating_since(Timestamp(site.heard_ms)))),
+        "unheard" => "not contacted yet".to_owned(),
+        state => state.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn disconnected_site_shows_its_last_contact() {
+        let now = Timestamp(20_000_000);
+        let site = |state: &str, heard_ms| v1::Site { state: state.to_owned(), heard_ms, ..v1::Site::default() };
+        assert_eq!(state(&site("alive", 1), now), "alive");
+        assert_eq!(state(&site("silent", 20_000_000 - 3 * 3_600_000 - 5), now), "last contact 3 h ago");
+        assert_eq!(state(&site("silent", 20_000_001), now), "last contact 0 s ago", "after the clock was set back");
+        assert_eq!(state(&site("unheard", 0), now), "not contacted yet");
+    }
+
+    #[test]
+    fn recovery_lists_doubtful_jobs_and_counts_the_rest() {
+        let response = v1::RecoverSiteResponse {
+            epoch: 2,
+            doubtful_jobs: vec!["a".to_owned(), "b".to_owned()],
+            doubtful_count: 12,
+            recovered: false,
+            applied_index: 40,
+        };
+        assert_eq!(
+            recovery(&response),
+            "epoch 2, data up to log entry 40\nmay run twice: a\nmay run twice: b\n…and 10 more"
+        );
+        let few = v1::RecoverSiteResponse { doubtful_count: 2, ..response };
+        assert_eq!(recovery(&few), "epoch 2, data up to log entry 40\nmay run twice: a\nmay run twice: b");
+    }
+}

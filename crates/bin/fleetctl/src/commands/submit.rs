@@ -1,0 +1,59 @@
+//! `submit`: runs a workflow on the fleet, and optionally waits for its end.
+
+use fleet_core::JobId;
+use fleet_protocol::pb::v1;
+use fleet_protocol::views::{self, SubmittedJob};
+
+use crate::cli::SubmitFlags;
+use crate::commands::follow::{Shown, completed, follow};
+use crate::commands::workflow::file_of;
+use crate::error::{Failure, invalid};
+use crate::input::read_input;
+use crate::session::Session;
+use crate::{interruption, render};
+
+pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Failure> {
+    let waits = flags.wait || flags.watch;
+    if flags.timeout.is_some() && !waits {
+        return Err(invalid("`--timeout` requires `--wait` or `--watch`").into());
+    }
+    let workflow = file_of(session, &flags.file).await?;
+    let input = read_input(&flags.file, flags.input.as_deref())?;
+    let request = v1::SubmitRequest {
+        job_id: JobId::generate().as_bytes().to_vec(),
+        workflow,
+        input: input.to_string().into_bytes(),
+        site: flags.site.unwrap_or_default(),
+        tags: flags.tags,
+        priority: flags.priority,
+        idempotency_key: flags.idempotency_key.unwrap_or_default(),
+        queue: flags.queue.unwrap_or_default(),
+        reference: flags.reference.unwrap_or_default(),
+        not_before_ms: flags.not_before.unwrap_or_default(),
+        deadline_ms: flags.deadline.unwrap_or_default(),
+    };
+    // With an idempotency key, the job always has another id. Otherwise, another id means that the reference is in use,
+    // which an older leader does not state.
+    let has_only_reference = !request.reference.is_empty() && request.idempotency_key.is_empty();
+    let own_id = has_only_reference.then(|| request.job_id.clone());
+    let client = session.patient_client();
+    interruption::advise("The job may exist. Check `fleetctl job list` before you submit it again.".to_owned())?;
+    let response = session.call(Box::pin(client.submit(request))).await?;
+    let job_id = views::job_id(&response.job_id).unwrap_or_default();
+    interruption::advise(format!("Job {job_id} continues. Run `fleetctl job watch {job_id}` to follow it."))?;
+    if response.existing || own_id.is_some_and(|own_id| own_id != response.job_id) {
+        render::say(&format!("No job was added: job {job_id} has this reference."));
+    }
+    if !waits {
+        return Ok(render::data(session.format, &SubmittedJob::from(&response), || job_id.clone())?);
+    }
+    render::say(&format!("job {job_id}"));
+    let shown = Shown { changes: flags.watch, tasks: flags.verbose };
+    let job = follow(session, &client, &job_id, shown, flags.timeout).await?;
+    completed(&client, &job)?;
+    // With `--watch`, the last change in JSON or YAML contains the output.
+    if flags.wait || session.format == render::Format::Table {
+        render::output(session.format, &views::document(&job.output))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,140 @@
+//! The flags for the settings of a trigger, and the secret.
+
+use std::time::Duration;
+
+use clap::Args;
+use fleet_core::{Error, text};
+use fleet_protocol::pb::v1;
+
+use crate::error::invalid;
+use crate::input::{STDIN, milliseconds, parse_duration, read_bounded};
+
+/// The longest secret in UTF-16, with room for a byte-order mark and line ends. The site checks the exact limit.
+const SECRET_FILE_BYTES_MAX: usize = 9 * 1024;
+
+/// The settings of a trigger.
+#[derive(Args, Debug, Default)]
+pub(crate) struct Settings {
+    /// Run this workflow for each event: a file, or the name of a deployed workflow
+    #[arg(long, value_name = "FILE|NAMESPACE/NAME[:VERSION]")]
+    pub(super) workflow: Option<String>,
+    /// Least time between two events, such as 10s; webhooks are refused in between, and files wait [default: none]
+    #[arg(long, value_parser = parse_duration, value_name = "DURATION")]
+    cooldown: Option<Duration>,
+    /// Type of the events [default: io.fleet.trigger.NAME]
+    #[arg(long, value_name = "TYPE")]
+    event_type: Option<String>,
+
+    /// How callers identify themselves; required for a new webhook
+    #[arg(long, value_parser = ["none", "basic", "header", "hmac", "jwt"], help_heading = "Webhooks")]
+    pub(super) auth: Option<String>,
+    /// Secret of the callers; USER:PASSWORD for `basic` [default: a generated one]
+    #[arg(long, value_name = "TEXT|@FILE|-", help_heading = "Webhooks")]
+    secret: Option<String>,
+    /// Header with the secret or the signature [default: X-API-Key or X-Hub-Signature-256]
+    #[arg(long, value_name = "NAME", help_heading = "Webhooks")]
+    header: Option<String>,
+    /// Required audience of a JSON Web Token [default: any]
+    #[arg(long, value_name = "AUDIENCE", help_heading = "Webhooks")]
+    audience: Option<String>,
+    /// Allowed HTTP method; can be repeated [default: POST]
+    #[arg(long = "method", value_name = "METHOD", value_delimiter = ',', help_heading = "Webhooks")]
+    methods: Vec<String>,
+    /// Largest body, bytes [default: 1048576]
+    #[arg(long, value_name = "BYTES", help_heading = "Webhooks")]
+    max_body: Option<u64>,
+    /// Respond with the output of the job, not with its id
+    #[arg(
+        long,
+        value_name = "BOOL",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "true",
+        help_heading = "Webhooks"
+    )]
+    wait: Option<bool>,
+    /// Header with the id of a delivery; those of GitHub and others are always recognized [default: X-Delivery-Id]
+    #[arg(long, value_name = "NAME", help_heading = "Webhooks")]
+    delivery_header: Option<String>,
+
+    /// Pattern of file names, such as `*.csv`; can be repeated [default: all files]
+    #[arg(long = "pattern", value_name = "PATTERN", value_delimiter = ',', help_heading = "Files")]
+    patterns: Vec<String>,
+    /// Watch the directories below too
+    #[arg(
+        long,
+        value_name = "BOOL",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "true",
+        help_heading = "Files"
+    )]
+    recursive: Option<bool>,
+    /// Only robots with this tag watch; can be repeated [default: all robots]
+    #[arg(long = "tag", value_name = "TAG", value_delimiter = ',', help_heading = "Files")]
+    tags: Vec<String>,
+    /// How long a file must stay the same [default: 2s]
+    #[arg(long, value_parser = parse_duration, value_name = "DURATION", help_heading = "Files")]
+    stable: Option<Duration>,
+    /// The robots share the directory: report each file once
+    #[arg(
+        long,
+        value_name = "BOOL",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "true",
+        help_heading = "Files"
+    )]
+    shared: Option<bool>,
+}
+
+impl Settings {
+    /// The message with these settings. Reads the secret if it is in a file.
+    pub(super) fn message(&self) -> Result<v1::TriggerSettings, Error> {
+        let list = |items: &[String]| (!items.is_empty()).then(|| items.join(","));
+        Ok(v1::TriggerSettings {
+            event_type: self.event_type.clone(),
+            cooldown_ms: self.cooldown.map(milliseconds),
+            methods: list(&self.methods),
+            auth: self.auth.clone(),
+            secret: self.secret.as_deref().map(read_secret).transpose()?,
+            header: self.header.clone(),
+            audience: self.audience.clone(),
+            body_bytes_max: self.max_body,
+            wait: self.wait,
+            delivery_header: self.delivery_header.clone(),
+            patterns: list(&self.patterns),
+            recursive: self.recursive,
+            tags: list(&self.tags),
+            stable_ms: self.stable.map(milliseconds),
+            shared: self.shared,
+            ..v1::TriggerSettings::default()
+        })
+    }
+}
+
+/// The secret in `given`: text, `@FILE`, or `-` for standard input. Line ends after it are removed.
+fn read_secret(given: &str) -> Result<String, Error> {
+    let Some(file) = given.strip_prefix('@').or((given == STDIN).then_some(STDIN)) else { return Ok(given.to_owned()) };
+    let bytes = read_bounded(file, SECRET_FILE_BYTES_MAX, "secret in")?;
+    let text = text::decode(&bytes).map_err(|error| invalid(format!("cannot read the secret: {error}")))?;
+    Ok(text.trim_end_matches(['\r', '\n']).to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secret_is_text_or_a_file() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = directory.path().join("key.txt");
+        std::fs::write(&path, "s3cret \r\n").expect("it is written");
+        assert_eq!(read_secret(&format!("@{}", path.display())).expect("it is read"), "s3cret ");
+        assert_eq!(read_secret("s3cret").expect("it is text"), "s3cret");
+        assert!(read_secret("@/nowhere/key").is_err());
+        std::fs::write(&path, "s".repeat(5_000)).expect("it is written");
+        let long = read_secret(&format!("@{}", path.display())).expect("the node refuses it");
+        assert!(long.len() > 4_096, "a part of a key would never match");
+    }
+}

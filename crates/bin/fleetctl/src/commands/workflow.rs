@@ -1,0 +1,377 @@
+//! `workflow`: manages the named workflows in the fleet's catalog.
+
+pub(super) mod converting;
+mod importing;
+
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use clap::{Args, Subcommand};
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::FleetClient;
+use fleet_protocol::pb::v1;
+use fleet_protocol::views::{self, DeletedWorkflow, DeployedWorkflows, Workflows};
+use serde_json::Value;
+
+use crate::commands::schedule::{create_or_change, described};
+use crate::commands::validate::line;
+use crate::error::{Failure, invalid};
+use crate::input::{STDIN, read_archive, read_workflow};
+use crate::session::Session;
+use crate::{interruption, render};
+
+use importing::{Conflict, resolve};
+
+/// Maximum size of the files in one request. Larger deployments take several requests.
+const DEPLOYMENT_BYTES_MAX: usize = 2 * 1024 * 1024;
+/// Maximum number of files in one request.
+const DEPLOYMENT_FILES_MAX: usize = 500;
+
+/// Commands of `workflow`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Command {
+    /// Deploy workflow files, so that they can be submitted by name
+    ///
+    /// If a workflow has a `schedule`, this also creates or updates its schedule.
+    Deploy {
+        /// Workflow files, JSON or YAML; `-` reads standard input
+        #[arg(required = true, value_name = "FILE")]
+        files: Vec<String>,
+        /// What starts the workflows
+        #[command(flatten)]
+        start: Start,
+    },
+    /// List deployed workflows, the highest version first
+    List {
+        /// Only workflows of this namespace [default: all namespaces]
+        #[arg(long)]
+        namespace: Option<String>,
+    },
+    /// Print the file of a deployed workflow
+    Get {
+        /// Name of the workflow; without VERSION, the latest release
+        #[arg(value_name = "NAMESPACE/NAME[:VERSION]")]
+        workflow: String,
+    },
+    /// Delete a version of a workflow; jobs that run it continue
+    Delete {
+        /// Name and version of the workflow
+        #[arg(value_name = "NAMESPACE/NAME:VERSION")]
+        workflow: String,
+    },
+    /// Write a CasareRPA or Demon file as a standard workflow; needs no fleet
+    Convert(converting::Flags),
+    /// Export all deployed workflows to one file, for `import`
+    Export {
+        /// File to write; `-` writes to standard output
+        #[arg(default_value = STDIN, value_name = "FILE")]
+        file: String,
+    },
+    /// Deploy all workflows of a file that `export` wrote
+    Import {
+        /// File to read; `-` reads standard input
+        #[arg(value_name = "FILE")]
+        file: String,
+        /// If the fleet has another workflow with the same name and version: deploy the imported one as the next version,
+        /// skip it, or deploy it under another name [default: import nothing]
+        #[arg(long, value_enum, value_name = "ACTION")]
+        on_conflict: Option<Conflict>,
+    },
+}
+
+/// What starts deployed workflows, in addition to `submit`.
+#[derive(Debug, Args)]
+pub(crate) struct Start {
+    /// Start jobs manually, or by a schedule with the name of the workflow [default: by the `schedule` of the workflow]
+    #[arg(long, value_parser = ["manual", "schedule"], requires_if("schedule", "cron"))]
+    trigger: Option<String>,
+    /// Cron expression of the schedule, such as `0 9 * * *`
+    #[arg(long, requires = "trigger", value_name = "EXPRESSION")]
+    cron: Option<String>,
+    /// Time zone of the cron expression, such as Europe/Berlin [default: UTC]
+    #[arg(long, requires = "cron", value_name = "ZONE")]
+    timezone: Option<String>,
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+    match command {
+        Command::Deploy { files, start } => {
+            let read = files.iter().map(|file| Ok((file.as_str(), read_workflow(file)?)));
+            let read = read.collect::<Result<Vec<_>, Error>>()?;
+            check(&read)?;
+            start.check_manual(&read)?;
+            let plan = start.plan(session).await?;
+            let files: Vec<Vec<u8>> = read.into_iter().map(|(_, bytes)| bytes).collect();
+            let deployed = deploy(session, files.clone()).await?;
+            print_deployed(session, &deployed)?;
+            match plan {
+                Some(plan) => schedule(session, &plan, &deployed, files).await,
+                None => Ok(()),
+            }
+        }
+        Command::List { namespace } => list(session, namespace.unwrap_or_default()).await,
+        Command::Get { workflow } => {
+            let name = Name::parse(&workflow)?;
+            let found = session.call(find(session.client(), &name)).await?;
+            let text = String::from_utf8_lossy(&found.file);
+            Ok(render::file(session.format, &views::Workflow::with_file(&found), &text)?)
+        }
+        Command::Delete { workflow } => delete(session, &workflow).await,
+        Command::Convert(flags) => converting::run(&flags, session.format),
+        Command::Export { file } => export(session, &file).await,
+        Command::Import { file, on_conflict } => import(session, &file, on_conflict).await,
+    }
+}
+
+/// The name of a workflow, with or without a version.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Name {
+    namespace: String,
+    name: String,
+    /// Empty means the latest release.
+    version: String,
+}
+
+impl Name {
+    /// Reads `namespace/name[:version]`.
+    fn parse(text: &str) -> Result<Self, Error> {
+        let refused = || invalid(format!("`{text}` is not NAMESPACE/NAME or NAMESPACE/NAME:VERSION"));
+        let (namespace, rest) = text.split_once('/').ok_or_else(refused)?;
+        let (name, version) = rest.split_once(':').unwrap_or((rest, ""));
+        let is_part = |part: &str| !part.is_empty() && !part.contains(['/', ':']);
+        if !is_part(namespace) || !is_part(name) || rest.ends_with(':') || version.contains(['/', ':']) {
+            return Err(refused());
+        }
+        Ok(Self { namespace: namespace.to_owned(), name: name.to_owned(), version: version.to_owned() })
+    }
+}
+
+/// The workflow called `name`, with its file.
+async fn find(client: &FleetClient, name: &Name) -> Result<v1::Workflow, Error> {
+    let Name { namespace, name, version } = name.clone();
+    client.get_workflow(v1::GetWorkflowRequest { namespace, name, version }).await
+}
+
+/// The workflow file `given`, or the deployed workflow with that name if there is no such file.
+pub(crate) async fn file_of(session: &Session, given: &str) -> Result<Vec<u8>, Error> {
+    let is_file = given == STDIN || Path::new(given).exists();
+    match Name::parse(given) {
+        Ok(name) if !is_file => Ok(session.call(find(&session.patient_client(), &name)).await?.file),
+        _ => read_workflow(given),
+    }
+}
+
+impl Start {
+    /// Refuses `--trigger manual` for a workflow with a `schedule`, which would start its jobs anyway.
+    fn check_manual(&self, files: &[(&str, Vec<u8>)]) -> Result<(), Error> {
+        if self.trigger.as_deref() != Some("manual") {
+            return Ok(());
+        }
+        let is_scheduled = |file: &[u8]| fleet_import::parse(file).is_ok_and(|one| one.workflow.schedule.is_some());
+        match files.iter().find(|(_, file)| is_scheduled(file)) {
+            Some((name, _)) => Err(invalid(format!("`--trigger manual` does not fit {name}: it has a `schedule`"))
+                .with_next_step("Remove the `schedule` from the workflow, or omit `--trigger`.")),
+            None => Ok(()),
+        }
+    }
+
+    /// The settings of the schedules, if there are any. The fleet has checked them.
+    async fn plan(self, session: &Session) -> Result<Option<v1::SchedulePlan>, Error> {
+        let Some(cron) = self.cron else { return Ok(None) };
+        if self.trigger.as_deref() != Some("schedule") {
+            return Err(invalid("`--cron` needs `--trigger schedule`"));
+        }
+        let plan = v1::SchedulePlan { cron: Some(cron), zone: self.timezone, ..v1::SchedulePlan::default() };
+        let request = v1::ListTicksRequest { plan: Some(plan.clone()), count: 1, ..v1::ListTicksRequest::default() };
+        session.call(session.client().list_ticks(request)).await?;
+        Ok(Some(plan))
+    }
+}
+
+/// Creates or changes schedules with the names of the `deployed` workflows. `files` are theirs.
+async fn schedule(
+    session: &Session,
+    plan: &v1::SchedulePlan,
+    deployed: &[v1::DeployedWorkflow],
+    files: Vec<Vec<u8>>,
+) -> Result<(), Failure> {
+    for (one, workflow) in deployed.iter().zip(files) {
+        let name = one.workflow.split(':').next().unwrap_or_default().to_owned();
+        let request = v1::PutScheduleRequest { name, workflow, plan: Some(plan.clone()), ..Default::default() };
+        render::say(&described(&create_or_change(session, request).await?));
+    }
+    Ok(())
+}
+
+/// Fails if any file is invalid, after printing the problems of all files.
+fn check(files: &[(&str, Vec<u8>)]) -> Result<(), Failure> {
+    let mut bad = false;
+    for (file, bytes) in files {
+        let problems = match fleet_import::convert(bytes) {
+            Some(converted) => converted.map(|converted| converted.warnings),
+            None => fleet_workflow::parse(bytes).map(|_| Vec::new()),
+        };
+        bad |= problems.is_err();
+        problems.unwrap_or_else(|errors| errors).iter().for_each(|problem| render::say(&line(file, problem)));
+    }
+    if bad { Err(Failure::Printed(ErrorKind::InvalidInput)) } else { Ok(()) }
+}
+
+/// Deploys `files` in as many requests as needed.
+async fn deploy(session: &Session, files: Vec<Vec<u8>>) -> Result<Vec<v1::DeployedWorkflow>, Error> {
+    let mut deployed = Vec::new();
+    let mut piece: Vec<Vec<u8>> = Vec::new();
+    let mut files = files.into_iter().peekable();
+    while let Some(file) = files.next() {
+        piece.push(file);
+        let bytes: usize = piece.iter().map(Vec::len).sum();
+        let is_full = files.peek().is_none_or(|next| bytes + next.len() > DEPLOYMENT_BYTES_MAX);
+        if is_full || piece.len() >= DEPLOYMENT_FILES_MAX {
+            let count = deployed.len();
+            interruption::advise(format!("{count} workflows were deployed. Check `fleetctl workflow list`."))?;
+            let request = v1::DeployRequest { files: std::mem::take(&mut piece) };
+            deployed.extend(session.call(session.client().deploy(request)).await?.workflows);
+        }
+    }
+    Ok(deployed)
+}
+
+fn print_deployed(session: &Session, deployed: &[v1::DeployedWorkflow]) -> Result<(), Failure> {
+    render::data(session.format, &DeployedWorkflows::from(deployed), || {
+        let line = |one: &v1::DeployedWorkflow| {
+            let note = if one.is_new { "" } else { " (already deployed)" };
+            render::one_line(&format!("{}{note}", one.workflow))
+        };
+        deployed.iter().map(line).collect::<Vec<_>>().join("\n")
+    })?;
+    for one in deployed.iter().filter(|one| !matches!(one.schedule.as_str(), "" | "unchanged")) {
+        render::say(&render::one_line(&format!("Schedule of {}: {}.", one.workflow, one.schedule)));
+    }
+    let failed = deployed.iter().filter(|one| !one.schedule_error.is_empty());
+    let errors: Vec<String> = failed.map(|one| format!("{}: {}", one.workflow, one.schedule_error)).collect();
+    if errors.is_empty() {
+        return Ok(());
+    }
+    let message = format!("the workflows are deployed, but not all schedules: {}", errors.join("; "));
+    let error = Error::new(ErrorKind::Unavailable, message);
+    Err(error.with_next_step("Deploy the same files again after you have removed the cause.").into())
+}
+
+async fn list(session: &Session, namespace: String) -> Result<(), Failure> {
+    let workflows = session.call(all(session.client(), namespace, false)).await?;
+    render::data(session.format, &Workflows::from(&workflows[..]), || {
+        let rows = workflows.iter().map(|one| {
+            let deployed = views::time(one.deployed_ms).unwrap_or_default();
+            let name = format!("{}/{}", one.namespace, one.name);
+            let by = format!("{}{}", one.deployed_by, if one.untrusted { " (untrusted)" } else { "" });
+            vec![name, one.version.clone(), one.file_bytes.to_string(), deployed, by]
+        });
+        render::table(&["WORKFLOW", "VERSION", "BYTES", "DEPLOYED", "BY"], rows)
+    })?;
+    Ok(())
+}
+
+/// All workflows of `namespace`, or of every namespace if it is empty.
+async fn all(client: &FleetClient, namespace: String, with_files: bool) -> Result<Vec<v1::Workflow>, Error> {
+    let mut workflows = Vec::new();
+    let mut page = String::new();
+    loop {
+        let request = v1::ListWorkflowsRequest { namespace: namespace.clone(), page, limit: 0, with_files };
+        let response = client.list_workflows(request).await?;
+        workflows.extend(response.workflows);
+        if response.next.is_empty() {
+            return Ok(workflows);
+        }
+        page = response.next;
+    }
+}
+
+async fn delete(session: &Session, workflow: &str) -> Result<(), Failure> {
+    let Name { namespace, name, version } = Name::parse(workflow)?;
+    if version.is_empty() {
+        let error = invalid(format!("`{workflow}` has no version; only single versions can be deleted"));
+        return Err(error.with_next_step("Run `fleetctl workflow list` for the versions.").into());
+    }
+    let request = v1::DeleteWorkflowRequest { namespace, name, version };
+    session.call(session.client().delete_workflow(request.clone())).await?;
+    render::data(session.format, &DeletedWorkflow::from(&request), String::new)?;
+    render::say(&format!("Deleted {workflow}. Jobs that run it continue."));
+    Ok(())
+}
+
+async fn export(session: &Session, file: &str) -> Result<(), Failure> {
+    let workflows = session.call(all(session.client(), String::new(), true)).await?;
+    let text = format!("{}\n", render::json(&Workflows::with_files(&workflows))?);
+    if file == STDIN {
+        render::line(&text)?;
+    } else {
+        write(Path::new(file), &text)?;
+    }
+    render::say(&format!("Exported {} workflows.", workflows.len()));
+    Ok(())
+}
+
+/// Writes `text` to `file` atomically.
+fn write(file: &Path, text: &str) -> Result<(), Error> {
+    let part = part_of(file);
+    let written = std::fs::File::create(&part)
+        .and_then(|mut open| open.write_all(text.as_bytes()).and_then(|()| open.sync_all()))
+        .and_then(|()| std::fs::rename(&part, file));
+    written.map_err(|source| not_written(file, source))
+}
+
+/// The name of `file` until it is complete.
+pub(crate) fn part_of(file: &Path) -> PathBuf {
+    let mut name = file.file_name().unwrap_or_default().to_owned();
+    name.push(".part");
+    file.with_file_name(name)
+}
+
+/// The error for a `file` that cannot be written.
+pub(crate) fn not_written(file: &Path, source: io::Error) -> Error {
+    Error::new(ErrorKind::FailedPrecondition, format!("write {}", file.display())).with_source(source)
+}
+
+async fn import(session: &Session, file: &str, on_conflict: Option<Conflict>) -> Result<(), Failure> {
+    let bytes = read_archive(file)?;
+    let refused = |why: &str| invalid(format!("{file} was not written by `fleetctl workflow export`: {why}"));
+    let archive: Value =
+        serde_json::from_slice(&bytes).map_err(|source| refused("it is not JSON").with_source(source))?;
+    let rows = archive["workflows"].as_array().ok_or_else(|| refused("it has no `workflows` list"))?;
+    let mut files = Vec::with_capacity(rows.len());
+    for (position, row) in (1..).zip(rows) {
+        let text = row["file"].as_str().ok_or_else(|| refused(&format!("entry {position} has no `file` text")))?;
+        let name = row["workflow"].as_str().unwrap_or("unnamed entry");
+        files.push((format!("{file}: {name}"), text.as_bytes().to_vec()));
+    }
+    let named: Vec<(&str, Vec<u8>)> = files.iter().map(|(name, bytes)| (name.as_str(), bytes.clone())).collect();
+    check(&named)?;
+    let mut files: Vec<Vec<u8>> = files.into_iter().map(|(_, bytes)| bytes).collect();
+    if let Some(action) = on_conflict {
+        let deployed = session.call(all(session.client(), String::new(), false)).await?;
+        let resolved = resolve(files, &deployed, action)?;
+        resolved.notes.iter().for_each(|note| render::say(&render::one_line(note)));
+        files = resolved.files;
+    }
+    let deployed = deploy(session, files).await?;
+    print_deployed(session, &deployed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn version_in_a_workflow_name_is_optional() {
+        let name = |namespace: &str, name: &str, version: &str| Name {
+            namespace: namespace.to_owned(),
+            name: name.to_owned(),
+            version: version.to_owned(),
+        };
+        assert_eq!(Name::parse("a/b").unwrap(), name("a", "b", ""));
+        assert_eq!(Name::parse("a/b:1.0.0-rc.1+x").unwrap(), name("a", "b", "1.0.0-rc.1+x"));
+        for text in ["", "a", "a/", "/b", "a/b:", "a/b/c", "a/b:1:2", "a:b/c", "a/:1"] {
+            assert_eq!(Name::parse(text).unwrap_err().kind, ErrorKind::InvalidInput, "{text}");
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! The command line `fleetctl`: a client for any node of a fleet. It also validates and runs workflows without a fleet.
+//!
+//! `commands` has one file per noun. `table` makes tables for people, `render` prints them and the JSON objects that
+//! `fleet_protocol::views` makes. `error` maps failures to messages and exit codes. Names, JSON keys and exit codes are a contract.
+//!
+//! It has no actors and no store, and makes no decision about jobs.
+
+mod cli;
+mod commands;
+mod error;
+mod history;
+mod input;
+mod interruption;
+mod operation;
+mod platform;
+mod progress;
+mod render;
+mod runner;
+mod sections;
+mod session;
+mod table;
+
+use std::process::ExitCode;
+
+use clap::Parser;
+
+use crate::cli::Cli;
+
+/// Runs the command line and returns its exit code.
+pub fn run() -> ExitCode {
+    let cli = match Cli::try_parse() {
+        Ok(cli) => cli,
+        Err(usage) => {
+            // This also prints help and version. A failure to print cannot be reported.
+            let _ = usage.print();
+            return ExitCode::from(u8::try_from(usage.exit_code()).unwrap_or(1));
+        }
+    };
+    let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
+        Ok(runtime) => runtime,
+        Err(source) => return error::report(&error::internal("start the runtime", source).into()),
+    };
+    match runtime.block_on(commands::dispatch(cli)) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(failure) => error::report(&failure),
+    }
+}

@@ -1,0 +1,97 @@
+//! The client and the output format that the global flags select.
+
+use std::future::Future;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use fleet_core::Error;
+use fleet_protocol::credential::{self, Credential};
+use fleet_protocol::{ApiKey, ClientOptions, FleetClient};
+use fleet_rest::{Calls, Transport};
+
+use crate::cli::Global;
+use crate::progress;
+use crate::render::Format;
+
+/// Timeout of one request: long enough for several failovers, short enough to notice a wrong address.
+const DEADLINE: Duration = Duration::from_secs(10);
+
+/// How long all endpoints may refuse connections before the command reports that no node runs there. This is enough for a
+/// node that was just started.
+const REFUSED_MAX: Duration = Duration::from_secs(1);
+/// The same for new work, which should survive the restart of a node.
+const RESTART_MAX: Duration = Duration::from_secs(5);
+
+/// The variable with an API key. It is used instead of a credential file, unless `--credential` names one.
+const API_KEY: &str = "FLEET_API_KEY";
+
+/// The context of every command that uses a fleet.
+pub(crate) struct Session {
+    client: FleetClient,
+    options: ClientOptions,
+    /// The output format.
+    pub(crate) format: Format,
+}
+
+impl Session {
+    /// Reads the credential, if one exists, and creates a client. Sends nothing yet.
+    pub(crate) fn new(global: &Global) -> Result<Self, Error> {
+        let home = std::env::var_os("HOME").map(PathBuf::from);
+        let has_flag = global.credential != std::env::var_os("FLEET_CREDENTIAL").map(PathBuf::from);
+        // A damaged key is refused. The credential file in its place could have more rights.
+        let api_key = std::env::var_os(API_KEY).filter(|key| !key.is_empty() && !has_flag);
+        let api_key: Option<ApiKey> = api_key.map(|key| key.to_string_lossy().parse()).transpose()?;
+        // The flag already has the value of the environment variable.
+        let path = credential::locate(global.credential.as_deref(), None, home.as_deref());
+        let path = path.filter(|_| api_key.is_none());
+        let credential = path.map(|path| Credential::read(&path)).transpose()?;
+        let options = ClientOptions {
+            endpoints: global.endpoints.clone(),
+            credential,
+            api_key,
+            deadline: DEADLINE,
+            try_timeout: DEADLINE / 2,
+        };
+        let client = FleetClient::new(options.clone())?.with_refused_max(REFUSED_MAX);
+        Ok(Self { client, options, format: global.output })
+    }
+
+    /// The client.
+    pub(crate) fn client(&self) -> &FleetClient {
+        &self.client
+    }
+
+    /// The client for new work. It waits for a node that restarts.
+    pub(crate) fn patient_client(&self) -> FleetClient {
+        self.client.with_refused_max(RESTART_MAX)
+    }
+
+    /// The client for requests about `site`, if it is set.
+    pub(crate) fn client_at(&self, site: Option<&str>) -> Result<FleetClient, Error> {
+        site.map_or_else(|| Ok(self.client.clone()), |site| self.client.at_site(site))
+    }
+
+    /// A client with the same credential for the nodes at `endpoints`.
+    pub(crate) fn client_of(&self, endpoints: Vec<String>) -> Result<FleetClient, Error> {
+        Ok(FleetClient::new(ClientOptions { endpoints, ..self.options.clone() })?.with_refused_max(REFUSED_MAX))
+    }
+
+    /// The calls for the operations of the HTTP API. The nodes check what the caller may do.
+    pub(crate) fn calls(&self) -> Calls {
+        let client = self.patient_client();
+        let transport = Transport::new(tower::service_fn(move |request| {
+            let client = client.clone();
+            async move { Ok(client.forward(request).await) }
+        }));
+        Calls::new(transport, |_| Ok(()))
+    }
+
+    /// Waits for a request to the fleet, with a progress line if it takes long.
+    pub(crate) async fn call<T>(&self, call: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        let label = match self.client.endpoints() {
+            [only] => format!("waiting for {only}"),
+            endpoints => format!("waiting for {} endpoints", endpoints.len()),
+        };
+        progress::during(&label, call).await
+    }
+}

@@ -1,0 +1,54 @@
+//! Connects `fleet-alerts` to the node.
+
+use std::sync::Arc;
+
+use fleet_alerts::{Alerting, Host};
+use fleet_core::{Error, NodeId};
+use fleet_http_server::FactsSource;
+use fleet_membership::Membership;
+
+use super::{Around, Operations, Parts};
+use crate::daemon::process::Process;
+use crate::daemon::standing::Standing;
+
+pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
+    let mut settings = around.process.settings.subscribe();
+    let (process, standing) = (around.process.clone(), parts.standing.clone());
+    let host = Box::new(ThisNode { process, standing, membership: parts.membership.clone() });
+    let alerting =
+        Alerting::new(parts.site.clone(), parts.node.clone(), host, settings.borrow_and_update().alerts.clone());
+    operations.services.add_service(fleet_alerts::service(Arc::clone(&alerting)));
+    operations.tasks.spawn(Arc::clone(&alerting).run());
+    operations.tasks.spawn(async move {
+        while settings.changed().await.is_ok() {
+            alerting.configure(&settings.borrow_and_update().alerts);
+        }
+    });
+    Ok(())
+}
+
+struct ThisNode {
+    process: Process,
+    standing: Standing,
+    membership: Membership,
+}
+
+impl Host for ThisNode {
+    fn metrics(&self) -> String {
+        fleet_http_server::metrics_text(&self.standing, &self.process.metrics)
+    }
+
+    fn is_healthy(&self) -> bool {
+        // Memory, disk and processors have rules of their own.
+        let facts = self.standing.facts();
+        facts.store_open && facts.group_running
+    }
+
+    fn is_alive(&self, node: NodeId) -> bool {
+        self.membership.current_view().is_active(node)
+    }
+
+    fn http_client(&self) -> Result<reqwest::Client, Error> {
+        self.process.http_client()
+    }
+}

@@ -1,0 +1,80 @@
+//! Connects `fleet-diagnostics` to the node.
+
+use std::sync::Arc;
+
+use fleet_core::{Error, NodeId};
+use fleet_diagnostics::{DiagnosticsService, LocalNode};
+use fleet_grpc_server::FurtherChecks;
+use fleet_http_server::FactsSource;
+use fleet_membership::Membership;
+use fleet_monitor::Monitor;
+use fleet_protocol::pb::v1;
+use futures_util::FutureExt;
+use futures_util::future::{OptionFuture, join};
+
+use super::{Around, Operations, Parts};
+use crate::config::HostFacts;
+use crate::daemon::Process;
+use crate::daemon::standing::Standing;
+use crate::platform;
+
+pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
+    operations.services.add_service(service(&around.process, parts).server());
+    Ok(())
+}
+
+/// The checks that `doctor` adds to its own.
+pub(in crate::daemon) fn checks(around: &Around, parts: &Parts) -> FurtherChecks {
+    let service = service(&around.process, parts);
+    // A development fleet allows everything on purpose.
+    let monitor = (!parts.identity.dev).then(|| super::monitor::monitor(around, parts));
+    Arc::new(move |local_only| {
+        let risks = OptionFuture::from(monitor.clone().map(Monitor::risk_checks));
+        let both = join(service.clone().checks(local_only), risks);
+        both.map(|(checks, risks)| [checks, risks.unwrap_or_default()].concat()).boxed()
+    })
+}
+
+fn service(process: &Process, parts: &Parts) -> DiagnosticsService {
+    let local =
+        ThisNode { process: process.clone(), standing: parts.standing.clone(), membership: parts.membership.clone() };
+    DiagnosticsService::new(parts.site.clone(), &parts.identity.name, Arc::new(local))
+}
+
+struct ThisNode {
+    process: Process,
+    standing: Standing,
+    membership: Membership,
+}
+
+impl LocalNode for ThisNode {
+    fn config(&self) -> v1::NodeConfig {
+        self.process.configuration.show(&self.process.settings)
+    }
+
+    fn reload(&self) -> v1::ConfigChanges {
+        self.process.configuration.reload(&self.process.settings)
+    }
+
+    fn metrics(&self) -> String {
+        fleet_http_server::metrics_text(&self.standing, &self.process.metrics)
+    }
+
+    fn diagnostics(&self) -> v1::NodeDiagnostics {
+        let data_dir = self.process.settings.borrow().data_dir.clone();
+        v1::NodeDiagnostics {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            system: platform::system(),
+            cores: HostFacts::cores(),
+            memory_bytes: platform::memory_bytes().unwrap_or_default(),
+            disk_free_bytes: fleet_store::free_bytes(&data_dir).unwrap_or_default(),
+            health: serde_json::to_vec(&self.standing.facts().document()).unwrap_or_default(),
+            metrics: self.metrics(),
+            config: Some(self.config()),
+        }
+    }
+
+    fn is_active(&self, node: NodeId) -> bool {
+        self.membership.current_view().is_active(node)
+    }
+}

@@ -1,0 +1,102 @@
+//! Connects `fleet-monitor` to the node.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use fleet_core::{Error, Timestamp};
+use fleet_http_server::{FactsSource, HealthDocument};
+use fleet_monitor::machine::Resources;
+use fleet_monitor::risks::NodeRisks;
+use fleet_monitor::{Credentials, Member, Monitor, Surroundings};
+use fleet_node::ports::Sites;
+use fleet_node::site_rules::SiteSet;
+use fleet_protocol::pb::v1::monitor_server::MonitorServer;
+use fleet_secrets::SecretKeeper;
+use fleet_store::record::{NodeRecord, NodeStanding};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+
+use super::{Around, Operations, Parts};
+use crate::daemon::parts::admin_file;
+
+pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
+    let monitor = monitor(around, parts);
+    operations.services.add_service(MonitorServer::new(monitor.clone()));
+    operations.tasks.spawn(monitor.run());
+    Ok(())
+}
+
+/// A monitor of this node.
+pub(super) fn monitor(around: &Around, parts: &Parts) -> Monitor {
+    let settings = &around.settings;
+    let addresses = std::iter::once(settings.http).chain(settings.health.listen);
+    let unencrypted = addresses.filter(|address| settings.http_tls.is_none() && !address.ip().is_loopback());
+    let risks = NodeRisks {
+        capabilities: settings.allow.words(),
+        has_robot_user: settings.robot_user.is_some(),
+        trusts_sites: settings.trusts_sites,
+        trusts_all: parts.site_rules.trusted == SiteSet::All,
+        admits_all: parts.site_rules.admitted == SiteSet::All,
+        ..NodeRisks::default()
+    };
+    let unencrypted = unencrypted.map(|address| address.to_string()).collect();
+    let node = ThisNode { parts: parts.clone(), unencrypted, risks, admin_file: admin_file(&around.directory) };
+    Monitor::new(parts.site.clone(), Arc::new(node))
+}
+
+struct ThisNode {
+    parts: Parts,
+    unencrypted: Vec<String>,
+    /// The risks that change only with a restart.
+    risks: NodeRisks,
+    admin_file: PathBuf,
+}
+
+impl Surroundings for ThisNode {
+    fn name(&self) -> &str {
+        &self.parts.identity.name
+    }
+
+    fn members(&self) -> Result<Vec<Member>, Error> {
+        let (roster, view) = (self.parts.site.roster()?, self.parts.membership.current_view());
+        let member = |node: &NodeRecord| Member {
+            id: node.id,
+            name: node.profile.name.clone(),
+            is_online: view.is_active(node.id),
+            is_drained: matches!(node.standing, NodeStanding::Draining { .. }),
+            slots: node.profile.slots,
+            slots_busy: view.get(node.id).and_then(|seen| seen.metadata.as_ref()).map_or(0, |told| told.slots_busy),
+        };
+        Ok(roster.nodes.iter().filter(|node| node.standing != NodeStanding::Removed).map(member).collect())
+    }
+
+    fn health(&self) -> (HealthDocument, Resources) {
+        (self.parts.standing.facts().document(), self.parts.standing.machine().resources())
+    }
+
+    fn unencrypted_addresses(&self) -> Vec<String> {
+        self.unencrypted.clone()
+    }
+
+    fn certificate_end(&self) -> Option<Timestamp> {
+        self.parts.tls.certificate.facts().ok().map(|facts| facts.not_after)
+    }
+
+    fn credentials(&self) -> BoxFuture<'_, Result<Credentials, Error>> {
+        fleet_grpc_server::credentials(&self.parts.site).boxed()
+    }
+
+    fn risks(&self) -> NodeRisks {
+        let has_other_sites = !self.parts.sites.known().borrow().is_empty();
+        NodeRisks { has_other_sites, has_admin_file: self.admin_file.exists(), ..self.risks.clone() }
+    }
+
+    fn open_secrets(&self) -> Result<Vec<String>, Error> {
+        SecretKeeper::new(self.parts.site.clone(), self.parts.trust.clone()).for_all_namespaces()
+    }
+
+    fn unsigned_workflows(&self) -> Vec<String> {
+        let rows = self.parts.catalog.workflows(None).into_iter();
+        rows.filter(|row| row.sites.is_empty()).map(|row| row.name.to_string()).collect()
+    }
+}

@@ -1,0 +1,53 @@
+//! Connects `fleet-secrets` to the node.
+
+use std::sync::Arc;
+
+use fleet_core::{Error, ErrorKind};
+use fleet_effects::{SecretGuard, SecretService};
+use fleet_job_runtime::Workflows;
+use fleet_protocol::pb::peer::secret_values_server::SecretValuesServer;
+use fleet_protocol::pb::v1::secrets_server::SecretsServer;
+use fleet_secrets::vault::Vault;
+use fleet_secrets::{AuthorGuard, SecretKeeper, StoredSecrets};
+use fleet_site_access::Site;
+use fleet_site_access::keeper::TrustKeeper;
+use futures_util::FutureExt;
+
+use super::{Around, Operations, Parts};
+use crate::config::Settings;
+use crate::daemon::parts::proxies;
+
+pub(super) fn start(_around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
+    let keeper = SecretKeeper::new(parts.site.clone(), parts.trust.clone());
+    operations.services.add_service(SecretsServer::new(keeper.clone())).add_service(SecretValuesServer::new(keeper));
+    Ok(())
+}
+
+/// The sources of the robot's secrets after its files and variables. The site comes last, because only it needs a leader.
+pub(in crate::daemon) fn sources(
+    settings: &Settings,
+    site: &Site,
+    trust: &TrustKeeper,
+) -> Result<Vec<Arc<dyn SecretService>>, Error> {
+    let mut sources: Vec<Arc<dyn SecretService>> = Vec::new();
+    if let Some(vault) = &settings.vault {
+        let mut tls = settings.tls.clone();
+        tls.authorities.extend(vault.ca_file.clone());
+        let http = fleet_effects::node_client(tls, proxies(settings)).map_err(|source| {
+            Error::new(ErrorKind::InvalidInput, "set up the client for Vault")
+                .with_next_step("Correct the file, `vault.ca-file` in fleetd.yaml, or VAULT_CACERT.")
+                .with_source(source)
+        })?;
+        sources.push(Arc::new(Vault::new(vault.clone(), http)));
+    }
+    sources.push(Arc::new(StoredSecrets(SecretKeeper::new(site.clone(), trust.clone()))));
+    Ok(sources)
+}
+
+/// Decides which jobs get secrets from the robot.
+pub(in crate::daemon) fn guard(site: &Site, workflows: Workflows) -> Arc<dyn SecretGuard> {
+    Arc::new(AuthorGuard::new(site.clone(), move |spec| {
+        let workflows = workflows.clone();
+        async move { Ok(workflows.awaited_deployment(&spec).await?.is_some_and(|row| row.is_trusted)) }.boxed()
+    }))
+}

@@ -1,0 +1,45 @@
+//! The other copies of the catalog within the site, over gRPC.
+
+use fleet_core::{Error, NodeId, SiteName};
+use fleet_membership::Membership;
+use fleet_node::catalog::CatalogPeers;
+use fleet_protocol::pb::peer::CatalogMessage;
+use fleet_protocol::pb::peer::catalog_sync_client::CatalogSyncClient;
+use fleet_protocol::rpc::Stub;
+use fleet_protocol::status::error_of;
+use fleet_store::record::Payload;
+use futures_util::future::BoxFuture;
+
+use super::peers::Purpose;
+use crate::Site;
+
+/// Calls the site's other nodes.
+#[derive(Clone)]
+pub struct CatalogPort {
+    site: Site,
+    name: SiteName,
+    membership: Membership,
+}
+
+impl CatalogPort {
+    /// For the nodes of `site`, named `name`, that are alive by `membership`.
+    pub fn new(site: Site, name: SiteName, membership: Membership) -> Self {
+        Self { site, name, membership }
+    }
+}
+
+impl CatalogPeers for CatalogPort {
+    fn others(&self) -> Vec<NodeId> {
+        let (view, own) = (self.membership.current_view(), self.site.group().node());
+        view.active_in(&self.name).map(|member| member.node).filter(|node| *node != own).collect()
+    }
+
+    fn ask(&self, node: NodeId, message: Payload) -> BoxFuture<'static, Result<Payload, Error>> {
+        let channel = self.site.peers().channel(node, Purpose::Catalog);
+        Box::pin(async move {
+            let mut client = CatalogSyncClient::over(channel?);
+            let answer = client.ask(CatalogMessage { payload: message.0.into() }).await;
+            answer.map(|answer| answer.into_inner().payload.into()).map_err(|status| error_of(&status))
+        })
+    }
+}

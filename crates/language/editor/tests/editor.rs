@@ -1,0 +1,299 @@
+//! Edits, forms, dry runs and diffs. The edits are checked on every task of every example, in several styles.
+
+#![expect(clippy::unwrap_used, reason = "a test panics where it fails")]
+
+use std::path::Path;
+
+use fleet_editor::dry_run::{self, DryRun, End, Samples};
+use fleet_editor::form::{self, Control};
+use fleet_editor::{Change, Edit, OutlinedTask, Target, apply, diff, evaluate, outline, palette};
+use fleet_workflow::machine::on_big_stack;
+use serde_json::{Map, Value, json};
+
+const HEAD: &str = "document:\n  dsl: 1.0.3\n  namespace: tests\n  name: edit\n  version: 1.0.0\n";
+
+/// Every example as written, with CRLF, with comments, without the last line ending, and as JSON.
+fn files() -> Vec<String> {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/examples");
+    let mut files = Vec::new();
+    for path in std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()) {
+        if path.extension().is_some_and(|extension| extension == "yaml" || extension == "json") {
+            let text = std::fs::read_to_string(path).unwrap();
+            files.extend([commented(&text).replace('\n', "\r\n"), format!("{:#}", data(&text))]);
+            files.extend([text.trim_end().to_owned(), text]);
+        }
+    }
+    assert!(files.len() > 80);
+    files
+}
+
+/// Adds a blank line and a comment before each task in block style.
+fn commented(text: &str) -> String {
+    let starts: Vec<usize> = outline(text).unwrap().iter().map(|task| task.first_line).collect();
+    let line = |(number, line): (usize, &str)| match line.split_once("- ") {
+        Some((spaces, _)) if starts.contains(&number) => format!("\n{spaces}# Täsk {number}\n{line}\n"),
+        _ => format!("{line}\n"),
+    };
+    (1..).zip(text.lines()).map(line).collect()
+}
+
+fn data(text: &str) -> Value {
+    fleet_workflow::source::parse(text.as_bytes()).unwrap().root.to_value()
+}
+
+fn for_each_task(check: impl Fn(&str, &OutlinedTask)) {
+    for text in files() {
+        outline(&text).unwrap().iter().for_each(|task| check(&text, task));
+    }
+}
+
+#[track_caller]
+fn edited(text: &str, edit: &Edit) -> (String, String) {
+    let edited = apply(text, edit).unwrap_or_else(|error| panic!("{error}: {edit:?} in\n{text}"));
+    if text.contains("\r\n") {
+        assert_eq!(edited.text.matches('\n').count(), edited.text.matches("\r\n").count(), "{edit:?}");
+    }
+    (edited.text, edited.task.unwrap_or_default())
+}
+
+#[track_caller]
+fn assert_only_task_changed(old: &str, new: &str, task: &OutlinedTask) {
+    let lines: Vec<&str> = old.split_inclusive('\n').collect();
+    let (before, after) = (lines[..task.first_line - 1].concat(), lines[task.last_line..].concat());
+    assert!(new.starts_with(&before) && new.ends_with(&after), "{task:?} in\n{new}");
+}
+
+fn insert(target: Target, body: &str) -> Edit {
+    Edit::Insert { target, name: "added".to_owned(), body: body.to_owned() }
+}
+
+fn set(field: &str, yaml: &str) -> Edit {
+    Edit::Set { field: field.to_owned(), yaml: yaml.to_owned() }
+}
+
+#[test]
+fn deleting_an_inserted_task_restores_every_byte() {
+    for_each_task(|text, task| {
+        for target in [Target::Before(task.pointer.clone()), Target::After(task.pointer.clone())] {
+            let (new, added) = edited(text, &insert(target, "set:\n  a: 1"));
+            assert!(fleet_workflow::parse(new.as_bytes()).is_ok(), "{new}");
+            assert_eq!(edited(&new, &Edit::Delete(added)).0, text);
+        }
+    });
+}
+
+#[test]
+fn inserting_inside_changes_only_the_outer_task() {
+    for_each_task(|text, task| {
+        for list in &task.lists {
+            let (new, _) = edited(text, &insert(Target::Inside(format!("{}{list}", task.pointer)), "wait: PT1S"));
+            assert_only_task_changed(text, &new, task);
+        }
+    });
+}
+
+#[test]
+fn moving_down_and_up_restores_every_byte() {
+    for_each_task(|text, task| match apply(text, &Edit::MoveDown(task.pointer.clone())) {
+        Ok(moved) => assert_eq!(edited(&moved.text, &Edit::MoveUp(moved.task.unwrap())).0, text),
+        // A block scalar at the end of a file without a line ending would gain one.
+        Err(error) => assert!(error.to_string().contains("already the last") || !text.ends_with('\n'), "{error}"),
+    });
+}
+
+#[test]
+fn deleting_keeps_the_lines_of_other_tasks() {
+    for_each_task(|text, task| {
+        let (new, _) = edited(text, &Edit::Delete(task.pointer.clone()));
+        for line in diff(text, &new).iter().filter(|line| line.change == Change::Removed) {
+            // Above a task are its comment and the key of its list. In JSON, a bracket or comma may change.
+            let is_own = (task.first_line.saturating_sub(3)..=task.last_line).contains(&line.old.unwrap());
+            assert!(is_own || text.starts_with('{'), "{line:?} of {task:?} in\n{text}");
+        }
+    });
+}
+
+#[test]
+fn setting_and_removing_a_field_restores_every_byte() {
+    for_each_task(|text, task| {
+        if text.ends_with('\n') || text.ends_with('}') {
+            let (new, _) = edited(text, &set(&format!("{}/extra/inner", task.pointer), "- a\n- b: 1"));
+            assert_only_task_changed(text, &new, task);
+            assert_eq!(edited(&new, &Edit::Remove(format!("{}/extra", task.pointer))).0, text);
+        }
+    });
+}
+
+#[test]
+fn every_form_field_changes_only_its_task() {
+    for_each_task(|text, task| {
+        let fields = form::fields(text, &task.pointer).unwrap();
+        for field in fields.iter().filter(|field| !field.value.is_empty()) {
+            for entered in ["${ {a: \"it's # 1\"} }", ""] {
+                if entered.is_empty() || !matches!(field.control, Control::Choice(_)) {
+                    let changed = form::change(text, &task.pointer, &field.pointer, entered);
+                    let new = changed.unwrap_or_else(|error| panic!("{error}: {field:?} in\n{text}")).text;
+                    assert_only_task_changed(text, &new, task);
+                    let value = data(&new).pointer(&format!("{}{}", task.pointer, field.pointer)).cloned();
+                    assert_eq!(value, (!entered.is_empty()).then(|| json!(entered)));
+                }
+            }
+        }
+    });
+}
+
+#[test]
+fn renaming_keeps_the_workflow_valid() {
+    for_each_task(|text, task| {
+        let (new, pointer) = edited(text, &Edit::Rename { task: task.pointer.clone(), name: "a/b: #ü".to_owned() });
+        assert!(fleet_workflow::parse(new.as_bytes()).is_ok(), "{new}");
+        assert!(data(&new).pointer(&pointer).is_some());
+        assert_eq!(new.lines().count(), text.lines().count());
+    });
+}
+
+#[test]
+fn comments_stay_with_their_task_and_field() {
+    let text = "do:\n# first\n- a:\n    wait: PT1S # short\n\n# second\n- b:\n    wait: PT2S\n# end\n";
+    let moved = "do:\n# second\n- b:\n    wait: PT2S\n\n# first\n- a:\n    wait: PT1S # short\n# end\n";
+    assert_eq!(edited(text, &Edit::MoveDown("/do/0/a".to_owned())).0, moved);
+    assert_eq!(edited(text, &set("/do/0/a/wait", "PT5S")).0, text.replace("PT1S", "PT5S"));
+    let block = text.replace("PT1S # short", "# short\n      seconds: 5");
+    assert_eq!(edited(text, &set("/do/0/a/wait", "seconds: 5")).0, block);
+}
+
+#[test]
+fn forms_show_and_keep_comments_inside_values() {
+    let text = "do:\n  - a:\n      set:\n        # why\n        x: 1 # one\n";
+    let field = form::fields(text, "/do/0/a").unwrap().into_iter().find(|field| field.pointer == "/set").unwrap();
+    assert_eq!(field.value, "# why\nx: 1 # one");
+    let new = form::change(text, "/do/0/a", "/set", &field.value.replace('1', "2")).unwrap();
+    assert_eq!(new.text, text.replace('1', "2"));
+}
+
+#[test]
+fn any_string_is_written_unchanged() {
+    let text = "do:\n  - a:\n      run:\n        shell:\n          command: x # note\n";
+    for entered in
+        ["1", "true", "a: b", "# x", "'\"", " a ", "a\nb", "a\n\n b\n", " a\nb\n\n", "\u{202e}\t\u{0}", "- a"]
+    {
+        let new = form::change(text, "/do/0/a", "/run/shell/command", entered).unwrap().text;
+        assert_eq!(data(&new)["do"][0]["a"]["run"]["shell"]["command"], entered);
+        assert!(new.contains("# note"), "{new}");
+    }
+}
+
+#[test]
+fn impossible_edits_are_refused_with_a_reason() {
+    let aliased = "do:\n  - a: &same\n      wait: PT1S\n  - b: *same\n";
+    for (text, edit, reason) in [
+        (aliased, set("/do/0/a/wait", "PT2S"), "alias"),
+        (aliased, set("/do/1/b/wait", "PT2S"), "alias"),
+        (aliased, set("/do/7/b/wait", "PT2S"), "nothing at"),
+        (aliased, set("/do/0/a/wait", "{"), "line"),
+        (aliased, Edit::Rename { task: "/do/0/a".to_owned(), name: "b".to_owned() }, "already"),
+        ("do: [", Edit::Delete("/do/0/a".to_owned()), "correct line"),
+    ] {
+        let error = apply(text, &edit).unwrap_err().to_string();
+        assert!(error.contains(reason), "{edit:?}: {error}");
+    }
+}
+
+#[test]
+fn forms_follow_the_validator() {
+    let text = "do:\n  - a:\n      call: http\n      with: { method: get }\n";
+    let fields = form::fields(text, "/do/0/a").unwrap();
+    let field = |pointer: &str| fields.iter().find(|field| field.pointer == pointer).expect(pointer);
+    assert_eq!(field("/with/method").value, "get");
+    assert!(field("/with/endpoint").is_required && !field("/timeout/after").is_required);
+    assert_eq!(field("/with/output").control, Control::Choice(vec!["raw", "content", "response"]));
+    assert_eq!(field("/if").control, Control::Expression);
+    assert!(field("/output/as").is_common && !field("/with/output").is_common);
+    let added = form::change(text, "/do/0/a", "/output/as", ".id").unwrap().text;
+    assert_eq!(form::change(&added, "/do/0/a", "/output/as", "").unwrap().text, text);
+}
+
+fn dry(text: &str, input: &Value, samples: &str) -> DryRun {
+    let workflow = fleet_workflow::parse(text.as_bytes()).unwrap_or_else(|problems| panic!("{problems:?}")).workflow;
+    let samples = Samples::parse(&dry_run::complete(samples, &workflow, &|_| None).unwrap()).unwrap();
+    on_big_stack(|| dry_run::run(&workflow, input, samples, 1_000, &|| false)).unwrap().unwrap()
+}
+
+#[test]
+fn every_kind_has_an_example_that_runs() {
+    assert_eq!(palette::entries().len(), palette::words().len());
+    assert_eq!(palette::words().len(), 22);
+    for entry in palette::entries() {
+        let (text, task) = edited(&format!("{HEAD}do: []\n"), &insert(Target::Inside("/do".to_owned()), entry.body));
+        assert!(entry.kind == "do" || form::fields(&text, &task).unwrap().iter().any(|field| !field.is_common));
+        let end = dry(&text, &json!({}), "").end;
+        assert_eq!(matches!(end, End::Completed(_)), entry.word != "raise", "{}: {end:?}", entry.word);
+    }
+}
+
+#[test]
+fn standard_tools_have_forms_from_their_schemas() {
+    let inserted = |body| edited(&format!("{HEAD}do: []\n"), &insert(Target::Inside("/do".to_owned()), body));
+    for entry in palette::tools() {
+        let (text, task) = inserted(entry.body);
+        assert!(matches!(dry(&text, &json!({}), "").end, End::Completed(_)), "{text}");
+        let fields = form::fields(&text, &task).unwrap();
+        assert!(fields.iter().all(|field| field.pointer != "/with"), "{}", entry.word);
+    }
+    let (text, task) = inserted("call: browser.open");
+    let text = form::change(&text, &task, "/with/url", "https://a.example/?q=#1").unwrap().text;
+    let text = form::change(&text, &task, "/with/headless", "false").unwrap().text;
+    let with = &fleet_workflow::parse(text.as_bytes()).unwrap().workflow.source.pointer(&task).unwrap()["with"].clone();
+    assert_eq!(*with, json!({"url": "https://a.example/?q=#1", "headless": false}));
+    let fields = form::fields(&text, &task).unwrap();
+    let headless = fields.iter().find(|field| field.pointer == "/with/headless").unwrap();
+    assert!(headless.control == form::Control::Choice(vec!["true", "false"]) && !headless.hint.is_empty());
+    let (text, task) = inserted("call: browser.open\nwith: {newer: 1}");
+    assert!(form::fields(&text, &task).unwrap().iter().any(|field| field.value.contains("newer")), "nothing is hidden");
+}
+
+#[test]
+fn dry_run_retries_in_virtual_time() {
+    let tasks = "do:\n- t:\n    try:\n    - get: {call: http, with: {method: get, endpoint: 'http://a.invalid'}}\n    \
+                 catch: {retry: {delay: PT1H, limit: {attempt: {count: 3}}}}\n";
+    let run = dry(&format!("{HEAD}{tasks}"), &json!({}), "get: [{error: {status: 503}}, {output: 7}]");
+    assert_eq!((run.end, run.waited_ms, run.tasks[1].runs), (End::Completed(json!(7)), 3_600_000, 2));
+    let run = dry(&format!("{HEAD}{tasks}"), &json!({}), "get: {error: {status: 503}}");
+    assert!(matches!(run.end, End::Failed(error) if error.status == 503));
+    assert!(Samples::parse("get: 7").unwrap_err().to_string().contains("`get`"));
+}
+
+#[test]
+fn dry_run_ends_endless_loops_and_waits() {
+    assert_eq!(dry(&format!("{HEAD}do:\n- a: {{wait: PT1S, then: a}}\n"), &json!({}), "").end, End::Stopped);
+    let listen = format!("{HEAD}do:\n- a: {{listen: {{to: {{one: {{with: {{type: x}}}}}}}}}}\n");
+    assert_eq!(dry(&listen, &json!({}), "a: {event: {type: y}}").end, End::Waiting);
+    assert_eq!(dry(&listen, &json!({}), "a: {output: 1}").end, End::Completed(json!([1])));
+}
+
+#[test]
+fn expressions_see_input_and_variables() {
+    let variables = Map::from_iter([("context".to_owned(), json!({ "n": 2 }))]);
+    let value = |text| evaluate(text, &json!({ "a": 1 }), &variables, 0);
+    assert_eq!(value(".a + $context.n"), Ok(json!(3)));
+    assert_eq!(value("a is ${ .a }"), Ok(json!("a is 1")));
+    assert!(value("$unknown").is_err() && value("[range(1e12)]").is_err());
+}
+
+#[test]
+fn diff_contains_both_texts() {
+    let text = |number: u32| -> String {
+        (0..number % 7).map(|digit| format!("{}\n", number / 7 / 3_u32.pow(digit) % 3)).collect()
+    };
+    let large = |word: &str| (0..20_000).map(|number| format!("{word}{number}\n")).collect::<String>();
+    let small = (0..150).flat_map(|old| (0..150).map(move |new| (text(old * 11), text(new * 13))));
+    for (old, new) in small.chain([(large("a"), large("b"))]) {
+        let lines = diff(&old, &new);
+        let without = |change| -> String {
+            lines.iter().filter(|line| line.change != change).map(|line| format!("{}\n", line.text)).collect()
+        };
+        assert_eq!((without(Change::Added), without(Change::Removed)), (old, new));
+    }
+    let changes: Vec<Change> = diff("a\nb\nc\nd", "x\nb\nc").iter().map(|line| line.change).collect();
+    assert_eq!(changes, [Change::Removed, Change::Added, Change::Same, Change::Same, Change::Removed]);
+}

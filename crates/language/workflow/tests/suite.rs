@@ -1,0 +1,23 @@
+//! The integration tests of this crate, in one program.
+
+#[path = "mutation/exceptions.rs"]
+mod exceptions;
+#[path = "../../../../tests/conformance/kit/mod.rs"]
+mod kit;
+mod mutation;
+
+mod asyncapi;
+mod compile_agreement;
+mod conformance_documents;
+mod examples;
+mod expr_dangers;
+mod expr_semantics;
+mod fuzz;
+mod jq_builtins;
+mod machine_suite;
+mod model;
+mod openapi;
+mod refusals;
+mod robustness;
+mod schema_agreement;
+mod source;

@@ -1,0 +1,93 @@
+//! Changes of documents that are committed together with their notifications.
+
+use fleet_core::Error;
+use fleet_site_access::documents::{self, Changes, Document, Stored};
+use fleet_store::StateReader;
+use metrics::counter;
+use tokio::sync::MutexGuard;
+
+use super::Alerting;
+use crate::incident::{Incident, name_of};
+use crate::limits::{INCIDENTS_MAX, OUTBOX_MAX};
+use crate::notice::Notice;
+
+/// One command. No other writer of this node runs while it exists.
+pub(crate) struct Batch<'a> {
+    /// The current state.
+    pub(crate) state: StateReader,
+    pub(crate) changes: Changes,
+    pub(crate) notices: Vec<Notice>,
+    alerting: &'a Alerting,
+    _writing: MutexGuard<'a, ()>,
+}
+
+impl Alerting {
+    /// Begins a command on the leader.
+    pub(crate) async fn batch(&self) -> Result<Batch<'_>, Error> {
+        let writing = self.writing.lock().await;
+        let state = self.site.current_reader().await?;
+        Ok(Batch { state, changes: Changes::default(), notices: Vec::new(), alerting: self, _writing: writing })
+    }
+}
+
+impl Batch<'_> {
+    /// Creates or replaces a document.
+    pub(crate) fn put<T: Document>(&mut self, name: &str, value: &T) -> Result<(), Error> {
+        self.changes.put(name, documents::get(&self.state, name)?.as_ref(), value)
+    }
+
+    /// Deletes a document. Returns its value if it existed.
+    pub(crate) fn delete<T: Document>(&mut self, name: &str) -> Result<Option<T>, Error> {
+        let known = documents::get::<T>(&self.state, name)?;
+        Ok(known.inspect(|known| self.changes.delete(known)).map(|known| known.value))
+    }
+
+    /// Stores `incident`. If it is not among the `known` ones, it may replace the oldest that is resolved.
+    pub(crate) fn put_incident(&mut self, known: &[Incident], incident: &Incident) -> Result<(), Error> {
+        let needs_room = known.len() >= INCIDENTS_MAX && known.iter().all(|other| other.number != incident.number);
+        if let Some(oldest) = known.iter().find(|other| needs_room && other.is_over()) {
+            self.delete::<Incident>(&name_of(oldest.number))?;
+        }
+        self.put(&name_of(incident.number), incident)
+    }
+
+    /// Commits everything. Returns the receivers that get a notification.
+    pub(crate) async fn commit(self, operation: &str) -> Result<Vec<String>, Error> {
+        let Self { state, mut changes, notices, alerting, _writing } = self;
+        let (settings, mut notified, mut dropped) = (alerting.settings(), Vec::new(), Vec::new());
+        for receiver in &settings.receivers {
+            let new: Vec<&Notice> = notices.iter().filter(|notice| receiver.wants(notice)).collect();
+            if new.is_empty() {
+                continue;
+            }
+            let waiting = waiting_for(&state, &receiver.name, OUTBOX_MAX)?;
+            for oldest in waiting.iter().take((waiting.len() + new.len()).saturating_sub(OUTBOX_MAX)) {
+                changes.delete(oldest);
+                dropped.push(receiver.name.clone());
+            }
+            // Numbers keep the order, whatever the clock does.
+            let last = waiting.last().and_then(|last| last.name.rsplit('/').next()?.parse::<u64>().ok());
+            for (number, notice) in (last.map_or(0, |last| last + 1)..).zip(new) {
+                changes.put(&format!("{}/{number:016}", receiver.name), None, notice)?;
+            }
+            notified.push(receiver.name.clone());
+        }
+        drop(state);
+        changes.commit(&alerting.site, operation).await?;
+        for receiver in dropped {
+            counter!("fleet_notifications_total", "receiver" => receiver, "result" => "dropped").increment(1);
+        }
+        if !notified.is_empty() {
+            alerting.wake.send_replace(());
+        }
+        Ok(notified)
+    }
+}
+
+/// At most `limit` notifications that wait for `receiver`, oldest first.
+pub(crate) fn waiting_for(state: &StateReader, receiver: &str, limit: usize) -> Result<Vec<Stored<Notice>>, Error> {
+    let prefix = format!("{receiver}/");
+    let mut found = documents::list::<Notice>(state, Some(&prefix), limit)?;
+    found.retain(|notice| notice.name.starts_with(&prefix));
+    Ok(found)
+}

@@ -1,0 +1,121 @@
+//! The gRPC service. It finds the node that responds; its modules convert the messages.
+
+mod alerts;
+mod incidents;
+mod messages;
+
+use std::sync::Arc;
+
+use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
+use fleet_core::{Error, ErrorKind};
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::alerts_client::AlertsClient;
+use fleet_protocol::pb::v1::alerts_server::{Alerts, AlertsServer};
+use fleet_protocol::status::{error_of, status_of};
+use fleet_site_access::forward::answer;
+use fleet_trust::caller::PeerIdentity;
+use tonic::{Request, Response, Status};
+
+use crate::Alerting;
+use crate::limits::NAME_BYTES_MAX;
+use crate::text::line;
+
+type Reply<T> = Result<Response<T>, Status>;
+
+/// The service for the alerts of a node.
+pub fn service(alerting: Arc<Alerting>) -> AlertsServer {
+    AlertsServer::from_arc(alerting).messages_up_to(GRPC_MESSAGE_BYTES_MAX)
+}
+
+fn reply<T>(result: Result<T, Error>) -> Reply<T> {
+    result.map(Response::new).map_err(|error| status_of(&error))
+}
+
+/// The response of the leader, or `local` if none has responded.
+fn or_local<T>(of_leader: Reply<T>, local: impl FnOnce() -> Result<T, Error>) -> Reply<T> {
+    use ErrorKind::{DeadlineExceeded, NotLeader, Unavailable, Unsupported};
+    match of_leader.as_ref().map_err(|status| error_of(status).kind) {
+        Err(Unavailable | NotLeader | DeadlineExceeded | Unsupported) => reply(local()),
+        _ => of_leader,
+    }
+}
+
+/// `request` with the name of its caller in the field `by`. A node that forwards a request has set it already.
+fn signed<T>(mut request: Request<T>, by: fn(&mut T) -> &mut String) -> Request<T> {
+    let name = match PeerIdentity::of_request(request.extensions()) {
+        PeerIdentity::Node(_) if !by(request.get_mut()).is_empty() => by(request.get_mut()).clone(),
+        PeerIdentity::Key(holder) => holder.key.grant.name.clone(),
+        PeerIdentity::Admin(_) => "admin".to_owned(),
+        PeerIdentity::Development => "operator".to_owned(),
+        other => other.to_string(),
+    };
+    *by(request.get_mut()) = line(&name, NAME_BYTES_MAX);
+    request
+}
+
+#[tonic::async_trait]
+impl Alerts for Alerting {
+    async fn list_alerts(&self, request: Request<v1::ListAlertsRequest>) -> Reply<v1::ListAlertsResponse> {
+        let local = || alerts::list(self);
+        if request.get_ref().local_only || self.memory().no_leader.is_some() {
+            return reply(local());
+        }
+        or_local(answer(&self.site, request, |_| async { local() }, AlertsClient::list_alerts).await, local)
+    }
+
+    async fn list_alert_rules(&self, _: Request<v1::ListAlertRulesRequest>) -> Reply<v1::ListAlertRulesResponse> {
+        Ok(Response::new(alerts::rules(self)))
+    }
+
+    async fn get_alert_samples(
+        &self,
+        request: Request<v1::GetAlertSamplesRequest>,
+    ) -> Reply<v1::GetAlertSamplesResponse> {
+        Ok(Response::new(self.own_samples(&request.get_ref().metrics)))
+    }
+
+    async fn silence_alerts(&self, request: Request<v1::SilenceAlertsRequest>) -> Reply<v1::AlertSilence> {
+        let request = signed(request, |request| &mut request.by);
+        answer(&self.site, request, |request| alerts::silence(self, request), AlertsClient::silence_alerts).await
+    }
+
+    async fn unsilence_alerts(&self, request: Request<v1::UnsilenceAlertsRequest>) -> Reply<v1::AlertSilence> {
+        answer(&self.site, request, |request| alerts::unsilence(self, request), AlertsClient::unsilence_alerts).await
+    }
+
+    async fn test_alert_receivers(
+        &self,
+        request: Request<v1::TestAlertReceiversRequest>,
+    ) -> Reply<v1::TestAlertReceiversResponse> {
+        reply(messages::test(self, request.into_inner()).await)
+    }
+
+    async fn notify(&self, request: Request<v1::NotifyRequest>) -> Reply<v1::NotifyResponse> {
+        answer(&self.site, request, |request| messages::notify(self, request), AlertsClient::notify).await
+    }
+
+    async fn announce(&self, request: Request<v1::AnnounceRequest>) -> Reply<v1::Announcement> {
+        let request = signed(request, |request| &mut request.by);
+        answer(&self.site, request, |request| messages::announce(self, request), AlertsClient::announce).await
+    }
+
+    async fn get_announcement(&self, _: Request<v1::GetAnnouncementRequest>) -> Reply<v1::Announcement> {
+        reply(messages::announcement(self))
+    }
+
+    async fn open_incident(&self, request: Request<v1::OpenIncidentRequest>) -> Reply<v1::Incident> {
+        let request = signed(request, |request| &mut request.by);
+        answer(&self.site, request, |request| incidents::open(self, request), AlertsClient::open_incident).await
+    }
+
+    async fn list_incidents(&self, request: Request<v1::ListIncidentsRequest>) -> Reply<v1::ListIncidentsResponse> {
+        let wanted = request.get_ref().clone();
+        let local = || incidents::list(self, &wanted);
+        or_local(answer(&self.site, request, |_| async { local() }, AlertsClient::list_incidents).await, local)
+    }
+
+    async fn change_incident(&self, request: Request<v1::ChangeIncidentRequest>) -> Reply<v1::Incident> {
+        let request = signed(request, |request| &mut request.by);
+        answer(&self.site, request, |request| incidents::change(self, request), AlertsClient::change_incident).await
+    }
+}

@@ -1,0 +1,119 @@
+//! Adds the ended jobs of a backup to the running site. A repeated import adds only what is missing.
+
+use fleet_core::limits::ENTRY_BYTES_MAX;
+use fleet_core::{Error, JobId};
+use fleet_replication::command::{Action, ImportedContents, ImportedJob, Outcome};
+use fleet_site_access::{Site, read_failed};
+use fleet_store::codec;
+use fleet_store::record::{Content, Ending, Job, JournalRecord};
+use fleet_store::state::jobs;
+use fleet_store::state::listing::{Listed, listed};
+use futures_util::future::try_join_all;
+
+use crate::archive::damaged;
+use crate::context::{blocking, check_reserve};
+use crate::integrity::each_job;
+use crate::{Context, Unpacked};
+
+/// Jobs that are imported concurrently, so that they share log entries.
+const JOBS_AT_ONCE_MAX: usize = 32;
+/// Most records in one command.
+const RECORDS_MAX: usize = 256;
+/// Most bytes of contents and records in one command. The rest of a log entry is for the job's row and specification.
+const COMMAND_BYTES_MAX: u64 = ENTRY_BYTES_MAX as u64 / 2;
+
+/// Imports the jobs, oldest first. Returns the number of those that were missing or incomplete.
+pub(crate) async fn import(context: &Context, backup: &Unpacked) -> Result<u64, Error> {
+    let state = backup.state()?;
+    if fleet_site_access::has_principals(&state)? {
+        let version = fleet_replication::command::TEAMS_VERSION;
+        fleet_site_access::check_gate(&context.site.reader()?, version, "can read these jobs", "import a backup")?;
+    }
+    let ended = blocking(move || {
+        let mut ended = Vec::new();
+        each_job(&state, |id, job| {
+            ended.extend(job.state.is_ended().then_some((job.number, id)));
+            Ok(())
+        })?;
+        ended.sort_unstable();
+        Ok(ended)
+    });
+    let (ended, mut count) = (ended.await?, 0);
+    for batch in ended.chunks(JOBS_AT_ONCE_MAX) {
+        check_reserve(context.site.store(), context.reserve_bytes)?;
+        let imports: Vec<_> = batch.iter().map(|(_, id)| import_job(&context.site, backup, *id)).collect();
+        count += try_join_all(imports).await?.into_iter().map(u64::from).sum::<u64>();
+    }
+    Ok(count)
+}
+
+/// Returns whether the site has changed.
+async fn import_job(site: &Site, backup: &Unpacked, id: JobId) -> Result<bool, Error> {
+    let job = required(jobs::job(&backup.state()?, id))?;
+    let known = listed(&site.reader()?, id).map_err(read_failed)?;
+    let (mut contents, mut from) = match known {
+        None => (Some(contents(backup, id)?), 0),
+        Some(Listed::Here(known)) if is_partial_copy(&known, &job) => (None, known.journal_length),
+        Some(_) => return Ok(false),
+    };
+    while contents.is_some() || from < job.journal_length {
+        let mut parts: Vec<Content> = contents.iter().flat_map(parts_of).collect();
+        let records = next_records(backup, id, from, &parts)?;
+        parts.extend(records.iter().map(|record| record.event.clone()));
+        for part in parts {
+            // A blob that the site had lost stays lost.
+            let blob = part.blob().map(|digest| backup.store.blob(digest)).transpose().map_err(damaged)?.flatten();
+            if let Some(blob) = blob {
+                site.group().put_blob(blob.into()).await.map_err(|error| site.explain(error))?;
+            }
+        }
+        let next = from.saturating_add(u32::try_from(records.len()).unwrap_or(u32::MAX));
+        let imported = ImportedJob { id, job: job.clone(), contents: contents.take(), from, records };
+        if site.propose(Action::Import(Box::new(imported))).await? != Outcome::Done {
+            return Ok(false);
+        }
+        from = next;
+    }
+    Ok(true)
+}
+
+fn is_partial_copy(known: &Job, job: &Job) -> bool {
+    ImportedJob::is_copy(known, job) && known.journal_length < job.journal_length
+}
+
+fn contents(backup: &Unpacked, id: JobId) -> Result<ImportedContents, Error> {
+    let state = backup.state()?;
+    let spec = required(jobs::spec(&state, id))?;
+    Ok(ImportedContents {
+        definition: required(jobs::definition(&state, spec.definition))?,
+        input: required(jobs::input(&state, id))?,
+        ending: jobs::ending(&state, id).map_err(damaged)?,
+        spec,
+    })
+}
+
+fn parts_of(contents: &ImportedContents) -> Vec<Content> {
+    let ending = contents.ending.iter().map(|(Ending::Output(content) | Ending::Error(content))| content);
+    [&contents.definition, &contents.input].into_iter().chain(ending).cloned().collect()
+}
+
+/// The records from the position `from` that fit into a command beside `parts`. Without parts, that is at least one.
+fn next_records(backup: &Unpacked, id: JobId, from: u32, parts: &[Content]) -> Result<Vec<JournalRecord>, Error> {
+    let mut bytes: u64 = parts.iter().filter(|part| part.blob().is_none()).map(Content::length).sum();
+    let mut records = Vec::new();
+    for record in jobs::journal(&backup.state()?, id, from, RECORDS_MAX).map_err(damaged)? {
+        bytes += codec::encode(&record).map_err(damaged)?.len() as u64;
+        if bytes > COMMAND_BYTES_MAX {
+            break;
+        }
+        records.push(record);
+    }
+    if records.is_empty() && parts.is_empty() {
+        return Err(damaged(format!("record {from} of job {id} is missing or too large")));
+    }
+    Ok(records)
+}
+
+fn required<T>(row: Result<Option<T>, fleet_store::Error>) -> Result<T, Error> {
+    row.map_err(damaged)?.ok_or_else(|| damaged("a job is incomplete"))
+}

@@ -1,0 +1,94 @@
+//! Starts scheduled backups on the leader, records interrupted ones as failed, and keeps the gauges current.
+
+use std::sync::PoisonError;
+use std::time::Duration;
+
+use fleet_archives::Origin;
+use fleet_core::error::chain;
+use fleet_core::{Clock, Error, SystemClock, Timestamp};
+use fleet_replication::Remembered;
+use fleet_site_access::documents::Stored;
+use metrics::gauge;
+use uuid::Uuid;
+
+use super::{Work, Worker};
+use crate::records::{self, Record};
+use crate::release::Restore;
+use crate::{Settings, plan};
+
+/// Time between two checks.
+const LOOK_EVERY: Duration = Duration::from_secs(2);
+
+impl Worker {
+    /// Checks as long as the node runs.
+    pub(super) async fn keep_time(&self) {
+        let (mut has_gauges, mut known) = (false, Remembered::default());
+        loop {
+            tokio::time::sleep(LOOK_EVERY).await;
+            self.tasks.expire().await;
+            let health = self.look(&mut known).unwrap_or_else(|error| {
+                tracing::debug!(error = chain(&error), "the schedule of backups was not checked");
+                None
+            });
+            if let Err(error) = self.end_interrupted(&mut known).await {
+                tracing::warn!(error = chain(&error), "an interrupted backup was not recorded");
+            }
+            // A former leader resets its gauges.
+            if std::mem::replace(&mut has_gauges, health.is_some()) || has_gauges {
+                let (age, has_failed) = health.unwrap_or_default();
+                gauge!("fleet_backup_age_seconds").set(age.as_secs_f64());
+                gauge!("fleet_backup_failed").set(u8::from(has_failed));
+            }
+        }
+    }
+
+    /// Starts a backup if one is due. Returns the age of the newest good backup and whether the last one failed, if this node
+    /// leads a site with backups.
+    fn look(&self, known: &mut Remembered<Vec<Stored<Record>>>) -> Result<Option<(Duration, bool)>, Error> {
+        if self.context.site.group().serving_term().is_none() {
+            return Ok(None);
+        }
+        let (site, settings, now) = (&self.context.site, (self.context.settings)(), SystemClock.now());
+        let records = known.get(site.group().applied_index(), || records::all(site))?;
+        let is_running = || self.tasks.running().iter().any(|record| record.origin() == Some(Origin::Scheduled));
+        if !is_running() && self.due(&settings, &records)?.is_some_and(|due| due <= now) {
+            let id = Uuid::now_v7();
+            let record = self.new_record(id, Origin::Scheduled, settings.encrypt);
+            self.submit(id, Work::Store(record, settings.place()?.clone()))?;
+        }
+        if records.is_empty() && settings.schedule.is_none() {
+            return Ok(None);
+        }
+        let newest = records.iter().find(|record| record.is_good()).map_or(self.started_at, |record| record.started_at);
+        // The caller of an export has seen its failure.
+        let last = records.iter().find(|record| record.ended_at.is_some() && record.origin() != Some(Origin::Exported));
+        Ok(Some((now.saturating_since(newest), last.is_some_and(|record| !record.is_good()))))
+    }
+
+    /// Ends the recorded backups that are not running on this node, if it leads. Their own node cannot record a result.
+    async fn end_interrupted(&self, known: &mut Remembered<Vec<Stored<Record>>>) -> Result<(), Error> {
+        let site = &self.context.site;
+        if site.group().serving_term().is_none() {
+            return Ok(());
+        }
+        // In this order, because a task starts before its record exists.
+        let records = known.get(site.group().applied_index(), || records::all(site))?;
+        let running = self.tasks.running();
+        let is_interrupted =
+            |record: &&Stored<Record>| record.ended_at.is_none() && running.iter().all(|task| task.id != record.id);
+        let interrupted: Vec<_> = records.iter().filter(is_interrupted).collect();
+        if interrupted.is_empty() { Ok(()) } else { records::end_interrupted(site, &interrupted).await }
+    }
+
+    /// The time of the next scheduled backup. A restored site has none until its release, so that the retention deletes no
+    /// backup that the operator may still prefer.
+    pub(crate) fn due(&self, settings: &Settings, records: &[Stored<Record>]) -> Result<Option<Timestamp>, Error> {
+        let Some(schedule) = &settings.schedule else { return Ok(None) };
+        if Restore::of(&self.context.site)?.is_some() {
+            return Ok(None);
+        }
+        let own = *self.last_attempt.lock().unwrap_or_else(PoisonError::into_inner);
+        let attempts: Vec<_> = records.iter().filter_map(|record| record.attempt()).chain(own).collect();
+        Ok(plan::due(schedule, &attempts, self.started_at, SystemClock.now()))
+    }
+}

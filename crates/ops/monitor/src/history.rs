@@ -1,0 +1,132 @@
+//! The history of a site: recent minutes in the memory of every node, and one document per hour. Pure.
+//!
+//! Invariant: a minute is added to its hour once. The document says how far it reaches, so a new leader continues there.
+
+pub mod report;
+mod tally;
+
+use std::collections::BTreeMap;
+
+use fleet_core::Timestamp;
+use fleet_site_access::documents::Document;
+use serde::{Deserialize, Serialize};
+
+pub use self::tally::{Load, Tally};
+
+/// A minute in milliseconds.
+pub const MINUTE_MS: u64 = 60_000;
+/// An hour in milliseconds.
+pub const HOUR_MS: u64 = 60 * MINUTE_MS;
+/// A day in milliseconds.
+pub const DAY_MS: u64 = 24 * HOUR_MS;
+
+/// Stored hours. The limit is a number and not an age, so that a wrong clock deletes no history.
+pub(crate) const HOURS_MAX: usize = 100 * 24;
+/// Ended jobs that a node reads at its start, because its minutes were lost.
+pub(crate) const JOBS_RECOVERED_MAX: usize = 1_000;
+/// The time for which minutes stay in memory. History waits that long for a leader.
+const KEPT_MS: u64 = 3 * HOUR_MS;
+/// The time after its end in which a minute may still receive jobs.
+const SETTLING_MS: u64 = 10_000;
+/// Minutes that are stored together, unless many jobs have ended.
+const STORED_TOGETHER: usize = 15;
+
+/// The stored figures of one hour.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Hour {
+    /// Its start.
+    pub from_ms: u64,
+    /// The start of its first minute.
+    pub first_ms: u64,
+    /// The end of its last minute.
+    pub until_ms: u64,
+    /// The sum of its minutes.
+    pub tally: Tally,
+    /// Used bytes of the fullest disks at `until_ms`, by node.
+    pub disks: BTreeMap<String, u64>,
+}
+
+impl Document for Hour {
+    const KIND: &'static str = "history-hour";
+}
+
+impl Hour {
+    /// The hour from `from_ms`, without data.
+    pub fn empty(from_ms: u64) -> Self {
+        Self { from_ms, ..Self::default() }
+    }
+
+    /// The name of the document for the hour from `from_ms`. Names are in the order of time.
+    pub fn name(from_ms: u64) -> String {
+        Timestamp(from_ms).to_string()
+    }
+
+    fn add(&mut self, minute_ms: u64, tally: &Tally) {
+        if self.until_ms == 0 {
+            self.first_ms = minute_ms;
+        }
+        self.until_ms = minute_ms + MINUTE_MS;
+        self.tally.add(tally);
+    }
+}
+
+/// The recent minutes, by their start.
+#[derive(Clone, Debug, Default)]
+pub struct Minutes(BTreeMap<u64, Tally>);
+
+impl Minutes {
+    /// The minute that has the time `at`.
+    pub fn at(&mut self, at: Timestamp) -> &mut Tally {
+        self.0.entry(at.0 - at.0 % MINUTE_MS).or_default()
+    }
+
+    /// Deletes old minutes, and those from before a correction of the clock.
+    pub fn forget_old(&mut self, now: Timestamp) {
+        self.0.retain(|minute_ms, _| minute_ms.abs_diff(now.0) <= KEPT_MS);
+    }
+
+    /// The sum of the current minute and `count` before it, and its length in minutes.
+    pub fn latest(&self, count: u64, now: Timestamp) -> (Tally, f64) {
+        let from_ms = (now.0 - now.0 % MINUTE_MS).saturating_sub(count * MINUTE_MS);
+        let mut sum = Tally::default();
+        self.0.range(from_ms..=now.0).for_each(|(_, tally)| sum.add(tally));
+        (sum, (now.0 - from_ms) as f64 / MINUTE_MS as f64)
+    }
+
+    /// The starts of the hours that have minutes, oldest first.
+    pub fn hours(&self) -> Vec<u64> {
+        let mut hours: Vec<u64> = self.0.keys().map(|minute_ms| minute_ms - minute_ms % HOUR_MS).collect();
+        hours.dedup();
+        hours
+    }
+
+    /// `stored` with all minutes that it lacks, for reports.
+    pub fn complete(&self, mut stored: Hour) -> Hour {
+        for (minute_ms, tally) in self.lacking(&stored) {
+            stored.add(minute_ms, tally);
+        }
+        stored
+    }
+
+    /// The next version of `stored`, if it is time to store one.
+    pub fn due(&self, stored: &Hour, now: Timestamp) -> Option<Hour> {
+        let is_settled = |end_ms: u64| end_ms + SETTLING_MS <= now.0;
+        let mut lacking = self.lacking(stored);
+        lacking.retain(|(minute_ms, _)| is_settled(minute_ms + MINUTE_MS));
+        let jobs: u64 = lacking.iter().map(|(_, tally)| tally.ended()).sum();
+        let is_due = lacking.len() >= STORED_TOGETHER
+            || jobs >= JOBS_RECOVERED_MAX as u64 / 2
+            || (!lacking.is_empty() && is_settled(stored.from_ms + HOUR_MS));
+        is_due.then(|| {
+            let mut next = stored.clone();
+            lacking.into_iter().for_each(|(minute_ms, tally)| next.add(minute_ms, tally));
+            next
+        })
+    }
+
+    fn lacking(&self, stored: &Hour) -> Vec<(u64, &Tally)> {
+        let minutes = self.0.range(stored.from_ms..stored.from_ms + HOUR_MS);
+        minutes.map(|(minute_ms, tally)| (*minute_ms, tally)).filter(|(at_ms, _)| *at_ms >= stored.until_ms).collect()
+    }
+}

@@ -1,0 +1,125 @@
+//! Reports from the history: figures by period, a forecast for the disks, and findings. Pure.
+
+use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_protocol::pb::v1;
+
+use super::{DAY_MS, HOUR_MS, Hour, Tally};
+
+/// The history that a forecast needs.
+const FORECAST_FROM_MS: u64 = 6 * HOUR_MS;
+const SUCCESS_PERCENT_MIN: f64 = 95.0;
+const AVAILABILITY_PERCENT_MIN: f64 = 99.0;
+const SLOTS_PERCENT_MAX: f64 = 80.0;
+const QUEUE_AVERAGE_MAX: f64 = 100.0;
+const DAYS_UNTIL_FULL_MIN: u64 = 30;
+
+/// A kind of report: its name, and the number and length of its periods. Periods start at full hours or days in UTC.
+#[derive(Clone, Copy, Debug)]
+pub struct Kind(&'static str, u64, u64);
+
+const KINDS: [Kind; 4] = [
+    Kind("daily", 24, HOUR_MS),
+    Kind("weekly", 28, 6 * HOUR_MS),
+    Kind("monthly", 30, DAY_MS),
+    Kind("capacity", 90, DAY_MS),
+];
+
+impl Kind {
+    /// The kind called `name`; the daily report if that is empty.
+    ///
+    /// # Errors
+    /// `InvalidInput` if there is none.
+    pub fn named(name: &str) -> Result<Self, Error> {
+        KINDS.into_iter().find(|kind| name.is_empty() || kind.0.eq_ignore_ascii_case(name)).ok_or_else(|| {
+            Error::new(ErrorKind::InvalidInput, "kind: it must be daily, weekly, monthly or capacity")
+                .with_next_step("The security report is an operation of its own: `report security`.")
+        })
+    }
+
+    /// The start of a report that ends `now`. Its last period is the current one.
+    pub fn start_ms(self, now: Timestamp) -> u64 {
+        let Self(_, count, step_ms) = self;
+        (now.0 - now.0 % step_ms).saturating_sub((count - 1) * step_ms)
+    }
+}
+
+/// The report of `site` from its `hours`, oldest first, and the current health of its `nodes`.
+pub fn of(kind: Kind, site: &str, hours: &[Hour], nodes: &[v1::NodeHealth], now: Timestamp) -> v1::SiteReport {
+    let (Kind(name, count, step_ms), from_ms) = (kind, kind.start_ms(now));
+    let hours: Vec<&Hour> = hours.iter().filter(|hour| (from_ms..=now.0).contains(&hour.from_ms)).collect();
+    let sum = |from_ms: u64, length_ms: u64| {
+        let mut sum = Tally::default();
+        let within = hours.iter().filter(|hour| (from_ms..from_ms + length_ms).contains(&hour.from_ms));
+        within.for_each(|hour| sum.add(&hour.tally));
+        sum
+    };
+    let starts = (0..count).map(|number| from_ms + number * step_ms);
+    let all = sum(from_ms, count * step_ms);
+    let mut measured: Vec<_> = nodes.iter().filter_map(|node| Some((node.disk_percent?, node))).collect();
+    measured.sort_by(|(one, _), (other, _)| other.total_cmp(one));
+    let disks: Vec<_> = measured.into_iter().map(|(_, node)| forecast(node, &hours, now)).collect();
+    let total = all.period(from_ms);
+    let findings = findings(&total, &disks, nodes);
+    v1::SiteReport {
+        kind: name.to_owned(),
+        site: site.to_owned(),
+        status: if findings.is_empty() { "healthy" } else { "degraded" }.to_owned(),
+        to_ms: now.0,
+        data_from_ms: hours.first().map_or(0, |hour| hour.first_ms),
+        step_ms,
+        total: Some(total),
+        periods: starts.map(|from_ms| sum(from_ms, step_ms).period(from_ms)).collect(),
+        failures: all.failures(),
+        disks,
+        findings,
+    }
+}
+
+/// The trend is a straight line through all measurements (least squares), so that one cleanup does not hide it.
+fn forecast(node: &v1::NodeHealth, hours: &[&Hour], now: Timestamp) -> v1::DiskForecast {
+    let recorded = hours.iter().filter_map(|hour| Some((hour.until_ms, *hour.disks.get(&node.node)?)));
+    let measured: Vec<(u64, u64)> = recorded.chain([(now.0, node.disk_used_bytes)]).collect();
+    let is_enough = measured.first().is_some_and(|(first_ms, _)| first_ms + FORECAST_FROM_MS <= now.0);
+    let growth = is_enough.then(|| {
+        let points = || measured.iter().map(|(at_ms, used)| (*at_ms as f64 / DAY_MS as f64, *used as f64));
+        let mean_day = points().map(|(day, _)| day).sum::<f64>() / measured.len() as f64;
+        let spread: f64 = points().map(|(day, _)| (day - mean_day).powi(2)).sum();
+        let now_used = node.disk_used_bytes as f64;
+        (points().map(|(day, used)| (day - mean_day) * (used - now_used)).sum::<f64>() / spread).round() as i64
+    });
+    v1::DiskForecast {
+        node: node.node.clone(),
+        used_bytes: node.disk_used_bytes,
+        free_bytes: node.disk_free_bytes,
+        growth_bytes_per_day: growth,
+        days_until_full: growth.and_then(|growth| node.disk_free_bytes.checked_div(growth.try_into().ok()?)),
+    }
+}
+
+fn findings(total: &v1::ReportPeriod, disks: &[v1::DiskForecast], nodes: &[v1::NodeHealth]) -> Vec<v1::Check> {
+    let mut findings = Vec::new();
+    let mut warn = |name: &str, node: &str, detail: String, next_step: &str| {
+        let (name, node, next_step) = (name.to_owned(), node.to_owned(), next_step.to_owned());
+        findings.push(v1::Check { name, node, result: "warn".to_owned(), detail, next_step });
+    };
+    if let Some(percent) = total.success_percent.filter(|percent| *percent < SUCCESS_PERCENT_MIN) {
+        warn("jobs", "", format!("{percent} % of the jobs completed"), "Run `fleetctl job list --state failed`.");
+    }
+    if let Some(percent) = total.availability_percent.filter(|percent| *percent <= AVAILABILITY_PERCENT_MIN) {
+        warn("availability", "", format!("nodes were online {percent} % of the time"), "Run `fleetctl node list`.");
+    }
+    if let Some(percent) = total.slots_percent.filter(|percent| *percent > SLOTS_PERCENT_MAX) {
+        warn("slots", "", format!("{percent} % of the slots were in use"), "Add a node, or raise `robot.slots`.");
+    }
+    if total.queue_average > QUEUE_AVERAGE_MAX {
+        warn("queue", "", format!("{} jobs were queued on average", total.queue_average), "Run `fleetctl queue list`.");
+    }
+    for disk in disks {
+        if let Some(days) = disk.days_until_full.filter(|days| *days < DAYS_UNTIL_FULL_MIN) {
+            let next_step = "Enlarge the disk, or lower `jobs.keep-count` and `files.keep-days`.";
+            warn("disk growth", &disk.node, format!("the disk is full in less than {} days", days + 1), next_step);
+        }
+    }
+    findings.extend(nodes.iter().flat_map(|node| &node.checks).filter(|check| check.result != "ok").cloned());
+    findings
+}

@@ -1,0 +1,154 @@
+//! The risky settings and objects of a site. `doctor`, the security report and the production checklist show this one
+//! list. Pure.
+
+use fleet_protocol::pb::v1;
+
+/// The name of the checks.
+const CHECK: &str = "risky settings";
+/// Most objects that a finding names.
+const NAMED_MAX: usize = 20;
+
+/// The settings of a node. The default has no risk.
+#[derive(Clone, Debug, Default)]
+pub struct NodeRisks {
+    /// The capabilities of its robot.
+    pub capabilities: Vec<String>,
+    /// Whether its robot runs programs as another user than the node.
+    pub has_robot_user: bool,
+    /// Whether the fleet has other sites.
+    pub has_other_sites: bool,
+    /// `node.trust-sites`.
+    pub trusts_sites: bool,
+    /// Whether `sites.trusted` is `*`.
+    pub trusts_all: bool,
+    /// Whether `sites.admitted` is `*`.
+    pub admits_all: bool,
+    /// Whether the data directory has `admin.json`.
+    pub has_admin_file: bool,
+}
+
+/// The objects of a site. The default has no risk.
+#[derive(Clone, Debug, Default)]
+pub struct SiteRisks {
+    /// Whether a valid key or user has a scope.
+    pub has_scopes: bool,
+    /// The stored secrets that all namespaces may use.
+    pub open_secrets: Vec<String>,
+    /// The workflows that no site has signed.
+    pub workflows: Vec<String>,
+    /// The schedules without a principal, including those of triggers.
+    pub schedules: Vec<String>,
+    /// The unfinished jobs without a principal.
+    pub jobs: Vec<String>,
+}
+
+impl NodeRisks {
+    /// A warning for each risk of the node called `node`, or one check with the result `ok`.
+    pub fn checks(&self, node: &str) -> Vec<v1::Check> {
+        let allowed = |starts: &[&str]| {
+            let words = self.capabilities.iter().filter(|word| starts.iter().any(|start| word.starts_with(start)));
+            Some(words.map(String::as_str).collect::<Vec<_>>().join(", ")).filter(|words| !words.is_empty())
+        };
+        let between_sites = |is_set: bool, detail: &str| (is_set && self.has_other_sites).then(|| detail.to_owned());
+        let programs = allowed(&["shell", "script:"]).filter(|_| !self.has_robot_user);
+        let admin_file = "`admin.json` is still in the data directory; whoever reads it controls the fleet";
+        let risks = [
+            (
+                programs.map(|words| {
+                    format!("jobs may use {words} without `robot.user`, so they can read the node's keys")
+                }),
+                "Set `robot.user`, or limit `robot.allow` to what its jobs need.",
+            ),
+            (
+                allowed(&["container"]).map(|words| format!("jobs may use {words}, which can mount the node's files")),
+                "Allow containers only on nodes whose submitters you trust.",
+            ),
+            (
+                allowed(&["tool:"])
+                    .map(|words| format!("jobs may use {words}, and so reach this machine's files or network")),
+                "Limit `robot.allow.tools`, or deny `tool` to namespaces with `fleetctl policy set`.",
+            ),
+            (
+                allowed(&["secret:*"])
+                    .map(|words| format!("jobs may use {words}: every secret of files, variables and Vault")),
+                "Name the secrets in `robot.allow.secrets`.",
+            ),
+            (self.has_admin_file.then(|| admin_file.to_owned()), "Move the file to an administrator's machine."),
+            (
+                between_sites(
+                    self.trusts_sites,
+                    "`node.trust-sites` is true: any other site can change jobs, queues, schedules, triggers and nodes here",
+                ),
+                "Set `node.trust-sites: false`; clients of other sites then need an API key of the first site.",
+            ),
+            (
+                between_sites(
+                    self.trusts_all,
+                    "`sites.trusted` has all sites: the administrator of any site can obtain the secrets here",
+                ),
+                "Name the sites in `sites.trusted`.",
+            ),
+            (
+                between_sites(
+                    self.admits_all,
+                    "`sites.admitted` has all sites: any site can run jobs and read data here",
+                ),
+                "Name the sites in `sites.admitted`.",
+            ),
+        ];
+        let fine = match self.trusts_sites {
+            true => "none; `node.trust-sites` is true, but the fleet has no other site",
+            false => "none",
+        };
+        checks(node, risks, fine)
+    }
+}
+
+impl SiteRisks {
+    /// A warning for each risk, or one check with the result `ok`. Only checks `with_names` name the objects.
+    pub fn checks(&self, with_names: bool) -> Vec<v1::Check> {
+        let listed = |what: &str, names: &[String]| {
+            let shown = names.iter().take(NAMED_MAX).map(String::as_str).collect::<Vec<_>>().join(", ");
+            match names.len() {
+                0 => None,
+                count if !with_names => Some(format!("{what}: {count}; `fleetctl report security` names them")),
+                count if count > NAMED_MAX => Some(format!("{what}: {shown} and {} more", count - NAMED_MAX)),
+                _ => Some(format!("{what}: {shown}")),
+            }
+        };
+        let risks = [
+            (
+                listed("secrets for all namespaces, although keys or users have scopes", &self.open_secrets)
+                    .filter(|_| self.has_scopes),
+                "Store them again with `fleetctl secret set NAME --namespace NAMESPACE`.",
+            ),
+            (
+                listed("workflows without an author, which get secrets at every site", &self.workflows),
+                "Review them, then deploy them again at the first site or delete them.",
+            ),
+            (
+                listed("schedules and triggers without a principal, whose jobs get secrets", &self.schedules),
+                "Review them, then give each its workflow again with `fleetctl schedule set` or `trigger set`.",
+            ),
+            (
+                listed("unfinished jobs without a principal, which get secrets", &self.jobs),
+                "Review them with `fleetctl job get`, and cancel those that you do not trust.",
+            ),
+        ];
+        checks("", risks, "none among the site's secrets, workflows, schedules and jobs")
+    }
+}
+
+/// The `risks` that have a finding, each with its next step; otherwise one check with the text `fine`.
+fn checks<const COUNT: usize>(node: &str, risks: [(Option<String>, &str); COUNT], fine: &str) -> Vec<v1::Check> {
+    let check = |result: &str, detail: String, next_step: &str| v1::Check {
+        name: CHECK.to_owned(),
+        node: node.to_owned(),
+        result: result.to_owned(),
+        detail,
+        next_step: next_step.to_owned(),
+    };
+    let found: Vec<_> =
+        risks.into_iter().filter_map(|(detail, next_step)| Some(check("warn", detail?, next_step))).collect();
+    if found.is_empty() { vec![check("ok", fine.to_owned(), "")] } else { found }
+}

@@ -1,0 +1,211 @@
+//! The gRPC service `Monitor`, and the tasks that feed it.
+
+mod health;
+mod journals;
+mod recording;
+mod risks;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock, Timestamp};
+use fleet_http_server::HealthDocument;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::monitor_client::MonitorClient;
+use fleet_protocol::pb::v1::monitor_server;
+use fleet_protocol::status::status_of;
+use fleet_site_access::{Site, forward, not_found, read_failed};
+use fleet_store::state::{access, jobs};
+use futures_util::future::BoxFuture;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+use tonic::{Request, Response, Status};
+
+use crate::history::Minutes;
+use crate::history::report::{self, Kind};
+use crate::machine::{Resources, tenths};
+use crate::observer::Observer;
+use crate::risks::NodeRisks;
+use crate::{gauges, security, streams};
+
+/// Long reads that run at the same time. Further requests wait.
+const READS_AT_ONCE_MAX: usize = 2;
+/// The latest entries of the audit log that are searched for refused calls.
+const AUDIT_ENTRIES_MAX: usize = 10_000;
+/// The time in which gossip tells a node that has just started about the others.
+const GOSSIP_TIME: Duration = Duration::from_secs(4);
+
+/// The API keys and the users of a site.
+pub type Credentials = (Vec<v1::Key>, Vec<v1::User>);
+
+/// A node of the site, as gossip reports it.
+#[derive(Clone, Debug)]
+pub struct Member {
+    /// Its id.
+    pub id: NodeId,
+    /// Its name.
+    pub name: String,
+    /// Whether it seems alive.
+    pub is_online: bool,
+    /// Whether an operator has drained it.
+    pub is_drained: bool,
+    /// Its slots.
+    pub slots: u32,
+    /// Its slots in use.
+    pub slots_busy: u32,
+}
+
+/// What the monitor needs from the other parts of its node.
+pub trait Surroundings: Send + Sync + 'static {
+    /// The name of this node.
+    fn name(&self) -> &str;
+    /// The nodes of the site, without removed ones.
+    fn members(&self) -> Result<Vec<Member>, Error>;
+    /// The document of this node's `/health`, and its measurements.
+    fn health(&self) -> (HealthDocument, Resources);
+    /// The HTTP addresses of this node that other machines can reach and that have no TLS.
+    fn unencrypted_addresses(&self) -> Vec<String>;
+    /// When the certificate of this node expires.
+    fn certificate_end(&self) -> Option<Timestamp>;
+    /// The API keys and users of the site. Only the leader can read them.
+    fn credentials(&self) -> BoxFuture<'_, Result<Credentials, Error>>;
+    /// The settings of this node that can be risks.
+    fn risks(&self) -> NodeRisks;
+    /// The names of the stored secrets that all namespaces may use.
+    fn open_secrets(&self) -> Result<Vec<String>, Error>;
+    /// The deployed versions that no site has signed.
+    fn unsigned_workflows(&self) -> Vec<String>;
+}
+
+/// The monitor of one node. A cheap handle.
+#[derive(Clone)]
+pub struct Monitor {
+    pub(crate) site: Site,
+    pub(crate) surroundings: Arc<dyn Surroundings>,
+    minutes: Arc<Mutex<Minutes>>,
+    reads: Arc<Semaphore>,
+    started: Instant,
+}
+
+impl Monitor {
+    /// The monitor of `site`.
+    pub fn new(site: Site, surroundings: Arc<dyn Surroundings>) -> Self {
+        let reads = Arc::new(Semaphore::new(READS_AT_ONCE_MAX));
+        Self { site, surroundings, minutes: Arc::default(), reads, started: Instant::now() }
+    }
+
+    /// Observes the site, and stores its history while this node leads. Ends with the group.
+    pub async fn run(self) {
+        tokio::select! {
+            () = Observer::new(self.clone()).run() => {}
+            () = self.record() => {}
+        }
+    }
+
+    pub(crate) fn minutes(&self) -> MutexGuard<'_, Minutes> {
+        self.minutes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether a node that gossip does not report is really offline.
+    pub(crate) fn has_heard_of_all(&self) -> bool {
+        self.started.elapsed() >= GOSSIP_TIME
+    }
+
+    /// Runs a long read on a thread that may block.
+    async fn read<Output: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Self) -> Result<Output, Error> + Send + 'static,
+    ) -> Result<Output, Error> {
+        let (monitor, turn) = (self.clone(), Arc::clone(&self.reads).acquire_owned().await);
+        let reading = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            work(&monitor)
+        });
+        reading
+            .await
+            .map_err(|source| Error::new(ErrorKind::Internal, "read the site's history").with_source(source))?
+    }
+
+    async fn report(&self, request: v1::GetReportRequest) -> Result<v1::SiteReport, Error> {
+        let (kind, nodes) = (Kind::named(&request.kind)?, self.health_of_all().await?);
+        self.read(move |monitor| {
+            let now = SystemClock.now();
+            Ok(report::of(kind, monitor.site.name(), &monitor.hours(kind.start_ms(now))?, &nodes, now))
+        })
+        .await
+    }
+
+    async fn security_report(&self) -> Result<v1::SecurityReport, Error> {
+        let (credentials, health) = (self.surroundings.credentials().await?, self.health_of_all().await?);
+        self.read(move |monitor| {
+            let state = monitor.site.reader()?;
+            let after = access::audit_log(&state).map_err(read_failed)?.last.saturating_sub(AUDIT_ENTRIES_MAX as u64);
+            let rows = access::audit(&state, after, AUDIT_ENTRIES_MAX).map_err(read_failed)?;
+            let audit = rows.into_iter().map(|(_, row)| row.entry).collect();
+            let is_dev = jobs::site(&state).map_err(read_failed)?.founding.is_some_and(|founding| founding.dev);
+            let (nodes, now) = (monitor.site.nodes()?, SystemClock.now());
+            let (risks, (keys, users)) = (monitor.site_risks(&credentials)?, credentials);
+            let facts = security::Facts { is_dev, keys, users, nodes, health, audit, risks, now };
+            Ok(v1::SecurityReport { findings: facts.findings() })
+        })
+        .await
+    }
+
+    fn performance(&self, request: &v1::GetPerformanceRequest) -> Result<v1::PerformanceReport, Error> {
+        let now = SystemClock.now();
+        let (latest, length) = self.minutes().latest(gauges::RATE_MINUTES, now);
+        let processing_rate = tenths(latest.ended() as f64 / length);
+        Ok(v1::PerformanceReport { processing_rate, ..journals::read(&self.site, request, now)? })
+    }
+
+    fn streams(&self, name: &str) -> Result<v1::ListStreamsResponse, Error> {
+        let found = streams::list(&self.site.reader()?, name).map_err(read_failed)?;
+        if found.streams.is_empty() {
+            let name = fleet_core::text::cut(name, 256);
+            return Err(not_found("stream", name).with_next_step("`fleetctl streams` lists all streams."));
+        }
+        Ok(found)
+    }
+}
+
+fn respond<Message>(result: Result<Message, Error>) -> Result<Response<Message>, Status> {
+    result.map(Response::new).map_err(|error| status_of(&error))
+}
+
+#[tonic::async_trait]
+impl monitor_server::Monitor for Monitor {
+    async fn get_health(
+        &self,
+        request: Request<v1::GetHealthRequest>,
+    ) -> Result<Response<v1::GetHealthResponse>, Status> {
+        let nodes = if request.into_inner().all { self.health_of_all().await } else { Ok(vec![self.own_health()]) };
+        respond(nodes.map(|nodes| v1::GetHealthResponse { nodes }))
+    }
+
+    async fn get_report(&self, request: Request<v1::GetReportRequest>) -> Result<Response<v1::SiteReport>, Status> {
+        respond(self.report(request.into_inner()).await)
+    }
+
+    async fn get_security_report(
+        &self,
+        request: Request<v1::GetSecurityReportRequest>,
+    ) -> Result<Response<v1::SecurityReport>, Status> {
+        forward::answer(&self.site, request, |_| self.security_report(), MonitorClient::get_security_report).await
+    }
+
+    async fn get_performance(
+        &self,
+        request: Request<v1::GetPerformanceRequest>,
+    ) -> Result<Response<v1::PerformanceReport>, Status> {
+        let request = request.into_inner();
+        respond(self.read(move |monitor| monitor.performance(&request)).await)
+    }
+
+    async fn list_streams(
+        &self,
+        request: Request<v1::ListStreamsRequest>,
+    ) -> Result<Response<v1::ListStreamsResponse>, Status> {
+        let name = request.into_inner().name;
+        respond(self.read(move |monitor| monitor.streams(&name)).await)
+    }
+}

@@ -1,0 +1,77 @@
+//! Collects the facts for the list of risks.
+
+use fleet_core::Error;
+use fleet_protocol::pb::v1;
+use fleet_protocol::scope::Scope;
+use fleet_site_access::read_failed;
+use fleet_store::record::JobState;
+use fleet_store::state::listing::{self, Filter, ROWS_PER_PAGE_MAX};
+use fleet_store::state::schedules;
+
+use super::{Credentials, Monitor};
+use crate::risks::SiteRisks;
+
+/// Schedules that are in memory at once.
+const SCHEDULES_PER_READ: usize = 256;
+
+impl Monitor {
+    /// The checks for `doctor`: the risks of this node, and on the leader those of the site. Any reader sees them, so they
+    /// name no objects.
+    pub async fn risk_checks(self) -> Vec<v1::Check> {
+        let node = self.surroundings.name().to_owned();
+        let mut checks = self.surroundings.risks().checks(&node);
+        if self.site.group().serving_term().is_none() {
+            return checks;
+        }
+        let of_site = async {
+            let credentials = self.surroundings.credentials().await?;
+            self.read(move |monitor| monitor.site_risks(&credentials)).await
+        };
+        let failed = |error: Error| v1::Check {
+            result: "warn".to_owned(),
+            detail: format!("the site's objects were not checked: {error}"),
+            next_step: "Run `fleetctl doctor` again.".to_owned(),
+            ..checks.first().cloned().unwrap_or_default()
+        };
+        let of_site = of_site.await.map_or_else(|error| vec![failed(error)], |risks| risks.checks(false));
+        checks.extend(of_site.into_iter().map(|check| v1::Check { node: node.clone(), ..check }));
+        checks
+    }
+
+    /// The risky objects of the site.
+    pub(super) fn site_risks(&self, (keys, users): &Credentials) -> Result<SiteRisks, Error> {
+        let scopes = keys.iter().filter(|key| key.state == "valid").map(|key| &key.scope);
+        let mut scopes = scopes.chain(users.iter().filter(|user| !user.disabled).map(|user| &user.scope));
+        let mut risks = SiteRisks {
+            has_scopes: scopes.any(|scope| !Scope::from(scope.clone()).is_unlimited()),
+            open_secrets: self.surroundings.open_secrets()?,
+            workflows: self.surroundings.unsigned_workflows(),
+            ..SiteRisks::default()
+        };
+        let (state, mut after) = (self.site.reader()?, None);
+        loop {
+            let page = schedules::list(&state, after.as_deref(), SCHEDULES_PER_READ).map_err(read_failed)?;
+            let Some((last, _)) = page.last() else { break };
+            after = Some(last.clone());
+            risks
+                .schedules
+                .extend(page.into_iter().filter(|(_, one)| one.plan.spec.principal.is_none()).map(|(name, _)| name));
+        }
+        let filter = Filter {
+            states: JobState::ALL.into_iter().filter(|state| !state.is_ended()).collect(),
+            ..Filter::default()
+        };
+        // Jobs without a principal are the oldest ones.
+        let mut below = None;
+        loop {
+            let page = listing::list(&state, &filter, below, ROWS_PER_PAGE_MAX).map_err(read_failed)?;
+            risks
+                .jobs
+                .extend(page.jobs.iter().filter(|(.., spec)| spec.principal.is_none()).map(|(id, ..)| id.to_string()));
+            below = page.next;
+            if below.is_none() {
+                return Ok(risks);
+            }
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! Reads and changes the site's secrets, on the leader.
+
+use fleet_core::{Clock, Error, ErrorKind, JobId, NodeId, SystemClock};
+use fleet_protocol::pb::v1;
+use fleet_site_access::documents::{self, Changes, Document, Stored};
+use fleet_site_access::keeper::TrustKeeper;
+use fleet_site_access::{Site, not_found, read_failed};
+use fleet_store::StateReader;
+use fleet_store::state::jobs;
+use serde::{Deserialize, Serialize};
+
+use crate::cipher::Cipher;
+use crate::rules::{self, HeldJob, SECRETS_MAX};
+
+/// Secrets that a list has in memory at once.
+const SECRETS_PER_READ: usize = 64;
+
+/// A stored secret.
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Secret {
+    namespaces: Vec<String>,
+    created_ms: u64,
+    encrypted: String,
+}
+
+impl Document for Secret {
+    const KIND: &'static str = "secret";
+}
+
+/// The site's secrets, and the gRPC services for them. A cheap handle.
+#[derive(Clone)]
+pub struct SecretKeeper {
+    pub(crate) site: Site,
+    trust: TrustKeeper,
+}
+
+impl SecretKeeper {
+    /// The secrets of `site`, encrypted with a key that is derived from that in `trust`.
+    pub fn new(site: Site, trust: TrustKeeper) -> Self {
+        Self { site, trust }
+    }
+
+    pub(crate) async fn set(&self, request: v1::SetSecretRequest) -> Result<v1::SecretInfo, Error> {
+        rules::check_name(&request.name)?;
+        let state = self.site.current_reader().await?;
+        let known = documents::get::<Secret>(&state, &request.name)?;
+        if known.is_none() && self.all(&state)?.len() >= SECRETS_MAX {
+            let message = format!("store secret `{}`: the site already has {SECRETS_MAX} secrets", request.name);
+            return Err(Error::new(ErrorKind::FailedPrecondition, message)
+                .with_next_step("Delete unused ones with `fleetctl secret delete`."));
+        }
+        self.store(state, known, request).await
+    }
+
+    pub(crate) async fn rotate(&self, request: v1::RotateSecretRequest) -> Result<v1::SecretInfo, Error> {
+        let v1::RotateSecretRequest { name, value } = request;
+        let state = self.site.current_reader().await?;
+        let known = existing(&state, &name)?;
+        self.store(state, Some(known), v1::SetSecretRequest { name, value, namespaces: Vec::new() }).await
+    }
+
+    async fn store(
+        &self,
+        state: StateReader,
+        known: Option<Stored<Secret>>,
+        request: v1::SetSecretRequest,
+    ) -> Result<v1::SecretInfo, Error> {
+        let v1::SetSecretRequest { name, value, namespaces } = request;
+        rules::check_value(&value)?;
+        let namespaces = rules::namespaces(namespaces, known.as_ref().map(|known| known.namespaces.as_slice()))?;
+        let encrypted = self.cipher(&state)?.encrypt(&name, &namespaces, &value)?;
+        drop(state);
+        let created_ms = known.as_ref().map_or_else(|| SystemClock.now().0, |known| known.created_ms);
+        let mut changes = Changes::default();
+        changes.put(&name, known.as_ref(), &Secret { namespaces, created_ms, encrypted })?;
+        changes.commit(&self.site, "store a secret").await?;
+        Ok(self.info(&existing(&self.site.reader()?, &name)?))
+    }
+
+    pub(crate) async fn list(&self) -> Result<v1::ListSecretsResponse, Error> {
+        Ok(v1::ListSecretsResponse { secrets: self.all(&self.site.current_reader().await?)? })
+    }
+
+    pub(crate) async fn delete(&self, request: v1::DeleteSecretRequest) -> Result<v1::SecretInfo, Error> {
+        let known = existing(&self.site.current_reader().await?, &request.name)?;
+        let mut changes = Changes::default();
+        changes.delete(&known);
+        changes.commit(&self.site, "delete a secret").await?;
+        Ok(self.info(&known))
+    }
+
+    /// The current value of the secret `name`, if `robot` may use it for `job`.
+    pub(crate) async fn open(&self, robot: NodeId, job: JobId, name: &str) -> Result<Option<String>, Error> {
+        let state = self.site.current_reader().await?;
+        let Some(secret) = documents::get::<Secret>(&state, name)? else { return Ok(None) };
+        rules::check_use(robot, held(&state, job)?.as_ref(), &secret.namespaces)?;
+        self.cipher(&state)?.decrypt(name, &secret.namespaces, &secret.encrypted).map(Some)
+    }
+
+    /// The names of the secrets that all namespaces may use, from this node's copy of the state.
+    ///
+    /// # Errors
+    /// If the store failed.
+    pub fn for_all_namespaces(&self) -> Result<Vec<String>, Error> {
+        let all = self.all(&self.site.reader()?)?.into_iter();
+        Ok(all.filter(|secret| secret.namespaces == [rules::ALL_NAMESPACES]).map(|secret| secret.name).collect())
+    }
+
+    /// Whether this node's copy of the state, which may be old, has the secret `name`.
+    pub(crate) fn is_known_here(&self, name: &str) -> Result<bool, Error> {
+        Ok(documents::get::<Secret>(&self.site.reader()?, name)?.is_some())
+    }
+
+    fn cipher(&self, state: &StateReader) -> Result<Cipher, Error> {
+        Cipher::new(&self.trust.authority(state)?.key())
+    }
+
+    fn all(&self, state: &StateReader) -> Result<Vec<v1::SecretInfo>, Error> {
+        let mut all: Vec<v1::SecretInfo> = Vec::new();
+        loop {
+            let page = documents::list::<Secret>(state, all.last().map(|last| last.name.as_str()), SECRETS_PER_READ)?;
+            all.extend(page.iter().map(|secret| self.info(secret)));
+            if page.len() < SECRETS_PER_READ {
+                return Ok(all);
+            }
+        }
+    }
+
+    fn info(&self, secret: &Stored<Secret>) -> v1::SecretInfo {
+        v1::SecretInfo {
+            name: secret.name.clone(),
+            site: self.site.name().to_owned(),
+            namespaces: secret.namespaces.clone(),
+            created_ms: secret.created_ms,
+            changed_ms: secret.changed_at.0,
+        }
+    }
+}
+
+fn existing(state: &StateReader, name: &str) -> Result<Stored<Secret>, Error> {
+    rules::check_name(name)?;
+    documents::get(state, name)?
+        .ok_or_else(|| not_found("secret", name).with_next_step("Run `fleetctl secret list` for all."))
+}
+
+/// `job`, if a robot holds it.
+fn held(state: &StateReader, job: JobId) -> Result<Option<HeldJob>, Error> {
+    let assignment = jobs::job(state, job).map_err(read_failed)?.and_then(|job| job.assignment);
+    let spec = jobs::spec(state, job).map_err(read_failed)?;
+    Ok(assignment
+        .zip(spec)
+        .map(|(held, spec)| HeldJob { holder: held.session.node, namespace: spec.workflow.namespace }))
+}

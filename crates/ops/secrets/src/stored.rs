@@ -1,0 +1,75 @@
+//! A robot's access to the stored secrets. It asks the leader for each value, and waits through an election.
+
+use std::fmt;
+use std::time::Duration;
+
+use fleet_core::{Error, ErrorKind, JobId};
+use fleet_effects::SecretService;
+use fleet_protocol::pb::peer::OpenSecretRequest;
+use fleet_protocol::pb::peer::secret_values_client::SecretValuesClient;
+use fleet_protocol::status::error_of;
+use fleet_site_access::forward::{Place, place, until_led};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use tonic::Request;
+
+use crate::{SecretKeeper, count_read, rules};
+
+/// How long an effect waits for a leader if this node knows that the secret exists.
+const PATIENCE: Duration = Duration::from_secs(60);
+/// The same if it does not: a new secret may not have reached this node yet.
+const PATIENCE_IF_UNKNOWN: Duration = Duration::from_secs(3);
+/// Timeout of one request. A frozen leader is replaced sooner.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The stored secrets as a source for effects.
+pub struct StoredSecrets(pub SecretKeeper);
+
+impl StoredSecrets {
+    async fn value(&self, job: JobId, name: &str) -> Result<Option<String>, Error> {
+        if rules::check_name(name).is_err() {
+            return Ok(None);
+        }
+        let patience = if self.0.is_known_here(name)? { PATIENCE } else { PATIENCE_IF_UNKNOWN };
+        match until_led(patience, || self.ask_leader(job, name)).await {
+            // The leader's program stores no secrets.
+            Err(error) if error.kind == ErrorKind::Unsupported => Ok(None),
+            Err(error) if error.kind.is_retryable() && !self.0.is_known_here(name)? => Ok(None),
+            value => value,
+        }
+    }
+
+    async fn ask_leader(&self, job: JobId, name: &str) -> Result<Option<String>, Error> {
+        let site = &self.0.site;
+        let request = Request::new(OpenSecretRequest { name: name.to_owned(), job: job.as_bytes().to_vec() });
+        let leader = place(site, &request)?;
+        let attempt = async {
+            match leader {
+                Place::Here => self.0.open(site.group().node(), job, name).await,
+                Place::There(_, channel) => {
+                    let response = SecretValuesClient::new(channel).open_secret(request).await;
+                    response.map(|response| response.into_inner().value).map_err(|status| error_of(&status))
+                }
+            }
+        };
+        let silent =
+            || Error::new(ErrorKind::Unavailable, format!("the leader of site {} does not respond", site.name()));
+        match tokio::time::timeout(ATTEMPT_TIMEOUT, attempt).await {
+            Ok(Err(error)) if error.kind == ErrorKind::DeadlineExceeded => Err(silent()),
+            Ok(value) => value,
+            Err(_) => Err(silent()),
+        }
+    }
+}
+
+impl SecretService for StoredSecrets {
+    fn read<'a>(&'a self, job: JobId, name: &'a str) -> BoxFuture<'a, Result<Option<String>, Error>> {
+        self.value(job, name).inspect(|value| count_read("site", value)).boxed()
+    }
+}
+
+impl fmt::Debug for StoredSecrets {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_tuple("StoredSecrets").field(&self.0.site.name()).finish()
+    }
+}

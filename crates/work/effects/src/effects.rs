@@ -1,0 +1,505 @@
+//! The handle for effects: runs each within its lease, deadline and size limits.
+
+mod calls;
+
+use std::collections::BTreeSet;
+use std::future::poll_fn;
+use std::path::PathBuf;
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+
+use fleet_core::limits::EFFECT_RESULT_BYTES_MAX;
+use fleet_core::{Clock, JobId, SystemClock, Timestamp};
+use fleet_effect_api::{EffectContext, EffectReport, Interruption};
+use fleet_tool_server::files::reserved::ReservedFolders;
+use fleet_workflow::machine::effect::approval::ApprovalQuestion;
+use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
+use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use futures_util::future::BoxFuture;
+
+use crate::error::Error;
+use crate::files::LocalFiles;
+use crate::functions::Functions;
+use crate::grpc::GrpcClient;
+use crate::http::HttpClient;
+use crate::http::certificates::TlsFiles;
+use crate::http::proxy::Proxies;
+use crate::http::tls::TlsClient;
+use crate::messages::Messages;
+use crate::platform::Account;
+use crate::process::{OutputReceiver, Processes};
+use crate::resource::Resources;
+use crate::secret_guard::SecretGuard;
+use crate::secrets::{Mask, SecretProvider, SecretService, Secrets, not_served};
+use crate::tools::{InstalledTools, Tools};
+
+/// Settings of [`Effects`].
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// Timeout of an HTTP call whose task has none.
+    pub http_timeout: Duration,
+    /// Capabilities ([`Effect::capability`]) that effects may use here. Empty allows none.
+    pub allowed: BTreeSet<String>,
+    /// Hosts that effects may send requests to: names, `*.suffix`, or `*`. Empty allows none.
+    pub allowed_hosts: Vec<String>,
+    /// Whether files that a workflow refers to may come from loopback and link-local addresses. If not, `allowed_hosts`
+    /// must contain the exact name of such a host.
+    pub nearby_files: bool,
+    /// Whether HTTP requests have the header that tells a node that they come from a job.
+    pub marks_requests: bool,
+    /// The folders that `file` URIs, volumes of containers and the standard tools refuse.
+    pub reserved: ReservedFolders,
+    /// The user that runs processes and reads `file` URIs; this process's own if absent.
+    pub user: Option<Account>,
+    /// Sources of secrets, in order of precedence. `allowed` contains the secrets that effects may use (`secret:NAME`,
+    /// `secret:*`).
+    pub secrets: Vec<Arc<dyn SecretProvider>>,
+    /// Sources on other machines, in order of precedence, for the names that `secrets` lack.
+    pub secret_services: Vec<Arc<dyn SecretService>>,
+    /// Decides which jobs get secrets, from any source. Without it, all do.
+    pub secret_guard: Option<Arc<dyn SecretGuard>>,
+    /// Certificate authorities trusted in addition to the public ones and those of the system, PEM.
+    pub extra_authorities_pem: Vec<u8>,
+    /// Files with certificates for connections to servers.
+    pub tls: TlsFiles,
+    /// Proxies for HTTP calls and for files that workflows refer to.
+    pub proxies: Proxies,
+    /// Variables in the environment of every child process.
+    pub environment: BaseEnvironment,
+    /// Additional variables for the client of the container engine, such as `DOCKER_HOST`.
+    pub engine_variables: Vec<(String, String)>,
+    /// Working directory of child processes; this process's own if absent.
+    pub work_dir: Option<PathBuf>,
+    /// Directory with the lock that guards hold while they run; see [`crate::guard::wait_until_gone`].
+    pub guard_dir: Option<PathBuf>,
+    /// Most processes that may outlive their tasks (`await: false`), over all jobs.
+    pub detached_max: usize,
+    /// Receives the output of processes while they run.
+    pub output: Option<Arc<dyn OutputReceiver>>,
+    /// The tool servers that effects may use by their name.
+    pub tools: InstalledTools,
+    /// The built-in functions, if the effects run on a node.
+    pub functions: Option<Functions>,
+}
+
+/// The machine's part of the environment of every child process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BaseEnvironment {
+    /// `PATH`.
+    pub path: String,
+    /// `HOME`.
+    pub home: String,
+    /// `LANG`.
+    pub lang: String,
+}
+
+impl Default for BaseEnvironment {
+    fn default() -> Self {
+        Self { path: "/usr/local/bin:/usr/bin:/bin".to_owned(), home: "/".to_owned(), lang: "C.UTF-8".to_owned() }
+    }
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Self {
+            http_timeout: Duration::from_secs(300),
+            allowed: BTreeSet::new(),
+            allowed_hosts: Vec::new(),
+            nearby_files: false,
+            marks_requests: false,
+            reserved: ReservedFolders::default(),
+            user: None,
+            secrets: Vec::new(),
+            secret_services: Vec::new(),
+            secret_guard: None,
+            extra_authorities_pem: Vec::new(),
+            tls: TlsFiles::default(),
+            proxies: Proxies::default(),
+            environment: BaseEnvironment::default(),
+            engine_variables: Vec::new(),
+            work_dir: None,
+            guard_dir: None,
+            detached_max: 256,
+            output: None,
+            tools: InstalledTools::default(),
+            functions: None,
+        }
+    }
+}
+
+/// Runs effects. Cheap to clone; clones share connections and detached processes.
+#[derive(Clone, Debug)]
+pub struct Effects {
+    inner: Arc<Inner>,
+}
+
+#[derive(Debug)]
+struct Inner {
+    http: HttpClient,
+    grpc: GrpcClient,
+    messages: Messages,
+    resources: Resources,
+    processes: Processes,
+    tools: Tools,
+    functions: Option<Functions>,
+    secrets: Secrets,
+    guard: Option<Arc<dyn SecretGuard>>,
+    allowed: BTreeSet<String>,
+    http_timeout: Duration,
+}
+
+impl Effects {
+    /// Effects with these `options`.
+    ///
+    /// # Errors
+    /// If the HTTP client or its certificates cannot be set up.
+    pub fn new(options: Options) -> Result<Self, Error> {
+        let tls = TlsClient::with_files(&options.extra_authorities_pem, options.tls.clone())?;
+        let http = HttpClient::new(&tls, &options)?;
+        let local = LocalFiles::new(&options);
+        let grpc = GrpcClient::new(http.clone(), local.clone(), tls.clone());
+        let messages = Messages::new(http.clone(), &tls);
+        let processes = Processes::new(&options, http.clone());
+        let tools = Tools::new(&options, http.clone());
+        let servers = options.tools.words();
+        let guard = options.secret_guard.clone();
+        let Options { allowed, http_timeout, secrets, secret_services, nearby_files, functions, .. } = options;
+        let secrets = Secrets::new(secrets, secret_services, &allowed);
+        let words = allowed.iter().cloned().chain(servers).collect();
+        let resources = Resources { http: http.clone(), local, allowed: words, nearby_files };
+        let inner = Inner {
+            http,
+            grpc,
+            messages,
+            resources,
+            processes,
+            tools,
+            functions,
+            secrets,
+            guard,
+            allowed,
+            http_timeout,
+        };
+        Ok(Self { inner: Arc::new(inner) })
+    }
+
+    /// Runs `effect` to its end. An effect whose capability is not allowed here fails. Dropping the future cancels the
+    /// effect.
+    pub fn run<'a>(&'a self, context: EffectContext, effect: &'a Effect) -> BoxFuture<'a, EffectReport> {
+        // Boxed, or each caller's crate would compile all effects again.
+        Box::pin(self.open_and_run(context, effect))
+    }
+
+    async fn open_and_run(&self, context: EffectContext, effect: &Effect) -> EffectReport {
+        let Effect::Secret(sealed) = effect else {
+            // It has no secret, but reports those of a session and access tokens.
+            let mask = Mask::default();
+            let mut report = Box::pin(self.run_open(context, effect, &mask)).await;
+            mask.add_notice(&mut report);
+            return report;
+        };
+        let job = context.job;
+        let open = async {
+            if let (Some(guard), Some(name)) = (&self.inner.guard, sealed.names().into_iter().next()) {
+                guard.check(job).await.map_err(|error| not_served(name, &error))?;
+            }
+            self.inner.secrets.open(job, sealed).await
+        };
+        match while_allowed(context.clone(), context.deadline, open).await {
+            Ok(Ok((effect, mask))) => {
+                let mut report = Box::pin(self.run_open(context, &effect, &mask)).await;
+                if let Ok(outcome) = &mut report.outcome {
+                    mask.outcome(outcome);
+                }
+                mask.add_notice(&mut report);
+                report
+            }
+            Ok(Err(error)) => EffectReport::of(Outcome::Err(error)),
+            Err(stop) => stop.report(),
+        }
+    }
+
+    /// Runs an effect that has its secrets. `mask` removes them from its result.
+    async fn run_open(&self, context: EffectContext, effect: &Effect, mask: &Mask) -> EffectReport {
+        // Placement relies on the job's declared needs. Only the effect itself shows what it does.
+        if let Some(capability) = effect.capability()
+            && !self.inner.allowed.contains(capability)
+        {
+            return EffectReport::of(Outcome::Err(not_allowed(capability)));
+        }
+        let report = match effect {
+            Effect::Http(request) => {
+                let bound = SystemClock.now().saturating_add(self.inner.http_timeout);
+                let deadline = context.deadline.unwrap_or(bound);
+                let key = context.idempotency_key();
+                let call = self.inner.http.call(&key, request, mask);
+                while_allowed(context, Some(deadline), call).await.map_or_else(Stop::report, EffectReport::of)
+            }
+            Effect::Resource(request) => {
+                let (key, deadline, interpreter) = (context.key(), context.deadline, context.interpreter);
+                let read = self.inner.resources.read(&key, interpreter, request, mask);
+                while_allowed(context, deadline, read).await.map_or_else(Stop::report, EffectReport::of)
+            }
+            Effect::Grpc(request) => self.call_grpc(context, request, mask).await,
+            Effect::Mcp(request) => self.call_tool_server(context, request, mask).await,
+            Effect::Tool(request) => self.call_tool(context, request, mask).await,
+            Effect::Log(line) => self.inner.processes.log(&context, line),
+            Effect::A2a(request) => self.call_agent(context, request, mask).await,
+            Effect::Message(request) => {
+                let (deadline, around) = (context.deadline, context.clone());
+                let step = self.inner.messages.run(&around, request, mask);
+                while_allowed(context, deadline, step).await.map_or_else(Stop::report, EffectReport::of)
+            }
+            Effect::Process(request) => self.inner.processes.run(context, request, mask).await,
+            Effect::Workflow(request) => EffectReport::of(Outcome::Err(no_catalog(request))),
+            Effect::Approval(question) => EffectReport::of(Outcome::Err(no_approver(question))),
+            Effect::Emit(event) => EffectReport::of(match event.reservation() {
+                Some(detail) => Outcome::Err(ErrorObject::standard("authorization", 403, "event not allowed", detail)),
+                // Nothing is sent from here: the record of the result publishes the event.
+                None => Outcome::Ok(event.to_json()),
+            }),
+            Effect::Secret(_) => {
+                let detail = "the effect contains another effect with secrets";
+                EffectReport::of(Outcome::Err(ErrorObject::standard("runtime", 500, "effect not known", detail)))
+            }
+        };
+        bounded(report)
+    }
+
+    /// Removes the containers that an earlier run of the node left because its guards were killed. Call it before the
+    /// first effect, when these guards have exited ([`crate::guard::wait_until_gone`]).
+    pub async fn remove_left(&self) {
+        self.inner.processes.remove_left().await;
+    }
+
+    /// Removes the containers whose time to stay after their exit has passed at `now`. Call it periodically.
+    pub async fn remove_due(&self, now: Timestamp) {
+        self.inner.processes.remove_due(now).await;
+    }
+
+    /// Ends the tool servers and detached processes of `job`, waits until they have exited, and closes the job's
+    /// subscriptions. Call it when this robot stops running a job that has not ended.
+    pub async fn end_job(&self, job: JobId) {
+        self.inner.messages.end(Some(job));
+        self.end_tools(job).await;
+        self.inner.processes.end_detached(Some(job)).await;
+    }
+
+    /// Stops the tool servers of `job` and waits until they have exited.
+    pub async fn end_tools(&self, job: JobId) {
+        self.inner.tools.end(Some(job)).await;
+    }
+
+    /// Ends all tool servers and detached processes, waits until they have exited, and closes all subscriptions.
+    pub async fn end_all(&self) {
+        self.inner.messages.end(None);
+        self.inner.tools.end(None).await;
+        self.inner.processes.end_detached(None).await;
+    }
+}
+
+/// The error of a workflow that runs another one without a fleet.
+fn no_catalog(request: &WorkflowRequest) -> ErrorObject {
+    let WorkflowRequest { namespace, name, .. } = request;
+    let detail = format!(
+        "cannot run workflow `{namespace}/{name}` without a fleet: submit this workflow with `fleetctl submit` instead"
+    );
+    ErrorObject::standard("configuration", 404, "no catalog here", detail)
+}
+
+/// The error of a workflow that needs a decision without a fleet and without a terminal.
+fn no_approver(question: &ApprovalQuestion) -> ErrorObject {
+    let detail = format!(
+        "nobody can decide `{}` here: run this workflow at a terminal, or submit it with `fleetctl submit`",
+        question.title
+    );
+    ErrorObject::standard("configuration", 404, "no approvers here", detail)
+}
+
+/// The error of an effect whose `capability` is not allowed.
+fn not_allowed(capability: &str) -> ErrorObject {
+    let detail = match capability.split_once(':') {
+        Some((key, value)) => format!(
+            "this robot may not run a {key} in {value}: add `{value}` to `robot.allow.{key}` in the node's fleetd.yaml \
+             and restart it"
+        ),
+        None => format!(
+            "this robot may not use {capability}: set `robot.allow.{capability}` in the node's fleetd.yaml and restart \
+             it"
+        ),
+    };
+    ErrorObject::standard("authorization", 403, "capability not allowed", detail)
+}
+
+/// Why an effect had to stop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stop {
+    /// The robot stopped it.
+    Interrupted(Interruption),
+    /// Its deadline passed.
+    Deadline,
+}
+
+impl Stop {
+    /// The report of an effect that stopped for this reason.
+    pub(crate) fn report(self) -> EffectReport {
+        match self {
+            Self::Interrupted(interruption) => EffectReport::interrupted(interruption),
+            Self::Deadline => EffectReport::of(Outcome::Err(ErrorObject::standard(
+                "timeout",
+                408,
+                "timed out",
+                "the effect did not complete before its deadline",
+            ))),
+        }
+    }
+}
+
+/// The result of `work`, unless the effect of `context` must stop first: it was cancelled, its lease ended or
+/// `deadline` passed.
+///
+/// This reads the lease clock right before each poll of `work`. So every request of `work` is sent in a poll that began
+/// within the lease, even if this process was stopped and then wakes with a response, a timer and the end of its lease
+/// ready at once.
+pub(crate) async fn while_allowed<T>(
+    context: EffectContext,
+    deadline: Option<Timestamp>,
+    work: impl Future<Output = T>,
+) -> Result<T, Stop> {
+    let lease = context.lease.clone();
+    let (mut stop, mut work) = (pin!(stopped(context, deadline)), pin!(work));
+    poll_fn(|task| {
+        // `stopped` reads the clock only when its timer fires, which may happen after `work` was woken.
+        if !lease.is_live() {
+            return Poll::Ready(Err(Stop::Interrupted(Interruption::LeaseEnded)));
+        }
+        if let Poll::Ready(stop) = stop.as_mut().poll(task) {
+            return Poll::Ready(Err(stop));
+        }
+        work.as_mut().poll(task).map(Ok)
+    })
+    .await
+}
+
+/// Completes when the effect of `context` must stop: it was cancelled, its lease ended or `deadline` passed.
+pub(crate) async fn stopped(mut context: EffectContext, deadline: Option<Timestamp>) -> Stop {
+    let cancelled = async {
+        if context.cancelled.wait_for(|cancelled| *cancelled).await.is_err() {
+            std::future::pending::<()>().await;
+        }
+    };
+    tokio::select! {
+        biased;
+        () = context.lease.ended() => Stop::Interrupted(Interruption::LeaseEnded),
+        () = cancelled => Stop::Interrupted(Interruption::Cancelled),
+        () = reached(deadline) => Stop::Deadline,
+    }
+}
+
+/// Completes when wall time reaches `deadline`; never without one.
+pub(crate) async fn reached(deadline: Option<Timestamp>) {
+    let Some(deadline) = deadline else { return std::future::pending().await };
+    loop {
+        let remaining = deadline.saturating_since(SystemClock.now());
+        if remaining.is_zero() {
+            return;
+        }
+        tokio::time::sleep(remaining).await;
+    }
+}
+
+/// The report, or an error if the result is too large for a journal.
+fn bounded(mut report: EffectReport) -> EffectReport {
+    if let Ok(Outcome::Ok(value)) = &report.outcome {
+        let result_bytes = value.to_string().len();
+        if result_bytes > EFFECT_RESULT_BYTES_MAX {
+            let detail = format!("the result has {result_bytes} bytes as JSON; the limit is {EFFECT_RESULT_BYTES_MAX}");
+            report.outcome = Ok(Outcome::Err(ErrorObject::standard("runtime", 500, "result too large", detail)));
+        }
+    }
+    report
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use fleet_effect_api::Lease;
+    use fleet_workflow::machine::command::EffectPath;
+    use fleet_workflow::machine::effect::{ProcessRequest, ProcessReturn, Program};
+    use fleet_workflow::machine::secret::{SecretEffect, SecretPlace};
+    use tokio::sync::watch;
+
+    use super::*;
+
+    fn context(lease: Lease) -> EffectContext {
+        EffectContext {
+            job: JobId::from_bytes([9; 16]),
+            node_name: "n".into(),
+            interpreter: 5,
+            path: EffectPath("do/0/call".to_owned()),
+            earlier_runs: 0,
+            inherited: None,
+            cancelled: watch::channel(false).1,
+            deadline: None,
+            lease,
+        }
+    }
+
+    /// As after SIGSTOP and SIGCONT: the work can continue, its lease has ended, and no timer has fired, because this
+    /// test blocks the runtime's only thread.
+    #[tokio::test]
+    async fn work_woken_after_its_lease_is_not_polled() {
+        let end = SystemClock.boot_now().saturating_add(Duration::from_secs(1));
+        let lease = Lease::until(end).1;
+        let steps = AtomicUsize::new(0);
+        let work = poll_fn(|_| {
+            steps.fetch_add(1, Ordering::Relaxed);
+            Poll::<()>::Pending
+        });
+        let mut effect = pin!(while_allowed(context(lease.clone()), None, work));
+        let mut poll = || effect.as_mut().poll(&mut std::task::Context::from_waker(std::task::Waker::noop()));
+        assert_eq!(poll(), Poll::Pending);
+        assert_eq!(steps.load(Ordering::Relaxed), 1, "it is polled within the lease");
+        while lease.is_live() {
+            std::hint::spin_loop();
+        }
+        assert_eq!(poll(), Poll::Ready(Err(Stop::Interrupted(Interruption::LeaseEnded))));
+        assert_eq!(steps.load(Ordering::Relaxed), 1, "it is not polled after the lease");
+    }
+
+    /// Counts the reads.
+    #[derive(Debug, Default)]
+    struct Counting(AtomicUsize);
+
+    impl SecretProvider for Counting {
+        fn read(&self, _: &str) -> std::io::Result<Option<String>> {
+            self.0.fetch_add(1, Ordering::Relaxed);
+            Ok(Some("secret".to_owned()))
+        }
+    }
+
+    #[tokio::test]
+    async fn cancelled_effect_reads_no_secret() {
+        let provider = Arc::new(Counting::default());
+        let allowed = ["secret:*".to_owned()].into();
+        let effects = Effects::new(Options { allowed, secrets: vec![provider.clone()], ..Options::default() }).unwrap();
+        let process = ProcessRequest {
+            program: Program::Shell { command: String::new() },
+            arguments: vec![String::new()].into(),
+            stdin: None.into(),
+            environment: Vec::new().into(),
+            returns: ProcessReturn::None,
+            awaits: true,
+        };
+        let place = SecretPlace { pointer: "/Process/arguments/0".to_owned(), at: 0, keys: vec!["a".to_owned()] };
+        let sealed = SecretEffect { effect: Effect::Process(process), secrets: vec![place] };
+        let (_cancel, cancelled) = watch::channel(true);
+        let context = EffectContext { cancelled, ..context(Lease::unlimited()) };
+        let report = effects.run(context, &Effect::Secret(Box::new(sealed))).await;
+        assert_eq!(report.outcome, Err(Interruption::Cancelled));
+        assert_eq!(provider.0.load(Ordering::Relaxed), 0);
+    }
+}

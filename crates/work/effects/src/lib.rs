@@ -1,0 +1,47 @@
+//! Runs effects: requests over HTTP and gRPC, messages, and child processes with the guard that ends them.
+//!
+//! [`Effects`] runs one [`fleet_workflow::machine::effect::Effect`] per call and returns an outcome in the terms of the
+//! workflow language. The caller decides when to run an effect and what to do with the outcome.
+//!
+//! Invariants: no effect begins or continues after its lease has ended (the guard ends a process even if this process
+//! is stopped or killed); every request carries the effect's key; all input is bounded.
+//!
+//! Absent on purpose: actors, the store, the fleet's network, and access to this process's environment.
+
+mod a2a;
+mod effects;
+mod error;
+mod files;
+mod functions;
+mod grpc;
+pub mod guard;
+mod http;
+mod mcp;
+mod messages;
+mod output_text;
+mod platform;
+mod process;
+mod resource;
+mod rpc;
+mod secret_guard;
+mod secrets;
+mod tools;
+
+/// Whether this program is built with Kafka. Its robots then have the capability `kafka`.
+pub const SPEAKS_KAFKA: bool = cfg!(feature = "kafka");
+
+pub use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease, LeaseKeeper};
+pub use fleet_tool_server::files::reserved::{Extent, ReservedFolders};
+
+pub use effects::{BaseEnvironment, Effects, Options};
+pub use error::Error;
+pub use functions::Functions;
+pub use http::certificates::{ClientFiles, TlsFiles};
+pub use http::json_client::{JsonClient, node_client};
+pub use http::proxy::{Proxies, Proxy};
+pub use http::public_client::PublicClient;
+pub use platform::Account;
+pub use process::{OutputReceiver, ProcessRun, engine_variables};
+pub use secret_guard::SecretGuard;
+pub use secrets::{SecretFiles, SecretProvider, SecretService, SecretVariables};
+pub use tools::InstalledTools;

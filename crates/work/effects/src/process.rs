@@ -1,0 +1,330 @@
+//! `run: shell`, `run: script` and `run: container`: child processes, each with its own guard.
+//!
+//! The source of a script may be an `http` or `https` URI at a host in [`Options::allowed_hosts`], or a `file` URI. A
+//! `file` URI may name almost any file that the user of jobs can read: the script runs as that user and could read the file
+//! itself.
+
+mod captured;
+mod container;
+mod engine;
+mod guarded;
+mod live;
+mod outcome;
+mod plan;
+mod server_process;
+mod tool_server;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use fleet_core::limits::PROCESS_OUTPUT_BYTES_MAX;
+use fleet_core::{JobId, Timestamp};
+use fleet_effect_api::{EffectContext, EffectReport, Interruption};
+use fleet_tool_server::files::reserved::Extent;
+use fleet_workflow::machine::effect::{ContainerRequest, ProcessRequest, Program, ScriptSource};
+use fleet_workflow::machine::event::{ErrorObject, Outcome};
+use serde_json::Value;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use crate::effects::{Options, Stop, stopped, while_allowed};
+use crate::files::{File, LocalFiles};
+use crate::guard::protocol::{Ending, Launch, Stream};
+use crate::guard::removal;
+use crate::http::HttpClient;
+use crate::mcp::Session;
+use crate::secrets::Mask;
+use captured::Captured;
+pub use container::engine_variables;
+use engine::Engine;
+use guarded::{ChildEvent, Guarded};
+use live::LiveOutput;
+pub use live::{OutputReceiver, ProcessRun};
+use plan::EffectIdentity;
+pub(crate) use plan::Server;
+pub(crate) use server_process::ServerProcess;
+
+/// Time for a tool server to exit by itself after its call.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Starts child processes and keeps a list of those that outlive their task.
+#[derive(Debug)]
+pub(crate) struct Processes {
+    options: Options,
+    http: HttpClient,
+    local: LocalFiles,
+    engine: Engine,
+    detached: Arc<Mutex<Detached>>,
+}
+
+/// Processes that outlive their task. Sending `true` ends a process. Its receiver is dropped when it has exited.
+#[derive(Debug, Default)]
+struct Detached {
+    next: u64,
+    running: BTreeMap<u64, (JobId, watch::Sender<bool>)>,
+}
+
+impl Processes {
+    /// No processes yet.
+    pub(crate) fn new(options: &Options, http: HttpClient) -> Self {
+        let (local, engine) = (LocalFiles::new(options), Engine::default());
+        Self { options: options.clone(), http, local, engine, detached: Arc::default() }
+    }
+
+    /// Removes the containers that guards of an earlier run left.
+    pub(crate) async fn remove_left(&self) {
+        if let Some(guard_dir) = &self.options.guard_dir {
+            removal::remove_pending(guard_dir, &self.engine_environment()).await;
+        }
+    }
+
+    /// Removes the containers whose time to stay after their exit has passed at `now`.
+    pub(crate) async fn remove_due(&self, now: Timestamp) {
+        if let Some(guard_dir) = &self.options.guard_dir {
+            removal::remove_due(guard_dir, &self.engine_environment(), now).await;
+        }
+    }
+
+    fn engine_environment(&self) -> Vec<(String, String)> {
+        let mut variables = plan::base_environment(&self.options);
+        variables.extend(self.options.engine_variables.iter().cloned());
+        variables
+    }
+
+    /// Runs `request`: to its end, or only to its start if the task does not await it. `mask` removes secrets from the
+    /// output.
+    pub(crate) async fn run(&self, context: EffectContext, request: &ProcessRequest, mask: &Mask) -> EffectReport {
+        let plan = self.plan(&context, request, mask);
+        let launch = match while_allowed(context.clone(), context.deadline, plan).await {
+            Ok(Ok(launch)) => launch,
+            Ok(Err(error)) => return EffectReport::of(Outcome::Err(error)),
+            Err(stop) => return stop.report(),
+        };
+        if request.awaits {
+            self.run_attached(context, request, launch, mask).await
+        } else {
+            self.detach(context, launch).await
+        }
+    }
+
+    /// Reports `line` as if a process had printed it.
+    pub(crate) fn log(&self, context: &EffectContext, line: &str) -> EffectReport {
+        let mask = Mask::default();
+        if let Some(mut live) = LiveOutput::begin(self.options.output.as_ref(), context, &mask) {
+            live.add(Stream::Stdout, line.as_bytes());
+        }
+        let mut captured = Captured::default();
+        captured.add(line.as_bytes());
+        let output = captured.finish(&mask);
+        let stdout_tail = output.log_tail();
+        EffectReport { stdout_tail, stdout: output.into_log(), ..EffectReport::of(Outcome::Ok(Value::Null)) }
+    }
+
+    /// Ends the detached processes of `job`, or all, and waits until they have exited.
+    pub(crate) async fn end_detached(&self, job: Option<JobId>) {
+        let ending: Vec<_> = self
+            .detached
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .running
+            .values()
+            .filter(|(owner, _)| job.is_none_or(|job| job == *owner))
+            .map(|(_, end)| end.clone())
+            .collect();
+        for end in &ending {
+            end.send_replace(true);
+        }
+        for end in ending {
+            end.closed().await;
+        }
+    }
+
+    async fn plan(
+        &self,
+        context: &EffectContext,
+        request: &ProcessRequest,
+        mask: &Mask,
+    ) -> Result<Launch, ErrorObject> {
+        let key = context.key();
+        let found = match &request.program {
+            Program::Script { source: ScriptSource::Code(code), .. } => Some(code.clone()),
+            Program::Script { source: ScriptSource::Uri { uri, authentication }, .. } => {
+                let authentication = authentication.as_ref();
+                let file = File { uri, authentication, bytes_max: PROCESS_OUTPUT_BYTES_MAX };
+                let bytes = file.read(&self.http, &self.local, &key, mask).await?;
+                let code = String::from_utf8(bytes);
+                Some(code.map_err(|_| file.unreadable("the script is not UTF-8 text".to_owned()))?)
+            }
+            Program::Container(container) => {
+                self.check_volumes(container).await?;
+                Some(self.engine.client(&self.options, &self.engine_environment()).await?)
+            }
+            Program::Shell { .. } => None,
+        };
+        let identity = EffectIdentity { key: &key, job: &context.job.to_string(), node_name: &context.node_name };
+        plan::launch(&self.options, &identity, request, found, context.lease.end())
+    }
+
+    /// Refuses volumes with files of the node. A source that is no path is the name of a volume of the engine.
+    async fn check_volumes(&self, container: &ContainerRequest) -> Result<(), ErrorObject> {
+        for (source, _) in &container.volumes {
+            if source.starts_with('.') || source.contains('/') {
+                let path = self.options.work_dir.clone().unwrap_or_default().join(source);
+                self.local.check(path, Extent::Tree, &format!("the volume `{source}`")).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn run_attached(
+        &self,
+        context: EffectContext,
+        request: &ProcessRequest,
+        launch: Launch,
+        mask: &Mask,
+    ) -> EffectReport {
+        let mut guarded = match Guarded::start(self.options.guard_dir.as_deref(), launch).await {
+            Ok(guarded) => guarded,
+            Err(error) => return EffectReport::of(Outcome::Err(guard_error(&error))),
+        };
+        let decode = outcome::decoding(context.interpreter);
+        guarded.live = LiveOutput::begin(self.options.output.as_ref(), &context, mask);
+        let (stop, ended) = supervise(&mut guarded, context, None).await;
+        let (stdout, stderr) = (guarded.stdout.finish(mask), guarded.stderr.finish(mask));
+        let mut report = match (stop, ended) {
+            (Some(stop), _) => stop.report(),
+            (None, Ok(ending)) => {
+                let not_run = container::not_run(request, &ending, &stderr.bytes, decode);
+                let outcome = || outcome::outcome(request.returns, &ending, &stdout.bytes, &stderr.bytes, decode);
+                EffectReport::of(not_run.unwrap_or_else(outcome))
+            }
+            (None, Err(error)) => EffectReport::of(Outcome::Err(guard_error(&error))),
+        };
+        (report.stdout_tail, report.stderr_tail) = (stdout.log_tail(), stderr.log_tail());
+        (report.stdout, report.stderr) = (stdout.into_log(), stderr.into_log());
+        report
+    }
+
+    /// Starts a process that the task does not await. It ends by itself, or with its job, its lease or this process.
+    async fn detach(&self, mut context: EffectContext, launch: Launch) -> EffectReport {
+        let Some((number, end)) = self.admit(context.job) else {
+            let detail = format!(
+                "{} processes with `await: false` are running already: wait until some have ended",
+                self.options.detached_max
+            );
+            return EffectReport::of(Outcome::Err(ErrorObject::standard("runtime", 500, "too many processes", detail)));
+        };
+        let decode = outcome::decoding(context.interpreter);
+        let entry = DetachedEntry { list: self.detached.clone(), number, _held: end.clone() };
+        context.cancelled = end;
+        context.deadline = None;
+        let started = async {
+            let mut guarded = Guarded::start(self.options.guard_dir.as_deref(), launch).await?;
+            guarded.next_event().await.map(|event| (guarded, event))
+        };
+        match started.await {
+            Ok((mut guarded, ChildEvent::Started | ChildEvent::Output)) => {
+                // Keeps the entry in the list until the process has exited.
+                tokio::spawn(async move {
+                    let _entry = entry;
+                    if let (_, Err(error)) = supervise(&mut guarded, context, None).await {
+                        tracing::warn!(%error, "the guard of a detached process failed");
+                    }
+                });
+                EffectReport::of(Outcome::Ok(Value::Null))
+            }
+            Ok((_, ChildEvent::Ended(ending))) => {
+                let returns = fleet_workflow::machine::effect::ProcessReturn::None;
+                EffectReport::of(outcome::outcome(returns, &ending, b"", b"", decode))
+            }
+            Err(error) => EffectReport::of(Outcome::Err(guard_error(&error))),
+        }
+    }
+
+    /// Adds a process to the list, unless the list is full.
+    fn admit(&self, job: JobId) -> Option<(u64, watch::Receiver<bool>)> {
+        let mut detached = self.detached.lock().unwrap_or_else(PoisonError::into_inner);
+        if detached.running.len() >= self.options.detached_max {
+            return None;
+        }
+        let (sender, receiver) = watch::channel(false);
+        let number = detached.next;
+        detached.next += 1;
+        detached.running.insert(number, (job, sender));
+        Some((number, receiver))
+    }
+}
+
+/// An entry in the list of detached processes, removed when dropped.
+struct DetachedEntry {
+    list: Arc<Mutex<Detached>>,
+    number: u64,
+    /// `end_detached` waits until this is dropped.
+    _held: watch::Receiver<bool>,
+}
+
+impl Drop for DetachedEntry {
+    fn drop(&mut self) {
+        self.list.lock().unwrap_or_else(PoisonError::into_inner).running.remove(&self.number);
+    }
+}
+
+/// Passes lease renewals to the guard until the child and its descendants have exited.
+///
+/// When the effect must stop, this waits until the guard confirms that all processes have exited, so that no running
+/// process is reported as ended. With a `session`, this exchanges its messages with the child, and then gives the child
+/// time to exit.
+async fn supervise(
+    guarded: &mut Guarded,
+    context: EffectContext,
+    mut session: Option<&mut Session<'_>>,
+) -> (Option<Stop>, io::Result<Ending>) {
+    let mut lease = context.lease.clone();
+    let deadline = context.deadline;
+    let stop = stopped(context, deadline);
+    tokio::pin!(stop);
+    let mut stopped_by = None;
+    let mut exit_timeout = pin!(tokio::time::sleep(Duration::MAX));
+    loop {
+        tokio::select! {
+            event = guarded.next_event() => match event {
+                Ok(ChildEvent::Started) => {}
+                Ok(ChildEvent::Output) => {
+                    let Some(open) = session.as_deref_mut() else { continue };
+                    let messages = open.next_messages(guarded.stdout.bytes());
+                    if !messages.is_empty() {
+                        guarded.write(messages).await;
+                    }
+                    if open.is_done() {
+                        session = None;
+                        guarded.close_input().await;
+                        exit_timeout.as_mut().reset(Instant::now() + EXIT_TIMEOUT);
+                    }
+                }
+                Ok(ChildEvent::Ended(ending)) => {
+                    // The guard checks the clock itself and may notice the end of the lease first.
+                    let lease_ended = Stop::Interrupted(Interruption::LeaseEnded);
+                    let stop = stopped_by.or_else(|| (ending == Ending::LeaseEnded).then_some(lease_ended));
+                    return (stop, Ok(ending));
+                }
+                Err(error) => return (stopped_by, Err(error)),
+            },
+            end = lease.renewed() => guarded.renew(end).await,
+            () = &mut exit_timeout => {
+                exit_timeout.set(tokio::time::sleep(Duration::MAX));
+                guarded.end().await;
+            }
+            why = &mut stop, if stopped_by.is_none() => {
+                stopped_by = Some(why);
+                guarded.end().await;
+            }
+        }
+    }
+}
+
+fn guard_error(error: &io::Error) -> ErrorObject {
+    ErrorObject::standard("runtime", 500, "process guard failed", error.to_string())
+}
