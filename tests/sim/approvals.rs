@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use fleet_core::{JobId, Timestamp};
+use fleet_node::decisions::session::HeldJob;
 use fleet_node::execution::{EffectStart, ExecutionState};
-use fleet_node::session::HeldJob;
 use fleet_replication::command::{Action, ApprovalCommand};
 use fleet_store::record::{Approval, ApprovalRequest, Content, Ending, EscalationLevel, JournalMark, JournalRecord};
 use fleet_store::state::children::{Standing, awaited};

@@ -10,9 +10,9 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use fleet_core::{BootInstant, Error, ErrorKind, GroupId, NodeId, SiteName};
+use fleet_node::decisions::routing::{self, Route};
+use fleet_node::decisions::session::LeaderTerm;
 use fleet_node::ports::{Group, KnownSite, KnownSites, LeaderStatus, RobotOffer, SiteServer, SiteTopic, Sites};
-use fleet_node::routing::{self, Route};
-use fleet_node::session::LeaderTerm;
 use fleet_node::{
     BatchResult, BatchSender, CourierServer, JITTER_MAX, PeerSchedule, QueueScan, QueueScanResult, find_moves,
 };

@@ -6,7 +6,7 @@ use std::fmt;
 
 use fleet_core::invariant::Invariant;
 use fleet_core::{Fence, JobId, NodeId};
-use fleet_node::session::HeldJob;
+use fleet_node::decisions::session::HeldJob;
 use fleet_replication::command::{Action, Moving, Next, Outcome, Records, Refusal, ReleaseCause};
 use fleet_replication::fsm::Event;
 use fleet_store::record::{Content, JobState, JournalRecord, StopCause, Verdict};

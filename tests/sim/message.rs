@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, JobId, NodeId, Timestamp};
-use fleet_node::link::{Heartbeat, WorkCommand, WorkReport};
-use fleet_node::session::{HeartbeatResponse, HeldJob};
+use fleet_node::decisions::session::{HeartbeatResponse, HeldJob};
+use fleet_node::robot_stream::{Heartbeat, WorkCommand, WorkReport};
 use fleet_replication::PollAnswer;
 use fleet_replication::command::{Action, Outcome};
 use fleet_replication::fsm::Event;

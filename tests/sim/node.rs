@@ -2,7 +2,7 @@
 //! them.
 
 use fleet_core::{BootInstant, JobId, NodeId, SiteName};
-use fleet_node::routing::Route;
+use fleet_node::decisions::routing::Route;
 use fleet_replication::command::{Action, Moving, NodeAdmission, Outcome};
 use fleet_store::record::NodeProfile;
 use fleet_store::state::{jobs, moves};

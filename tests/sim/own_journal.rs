@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use fleet_core::BootInstant;
-use fleet_node::link::WorkReport;
-use fleet_node::session::HeldJob;
+use fleet_node::decisions::session::HeldJob;
+use fleet_node::robot_stream::WorkReport;
 use fleet_replication::command::{Next, Records};
 use fleet_store::record::JournalRecord;
 

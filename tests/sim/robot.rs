@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fleet_core::{BootInstant, GroupId, JobId, NodeId};
+use fleet_node::decisions::placement::INTERPRETER_CAPABILITY;
+use fleet_node::decisions::session::{EndKind, HeartbeatResponse, HeldJob, RobotCommand, RobotSession};
 use fleet_node::execution::{
     self, AssignedJob, EffectStart, ExecutionCommand, ExecutionState, StepProgress, UnacknowledgedBatch,
 };
-use fleet_node::link::{Assignment, Heartbeat, RobotReport, WorkCommand, WorkReport};
-use fleet_node::placement::INTERPRETER_CAPABILITY;
 use fleet_node::ports::JobMachine;
-use fleet_node::session::{EndKind, HeartbeatResponse, HeldJob, RobotCommand, RobotSession};
+use fleet_node::robot_stream::{Assignment, Heartbeat, RobotReport, WorkCommand, WorkReport};
 use fleet_replication::command::Records;
 use fleet_store::Store;
 use fleet_store::record::{ApprovalRequest, JournalMark, StopCause};

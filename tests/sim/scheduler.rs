@@ -1,9 +1,9 @@
 //! A node's scheduler: executes the commands of the production leadership ([`LeaderState`]).
 
 use fleet_core::{BootInstant, JobId, NodeId, SessionId};
-use fleet_node::link::{Assignment, Heartbeat, WorkCommand, WorkReport};
-use fleet_node::placement::PlannedAssignment;
-use fleet_node::session::{HeartbeatResponse, HeldJob, LeaderCommand, LeaderTerm, ReleaseCause};
+use fleet_node::decisions::placement::PlannedAssignment;
+use fleet_node::decisions::session::{HeartbeatResponse, HeldJob, LeaderCommand, LeaderTerm, ReleaseCause};
+use fleet_node::robot_stream::{Assignment, Heartbeat, WorkCommand, WorkReport};
 use fleet_node::{LeaderState, RobotConnections, WorkOrder};
 use fleet_replication::command::{self, Action, Next, Outcome};
 use fleet_replication::fsm::Event;

@@ -4,7 +4,7 @@
 
 use fleet_core::invariant::Invariant;
 use fleet_core::{JobId, SiteName, Timestamp};
-use fleet_node::schedules::{DueTick, due_tick};
+use fleet_node::decisions::schedules::{DueTick, due_tick};
 use fleet_replication::command::{Action, Outcome, ScheduleCommand};
 use fleet_store::record::{CatchUp, DEFAULT_QUEUE, Overlap, Schedule, SchedulePlan, Timing};
 use fleet_store::state::schedules;

@@ -14,9 +14,9 @@ use fleet_replication::{AppliedEntry, Group, Status};
 use fleet_store::record::{CommandId, Content, Payload};
 use fleet_store::{StateReader, Store};
 
+use crate::decisions::session::LeaderTerm;
 use crate::ports;
 use crate::ports::LeaderStatus;
-use crate::session::LeaderTerm;
 
 /// Timeout of a proposal; its outcome is unknown afterwards.
 const PROPOSAL_DEADLINE: Duration = Duration::from_secs(5);

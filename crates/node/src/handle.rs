@@ -26,19 +26,19 @@ use serde::Serialize;
 use uuid::Uuid;
 
 use crate::Error;
-use crate::courier::CourierServer;
-use crate::courier::actor::CourierArguments;
+use crate::actors::courier::CourierServer;
+use crate::actors::courier::actor::CourierArguments;
+use crate::actors::robot::actor::{OBSERVE_EVERY, RobotArguments, RobotMessage, RobotObservation};
+use crate::actors::scheduler::LinkServer;
+use crate::actors::scheduler::actor::{SchedulerArguments, SchedulerMessage, SchedulerObservation};
+use crate::actors::supervisor::{Supervisor, SupervisorArguments, SupervisorMessage};
+use crate::actors::tasks::Slot;
 use crate::execution::interpreter_pool::InterpreterPool;
 use crate::execution::runner::ExecutionDeps;
 use crate::execution::site_events::SiteEvents;
 use crate::execution::task_events::TaskEventPublisher;
-use crate::link::RobotReport;
 use crate::ports::{Effects, Group, Interpreter, OwnJournal, RobotLink, Sites};
-use crate::robot::actor::{OBSERVE_EVERY, RobotArguments, RobotMessage, RobotObservation};
-use crate::scheduler::LinkServer;
-use crate::scheduler::actor::{SchedulerArguments, SchedulerMessage, SchedulerObservation};
-use crate::supervisor::{Supervisor, SupervisorArguments, SupervisorMessage};
-use crate::tasks::Slot;
+use crate::robot_stream::RobotReport;
 use crate::watch::{JobChanges, Watchers};
 
 /// Timeout of a request to an actor.

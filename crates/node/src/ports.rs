@@ -18,7 +18,7 @@ use fleet_workflow::machine::event::{ErrorObject, Event};
 use fleet_workflow::machine::kept::Inherited;
 use fleet_workflow::machine::retrying::RetryFrom;
 
-use crate::link::RobotStreams;
+use crate::robot_stream::RobotStreams;
 
 pub use catalog_rows::CatalogRows;
 pub use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease};

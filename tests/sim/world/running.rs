@@ -1,8 +1,8 @@
 //! Runs processes: their inputs and outputs, their ends and their starts.
 
 use fleet_core::NodeId;
-use fleet_node::link::WorkReport;
 use fleet_node::ports::RobotOffer;
+use fleet_node::robot_stream::WorkReport;
 
 use super::{Event, Site, World};
 use crate::consensus::{DiskRecord, Remains};

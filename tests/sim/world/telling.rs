@@ -52,12 +52,12 @@ impl Machine {
 fn brief(message: &Message) -> String {
     match message {
         Message::Down(down) => match down.as_ref() {
-            fleet_node::link::WorkCommand::Assign(assignment) => {
+            fleet_node::robot_stream::WorkCommand::Assign(assignment) => {
                 format!("assign {:?} of {}", assignment.held_job, assignment.session)
             }
             other => format!("{other:?}"),
         },
-        Message::Up(fleet_node::link::WorkReport::Records { session, records }) => {
+        Message::Up(fleet_node::robot_stream::WorkReport::Records { session, records }) => {
             let (from, count) = (records.from, records.records.len());
             format!("{count} records of {} from {from} under {} of {session}", records.job, records.fence)
         }

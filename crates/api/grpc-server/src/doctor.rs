@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use fleet_core::{Error, NodeId};
 use fleet_membership::{Membership, View};
+use fleet_node::actor_mesh::Links;
 use fleet_node::catalog::SiteCatalogSync;
-use fleet_node::links::Links;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fleet_core::NodeId;
-use fleet_node::links::{LinkResponse, Links, Request};
+use fleet_node::actor_mesh::{LinkResponse, Links, Request};
 use futures_util::{StreamExt, stream};
 
 /// The deadline for a node. After it, the value from gossip is shown.

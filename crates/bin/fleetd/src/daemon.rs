@@ -1,59 +1,21 @@
 //! Starts and stops a node. `run_on` starts the parts in order; they stop in reverse order. [`keep()`] restarts the
 //! node in the same process after its store or group failed.
 
-mod asking;
-#[cfg(test)]
-mod authorities_tests;
-mod between_sites;
-mod catalog;
-mod counts;
-mod documents;
-mod enroll;
-mod expulsion;
-mod facts;
-mod file_triggers;
-mod foundation;
-mod founding;
-mod job_rights;
-mod joining;
-mod keep;
-mod keyring;
-mod links;
-#[cfg(test)]
-mod notes_tests;
-mod observer;
+mod health;
+mod identity;
 mod operations;
-mod outbox_gauges;
-mod own_address;
-mod parts;
-mod probes;
-mod process;
 mod recovery;
-mod rejoin;
-mod removed_sites;
-mod renewal;
-mod restoring;
-mod rotation;
-mod schema;
-mod seeds;
-mod signals;
-mod silence;
-mod standing;
-mod strangers;
-mod tools;
-mod topics;
-#[cfg(test)]
-mod trust_tests;
-mod validity;
-mod welcome;
+mod sites;
+mod start;
+mod tasks;
 
-pub use enroll::{Beginning, Token};
-pub use keep::keep;
-pub(crate) use parts::check_files;
-pub use process::Process;
-pub use restoring::restore;
-pub use signals::{watch_reloads, watch_signals, watch_stdin};
-pub use tools::with_tools;
+pub use identity::enrollment::{Beginning, Token};
+pub use recovery::restoring::restore;
+pub(crate) use start::parts::check_files;
+pub use start::process::Process;
+pub use start::restart_loop::keep;
+pub use start::signals::{watch_reloads, watch_signals, watch_stdin};
+pub use start::tool_servers::with_tools;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,12 +35,12 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
 use crate::config::Settings;
-use enroll::Enrolled;
-use facts::NodeFacts;
-use foundation::Foundation;
-use observer::{Load, Observer};
-use parts::{Outside, Parts};
-use standing::{HttpRoutes, Standing};
+use health::facts::NodeFacts;
+use health::process_status::{HttpRoutes, Standing};
+use identity::enrollment::Enrolled;
+use identity::founding_data::Foundation;
+use start::parts::{Outside, Parts};
+use tasks::observer::{Load, Observer};
 
 /// Time limit for running calls when the node stops.
 const LISTENER_GRACE: Duration = Duration::from_secs(2);
@@ -103,9 +65,9 @@ async fn run(
 ) -> Result<End, Error> {
     let settings = process.settings.borrow().clone();
     let directory = DataDir::open(&settings.data_dir)?;
-    restoring::check_finished(&directory)?;
-    parts::check_start(&settings)?;
-    let store = parts::open_store(&directory, settings.cache_bytes).await?;
+    recovery::restoring::check_finished(&directory)?;
+    start::parts::check_start(&settings)?;
+    let store = start::parts::open_store(&directory, settings.cache_bytes).await?;
     let around = Around { settings, process, directory, peer, standing, store: store.clone(), is_restart };
     let ended = Box::pin(run_on(&around, &beginning, stop)).await;
     around.standing.down("the node stopped");
@@ -132,24 +94,24 @@ struct Around {
 
 async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receiver<bool>) -> Result<End, Error> {
     let Around { settings, directory, peer, standing, store, .. } = around;
-    let boot = parts::raise_boot_number(store).await?;
+    let boot = start::parts::raise_boot_number(store).await?;
     let Some(enrolled) = enroll_unless_stopped(around, beginning, &mut stop).await? else { return Ok(End::Stopped) };
     let identity = enrolled.identity.clone();
-    let tls = parts::tls(&enrolled, store)?;
-    let peers = parts::peers(&tls, peer);
-    let listener = Listener::bind(settings.listen, parts::listener_options(&tls, identity.dev))?;
-    let membership = parts::start_membership(settings, &identity, store).await?;
-    recovery::carry_out(store, identity.group_id, directory).await?;
-    let group = parts::open_group(&identity, store, &peers, peer).await?;
+    let tls = start::parts::tls(&enrolled, store)?;
+    let peers = start::parts::peers(&tls, peer);
+    let listener = Listener::bind(settings.listen, start::parts::listener_options(&tls, identity.dev))?;
+    let membership = start::parts::start_membership(settings, &identity, store).await?;
+    recovery::lost_majority::carry_out(store, identity.group_id, directory).await?;
+    let group = start::parts::open_group(&identity, store, &peers, peer).await?;
     let site = Site::new(group, store.clone(), peers.clone(), identity.site.as_str());
-    let site_rules = parts::site_rules(settings, &identity);
-    let catalog = catalog::open(store, &tls, site_rules.clone()).await?;
+    let site_rules = start::parts::site_rules(settings, &identity);
+    let catalog = tasks::catalog::open(store, &tls, site_rules.clone()).await?;
     let trust = TrustKeeper::new(identity.node_id, enrolled.sealing_key, tls.trust.validity.clone());
     let interpreter = InterpreterPort::default();
     let workflows = Workflows::new(catalog.clone(), Intake::new(identity.site.clone(), interpreter.clone()));
-    let effects = parts::open_effects(settings, directory, &site, &trust, workflows).await?;
-    let (gossip_keys, seeds) = (watch::Sender::new(identity.keyring()), seeds::configured(settings, beginning));
-    let (sites, home) = between_sites::links(&site, &membership, &identity, &tls.trust, seeds);
+    let effects = start::parts::open_effects(settings, directory, &site, &trust, workflows).await?;
+    let (gossip_keys, seeds) = (watch::Sender::new(identity.keyring()), tasks::seeds::configured(settings, beginning));
+    let (sites, home) = sites::between_sites::links(&site, &membership, &identity, &tls.trust, seeds);
     let (task_events, told) = mpsc::channel(TASK_EVENTS_WAITING_MAX);
     let outside = Outside {
         site: site.clone(),
@@ -158,8 +120,8 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
         other_sites: Arc::new(sites.clone()),
         task_events,
     };
-    let node = parts::start_node(peer, settings, &identity, boot, outside).await?;
-    let links = links::start(settings.actor_links, &identity, &site, &node, &membership, peer).await;
+    let node = start::parts::start_node(peer, settings, &identity, boot, outside).await?;
+    let links = tasks::actor_mesh::start(settings.actor_links, &identity, &site, &node, &membership, peer).await;
     let (restart, mut restarts) = watch::channel(false);
     let parts = Parts {
         site,
@@ -191,7 +153,7 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
     let mut tasks = background(around, beginning, &parts, observer(&parts, settings, states, load));
     tasks.extend([peer.spawn(parts.events().tell(told)), peer.spawn(effects.port.clone().remove_later())]);
     state.send_replace(NodeState::Running);
-    welcome::greet(&parts, settings, directory).await;
+    start::welcome::greet(&parts, settings, directory).await;
 
     let end = wait_for_end(&parts, &mut stop, &mut restarts).await;
     tracing::info!(node = %parts.identity.name, ?end, "stopping");
@@ -211,7 +173,7 @@ async fn enroll_unless_stopped(
     tokio::select! {
         biased;
         _ = stop.wait_for(|stop| *stop) => Ok(None),
-        enrolled = enroll::enroll(settings, beginning, directory, store.node_id(), *is_restart) => enrolled.map(Some),
+        enrolled = identity::enrollment::enroll(settings, beginning, directory, store.node_id(), *is_restart) => enrolled.map(Some),
     }
 }
 
@@ -228,7 +190,7 @@ async fn serve(
         let mut operations = operations::start(around, parts)?;
         let (services, api) = parts.services(around, operations.services.routes(), &mut operations.tasks)?;
         let running = listener.start(services, &runtimes)?;
-        founding::found_site(parts, foundation, &around.settings).await?;
+        identity::first_entries::found_site(parts, foundation, &around.settings).await?;
         Ok((running, api, operations.tasks))
     };
     // Actors outlive their handle.
@@ -242,7 +204,7 @@ async fn wait_for_end(parts: &Parts, stop: &mut watch::Receiver<bool>, restarts:
     tokio::select! {
         biased;
         _ = stop.wait_for(|stop| *stop) => return End::Stopped,
-        () = expulsion::noticed(parts) => return End::Expelled,
+        () = identity::removal::noticed(parts) => return End::Expelled,
         _ = restarts.wait_for(|restart| *restart) => return End::Restart,
         _ = status.wait_for(fleet_replication::Status::is_stopped) => return End::Restart,
         _ = epochs.wait_for(|status| status.superseded_by.is_some()) => {}
@@ -254,7 +216,7 @@ async fn wait_for_end(parts: &Parts, stop: &mut watch::Receiver<bool>, restarts:
     let later = epochs.borrow().superseded_by;
     if let Some(epoch) = later {
         tracing::warn!(epoch, "the site was recovered on another node: rejoining it");
-        if let Err(error) = rejoin::mark(parts.site.store(), epoch).await {
+        if let Err(error) = recovery::rejoin::mark(parts.site.store(), epoch).await {
             // The next start finds the cause again, and also the later epoch.
             tracing::warn!(%error, "the later epoch was not stored");
         }
@@ -292,7 +254,7 @@ fn observer(
         node: parts.node.clone(),
         membership: parts.membership.clone(),
         identity: parts.identity.clone(),
-        profile: founding::profile(&parts.identity, settings),
+        profile: identity::first_entries::profile(&parts.identity, settings),
         revocations: parts.tls.revocations.clone(),
         sites: parts.sites.clone(),
         state,
@@ -302,25 +264,25 @@ fn observer(
 
 /// The tasks besides the actors. Their owner, [`run_on`], ends them. The panic hook reports a task that panics.
 fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: Observer) -> Vec<JoinHandle<()>> {
-    let places = seeds::places(&parts.identity, &around.settings, beginning);
+    let places = tasks::seeds::places(&parts.identity, &around.settings, beginning);
     // Seeds of a later site usually belong to the first one, whose nodes cannot read this site's gossip.
     let contacts = if parts.identity.keeps_registry() { places.clone() } else { parts.identity.contacts.clone() };
     let (settings, identity) = (around.settings.clone(), parts.identity.clone());
     let mut tasks = vec![
         around.peer.spawn(observer.run()),
-        around.peer.spawn(renewal::run(parts.clone(), around.directory.path().to_owned())),
-        around.peer.spawn(validity::run(parts.site.clone(), parts.tls.trust.validity.clone())),
-        around.peer.spawn(keyring::run(parts.clone(), around.directory.path().to_owned())),
-        around.peer.spawn(catalog::keep(parts.clone())),
-        around.peer.spawn(catalog::obey(parts.clone())),
-        around.peer.spawn(catalog::revoke(parts.clone())),
-        around.peer.spawn(removed_sites::run(parts.clone())),
+        around.peer.spawn(identity::renewal::run(parts.clone(), around.directory.path().to_owned())),
+        around.peer.spawn(identity::last_known_time::run(parts.site.clone(), parts.tls.trust.validity.clone())),
+        around.peer.spawn(identity::keyring::run(parts.clone(), around.directory.path().to_owned())),
+        around.peer.spawn(tasks::catalog::keep(parts.clone())),
+        around.peer.spawn(tasks::catalog::obey(parts.clone())),
+        around.peer.spawn(tasks::catalog::revoke(parts.clone())),
+        around.peer.spawn(sites::removed_sites::run(parts.clone())),
         around.peer.spawn(fleet_grpc_server::end_rotated(parts.site.clone())),
         around.peer.spawn(custody::run(parts.site.clone(), parts.trust.clone())),
-        around.peer.spawn(seeds::search(parts.site.clone(), parts.membership.clone(), contacts, places.clone())),
-        around.peer.spawn(own_address::watch(settings, identity, places, parts.restart.clone())),
+        around.peer.spawn(tasks::seeds::search(parts.site.clone(), parts.membership.clone(), contacts, places.clone())),
+        around.peer.spawn(tasks::own_address::watch(settings, identity, places, parts.restart.clone())),
         around.peer.spawn(fleet_sites::run(parts.sites.clone(), parts.site.peers().clone())),
-        around.peer.spawn(between_sites::gossip(
+        around.peer.spawn(sites::between_sites::gossip(
             parts.site.clone(),
             parts.membership.clone(),
             parts.sites.clone(),
@@ -329,11 +291,11 @@ fn background(around: &Around, beginning: &Beginning, parts: &Parts, observer: O
         around.peer.spawn(fleet_grpc_server::copy_output(parts.site.clone(), parts.logs.clone())),
         tokio::spawn(fleet_grpc_server::delete_old_files(parts.site.clone(), parts.files.clone())),
         around.peer.spawn(parts.events().take_over(Arc::new(parts.sites.clone()))),
-        around.peer.spawn(file_triggers::run(parts.clone(), around.settings.clone())),
-        tokio::spawn(schema::follow_gate(parts.site.clone())),
-        tokio::spawn(counts::run(parts.site.clone())),
+        around.peer.spawn(tasks::file_triggers::run(parts.clone(), around.settings.clone())),
+        tokio::spawn(start::store_version::follow_gate(parts.site.clone())),
+        tokio::spawn(health::job_counts::run(parts.site.clone())),
     ];
-    tasks.extend(topics::start(parts, &around.peer));
+    tasks.extend(sites::topics::start(parts, &around.peer));
     tasks
 }
 
@@ -363,8 +325,8 @@ async fn stop_work(parts: &Parts, effects: &EffectsPort, grace: Duration) {
     if tokio::time::timeout(DETACHED_GRACE, effects.end_all()).await.is_err() {
         tracing::warn!("detached processes did not exit in time: their guards end them");
     }
-    links::stop(parts.links.as_ref()).await;
-    between_sites::stop(&parts.sites).await;
+    tasks::actor_mesh::stop(parts.links.as_ref()).await;
+    sites::between_sites::stop(&parts.sites).await;
 }
 
 /// The clock of all parts started here.

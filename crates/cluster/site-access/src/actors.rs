@@ -7,7 +7,7 @@ use std::time::Instant;
 use aws_lc_rs::hmac;
 use fleet_core::{Error, ErrorKind, FleetId, NodeId};
 use fleet_node::Node;
-use fleet_node::links::{Dialer, LinkRequestHandler, LinkResponse, LinkStream, NodeStatus, Request};
+use fleet_node::actor_mesh::{Dialer, LinkRequestHandler, LinkResponse, LinkStream, NodeStatus, Request};
 use fleet_protocol::PeerDialer;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;

@@ -1,8 +1,8 @@
 //! The robot link over gRPC: two streams on two connections. It is not used if the robot's own node leads.
 
 use fleet_core::{Error, NodeId};
-use fleet_node::link::{Duplex, RobotStreams, STREAM_DEPTH, decode, encode};
 use fleet_node::ports::RobotLink;
+use fleet_node::robot_stream::{Duplex, RobotStreams, STREAM_DEPTH, decode, encode};
 use fleet_protocol::pb::peer::LinkFrame;
 use fleet_protocol::status::error_of;
 use futures_util::future::BoxFuture;

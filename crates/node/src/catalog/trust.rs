@@ -12,7 +12,7 @@ use fleet_store::record::{CatalogContent, CatalogKey, Payload, WorkflowName};
 use super::replica::Claim;
 use super::row::{self, Row};
 use super::signatures::{self, Signature};
-use crate::site_rules::SiteRules;
+use crate::decisions::site_rules::SiteRules;
 
 /// Makes and verifies the signatures of deployments.
 pub trait DeploymentKeys: Send + Sync + 'static {

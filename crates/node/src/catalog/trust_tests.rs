@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 
 use super::driver::sync;
 use super::{Catalog, CatalogTrust, DeploymentKeys, FileFacts, NoSignatureVerifier, SyncPolicy};
-use crate::site_rules::{SiteRules, SiteSet};
+use crate::decisions::site_rules::{SiteRules, SiteSet};
 
 /// The keys of a node of this site: a proof is a digest with the site's name.
 struct Keys(&'static str);

@@ -21,8 +21,8 @@ use fleet_workflow::machine::effect::approval::ApprovalQuestion;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 
 use super::site_events::{SiteEvents, read_json};
+use crate::decisions::session::HeldJob;
 use crate::ports::Effects;
-use crate::session::HeldJob;
 
 /// Most results of children processed at once.
 const RESULTS_AT_ONCE_MAX: usize = 64;

@@ -28,8 +28,8 @@ use super::site_events::SiteEvents;
 use super::state::{EffectStart, ExecutionCommand, ExecutionState, NextInput};
 use super::task_events::{TaskEventPublisher, UnpublishedEvents};
 use crate::Error;
+use crate::decisions::session::{EndKind, HeldJob};
 use crate::ports::{EffectContext, EffectReport, Effects, Interpreter, Interruption, JobMachine, Lease, OwnJournal};
-use crate::session::{EndKind, HeldJob};
 
 /// Retry interval for reading events.
 const READ_RETRY: Duration = Duration::from_millis(200);

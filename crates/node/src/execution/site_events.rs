@@ -15,9 +15,9 @@ use fleet_workflow::machine::Listener;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
+use crate::decisions::reach::Reach;
+use crate::decisions::session::HeldJob;
 use crate::ports::Group;
-use crate::reach::Reach;
-use crate::session::HeldJob;
 use crate::watch::Watchers;
 
 /// Most events of a page: at most 4 MiB.

@@ -10,8 +10,8 @@ use fleet_store::state::{jobs, moves};
 
 use super::{JobRequest, Node};
 use crate::Error;
-use crate::courier::CourierServer;
-use crate::routing::{self, Route};
+use crate::actors::courier::CourierServer;
+use crate::decisions::routing::{self, Route};
 
 impl Node {
     /// Handles requests from couriers of other sites while this node leads.

@@ -12,7 +12,7 @@ use fleet_store::StateReader;
 use fleet_store::record::{CommandId, Content, Payload};
 use uuid::Uuid;
 
-use crate::session::LeaderTerm;
+use crate::decisions::session::LeaderTerm;
 
 /// The group of the node's site, for the actors.
 pub trait Group: Send + Sync + 'static {

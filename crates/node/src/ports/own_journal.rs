@@ -9,7 +9,7 @@ use fleet_core::{Error, Timestamp};
 use fleet_store::record::JournalRecord;
 use fleet_store::{Evidence, OwnJournal as Head, Store};
 
-use crate::session::HeldJob;
+use crate::decisions::session::HeldJob;
 
 /// Records read at once.
 const RECORDS_PER_READ: usize = 256;

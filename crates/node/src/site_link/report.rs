@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::frame::{FRAME_BYTES_MAX, Frame, SiteReport};
-use crate::placement::HOST_CAPABILITY;
+use crate::decisions::placement::HOST_CAPABILITY;
 use crate::ports::RobotOffer;
 
 /// Most robots reported individually.

@@ -8,8 +8,8 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
 use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_node::decisions::session::HeldJob;
 use fleet_node::ports::OwnJournal;
-use fleet_node::session::HeldJob;
 use fleet_store::record::JournalRecord;
 use fleet_store::{Evidence, Store};
 

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use fleet_core::{Error, ErrorKind, NodeId, SiteName};
 use fleet_membership::{Member, MemberState, Metadata, MetadataVersion, View};
-use fleet_node::links::{Dialer, LinkRequestHandler, LinkResponse, LinkStream, Links, LinksConfig, Request};
+use fleet_node::actor_mesh::{Dialer, LinkRequestHandler, LinkResponse, LinkStream, Links, LinksConfig, Request};
 use fleet_store::record::JobState;
 
 use crate::actors::support::{Fleet, done, id};

@@ -13,11 +13,11 @@ use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use fleet_core::limits::INLINE_BYTES_MAX;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Clock, Digest, Error, ErrorKind, FleetId, GroupId, JobId, NodeId, SiteName, Timestamp};
-use fleet_node::link::{Duplex, RobotReport, RobotStreams, WorkCommand, WorkReport, duplex};
+use fleet_node::decisions::session::LeaderTerm;
 use fleet_node::ports::{
     EffectContext, EffectReport, Effects, Group, Interruption, KnownSites, LeaderStatus, RobotLink, SiteTopic, Sites,
 };
-use fleet_node::session::LeaderTerm;
+use fleet_node::robot_stream::{Duplex, RobotReport, RobotStreams, WorkCommand, WorkReport, duplex};
 use fleet_node::{JobRequest, LinkServer, Node, NodeConfig, NodePorts};
 use fleet_replication::AppliedEntry;
 use fleet_replication::command::{

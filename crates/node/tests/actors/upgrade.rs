@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_node::placement::INTERPRETER_CAPABILITY;
+use fleet_node::decisions::placement::INTERPRETER_CAPABILITY;
 use fleet_replication::command::{Action, COMMAND_VERSION};
 use fleet_store::record::JobState;
 use fleet_workflow::machine::INTERPRETER_VERSION;

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Fence, JobId, NodeId, SessionId};
-use fleet_node::session::{
+use fleet_node::decisions::session::{
     Claim, EndKind, Finishing, HeartbeatResponse, HeldJob, LeaderCommand, LeaderSessions, LeaderTerm, LeaseHeartbeat,
     ReleaseCause, RobotCommand, RobotSession,
 };

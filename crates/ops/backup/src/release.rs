@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
-use fleet_node::schedules::next_tick;
+use fleet_node::decisions::schedules::next_tick;
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, ScheduleCommand, TriggerCommand};
 use fleet_site_access::documents::{self, Changes, Document};

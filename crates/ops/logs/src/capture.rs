@@ -26,7 +26,7 @@ use crate::{Level, Line, Logs};
 pub const AUDIT_TARGET: &str = "fleet_audit";
 /// The modules that log within the span of a job.
 const JOB_MODULES: [&str; 4] =
-    ["fleet_node::robot::jobs", "fleet_node::execution", "fleet_job_runtime", "fleet_effects"];
+    ["fleet_node::actors::robot::jobs", "fleet_node::execution", "fleet_job_runtime", "fleet_effects"];
 /// Jobs per second whose steps are recorded. A file for each of thousands of short jobs would slow the node down.
 const DETAILED_JOBS_PER_SECOND_MAX: u32 = 50;
 /// Longest message or value. It fits a backtrace.

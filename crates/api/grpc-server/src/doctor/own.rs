@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use fleet_core::{Clock, NodeId, SystemClock, Timestamp};
 use fleet_membership::{Member, View};
-use fleet_node::links::Links;
+use fleet_node::actor_mesh::Links;
 use fleet_protocol::identity::CertificateFacts;
 use fleet_protocol::pb::v1;
 use fleet_protocol::tls::CertificateCell;

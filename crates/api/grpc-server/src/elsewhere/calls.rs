@@ -4,8 +4,8 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind, SiteName};
+use fleet_node::decisions::site_rules::SiteRules;
 use fleet_node::ports::SiteServer;
-use fleet_node::site_rules::SiteRules;
 use fleet_store::record::Payload;
 use fleet_trust::access::{self, Protocol};
 use fleet_trust::audit::{self, AuditLog};

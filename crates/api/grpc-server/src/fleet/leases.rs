@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use fleet_core::limits::INPUT_BYTES_MAX;
 use fleet_core::text::cut;
 use fleet_core::{Clock, Error, ErrorKind, Fence, JobId, SystemClock};
-use fleet_node::policies::Policies;
+use fleet_node::decisions::policies::Policies;
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, LeaseChange, LeaseCommand, Outcome};
 use fleet_site_access::{check_gate, not_found, read_failed};

@@ -3,7 +3,7 @@
 mod plan;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SiteName, SystemClock, Timestamp, limits};
-use fleet_node::schedules::next_tick;
+use fleet_node::decisions::schedules::next_tick;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;

@@ -9,8 +9,8 @@ use fleet_core::{Error, ErrorKind, SiteName, limits};
 use fleet_effects::{InstalledTools, Proxy, SPEAKS_KAFKA, TlsFiles};
 use fleet_grpc_server::ProviderSettings;
 use fleet_job_runtime::job_files::FileLimits;
-use fleet_node::placement::HOST_CAPABILITY;
-use fleet_node::site_rules::SiteSet;
+use fleet_node::decisions::placement::HOST_CAPABILITY;
+use fleet_node::decisions::site_rules::SiteSet;
 use fleet_trust::identity::{is_host_port, is_plain};
 use fleet_workflow::SECRET_WORD;
 

@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use tonic::service::RoutesBuilder;
 
 use super::Around;
-use super::parts::Parts;
+use crate::daemon::start::parts::Parts;
 
 /// The started areas.
 #[derive(Default)]

@@ -8,7 +8,7 @@ use fleet_store::record::{CatalogKey, WorkflowName};
 use super::super::row::{Row, hash_of};
 use super::super::sums::short;
 use super::{EntryId, EntrySummary, Kind, Replica};
-use crate::site_rules::SiteRules;
+use crate::decisions::site_rules::SiteRules;
 
 /// The result of examining a row by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

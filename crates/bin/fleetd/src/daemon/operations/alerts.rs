@@ -8,8 +8,8 @@ use fleet_http_server::FactsSource;
 use fleet_membership::Membership;
 
 use super::{Around, Operations, Parts};
-use crate::daemon::process::Process;
-use crate::daemon::standing::Standing;
+use crate::daemon::health::process_status::Standing;
+use crate::daemon::start::process::Process;
 
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
     let mut settings = around.process.settings.subscribe();

@@ -15,7 +15,7 @@ use futures_util::future::{OptionFuture, join};
 use super::{Around, Operations, Parts};
 use crate::config::HostFacts;
 use crate::daemon::Process;
-use crate::daemon::standing::Standing;
+use crate::daemon::health::process_status::Standing;
 use crate::platform;
 
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {

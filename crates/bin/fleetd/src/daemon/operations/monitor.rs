@@ -8,8 +8,8 @@ use fleet_http_server::{FactsSource, HealthDocument};
 use fleet_monitor::machine::Resources;
 use fleet_monitor::risks::NodeRisks;
 use fleet_monitor::{Credentials, Member, Monitor, Surroundings};
+use fleet_node::decisions::site_rules::SiteSet;
 use fleet_node::ports::Sites;
-use fleet_node::site_rules::SiteSet;
 use fleet_protocol::pb::v1::monitor_server::MonitorServer;
 use fleet_secrets::SecretKeeper;
 use fleet_store::record::{NodeRecord, NodeStanding};
@@ -17,7 +17,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
 use super::{Around, Operations, Parts};
-use crate::daemon::parts::admin_file;
+use crate::daemon::start::parts::admin_file;
 
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
     let monitor = monitor(around, parts);

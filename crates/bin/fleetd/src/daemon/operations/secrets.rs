@@ -15,7 +15,7 @@ use futures_util::FutureExt;
 
 use super::{Around, Operations, Parts};
 use crate::config::Settings;
-use crate::daemon::parts::proxies;
+use crate::daemon::start::parts::proxies;
 
 pub(super) fn start(_around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
     let keeper = SecretKeeper::new(parts.site.clone(), parts.trust.clone());

@@ -1,0 +1,128 @@
+//! The facts behind `/health`, `/ready` and the gauges, read from the parts on request.
+
+use fleet_core::{Clock, SiteName, SystemClock};
+use fleet_http_server::{FactsSource, HealthCheck, HealthFacts, NamedCheck};
+use fleet_membership::{Membership, NodeState};
+use fleet_site_access::Site;
+use fleet_sites::SiteLinks;
+use fleet_store::record::{JobState, NodeStanding};
+use fleet_store::state::{jobs, members};
+use metrics::gauge;
+use tokio::sync::watch;
+
+use super::outbox_gauges::{self, Waiting};
+use crate::daemon::start::parts::Parts;
+use crate::daemon::tasks::observer::Load;
+
+/// Reads the facts of one node.
+pub(crate) struct NodeFacts {
+    site: Site,
+    load: watch::Receiver<Load>,
+    membership: Membership,
+    reserve_bytes: u64,
+    state: watch::Receiver<NodeState>,
+    sites: SiteLinks,
+}
+
+impl NodeFacts {
+    pub(crate) fn new(
+        parts: &Parts,
+        reserve_bytes: u64,
+        state: watch::Receiver<NodeState>,
+        load: watch::Receiver<Load>,
+    ) -> Self {
+        let (site, membership, sites) = (parts.site.clone(), parts.membership.clone(), parts.sites.clone());
+        Self { site, load, membership, reserve_bytes, state, sites }
+    }
+
+    fn robots_online(&self) -> u32 {
+        u32::try_from(self.membership.current_view().active().count()).unwrap_or(u32::MAX)
+    }
+
+    /// Whether an operator drained this node.
+    fn is_drained(&self) -> bool {
+        let own = self.site.group().node();
+        let record = self.site.reader().ok().and_then(|reader| members::node(&reader, own).ok()).flatten();
+        record.is_some_and(|record| matches!(record.standing, NodeStanding::Draining { .. }))
+    }
+
+    /// The data that waits for other sites. Only the leader has current numbers.
+    fn waiting(&self) -> Vec<(SiteName, Waiting)> {
+        let Some(reader) = self.site.group().serving_term().and_then(|_| self.site.reader().ok()) else {
+            return Vec::new();
+        };
+        outbox_gauges::read(&reader).unwrap_or_else(|error| {
+            tracing::debug!(error = %fleet_core::error::chain(&error), "the gauges of the outbox were not updated");
+            Vec::new()
+        })
+    }
+
+    fn disk_check(&self) -> NamedCheck {
+        let (status, detail) = match self.site.store().free_bytes() {
+            Ok(Some(free)) if free < self.reserve_bytes => {
+                ("warn", format!("{free} bytes free, below the reserve of {}: new work is refused", self.reserve_bytes))
+            }
+            Ok(Some(free)) => ("ok", format!("{free} bytes free")),
+            Ok(None) => ("ok", "in memory".to_owned()),
+            Err(error) => ("warn", error.to_string()),
+        };
+        NamedCheck { name: "disk", check: HealthCheck { status, detail } }
+    }
+}
+
+/// Sets the gauges that tell whether the others of this node are current.
+pub(crate) fn set_role_gauges(is_up: bool, knows_leader: bool, leads: bool) {
+    gauge!("fleet_up").set(u8::from(is_up));
+    gauge!("fleet_leader_known").set(u8::from(knows_leader));
+    gauge!("fleet_leader").set(u8::from(leads));
+}
+
+impl FactsSource for NodeFacts {
+    fn facts(&self) -> HealthFacts {
+        let status = self.site.group().status().borrow().clone();
+        let state = *self.state.borrow();
+        let held =
+            self.site.reader().ok().and_then(|reader| jobs::site(&reader).ok()).is_some_and(|site| site.hold.is_some());
+        HealthFacts {
+            store_open: !self.site.store().is_poisoned(),
+            group_running: !status.is_stopped(),
+            leader_known: status.leader.is_some(),
+            joined: !status.voter_sets.is_empty(),
+            draining: self.is_drained()
+                || self.load.borrow().is_draining
+                || matches!(state, NodeState::Stopping | NodeState::Left),
+            held,
+            robots_online: self.robots_online(),
+            checks: vec![self.disk_check()],
+            resources: Vec::new(),
+            failure: None,
+            now: SystemClock.now(),
+        }
+    }
+
+    fn refresh_gauges(&self) {
+        let status = self.site.group().status().borrow().clone();
+        let is_up = !self.site.store().is_poisoned() && !status.is_stopped();
+        set_role_gauges(is_up, status.leader.is_some(), self.site.group().serving_term().is_some());
+        gauge!("casare_robots_active").set(f64::from(self.robots_online()));
+        let load = *self.load.borrow();
+        gauge!("casare_active_jobs").set(f64::from(load.slots_busy));
+        gauge!("fleet_kept_journals").set(load.kept_journals as f64);
+        gauge!("fleet_refused_records").set(load.refused_records as f64);
+        gauge!("fleet_dropped_journals").set(load.dropped_journals as f64);
+        let Ok(reader) = self.site.reader() else { return };
+        let Ok(site) = jobs::site(&reader) else { return };
+        gauge!("casare_jobs_queue_depth").set(site.counters.jobs_in(JobState::Queued) as f64);
+        for state in JobState::ALL {
+            gauge!("fleet_jobs", "state" => state.as_str()).set(site.counters.jobs_in(state) as f64);
+        }
+    }
+
+    fn site_metrics(&self) -> Box<dyn FnOnce()> {
+        let (set_links, waiting) = (self.sites.read_metrics(), self.waiting());
+        Box::new(move || {
+            set_links();
+            outbox_gauges::set(waiting, SystemClock.now());
+        })
+    }
+}

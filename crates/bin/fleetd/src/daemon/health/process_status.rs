@@ -1,0 +1,162 @@
+//! The status of this process for HTTP and gRPC: the node's facts while it is up, or the reason why it is down. It
+//! outlives every run of the node, so `/health` also responds while a failed store is reopened.
+
+use std::sync::Arc;
+
+use axum::extract::Request;
+use axum::response::IntoResponse;
+use axum::{Extension, Router};
+use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_grpc_server::Events;
+use fleet_http_server::events::Publisher;
+use fleet_http_server::hooks::{HookCall, HookRefusal, HookResponse};
+use fleet_http_server::{Client, EventDoor, FactsSource, HealthFacts, HookDoor, problem};
+use fleet_listener::for_caller;
+use fleet_monitor::machine::Machine;
+use fleet_protocol::pb::v1;
+use fleet_trust::api_key::KeyVerifier;
+use fleet_trust::caller::{LatestKey, Origin, PeerIdentity, Remote};
+use fleet_workflow::cloud_event::CloudEvent;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use tokio::sync::watch;
+use tower::ServiceExt;
+
+use super::facts::{NodeFacts, set_role_gauges};
+
+/// The process status. A cheap handle.
+#[derive(Clone)]
+pub(crate) struct Standing {
+    now: Arc<watch::Sender<Now>>,
+    machine: Machine,
+}
+
+/// The current status.
+enum Now {
+    /// The node is not up, for this reason.
+    Down(String),
+    /// The node is up, takes events, and has HTTP routes.
+    Up(Box<NodeFacts>, Events, Box<HttpRoutes>),
+}
+
+/// The HTTP routes of a running node.
+#[derive(Clone)]
+pub(crate) struct HttpRoutes {
+    /// The API, for callers on this machine.
+    pub(crate) local: Router,
+    /// All routes, for callers over a secure connection.
+    pub(crate) secure: Router,
+    /// Verifies the API keys of these callers.
+    pub(crate) keys: KeyVerifier,
+}
+
+impl Standing {
+    /// The status of a process whose node is starting.
+    pub(crate) fn starting() -> Self {
+        let now = Arc::new(watch::Sender::new(Now::Down("the node is starting".to_owned())));
+        Self { now, machine: Machine::default() }
+    }
+
+    /// The measurements of the machine.
+    pub(crate) fn machine(&self) -> &Machine {
+        &self.machine
+    }
+
+    /// Marks the node as up, with its facts, its receiver of events, and its HTTP routes.
+    pub(crate) fn up(&self, facts: NodeFacts, events: Events, routes: HttpRoutes) {
+        self.now.send_replace(Now::Up(Box::new(facts), events, Box::new(routes)));
+    }
+
+    /// Marks the node as down. Returns when the facts, and with them the store, are unused.
+    pub(crate) fn down(&self, why: impl Into<String>) {
+        drop(self.now.send_replace(Now::Down(why.into())));
+    }
+}
+
+impl Standing {
+    fn door(&self, operation: &str) -> Result<Events, Error> {
+        match &*self.now.borrow() {
+            Now::Up(_, door, _) => Ok(door.clone()),
+            Now::Down(why) => Err(Error::new(ErrorKind::Unavailable, format!("{operation}: {why}"))),
+        }
+    }
+
+    /// The HTTP API for callers on this machine.
+    ///
+    /// # Errors
+    /// `Unavailable` while the node is down.
+    pub(crate) fn api(&self) -> Result<Router, Error> {
+        self.routes().map(|routes| routes.local)
+    }
+
+    /// All routes for callers over a secure connection. Requests have a [`Client`] as an extension.
+    pub(crate) fn secure(&self) -> Router {
+        let standing = self.clone();
+        Router::new().fallback(move |Extension(Client(address)): Extension<Client>, request: Request| {
+            let routes = standing.routes();
+            async move {
+                match routes {
+                    Ok(HttpRoutes { secure, keys, .. }) => {
+                        let origin = Origin { address: Some(address), certificate: None };
+                        let remote =
+                            Remote { identity: PeerIdentity::Anonymous, origin, latest_key: LatestKey::default() };
+                        for_caller(secure, remote, keys).oneshot(request).await.into_response()
+                    }
+                    Err(error) => problem(&error),
+                }
+            }
+        })
+    }
+
+    fn routes(&self) -> Result<HttpRoutes, Error> {
+        match &*self.now.borrow() {
+            Now::Up(_, _, routes) => Ok(HttpRoutes::clone(routes)),
+            Now::Down(why) => Err(Error::new(ErrorKind::Unavailable, why.clone())),
+        }
+    }
+}
+
+impl FactsSource for Standing {
+    fn facts(&self) -> HealthFacts {
+        let facts = match &*self.now.borrow() {
+            Now::Up(facts, ..) => facts.facts(),
+            Now::Down(why) => {
+                HealthFacts { failure: Some(why.clone()), now: SystemClock.now(), ..HealthFacts::default() }
+            }
+        };
+        HealthFacts { resources: self.machine.checks(), ..facts }
+    }
+
+    fn refresh_gauges(&self) {
+        match &*self.now.borrow() {
+            Now::Up(facts, ..) => facts.refresh_gauges(),
+            Now::Down(_) => set_role_gauges(false, false, false),
+        }
+    }
+
+    fn site_metrics(&self) -> Box<dyn FnOnce()> {
+        match &*self.now.borrow() {
+            Now::Up(facts, ..) => facts.site_metrics(),
+            Now::Down(_) => Box::new(|| {}),
+        }
+    }
+}
+
+impl EventDoor for Standing {
+    fn publish(&self, events: Vec<CloudEvent>, sender: Publisher) -> BoxFuture<'_, Result<u64, Error>> {
+        let door = self.door("publish an event");
+        async move { door?.publish(&events, sender.0).await }.boxed()
+    }
+
+    fn read(&self, request: v1::ListEventsRequest) -> BoxFuture<'_, Result<v1::ListEventsResponse, Error>> {
+        let door = self.door("list events");
+        async move { door?.read(request).await }.boxed()
+    }
+}
+
+impl HookDoor for Standing {
+    fn call(&self, call: HookCall) -> BoxFuture<'_, Result<HookResponse, HookRefusal>> {
+        let door = self.door("start a job");
+        async move { door?.hooks().call(call).await }.boxed()
+    }
+}

@@ -1,0 +1,10 @@
+//! Starts the parts of a node in order, and keeps them running.
+
+pub(super) mod job_rights;
+pub(super) mod parts;
+pub(super) mod process;
+pub(super) mod restart_loop;
+pub(super) mod signals;
+pub(super) mod store_version;
+pub(super) mod tool_servers;
+pub(super) mod welcome;

@@ -1,0 +1,264 @@
+//! Keeps a node running. HTTP starts first and stops last; the node is restarted when its store or group failed.
+//!
+//! A failure of the first start is returned to the user. Later only a stop request, or actors that fail repeatedly, end
+//! the process: a full disk recovers when space returns, and `/health` reports the state until then.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use fleet_core::error::chain;
+use fleet_core::{Error, ErrorKind};
+use fleet_http_server::{Bounds, EventDoor, Security, Server, ServerFiles, ServerParts, events, hooks};
+use tokio::net::TcpListener;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use crate::config::Settings;
+use crate::daemon::health::probes::Probes;
+use crate::daemon::health::process_status::Standing;
+use crate::daemon::identity::removal::expelled;
+use crate::daemon::{Beginning, End, Process, run};
+
+/// Shortest pause before a restart within the process, so that a failing disk is not overloaded.
+const PAUSE_MIN: Duration = Duration::from_millis(500);
+/// Longest pause. It ends early if space returns to a full disk.
+const PAUSE_MAX: Duration = Duration::from_secs(15);
+/// Free bytes that must be gained before space counts as returned.
+const RETURNED_BYTES_MIN: u64 = 1024 * 1024;
+/// A run of at least this length resets the pause.
+const WELL_AFTER: Duration = Duration::from_secs(60);
+/// Interval of histogram maintenance.
+const METRICS_UPKEEP_EVERY: Duration = Duration::from_secs(5);
+
+/// Runs a node until `stop` turns true, and restarts it after failures of its store. Client requests run on the
+/// caller's runtime, traffic between nodes on `peer`.
+///
+/// # Errors
+/// Any failure of the first start; later only actors that fail repeatedly.
+pub async fn keep(
+    process: Process,
+    beginning: Beginning,
+    peer: Handle,
+    stop: watch::Receiver<bool>,
+) -> Result<(), Error> {
+    let (settings, metrics) = (process.settings.borrow().clone(), process.metrics.clone());
+    let standing = Standing::starting();
+    let listener = bind_http(&settings).await?;
+    let probes = Probes::start(&process, &standing).await?;
+    let facts = Arc::new(standing.clone());
+    let door = settings.http_events.then(|| Arc::new(standing.clone()) as Arc<dyn EventDoor>);
+    let api = {
+        let standing = standing.clone();
+        fleet_rest::plain_routes(move || standing.api())
+    };
+    let routes = vec![events::plain_routes(door), hooks::plain_routes(Arc::new(standing.clone())), api];
+    let (metrics_handle, bounds) = (metrics.clone(), Bounds::default());
+    let files = settings.http_tls.clone().map(|(certificate, key)| ServerFiles::new(certificate, key));
+    let security = Security { files, proxies: settings.http_plain_from.clone() };
+    let secure = standing.secure();
+    let http =
+        Server::start(ServerParts { listener, facts, metrics: metrics_handle, routes, bounds, security, secure });
+    let upkeep = tokio::spawn(async move {
+        loop {
+            tokio::time::sleep(METRICS_UPKEEP_EVERY).await;
+            metrics.run_upkeep();
+        }
+    });
+    let free_bytes = || fleet_store::free_bytes(&settings.data_dir).ok();
+    let has_run = AtomicBool::new(false);
+    let kept = keep_running(stop.clone(), &standing, (free_bytes, settings.reserve_bytes), || {
+        let is_restart = has_run.swap(true, Ordering::Relaxed);
+        Box::pin(run(process.clone(), beginning.clone(), peer.clone(), standing.clone(), stop.clone(), is_restart))
+    })
+    .await;
+    upkeep.abort();
+    tokio::join!(http.stop(), probes.stop());
+    kept
+}
+
+/// Restarts `run` as needed. `free_bytes` reads the free disk space; below `reserve_bytes` the disk counts as full.
+async fn keep_running<Run, Running>(
+    mut stop: watch::Receiver<bool>,
+    standing: &Standing,
+    (free_bytes, reserve_bytes): (impl Fn() -> Option<u64>, u64),
+    run: Run,
+) -> Result<(), Error>
+where
+    Run: Fn() -> Running,
+    Running: Future<Output = Result<End, Error>>,
+{
+    let mut was_up = false;
+    let mut failures = 0;
+    loop {
+        let began = Instant::now();
+        let why = match run().await {
+            Ok(End::Stopped) => return Ok(()),
+            Ok(End::GaveUp) => return Err(gave_up()),
+            Ok(End::Expelled) => return Err(expelled()),
+            Ok(End::Restart) => "its store or group stopped, or its address changed".to_owned(),
+            Err(error) if !was_up => return Err(error),
+            Err(error) => chain(&error),
+        };
+        was_up = true;
+        failures = if began.elapsed() >= WELL_AFTER { 0 } else { failures + 1 };
+        let pause = pause_after(failures);
+        // On a disk with enough space, changes of free space are unrelated to the failure.
+        let is_full = free_bytes().is_some_and(|free| free < reserve_bytes);
+        tracing::warn!(why, ?pause, "restarting the node in this process");
+        standing.down(why);
+        tokio::select! {
+            () = tokio::time::sleep(pause) => {}
+            () = space_returned(&free_bytes), if is_full => {}
+            _ = stop.wait_for(|stop| *stop) => return Ok(()),
+        }
+    }
+}
+
+/// Resolves when free space has clearly grown: a node that failed because of a full disk can then restart at once.
+async fn space_returned(free_bytes: impl Fn() -> Option<u64>) {
+    let mut least = u64::MAX;
+    loop {
+        if let Some(free) = free_bytes() {
+            least = least.min(free);
+            if free - least >= RETURNED_BYTES_MIN {
+                return;
+            }
+        }
+        tokio::time::sleep(PAUSE_MIN).await;
+    }
+}
+
+/// The pause after `failures` short runs in a row: it doubles up to a limit.
+fn pause_after(failures: u32) -> Duration {
+    PAUSE_MIN.saturating_mul(1 << failures.saturating_sub(1).min(16)).min(PAUSE_MAX)
+}
+
+fn gave_up() -> Error {
+    Error::new(ErrorKind::Internal, "run the node's actors: one failed repeatedly")
+        .with_next_step("Restart fleetd (systemd does this automatically). The log above has the cause.")
+}
+
+async fn bind_http(settings: &Settings) -> Result<TcpListener, Error> {
+    TcpListener::bind(settings.http).await.map_err(|source| {
+        Error::new(ErrorKind::Conflict, format!("listen for HTTP on {}", settings.http))
+            .with_next_step("Choose another address with --http.")
+            .with_source(source)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Mutex;
+
+    use fleet_http_server::FactsSource;
+
+    use super::*;
+
+    const RESERVE_BYTES: u64 = 64 * 1024 * 1024;
+
+    fn failed() -> Result<End, Error> {
+        Err(Error::new(ErrorKind::Internal, "open the store").with_source(std::io::Error::other("no space left")))
+    }
+
+    /// Runs a node whose runs end as listed in `ends`, last first. Returns the result and the number of runs.
+    async fn kept(ends: Vec<Result<End, Error>>) -> (Result<(), Error>, usize) {
+        let (_stop, stopped) = watch::channel(false);
+        let (ends, runs) = (Mutex::new(ends), Mutex::new(0));
+        let result = keep_running(stopped, &Standing::starting(), (|| None, RESERVE_BYTES), || {
+            *runs.lock().expect("not poisoned") += 1;
+            let end = ends.lock().expect("not poisoned").pop();
+            async move { end.expect("no run follows the last one") }
+        })
+        .await;
+        let runs = *runs.lock().expect("not poisoned");
+        (result, runs)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn reopening_a_store_is_retried_until_it_succeeds() {
+        let mut ends = vec![Ok(End::Stopped)];
+        ends.extend((0..20).map(|_| failed()));
+        ends.push(Ok(End::Restart));
+        let (result, runs) = kept(ends).await;
+        assert_eq!((result.map_err(|error| error.message), runs), (Ok(()), 22));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn failed_first_start_and_failed_actors_are_reported() {
+        assert_eq!(kept(vec![failed()]).await.1, 1);
+        let (result, runs) = kept(vec![Ok(End::GaveUp), Ok(End::Restart)]).await;
+        assert!(result.is_err() && runs == 2);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn health_reports_the_failure_and_stop_works_during_retries() {
+        let (stop, stopped) = watch::channel(false);
+        let standing = Standing::starting();
+        let runs = Mutex::new(0);
+        let keeping = keep_running(stopped, &standing, (|| Some(0), RESERVE_BYTES), || {
+            let mut runs = runs.lock().expect("not poisoned");
+            *runs += 1;
+            let end = if *runs == 1 { Ok(End::Restart) } else { failed() };
+            async move { end }
+        });
+        let looking = async {
+            tokio::time::sleep(Duration::from_secs(60)).await;
+            let document = standing.facts().document();
+            stop.send_replace(true);
+            serde_json::to_value(document).expect("it is plain data")
+        };
+        let (kept, document) = tokio::join!(keeping, looking);
+        assert!(kept.is_ok(), "a stop request ends it");
+        assert_eq!((&document["status"], &document["database"]), (&"unhealthy".into(), &"disconnected".into()));
+        assert_eq!(document["checks"]["store"]["detail"], "open the store: no space left");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn node_restarts_when_disk_space_returns() {
+        let began = Instant::now();
+        let freed_at = began + Duration::from_secs(100);
+        let free_bytes = || Some(if Instant::now() < freed_at { 4_096 } else { 4_096 + RETURNED_BYTES_MIN });
+        let (_stop, stopped) = watch::channel(false);
+        let was_up = Mutex::new(false);
+        let run = || {
+            let is_first = !std::mem::replace(&mut *was_up.lock().expect("not poisoned"), true);
+            let end = if is_first { Ok(End::Restart) } else { failed() };
+            async move { if Instant::now() < freed_at { end } else { Ok(End::Stopped) } }
+        };
+        keep_running(stopped, &Standing::starting(), (free_bytes, RESERVE_BYTES), run)
+            .await
+            .expect("a stop was requested");
+        let late = began.elapsed() - Duration::from_secs(100);
+        assert!(late <= PAUSE_MIN, "the restart came {late:?} after the space; the longest pause is {PAUSE_MAX:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn freed_space_shortens_no_pause_unless_disk_was_full() {
+        let began = Instant::now();
+        let free_bytes = || {
+            let is_even = (began.elapsed().as_millis() / PAUSE_MIN.as_millis()).is_multiple_of(2);
+            Some(if is_even { RESERVE_BYTES } else { 2 * RESERVE_BYTES })
+        };
+        let (_stop, stopped) = watch::channel(false);
+        let runs = Mutex::new(0);
+        let run = || {
+            let mut runs = runs.lock().expect("not poisoned");
+            *runs += 1;
+            let end = if *runs <= 5 { Ok(End::Restart) } else { Ok(End::Stopped) };
+            async move { end }
+        };
+        keep_running(stopped, &Standing::starting(), (free_bytes, RESERVE_BYTES), run)
+            .await
+            .expect("a stop was requested");
+        assert!(began.elapsed() >= (1..=5).map(pause_after).sum::<Duration>(), "{:?}", began.elapsed());
+    }
+
+    #[test]
+    fn pauses_grow_and_are_bounded() {
+        assert_eq!(pause_after(1), PAUSE_MIN);
+        assert_eq!(pause_after(2), PAUSE_MIN * 2);
+        assert_eq!(pause_after(u32::MAX), PAUSE_MAX);
+    }
+}

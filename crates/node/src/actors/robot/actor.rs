@@ -1,0 +1,619 @@
+//! The robot's actor. It connects the session state machine, the link and the executions.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use ractor::{Actor, ActorProcessingErr, ActorRef, RpcReplyPort};
+use ractor_cluster::RactorMessage;
+use serde::Serialize;
+use tokio::sync::{OwnedSemaphorePermit, watch};
+use tokio::task::JoinHandle;
+
+use fleet_core::timing::Timing;
+use fleet_core::{BootInstant, NodeId, SessionId};
+use fleet_replication::command::{Next, Records};
+use fleet_store::Evidence;
+use fleet_store::record::{JournalRecord, StopCause};
+
+use super::definitions::DefinitionCache;
+use super::jobs::{JobLease, Jobs};
+use super::link::{self, Link};
+use super::undelivered_journals::UndeliveredJournals;
+use crate::actors::scheduler::LinkServer;
+use crate::decisions::session::{EndKind, HeartbeatResponse, HeldJob, RobotCommand, RobotSession};
+use crate::execution::runner::ExecutionDeps;
+use crate::execution::state::batch_length;
+use crate::ports::{LeaderStatus, Lease, RobotLink};
+use crate::robot_stream::{Heartbeat, RobotReport, RobotStreams, WorkCommand, WorkReport};
+
+/// Ticks per heartbeat interval.
+const TICKS_PER_BEAT: u32 = 4;
+
+/// Messages to the robot.
+#[derive(Debug, RactorMessage)]
+pub(crate) enum RobotMessage {
+    Tick {
+        /// Whether all robots of the site send a heartbeat at this tick.
+        is_shared: bool,
+    },
+    LeaderStatus(LeaderStatus),
+    Dialled {
+        number: u64,
+        streams: Option<Box<RobotStreams>>,
+    },
+    Unlinked {
+        number: u64,
+    },
+    Answer {
+        number: u64,
+        answer: HeartbeatResponse,
+    },
+    FromLeader {
+        message: Box<WorkCommand>,
+        permit: OwnedSemaphorePermit,
+    },
+    Records(Box<Records>),
+    /// A batch of an undelivered journal.
+    JournalBatch {
+        held_job: HeldJob,
+        from: u32,
+        records: Vec<JournalRecord>,
+    },
+    /// An undelivered journal cannot be read, and a retry cannot help.
+    Unreadable(HeldJob),
+    /// The group rejected a journal with this many records, which is kept as evidence; `dropped` earlier ones were
+    /// deleted.
+    Refused {
+        records: usize,
+        dropped: usize,
+    },
+    Ended {
+        held_job: HeldJob,
+        how: EndKind,
+    },
+    SetDraining(bool),
+    StopAll(StopCause),
+    Observe(RpcReplyPort<RobotObservation>),
+}
+
+/// Status of the robot.
+#[derive(Clone, Debug, Serialize)]
+pub struct RobotObservation {
+    /// Its session, if any.
+    pub session: Option<SessionId>,
+    /// The leader it is connected to.
+    pub linked_to: Option<NodeId>,
+    /// Number of its jobs.
+    pub jobs: usize,
+    /// Its slots.
+    pub slots: u32,
+    /// Whether it accepts no new jobs.
+    pub is_draining: bool,
+    /// Undelivered journals written while it was disconnected.
+    pub kept_journals: usize,
+    /// Records written while it was disconnected that the group rejected, since the robot started.
+    pub refused_records: usize,
+    /// Rejected journals deleted to make space for later ones, since the robot started.
+    pub dropped_journals: usize,
+}
+
+/// Dependencies of the robot.
+pub(crate) struct RobotArguments {
+    pub(crate) node: NodeId,
+    pub(crate) boot: u64,
+    pub(crate) timing: Timing,
+    pub(crate) report: RobotReport,
+    pub(crate) deps: Arc<ExecutionDeps>,
+    pub(crate) port: Arc<dyn RobotLink>,
+    pub(crate) server: LinkServer,
+    pub(crate) leader_status: watch::Receiver<LeaderStatus>,
+    /// The earliest time for a new session.
+    pub(crate) opens_after: BootInstant,
+    /// The last session number of this boot, kept when the actor restarts.
+    pub(crate) number_last: Arc<AtomicU64>,
+    /// Whether no guard of the previous boot can be alive. If false at the start, it stays false, because guards of
+    /// this boot hold the same lock. That only costs time: the leader waits for the absence limit of the job. Guards of
+    /// this boot end their processes when their pipe closes, and a restarted robot waits for one lease.
+    pub(crate) guards_gone: bool,
+}
+
+pub(crate) struct RobotState {
+    arguments: Arc<RobotArguments>,
+    report: RobotReport,
+    session: RobotSession,
+    jobs: Jobs,
+    undelivered: UndeliveredJournals,
+    refused_records: usize,
+    dropped_journals: usize,
+    definitions: DefinitionCache,
+    /// Whether all jobs were stopped; later assignments are handed back.
+    is_stopping: bool,
+    leader: Option<NodeId>,
+    link: Option<Link>,
+    link_number: u64,
+    dial_after: BootInstant,
+    answered_at: BootInstant,
+    /// The lease of the current session. Each session has its own, so that an expired one is never renewed.
+    lease: (Option<SessionId>, watch::Sender<BootInstant>),
+    tasks: Vec<JoinHandle<()>>,
+}
+
+/// The robot.
+pub(crate) struct Robot;
+
+impl Actor for Robot {
+    type Msg = RobotMessage;
+    type State = RobotState;
+    type Arguments = Arc<RobotArguments>;
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<RobotMessage>,
+        arguments: Arc<RobotArguments>,
+    ) -> Result<RobotState, ActorProcessingErr> {
+        let tick = arguments.timing.robot_heartbeat() / TICKS_PER_BEAT;
+        let clock = Arc::clone(&arguments.deps.clock);
+        let tasks = vec![
+            tokio::spawn(crate::actors::tasks::tick_by_clock(myself.clone(), clock, tick, |number| {
+                RobotMessage::Tick { is_shared: number.is_multiple_of(u64::from(TICKS_PER_BEAT)) }
+            })),
+            tokio::spawn(crate::actors::tasks::follow(
+                myself,
+                arguments.leader_status.clone(),
+                RobotMessage::LeaderStatus,
+            )),
+        ];
+        let now = arguments.deps.clock.boot_now();
+        let number_last = arguments.number_last.load(Ordering::SeqCst);
+        // A restarted robot does not know what its previous instance left running, so it waits for one lease.
+        let opens_after =
+            if number_last == 0 { arguments.opens_after } else { now.saturating_add(arguments.timing.robot_lease) };
+        let mut undelivered = UndeliveredJournals::default();
+        for held_job in arguments.deps.own_journal.undelivered().await? {
+            undelivered.add(held_job);
+        }
+        let session = RobotSession::new(arguments.node, arguments.boot, &arguments.timing, opens_after);
+        Ok(RobotState {
+            report: arguments.report.clone(),
+            session: session.after_number(number_last),
+            jobs: Jobs::default(),
+            undelivered,
+            refused_records: 0,
+            dropped_journals: 0,
+            definitions: DefinitionCache::default(),
+            is_stopping: false,
+            leader: None,
+            link: None,
+            link_number: 0,
+            dial_after: now,
+            answered_at: now,
+            lease: (None, watch::channel(BootInstant::default()).0),
+            arguments,
+            tasks,
+        })
+    }
+
+    async fn handle(
+        &self,
+        myself: ActorRef<RobotMessage>,
+        message: RobotMessage,
+        state: &mut RobotState,
+    ) -> Result<(), ActorProcessingErr> {
+        state.handle(&myself, message);
+        Ok(())
+    }
+
+    async fn post_stop(&self, _: ActorRef<RobotMessage>, state: &mut RobotState) -> Result<(), ActorProcessingErr> {
+        for task in &state.tasks {
+            task.abort();
+        }
+        Ok(())
+    }
+}
+
+impl RobotState {
+    fn now(&self) -> BootInstant {
+        self.arguments.deps.clock.boot_now()
+    }
+
+    fn handle(&mut self, myself: &ActorRef<RobotMessage>, message: RobotMessage) {
+        let now = self.now();
+        match message {
+            RobotMessage::Tick { is_shared } => self.tick(myself, is_shared, now),
+            RobotMessage::LeaderStatus(leader_status) => self.follow(myself, leader_status, now),
+            RobotMessage::Dialled { number, streams } => self.dialled(myself, number, streams, now),
+            RobotMessage::Unlinked { number } => self.unlink(number, now),
+            RobotMessage::Answer { number, answer } => {
+                if self.link.as_ref().is_some_and(|link| link.number == number) {
+                    self.answered_at = now;
+                }
+                let commands = self.session.answered(now, answer);
+                self.execute(commands);
+            }
+            RobotMessage::FromLeader { message, permit } => {
+                self.handle_command(myself, *message, now);
+                drop(permit);
+            }
+            RobotMessage::Records(records) => self.send_records(records),
+            RobotMessage::JournalBatch { held_job, from, records } => self.deliver(held_job, from, records),
+            RobotMessage::Unreadable(held_job) => {
+                // Its rows stay on the disk. The leader is notified that the job is not here, so the job is not
+                // blocked.
+                self.undelivered.remove(held_job);
+            }
+            RobotMessage::Refused { records, dropped } => {
+                self.refused_records += records;
+                self.dropped_journals += dropped;
+            }
+            RobotMessage::Ended { held_job, mut how } => {
+                if self.jobs.ended(held_job) && how != EndKind::Finished {
+                    self.undelivered.add(held_job);
+                    how = EndKind::JournalPending;
+                }
+                let commands = self.session.ended(now, held_job, how);
+                self.execute(commands);
+            }
+            RobotMessage::SetDraining(is_draining) => self.report.is_draining = is_draining,
+            RobotMessage::StopAll(cause) => {
+                self.is_stopping = true;
+                self.jobs.stop_all(cause);
+                for held_job in self.jobs.remove_all_incomplete() {
+                    self.hand_back(held_job, now);
+                }
+            }
+            RobotMessage::Observe(reply) => {
+                // The caller may have timed out.
+                let _ = reply.send(self.observe());
+            }
+        }
+    }
+
+    fn observe(&self) -> RobotObservation {
+        RobotObservation {
+            session: self.session.session(),
+            linked_to: self.link.as_ref().and(self.leader),
+            jobs: self.jobs.len(),
+            slots: self.report.slots,
+            is_draining: self.report.is_draining,
+            kept_journals: self.undelivered.len(),
+            refused_records: self.refused_records,
+            dropped_journals: self.dropped_journals,
+        }
+    }
+
+    fn tick(&mut self, myself: &ActorRef<RobotMessage>, is_shared: bool, now: BootInstant) {
+        let lease = self.arguments.timing.robot_lease;
+        if self.link.is_some() && now.saturating_since(self.answered_at) > lease / 2 {
+            self.unlink(self.link_number, now);
+        }
+        self.dial_if_due(myself, now);
+        let commands = if is_shared { self.session.shared_tick(now) } else { self.session.tick(now) };
+        self.execute(commands);
+        for held_job in self.jobs.overdue(now, lease / 2) {
+            self.request_again(held_job);
+        }
+        self.jobs.repeat_notifications();
+        self.read_undelivered(myself, now);
+    }
+
+    /// Reads the next undelivered records after a leader has confirmed the session.
+    fn read_undelivered(&mut self, myself: &ActorRef<RobotMessage>, now: BootInstant) {
+        if self.link.is_none() || self.session.lease_until().is_none() {
+            return;
+        }
+        for (held_job, from) in self.undelivered.due(now, self.arguments.timing.robot_lease) {
+            let (reading, myself) = (self.arguments.deps.own_journal.read(held_job, from), myself.clone());
+            tokio::spawn(async move {
+                match reading.await {
+                    Ok((from, records)) => {
+                        link::report(&myself, RobotMessage::JournalBatch { held_job, from, records })
+                    }
+                    Err(error) => {
+                        log_journal_error(held_job, &error);
+                        if !error.kind.is_retryable() {
+                            link::report(&myself, RobotMessage::Unreadable(held_job));
+                        }
+                    }
+                }
+            });
+        }
+    }
+
+    /// Sends a batch of a journal, or deletes the journal if nothing is left of it.
+    fn deliver(&mut self, HeldJob { job, fence }: HeldJob, from: u32, mut records: Vec<JournalRecord>) {
+        if records.is_empty() {
+            return self.delete_delivered(HeldJob { job, fence });
+        }
+        let Some(session) = self.session.session() else { return };
+        records.truncate(batch_length(&records));
+        let records = Box::new(Records { job, fence, from, records, next: Next::Continue });
+        self.send(WorkReport::Records { session, records });
+    }
+
+    /// The group has the complete journal. The remaining right to the job is released when the leader requests it.
+    fn delete_delivered(&mut self, held_job: HeldJob) {
+        if self.undelivered.remove(held_job) {
+            let deletion = self.arguments.deps.own_journal.forget(held_job);
+            tokio::spawn(async move {
+                if let Err(error) = deletion.await {
+                    log_journal_error(held_job, &error);
+                }
+            });
+        }
+    }
+
+    /// The group has reassigned the job of `held_job`, so its own journal is kept as evidence.
+    fn keep_evidence(&mut self, myself: &ActorRef<RobotMessage>, held_job: HeldJob) {
+        if self.undelivered.remove(held_job) {
+            let refusal = self.arguments.deps.own_journal.refuse(held_job, self.arguments.deps.clock.now());
+            let myself = myself.clone();
+            tokio::spawn(async move {
+                match refusal.await {
+                    Ok(Evidence { records, dropped }) => {
+                        tracing::warn!(
+                            job = %held_job.job, fence = %held_job.fence, records, dropped,
+                            "offline journal rejected: the job was reassigned; the records are kept here"
+                        );
+                        link::report(&myself, RobotMessage::Refused { records, dropped });
+                    }
+                    Err(error) => log_journal_error(held_job, &error),
+                }
+            });
+        }
+    }
+
+    fn request_again(&mut self, held_job: HeldJob) {
+        if let Some(session) = self.session.session() {
+            self.send(WorkReport::NeedDefinition { session, held_job });
+        }
+    }
+
+    fn follow(&mut self, myself: &ActorRef<RobotMessage>, leader_status: LeaderStatus, now: BootInstant) {
+        // A leader on this node is used in process; a new term counts as a new leader.
+        let is_local_change = leader_status.leader == Some(self.arguments.node);
+        if leader_status.leader != self.leader || is_local_change {
+            self.leader = leader_status.leader;
+            self.link = None;
+            self.dial_after = now;
+            self.dial_if_due(myself, now);
+        }
+    }
+
+    fn dial_if_due(&mut self, myself: &ActorRef<RobotMessage>, now: BootInstant) {
+        let Some(leader) = self.leader.filter(|_| self.link.is_none() && now >= self.dial_after) else { return };
+        self.link_number += 1;
+        self.dial_after = now.saturating_add(self.arguments.timing.robot_heartbeat());
+        let local = (leader == self.arguments.node).then(|| self.arguments.server.clone());
+        link::dial(myself.clone(), &self.arguments.port, local, leader, self.link_number);
+    }
+
+    fn dialled(
+        &mut self,
+        myself: &ActorRef<RobotMessage>,
+        number: u64,
+        streams: Option<Box<RobotStreams>>,
+        now: BootInstant,
+    ) {
+        let Some(streams) = streams.filter(|_| number == self.link_number) else { return };
+        self.link = Some(link::open(myself, number, *streams));
+        self.answered_at = now;
+        let commands = self.session.leader_changed(now);
+        self.execute(commands);
+        for records in self.jobs.unacknowledged() {
+            self.send_records(Box::new(records));
+        }
+    }
+
+    fn unlink(&mut self, number: u64, now: BootInstant) {
+        if self.link.as_ref().is_some_and(|link| link.number == number) {
+            self.link = None;
+            self.dial_after = self.dial_after.max(now);
+        }
+    }
+
+    fn handle_command(&mut self, myself: &ActorRef<RobotMessage>, message: WorkCommand, now: BootInstant) {
+        match message {
+            WorkCommand::Assign(assignment) => self.assigned(myself, *assignment, None, now),
+            WorkCommand::AssignFinishing { assignment, finish_within_ms } => {
+                self.assigned(myself, *assignment, Some(Duration::from_millis(finish_within_ms)), now);
+            }
+            WorkCommand::Query { term, session, held_job } => {
+                // While a guard of the previous boot may hold a process of the job, the job is not released.
+                let is_undelivered = self.undelivered.has(held_job) || !self.arguments.guards_gone;
+                let commands = self.session.queried(now, term, session, held_job, is_undelivered);
+                self.execute(commands);
+            }
+            WorkCommand::Journal { session, held_job, first, records } => {
+                if self.session.session() == Some(session) {
+                    self.jobs.add_journal(held_job, first, records);
+                    self.start_if_complete(myself, held_job);
+                }
+            }
+            WorkCommand::Stop { term, session, held_job, cause } => {
+                let commands = self.session.stop(now, term, session, held_job, self.undelivered.has(held_job));
+                self.execute(commands);
+                if self.session.session() == Some(session) && self.session.is_stopping(held_job) {
+                    self.stop(held_job, cause, now);
+                }
+            }
+            WorkCommand::Ack { session, held_job, journal_len, is_over } => {
+                if self.session.session() == Some(session) {
+                    self.jobs.committed(held_job, journal_len, is_over);
+                    self.undelivered.committed(held_job, journal_len);
+                    if is_over {
+                        self.delete_delivered(held_job);
+                    }
+                    self.read_undelivered(myself, now);
+                }
+            }
+            WorkCommand::Refused { session, held_job } => {
+                if self.session.session() == Some(session) {
+                    self.keep_evidence(myself, held_job);
+                    self.refused(held_job, now);
+                }
+            }
+        }
+    }
+
+    fn assigned(
+        &mut self,
+        myself: &ActorRef<RobotMessage>,
+        assignment: crate::robot_stream::Assignment,
+        finish_within: Option<Duration>,
+        now: BootInstant,
+    ) {
+        let (held_job, digest) = (assignment.held_job, assignment.definition);
+        let is_undelivered = self.undelivered.has(held_job);
+        let commands =
+            self.session.assigned(now, assignment.term, assignment.session, held_job, finish_within, is_undelivered);
+        let is_here = self.session.session() == Some(assignment.session) && self.session.is_running(held_job);
+        // A running job needs nothing from the assignment.
+        let is_ours = is_here && !self.jobs.has(held_job);
+        if is_ours && self.is_stopping {
+            self.execute(commands);
+            return self.hand_back(held_job, now);
+        }
+        if is_ours {
+            let session = assignment.session;
+            if let Some(text) = &assignment.definition_text {
+                self.definitions.insert(digest, text.clone());
+                self.jobs.add_definition(digest, text);
+            }
+            let definition = self.definitions.get(&digest);
+            let is_missing = definition.is_none();
+            self.jobs.add_assignment(assignment, finish_within, definition, now);
+            if is_missing {
+                self.send(WorkReport::NeedDefinition { session, held_job });
+            }
+        }
+        self.execute(commands);
+        if is_ours {
+            self.start_if_complete(myself, held_job);
+        }
+    }
+
+    fn start_if_complete(&mut self, myself: &ActorRef<RobotMessage>, held_job: HeldJob) {
+        if let Some(job) = self.jobs.complete(held_job.job) {
+            let (lease, job_lease) = match job.finish_within {
+                None => (self.lease(), None),
+                Some(_) => {
+                    let (job_lease, end) = JobLease::until(self.session.acts_until(job.held_job));
+                    (Lease::new(end, Arc::clone(&self.arguments.deps.clock)), Some(job_lease))
+                }
+            };
+            self.jobs.start(myself, job, &self.arguments.deps, lease, job_lease);
+        }
+    }
+
+    /// Hands back an assignment before anything has started.
+    fn hand_back(&mut self, held_job: HeldJob, now: BootInstant) {
+        let commands = self.session.ended(now, held_job, EndKind::HandedBack);
+        self.execute(commands);
+    }
+
+    /// Stops `held_job`. An incomplete assignment ends immediately.
+    fn stop(&mut self, held_job: HeldJob, cause: StopCause, now: BootInstant) {
+        if !self.jobs.stop(held_job, cause) && self.jobs.remove_incomplete(held_job) {
+            let commands = self.session.ended(now, held_job, EndKind::Stopped);
+            self.execute(commands);
+        }
+    }
+
+    /// The group does not accept this right to the job any more.
+    fn refused(&mut self, held_job: HeldJob, now: BootInstant) {
+        if self.jobs.abort(held_job) {
+            let commands = self.session.ended(now, held_job, EndKind::Finished);
+            self.execute(commands);
+        }
+    }
+
+    fn send_records(&mut self, records: Box<Records>) {
+        if self.jobs.set_unacknowledged(&records)
+            && let Some(session) = self.session.session()
+        {
+            self.send(WorkReport::Records { session, records });
+        }
+    }
+
+    fn send(&mut self, message: WorkReport) {
+        let is_sent = self.link.as_ref().is_some_and(|link| link.send_work(message));
+        if !is_sent && self.link.is_some() {
+            // The link is closed or blocked. Important messages are repeated on the next one.
+            self.link = None;
+        }
+    }
+
+    /// The lease of the current session, renewed automatically.
+    fn lease(&mut self) -> Lease {
+        Lease::new(self.lease.1.subscribe(), Arc::clone(&self.arguments.deps.clock))
+    }
+
+    fn renew_lease(&mut self) {
+        let session = self.session.session();
+        if self.lease.0 != session {
+            self.lease.1.send_replace(BootInstant::default());
+            self.lease = (session, watch::channel(BootInstant::default()).0);
+            if let Some(session) = session {
+                self.arguments.number_last.fetch_max(session.number, Ordering::SeqCst);
+            }
+        }
+        let until = self.session.lease_until().unwrap_or_default();
+        self.lease.1.send_if_modified(|end| {
+            let is_later = until > *end;
+            *end = until.max(*end);
+            is_later
+        });
+        self.jobs.renew_leases(|held_job| self.session.acts_until(held_job));
+    }
+
+    fn execute(&mut self, commands: Vec<RobotCommand>) {
+        self.renew_lease();
+        let now = self.now();
+        for command in commands {
+            match command {
+                RobotCommand::SendBeat(beat) => {
+                    if let Some(link) = &self.link {
+                        link.send_heartbeat(Heartbeat { beat, report: self.report.clone() });
+                    }
+                }
+                // Starts are handled with the content of the assignment, and stops with their cause.
+                RobotCommand::Start(_) | RobotCommand::Stop(_) => {}
+                RobotCommand::Abort(held_job) => {
+                    if self.jobs.abort(held_job) {
+                        let more = self.session.ended(now, held_job, EndKind::Stopped);
+                        self.execute(more);
+                    }
+                }
+                RobotCommand::ContinueDisconnected(held_job) => {
+                    if !self.jobs.set_disconnected(held_job, true) {
+                        self.jobs.remove_incomplete(held_job);
+                        let more = self.session.ended(now, held_job, EndKind::HandedBack);
+                        self.execute(more);
+                    }
+                }
+                RobotCommand::Reconnect(held_job) => {
+                    self.jobs.set_disconnected(held_job, false);
+                    if let Some(records) = self.jobs.unacknowledged_of(held_job) {
+                        self.send_records(Box::new(records));
+                    }
+                }
+                RobotCommand::SendReturned { session, held_job } => {
+                    self.send(WorkReport::Returned { session, held_job })
+                }
+                RobotCommand::SendStopped { session, held_job } => self.send(WorkReport::Stopped { session, held_job }),
+                RobotCommand::SendGone { session, held_job } => self.send(WorkReport::Gone { session, held_job }),
+            }
+        }
+    }
+}
+
+fn log_journal_error(held_job: HeldJob, error: &fleet_core::Error) {
+    tracing::error!(
+        job = %held_job.job, error = %fleet_core::error::chain(error),
+        "cannot use the robot's own journal"
+    );
+}
+
+/// Interval at which a stopping node checks its robot.
+pub(crate) const OBSERVE_EVERY: Duration = Duration::from_millis(20);

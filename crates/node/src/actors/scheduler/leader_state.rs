@@ -1,0 +1,359 @@
+//! State of the scheduler during one leadership: sessions, queue, stops and pending proposals. It reads the applied
+//! state and sends nothing; the actor executes its decisions.
+
+mod queued_jobs;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use fleet_core::timing::Timing;
+use fleet_core::{BootInstant, JobId, NodeId, Timestamp};
+use fleet_replication::command::interpreter_of;
+use fleet_replication::fsm::Event;
+use fleet_store::StateReader;
+use fleet_store::record::{Assignment, Job, JobState, NodeStanding, StopCause};
+use fleet_store::state::{jobs, members, queue};
+
+use super::schedules::ScheduleTasks;
+use crate::Error;
+use crate::decisions::placement::{INTERPRETER_CAPABILITY, PlannedAssignment};
+use crate::decisions::queue::Queue;
+use crate::decisions::quotas::Quotas;
+use crate::decisions::session::{Claim, Finishing, LeaderCommand, LeaderSessions, LeaderTerm};
+
+/// Queued jobs read from the store at once.
+const LOAD_PAGE: usize = 1_000;
+
+/// State of one leadership.
+pub struct LeaderState {
+    /// The robots' sessions.
+    pub sessions: LeaderSessions,
+    queue: Queue,
+    /// The rules of queues about starts, and the jobs that count for them.
+    quotas: Quotas,
+    /// Where to continue loading queued jobs; `None` when all are loaded.
+    load_from: Option<Option<queue::QueuePlace>>,
+    stops: BTreeMap<JobId, StopCause>,
+    /// Assignments with a pending proposal. They occupy a slot.
+    proposing: BTreeMap<JobId, NodeId>,
+    /// Jobs whose assignment was not applied and that must be checked.
+    to_check: BTreeSet<JobId>,
+    node_standings: BTreeMap<NodeId, NodeStanding>,
+    /// The capability for the interpreter version to which the site pins jobs.
+    interpreter: String,
+    /// Stops with a pending proposal.
+    stops_proposed: BTreeSet<JobId>,
+    /// Whether no jobs may start after a recovery.
+    is_held: bool,
+    /// Nodes with a pending proposal that they have reconciled.
+    reconciling: BTreeSet<NodeId>,
+    /// Whether a proposal to fire timers is pending.
+    is_firing: bool,
+    /// When the next timer is due; `None` if it must be read again.
+    timer_next: Option<Option<Timestamp>>,
+    /// When to check next for expired data.
+    pub delete_after: BootInstant,
+    pub(super) schedules: ScheduleTasks,
+    /// Jobs that ended before this time exceed the number of ended jobs to keep.
+    pub(super) surplus_before: Timestamp,
+}
+
+impl LeaderState {
+    /// Starts a leadership from the applied state.
+    pub fn begin(term: LeaderTerm, timing: &Timing, reader: &StateReader) -> Result<Self, Error> {
+        let held = read_held(reader)?;
+        let stops = held.iter().filter_map(|(job, row)| row.stop.map(|cause| (*job, cause))).collect();
+        let claims = claims_of(reader, &held)?;
+        let mut leader_state = Self {
+            sessions: LeaderSessions::new(term, timing, claims),
+            queue: Queue::default(),
+            quotas: Quotas::default(),
+            load_from: Some(None),
+            stops,
+            proposing: BTreeMap::new(),
+            to_check: BTreeSet::new(),
+            node_standings: BTreeMap::new(),
+            interpreter: String::new(),
+            stops_proposed: BTreeSet::new(),
+            is_held: false,
+            reconciling: BTreeSet::new(),
+            is_firing: false,
+            timer_next: None,
+            delete_after: BootInstant::default(),
+            schedules: ScheduleTasks::default(),
+            surplus_before: Timestamp::default(),
+        };
+        leader_state.read_site(reader)?;
+        leader_state.read_queues(reader)?;
+        leader_state.read_policies(reader)?;
+        Ok(leader_state)
+    }
+
+    /// Compares with the applied state after changes were missed.
+    pub fn catch_up(&mut self, now: BootInstant, reader: &StateReader) -> Result<Vec<LeaderCommand>, Error> {
+        let held = read_held(reader)?;
+        let current = claims_of(reader, &held)?;
+        let is_over = |(job, claim): &(JobId, Claim)| !current.get(job).is_some_and(|current| current.is_same(claim));
+        for (job, _) in self.sessions.claims().filter(is_over).collect::<Vec<_>>() {
+            self.sessions.released(job);
+        }
+        self.schedules.note_change();
+        let mut commands = Vec::new();
+        self.stops.clear();
+        for (job, claim) in &current {
+            if self.sessions.claim(*job).is_none() {
+                commands.extend(self.sessions.assigned(now, *job, *claim));
+            }
+            if let Some(cause) = held.get(job).and_then(|row| row.stop) {
+                self.stops.insert(*job, cause);
+                commands.extend(self.sessions.stopping(now, *job));
+            }
+        }
+        let mut proposing = BTreeMap::new();
+        for (job, node) in std::mem::take(&mut self.proposing) {
+            let row = jobs::job(reader, job).map_err(Error::store("read a job"))?;
+            if row.is_some_and(|row| row.state == JobState::Queued) {
+                proposing.insert(job, node);
+            }
+        }
+        self.proposing = proposing;
+        self.queue = Queue::default();
+        self.load_from = Some(None);
+        self.timer_next = None;
+        self.read_site(reader)?;
+        self.read_policies(reader)?;
+        self.read_queues(reader)?;
+        Ok(commands)
+    }
+
+    fn read_site(&mut self, reader: &StateReader) -> Result<(), Error> {
+        let nodes = members::nodes(reader).map_err(Error::store("read the nodes"))?;
+        self.node_standings = nodes.into_iter().map(|node| (node.id, node.standing)).collect();
+        let site = jobs::site(reader).map_err(Error::store("read the site"))?;
+        self.is_held = site.hold.is_some();
+        self.interpreter = format!("{INTERPRETER_CAPABILITY}{}", interpreter_of(site.gate));
+        Ok(())
+    }
+
+    /// Why `job` is being stopped.
+    pub fn stop_cause(&self, job: JobId) -> StopCause {
+        self.stops.get(&job).copied().unwrap_or(StopCause::Drain)
+    }
+
+    /// Processes an applied change.
+    pub fn applied(
+        &mut self,
+        now: BootInstant,
+        reader: &StateReader,
+        event: &Event,
+    ) -> Result<Vec<LeaderCommand>, Error> {
+        match event {
+            Event::JobChanged { job, from, to, assignment, released, stop, .. } => {
+                self.timer_next = None;
+                if released.is_some() {
+                    self.sessions.released(*job);
+                    self.stops.remove(job);
+                }
+                let is_proposed = self.proposing.contains_key(job);
+                if *from == Some(JobState::Queued) {
+                    self.proposing.remove(job);
+                    self.queue.remove(*job);
+                }
+                if *to == JobState::Queued {
+                    self.enqueue(reader, *job)?;
+                }
+                match assignment {
+                    Some(assignment) if self.sessions.claim(*job).is_none() => {
+                        self.count(reader, *job)?;
+                        self.quotas.assigned(*job, assignment.at);
+                    }
+                    // A pending proposal may still assign the job, so it counts until the outcome is known.
+                    None if !is_proposed => self.quotas.end(*job),
+                    _ => {}
+                }
+                self.holder_changed(now, reader, *job, *assignment, *stop)
+            }
+            Event::NodeChanged { .. } | Event::HoldChanged { .. } | Event::GateRaised { .. } => {
+                self.timer_next = None;
+                self.read_site(reader)?;
+                Ok(Vec::new())
+            }
+            Event::QueueChanged { .. } => {
+                self.read_queues(reader)?;
+                Ok(Vec::new())
+            }
+            Event::PoliciesChanged => self.read_policies(reader).map(|()| Vec::new()),
+            Event::SchedulesChanged | Event::EventKept { .. } => {
+                self.schedules.note_change();
+                Ok(Vec::new())
+            }
+            // Records may open an approval that expires, without a change of the job's state. Files of a deleted
+            // trigger must be forgotten.
+            Event::JournalAppended { .. } | Event::TriggersChanged => {
+                self.timer_next = None;
+                Ok(Vec::new())
+            }
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    fn holder_changed(
+        &mut self,
+        now: BootInstant,
+        reader: &StateReader,
+        job: JobId,
+        assignment: Option<Assignment>,
+        stop: Option<StopCause>,
+    ) -> Result<Vec<LeaderCommand>, Error> {
+        let Some(Assignment { session, fence, .. }) = assignment else { return Ok(Vec::new()) };
+        let known = self.sessions.claim(job);
+        let mut commands = Vec::new();
+        if known.is_none_or(|claim| (claim.fence, claim.session) != (fence, session)) {
+            let finishing = finishing_of(reader, job)?;
+            let claim = Claim { fence, session, is_stopping: stop.is_some(), finishing };
+            commands.extend(self.sessions.assigned(now, job, claim));
+        }
+        if let Some(cause) = stop
+            && self.stops.insert(job, cause) != Some(cause)
+        {
+            commands.extend(self.sessions.stopping(now, job));
+        }
+        Ok(commands)
+    }
+
+    /// Whether to check for expired data.
+    pub fn may_delete(&self, now: BootInstant) -> bool {
+        now >= self.delete_after
+    }
+
+    /// Proposed assignments have ended. An applied one stays pending until its change arrives, unless that has happened
+    /// already. The others are checked again.
+    pub fn proposed(&mut self, proposed: &[(PlannedAssignment, bool)]) {
+        for (PlannedAssignment { job, .. }, is_applied) in proposed {
+            if !is_applied {
+                self.proposing.remove(job);
+                self.to_check.insert(*job);
+                if self.sessions.claim(*job).is_none() {
+                    self.quotas.end(*job);
+                }
+            } else if self.sessions.claim(*job).is_some() {
+                self.proposing.remove(job);
+            }
+        }
+    }
+
+    /// Whether the applied state must be read: there are jobs to check, or the timers may have changed.
+    pub fn needs_check(&self) -> bool {
+        !self.to_check.is_empty() || self.timer_next.is_none()
+    }
+
+    /// Queues checked jobs again if they are still queued, and reads the next timer.
+    pub fn check(&mut self, reader: &StateReader) -> Result<(), Error> {
+        self.timer_next = Some(queue::next_timer(reader).map_err(Error::store("read the timers"))?);
+        for job in std::mem::take(&mut self.to_check) {
+            self.enqueue(reader, job)?;
+        }
+        Ok(())
+    }
+
+    /// Whether to propose firing timers. If so, the proposal counts as pending.
+    pub fn begin_firing(&mut self, now: Timestamp) -> bool {
+        let is_due = self.timer_next.flatten().is_some_and(|due| due <= now);
+        let starts = is_due && !self.is_firing;
+        self.is_firing |= starts;
+        starts
+    }
+
+    /// The proposal to fire timers has ended; the next timer must be read.
+    pub fn fired(&mut self) {
+        self.is_firing = false;
+        self.timer_next = None;
+    }
+
+    /// Held jobs of nodes whose drain is past its deadline, without a pending stop. Their stops count as pending from
+    /// now on.
+    pub fn overdue_drains(&mut self, now: Timestamp) -> Vec<JobId> {
+        let overdue = self.node_standings.iter().filter(|(_, standing)| match standing {
+            NodeStanding::Draining { deadline: Some(deadline) } => *deadline <= now,
+            NodeStanding::Removed => true,
+            _ => false,
+        });
+        let claims = overdue.flat_map(|(node, _)| self.sessions.claims_of(*node));
+        let due = claims.filter(|(job, claim)| !claim.is_stopping && !self.stops_proposed.contains(job));
+        let due: Vec<JobId> = due.map(|(job, _)| job).collect();
+        self.stops_proposed.extend(&due);
+        due
+    }
+
+    /// Nodes that the hold after a recovery still waits for, although their robots have a session. Their proposals
+    /// count as pending from now on; a failed one is repeated.
+    pub fn reconciled(&mut self, reader: &StateReader) -> Result<Vec<NodeId>, Error> {
+        let hold = jobs::site(reader).map_err(Error::store("read the site"))?.hold;
+        let awaited = hold.into_iter().flat_map(|hold| hold.awaited);
+        let is_due = |node: &NodeId| self.sessions.live(*node).is_some() && !self.reconciling.contains(node);
+        let due: Vec<NodeId> = awaited.filter(is_due).collect();
+        self.reconciling.extend(&due);
+        Ok(due)
+    }
+
+    /// Whether no jobs may start after a recovery; then [`Self::reconciled`] must be checked.
+    pub fn is_held(&self) -> bool {
+        self.is_held
+    }
+
+    /// The proposal that `node` has reconciled has ended.
+    pub fn reconciled_proposed(&mut self, node: NodeId) {
+        self.reconciling.remove(&node);
+    }
+
+    /// The proposal to stop `job` has ended.
+    pub fn stop_proposed(&mut self, job: JobId) {
+        self.stops_proposed.remove(&job);
+    }
+}
+
+/// The claims on assigned jobs.
+fn claims_of<'a>(
+    reader: &StateReader,
+    held: impl IntoIterator<Item = (&'a JobId, &'a Job)>,
+) -> Result<BTreeMap<JobId, Claim>, Error> {
+    let mut claims = BTreeMap::new();
+    for (job, row) in held {
+        let Some(Assignment { fence, session, .. }) = row.assignment else { continue };
+        let is_stopping = row.state == JobState::Stopping;
+        claims.insert(*job, Claim { fence, session, is_stopping, finishing: finishing_of(reader, *job)? });
+    }
+    Ok(claims)
+}
+
+/// How long the robot of `job` may continue it while disconnected, and its committed absence.
+fn finishing_of(reader: &StateReader, job: JobId) -> Result<Option<Finishing>, Error> {
+    let spec = jobs::spec(reader, job).map_err(Error::store("read a job"))?;
+    let Some(within_ms) = spec.and_then(|spec| spec.finish_within_ms) else { return Ok(None) };
+    let row = jobs::job(reader, job).map_err(Error::store("read a job"))?;
+    let absence = row.map(|row| row.absence).unwrap_or_default();
+    Ok(Some(Finishing { within: Duration::from_millis(within_ms), absence }))
+}
+
+/// All assigned jobs.
+fn read_held(reader: &StateReader) -> Result<BTreeMap<JobId, Job>, Error> {
+    let mut held = BTreeMap::new();
+    for state in JobState::ALL.into_iter().filter(|state| state.has_holder()) {
+        let mut after = None;
+        loop {
+            let page =
+                queue::jobs_in(reader, state, after.as_ref(), LOAD_PAGE).map_err(Error::store("read held jobs"))?;
+            for (_, job) in &page {
+                if let Some(row) = jobs::job(reader, *job).map_err(Error::store("read a job"))? {
+                    held.insert(*job, row);
+                }
+            }
+            let is_last = page.len() < LOAD_PAGE;
+            after = page.into_iter().next_back().map(|(place, _)| place);
+            if is_last {
+                break;
+            }
+        }
+    }
+    Ok(held)
+}

@@ -1,0 +1,268 @@
+//! Which queued jobs start: the leader's queue, the rules of queues, and the placement.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use fleet_core::{Fence, JobId, NodeId, SessionId, Timestamp};
+use fleet_replication::command::Submission;
+use fleet_store::StateReader;
+use fleet_store::record::{DEFAULT_QUEUE, Job, JobSpec, JobState, NodeStanding, Reason};
+use fleet_store::state::{access, jobs, pause, queue, queues};
+
+use super::{LOAD_PAGE, LeaderState};
+use crate::Error;
+use crate::actors::scheduler::robot_connections::RobotConnections;
+use crate::decisions::placement::{
+    INTERPRETER_CAPABILITY, Needs, PlannedAssignment, RobotView, UnplacedReason, has_ready_job, placement, unplaced,
+};
+use crate::decisions::policies::Policies;
+use crate::decisions::queue::{ClassKey, Queue, QueuedJob};
+use crate::decisions::quotas::{Quotas, StartRule};
+
+/// Most assignments proposed at once.
+const ASSIGNMENTS_MAX: usize = 512;
+
+impl LeaderState {
+    pub(super) fn read_policies(&mut self, reader: &StateReader) -> Result<(), Error> {
+        let was_counting = self.quotas.policies.limit_slots();
+        let rows = access::policies_with_shares(reader).map_err(Error::store("read the policies"))?;
+        self.quotas.set_policies(Policies::new(rows));
+        self.quotas.pause = pause::stored(reader).map_err(Error::store("read the pause"))?;
+        if was_counting || !self.quotas.policies.limit_slots() { Ok(()) } else { self.count_held(reader) }
+    }
+
+    /// Reads the rules of the queues, and counts the running jobs for them.
+    pub(super) fn read_queues(&mut self, reader: &StateReader) -> Result<(), Error> {
+        self.quotas.set_rules(queues::all(reader).map_err(Error::store("read the queues"))?);
+        if self.quotas.is_empty() { Ok(()) } else { self.count_held(reader) }
+    }
+
+    /// Counts exactly the jobs that robots have, or are about to get.
+    fn count_held(&mut self, reader: &StateReader) -> Result<(), Error> {
+        let (sessions, proposing) = (&self.sessions, &self.proposing);
+        self.quotas.retain(|job| sessions.claim(job).is_some() || proposing.contains_key(&job));
+        // In the order of their assignments, because rates depend on the times.
+        let mut held: Vec<(Fence, JobId)> = sessions.claims().map(|(job, claim)| (claim.fence, job)).collect();
+        held.sort_unstable();
+        let held: Vec<JobId> = held.into_iter().map(|(_, job)| job).chain(self.proposing.keys().copied()).collect();
+        held.into_iter().try_for_each(|job| self.count(reader, job))
+    }
+
+    /// Counts a job that a robot has, or is about to get, for the rules of its queue.
+    pub(super) fn count(&mut self, reader: &StateReader, job: JobId) -> Result<(), Error> {
+        if self.quotas.is_empty() || self.quotas.counts(job) {
+            return Ok(());
+        }
+        let Some(row) = jobs::job(reader, job).map_err(Error::store("read a job"))? else { return Ok(()) };
+        if let Some((class, queued)) = describe(reader, job, &row)? {
+            self.quotas.begin(&class, &queued);
+        }
+        if let Some(assignment) = row.assignment {
+            self.quotas.assigned(job, assignment.at);
+        }
+        Ok(())
+    }
+
+    /// Loads the next page of queued jobs. Returns whether there are more.
+    pub fn load(&mut self, reader: &StateReader) -> Result<bool, Error> {
+        let Some(after) = self.load_from else { return Ok(false) };
+        let page = queue::heads(reader, after, LOAD_PAGE).map_err(Error::store("read the queue"))?;
+        let last = page.last().map(|(place, _)| *place);
+        for (_, job) in &page {
+            self.enqueue(reader, *job)?;
+        }
+        self.load_from = (page.len() == LOAD_PAGE).then_some(last);
+        Ok(self.load_from.is_some())
+    }
+
+    /// Number of loaded queued jobs.
+    pub fn queued(&self) -> usize {
+        self.queue.len()
+    }
+
+    /// Queues `job` if it may be assigned.
+    pub(super) fn enqueue(&mut self, reader: &StateReader, job: JobId) -> Result<(), Error> {
+        if self.proposing.contains_key(&job) {
+            return Ok(());
+        }
+        let Some(row) = read_waiting(reader, job)? else { return Ok(()) };
+        if let Some((class, queued)) = describe(reader, job, &row)? {
+            self.queue.remove(job);
+            self.queue.insert(&class, row.number, queued);
+        }
+        Ok(())
+    }
+
+    /// The robots that may get jobs, for the placement.
+    pub fn robots(&self, connections: &RobotConnections) -> Vec<RobotView> {
+        let mut proposing: BTreeMap<NodeId, usize> = BTreeMap::new();
+        for node in self.proposing.values() {
+            *proposing.entry(*node).or_default() += 1;
+        }
+        let views = self.sessions.live_sessions().filter_map(|session| {
+            let node = session.node;
+            let connection = connections.get(node).filter(|connection| connection.accepts_orders())?;
+            let standing = self.node_standings.get(&node)?;
+            // A node with older software may join just before the gate rises. It cannot run jobs of the new version.
+            let is_outdated = connection.capabilities.binary_search(&self.interpreter).is_err();
+            let taken = self.sessions.held_by(node) + proposing.get(&node).copied().unwrap_or_default();
+            Some(RobotView {
+                session,
+                tags: Arc::clone(&connection.tags),
+                capabilities: Arc::clone(&connection.capabilities),
+                slots_free: connection.report.slots.saturating_sub(u32::try_from(taken).unwrap_or(u32::MAX)),
+                is_draining: connection.report.is_draining || *standing != NodeStanding::Active || is_outdated,
+            })
+        });
+        views.collect()
+    }
+
+    /// The session of a free robot for a job without terms that is about to be submitted. The slot is occupied from then
+    /// on. `None` if other jobs wait for a robot, or if the default queue has rules: then the job is placed after its
+    /// submission.
+    pub fn offer(
+        &mut self,
+        submission: &Submission,
+        connections: &RobotConnections,
+        now: Timestamp,
+    ) -> Option<SessionId> {
+        let job = submission.job;
+        let is_loaded = self.to_check.is_empty() && self.load_from.is_none() && !self.is_held;
+        let is_known = self.proposing.contains_key(&job) || self.sessions.claim(job).is_some();
+        if !is_loaded
+            || is_known
+            || !self.quotas.policies.is_empty()
+            || self.quotas.paused_until(now).is_some()
+            || self.quotas.has_rules(DEFAULT_QUEUE)
+            || has_ready_job(&self.queue, &self.quotas, now)
+        {
+            return None;
+        }
+        let class = class_of(submission.priority, Arc::from(DEFAULT_QUEUE), submission.spec.clone());
+        let queued = QueuedJob { job, attempt: 0, last: None, created_at: now, key: None };
+        let mut queue = Queue::default();
+        queue.insert(&class, 0, queued);
+        let robots = self.robots(connections);
+        let session = placement(&mut queue, &mut Quotas::default(), &robots, now, 1).first()?.session;
+        self.proposing.insert(job, session.node);
+        Some(session)
+    }
+
+    /// Removes the jobs that can be assigned now from the queue.
+    pub fn place(&mut self, connections: &RobotConnections, now: Timestamp) -> Vec<PlannedAssignment> {
+        if self.is_held || self.queue.is_empty() {
+            return Vec::new();
+        }
+        let robots = self.robots(connections);
+        let assignments = placement(&mut self.queue, &mut self.quotas, &robots, now, ASSIGNMENTS_MAX);
+        self.proposing.extend(assignments.iter().map(|assigned| (assigned.job, assigned.session.node)));
+        assignments
+    }
+
+    /// Why `job` waits for a robot; `None` if it does not. If it waits for a time, its row has the reason.
+    pub fn waiting_reason(
+        &self,
+        reader: &StateReader,
+        job: JobId,
+        connections: &RobotConnections,
+        now: Timestamp,
+    ) -> Result<Option<UnplacedReason>, Error> {
+        let Some(row) = read_waiting(reader, job)? else { return Ok(None) };
+        let Some((class, queued)) = describe(reader, job, &row)? else { return Ok(None) };
+        let reason = unplaced(&class.needs, &self.robots(connections));
+        // A job that is being assigned counts itself.
+        let rule = self.quotas.rule_against(&class, &queued, now).filter(|_| !self.proposing.contains_key(&job));
+        // A limit ends by itself, but a missing robot does not.
+        let is_busy = matches!(reason, UnplacedReason::Full | UnplacedReason::Next);
+        Ok(Some(match rule {
+            Some(rule)
+                if is_busy || matches!(rule, StartRule::Paused | StartRule::Policy(_) | StartRule::Maintenance(_)) =>
+            {
+                UnplacedReason::QueueRule { queue: class.queue.to_string(), rule }
+            }
+            _ => reason,
+        }))
+    }
+}
+
+/// The row of `job` if it waits for a robot. A job that waits for a time changes when its timer fires.
+fn read_waiting(reader: &StateReader, job: JobId) -> Result<Option<Job>, Error> {
+    let row = jobs::job(reader, job).map_err(Error::store("read a job"))?;
+    Ok(row.filter(|row| row.state == JobState::Queued && row.wake_at.is_none()))
+}
+
+/// The class of a job and its entry in the queue; `None` if it was deleted.
+fn describe(reader: &StateReader, job: JobId, row: &Job) -> Result<Option<(ClassKey, QueuedJob)>, Error> {
+    let Some(spec) = jobs::spec(reader, job).map_err(Error::store("read a job"))? else { return Ok(None) };
+    let terms = queues::terms(reader, job).map_err(Error::store("read a job"))?;
+    let is_first = row.attempt == u32::from(row.assignment.is_some());
+    let is_start =
+        is_first || (terms.is_some() && jobs::is_retried(reader, job, row).map_err(Error::store("read a job"))?);
+    let is_exempt = pause::is_exempt(reader, job, &spec).map_err(Error::store("read a job"))?;
+    let (queue, key) = match terms {
+        Some(terms) => (Arc::from(terms.queue), terms.key.map(Arc::from)),
+        None => (Arc::from(DEFAULT_QUEUE), None),
+    };
+    // A node that lost the job may lose it again.
+    let was_lost = matches!(row.reason, Some(Reason::RobotLost { .. }));
+    let last = row.node.filter(|_| !was_lost);
+    let queued = QueuedJob { job, attempt: row.attempt, last, created_at: row.created_at, key };
+    Ok(Some((ClassKey { is_start, is_first, is_exempt, ..class_of(row.priority, queue, spec) }, queued)))
+}
+
+/// The class of a new job.
+fn class_of(priority: u8, queue: Arc<str>, spec: JobSpec) -> ClassKey {
+    let workflow = Arc::from(format!("{}/{}", spec.workflow.namespace, spec.workflow.name));
+    ClassKey {
+        priority,
+        queue,
+        workflow,
+        needs: Arc::new(needs_of(spec)),
+        is_start: true,
+        is_first: true,
+        is_exempt: false,
+    }
+}
+
+/// The requirements of a job.
+fn needs_of(mut spec: JobSpec) -> Needs {
+    spec.set_mandate(None);
+    let mut capabilities = spec.capabilities;
+    let interpreter = format!("{INTERPRETER_CAPABILITY}{}", spec.interpreter);
+    if let Err(place) = capabilities.binary_search(&interpreter) {
+        capabilities.insert(place, interpreter);
+    }
+    Needs { tags: spec.tags, capabilities }
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_core::GroupId;
+    use fleet_store::Store;
+    use fleet_store::record::queue::retried;
+    use fleet_store::record::{JournalRecord, Terms};
+    use fleet_store::state::tables::{JOB_SPECS, JOURNAL, TERMS};
+    use fleet_workflow::machine::event::Event;
+
+    use super::*;
+    use crate::test_spec::job_spec;
+
+    #[test]
+    fn only_a_new_attempt_is_a_start() {
+        let (group, job) = (GroupId::from_bytes([9; 16]), JobId::from_bytes([1; 16]));
+        let store = Store::in_memory().unwrap();
+        let written = store.apply(group, move |state| {
+            state.put(&JOB_SPECS, &job, &job_spec())?;
+            state.put(&TERMS, &job, &Terms::default())?;
+            state.put(&JOURNAL, &(job, 0), &retried(Some(0), Timestamp(1))?)?;
+            state.put(&JOURNAL, &(job, 1), &JournalRecord::of_event(None, &Event::Started { at_ms: 2 })?)
+        });
+        written.wait().unwrap();
+        let reader = store.reader(group).unwrap();
+        for (attempt, journal_length, expected) in [(0, 0, true), (1, 0, false), (1, 1, true), (2, 2, false)] {
+            let row = Job { attempt, journal_length, ..Job::queued(1, 10, Timestamp(0)) };
+            let (class, _) = describe(&reader, job, &row).unwrap().unwrap();
+            assert_eq!(class.is_start, expected, "after {attempt} assignments and {journal_length} records");
+        }
+    }
+}

@@ -1,0 +1,14 @@
+//! What the actors decide: which robot gets a job, when a lease ends, which tick of a schedule starts one.
+//!
+//! Everything here is pure. It gets the time and the state as arguments, and returns what the actor must do. So the
+//! simulation and the property tests run the same code as a node.
+
+pub mod placement;
+pub mod policies;
+pub mod queue;
+pub mod quotas;
+pub(crate) mod reach;
+pub mod routing;
+pub mod schedules;
+pub mod session;
+pub mod site_rules;
