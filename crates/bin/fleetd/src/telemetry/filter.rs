@@ -5,21 +5,7 @@
 
 use tracing_subscriber::filter::LevelFilter;
 
-/// Public names for parts of the daemon, and the modules that log for them.
-const ALIASES: &[(&str, &str)] = &[
-    ("fleetd::authorities", "fleet_sites::authorities"),
-    ("fleetd::daemon::custody", "fleet_gateway::custody"),
-    ("fleetd::grpc", "fleet_gateway"),
-    ("fleetd::grpc", "fleet_services"),
-    ("fleetd::http", "fleet_http"),
-    ("fleetd::listener", "fleet_listener"),
-    ("fleetd::notes", "fleet_sites::notes"),
-    ("fleetd::ports", "fleet_gateway"),
-    ("fleetd::ports", "fleet_runtime"),
-    ("fleetd::sites", "fleet_sites"),
-    ("fleetd::trust", "fleet_sites::vouching"),
-    ("fleetd::trust", "fleet_trust"),
-];
+use super::released_names;
 
 /// The directives for `text`, with verbose libraries turned down unless `text` names them. `None` if it is neither a
 /// level nor directives.
@@ -28,7 +14,7 @@ pub(super) fn directives(text: &str) -> Option<String> {
     let has_default = parts.iter().any(|part| level(part).is_some());
     let read: Vec<String> = parts.iter().map(|part| directive(part, has_default)).collect::<Option<_>>()?;
     let all = if has_default { read.join(",") } else { format!("error,{}", read.join(",")) };
-    Some(if all.contains('=') { with_own_crates(&all) } else { format!("{all},openraft=off,ractor_cluster=warn") })
+    Some(if all.contains('=') { with_moved_modules(&all) } else { format!("{all},openraft=off,ractor_cluster=warn") })
 }
 
 /// One directive with the usual spelling of its level. Beside a level for everything, a single word is a module.
@@ -52,35 +38,57 @@ fn level(word: &str) -> Option<LevelFilter> {
     }
 }
 
-/// `directives`, with those for `fleetd` copied to the crates behind it. Explicit directives for a crate win.
-fn with_own_crates(directives: &str) -> String {
+/// `directives`, with copies for the modules that have moved since a release. Directives for a later name win.
+fn with_moved_modules(directives: &str) -> String {
+    [released_names::FIRST, released_names::SECOND].into_iter().fold(directives.to_owned(), with_successors)
+}
+
+fn with_successors(directives: String, moves: &[(&str, &str)]) -> String {
     let mut all = Vec::new();
     for (target, level) in directives.split(',').filter_map(|directive| directive.trim().split_once('=')) {
-        for (alias, module) in ALIASES {
-            if target.starts_with("fleetd") && alias.starts_with(target) {
-                all.push(format!("{module}={level}"));
-            } else if let Some(rest) = target.strip_prefix(alias) {
-                all.push(format!("{module}{rest}={level}"));
+        // A filter for spans follows the module, in brackets.
+        let (named, spans) = target.split_at(target.find('[').unwrap_or(target.len()));
+        for (old, new) in moves {
+            // As for the subscriber, a name covers all modules whose names begin with it.
+            if old.starts_with(named) && !new.starts_with(named) {
+                all.push(format!("{new}{spans}={level}"));
+            } else if let Some(rest) = named.strip_prefix(old).filter(|rest| rest.starts_with("::")) {
+                all.push(format!("{new}{rest}{spans}={level}"));
+            } else if named == *old {
+                all.push(format!("{new}{spans}={level}"));
             }
         }
     }
-    all.push(directives.to_owned());
+    all.push(directives);
     all.join(",")
 }
 
 #[cfg(test)]
 mod tests {
-    use tracing_subscriber::EnvFilter;
+    use tracing::Level;
+    use tracing_subscriber::filter::Targets;
 
     use super::*;
 
     #[test]
-    fn directives_for_fleetd_reach_its_crates() {
-        let all = with_own_crates("info,fleetd=debug,fleet_http=warn");
-        assert!(all.contains("fleet_services=debug") && all.ends_with("info,fleetd=debug,fleet_http=warn"), "{all}");
-        assert_eq!(with_own_crates("fleetd::sites::hub=trace"), "fleet_sites::hub=trace,fleetd::sites::hub=trace");
-        assert_eq!(with_own_crates("info,fleet_node=debug"), "info,fleet_node=debug");
-        assert!(EnvFilter::try_new(all).is_ok());
+    fn released_filters_reach_the_moved_modules() {
+        for (filter, module, logs) in [
+            ("info,fleetd=debug,fleet_http=warn", "fleet_grpc_server::jobs", true),
+            ("info,fleetd=debug,fleet_http=warn", "fleet_http_server::hooks", false),
+            ("fleet_http=warn,fleetd=debug", "fleet_http_server::hooks", false),
+            ("fleetd::sites::hub=trace", "fleet_sites::hub", true),
+            ("fleetd::sites::hub=trace", "fleet_sites::relay", false),
+            ("fleetd::daemon::custody=debug", "fleet_site_access::custody", true),
+            ("fleet_services::jobs=debug", "fleet_grpc_server::jobs", true),
+            ("fleet_node::robot::jobs=debug", "fleet_node::actors::robot::jobs", true),
+            ("fleet_node::robot::jobs=debug", "fleet_node::actors::scheduler", false),
+            ("fleet_node=debug,fleet_node::links=warn", "fleet_node::actor_mesh::manager", false),
+            ("fleetd::daemon::rotation=debug", "fleetd::daemon::identity::key_rotation", true),
+            ("fleet_node::actors::courier=debug", "fleet_node::actors::courier::actor", true),
+        ] {
+            let targets: Targets = directives(filter).unwrap().parse().unwrap();
+            assert_eq!(targets.would_enable(module, &Level::DEBUG), logs, "{filter}: {module}");
+        }
     }
 
     #[test]
@@ -101,7 +109,7 @@ mod tests {
         ] {
             let read = directives(text);
             assert_eq!(read.as_deref(), expected, "{text}");
-            assert!(read.is_none_or(|read| EnvFilter::try_new(read).is_ok()), "{text}");
+            assert!(read.is_none_or(|read| tracing_subscriber::EnvFilter::try_new(read).is_ok()), "{text}");
         }
     }
 }
