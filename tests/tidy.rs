@@ -10,27 +10,42 @@ const EDGES: &[(&str, &[&str])] = &[
     ("core", &[]),
     ("workflow", &["core"]),
     ("effect-api", &["core", "workflow"]),
-    ("toolkit", &[]),
-    ("tools", &["toolkit"]),
+    ("tool-server", &[]),
+    ("fleet-tools", &["tool-server"]),
     ("import", &["core", "workflow"]),
-    ("effects", &["core", "workflow", "effect-api", "toolkit"]),
+    ("effects", &["core", "workflow", "effect-api", "tool-server"]),
     ("store", &["core", "workflow"]),
     ("membership", &["core"]),
     ("replication", &["core", "store"]),
-    ("api", &["core"]),
+    ("protocol", &["core"]),
     ("schedule", &["core", "workflow", "import"]),
     ("node", &["core", "workflow", "effect-api", "store", "membership", "replication", "schedule"]),
-    ("trust", &["core", "api", "store"]),
-    ("http", &["core", "api", "workflow"]),
-    ("listener", &["core", "api", "trust", "http"]),
-    ("rest", &["core", "api", "http"]),
-    ("graph", &["core", "workflow"]),
+    ("trust", &["core", "protocol", "store"]),
+    ("http-server", &["core", "protocol", "operations", "workflow"]),
+    ("listener", &["core", "protocol", "trust", "http-server"]),
+    ("operations", &["core", "protocol"]),
+    ("rest", &["core", "protocol", "operations", "http-server"]),
+    ("diagram", &["core", "workflow"]),
     ("editor", &["core", "workflow"]),
-    ("ui", &["core", "api", "http", "rest", "workflow", "schedule", "graph", "editor", "import"]),
-    ("runtime", &["core", "api", "workflow", "effects", "store", "node", "import"]),
-    ("gateway", &["core", "api", "store", "membership", "replication", "node", "trust"]),
-    ("sites", &["core", "api", "store", "replication", "node", "trust", "gateway"]),
-    ("services", SERVICES_USE),
+    (
+        "ui",
+        &[
+            "core",
+            "protocol",
+            "operations",
+            "http-server",
+            "rest",
+            "workflow",
+            "schedule",
+            "diagram",
+            "editor",
+            "import",
+        ],
+    ),
+    ("job-runtime", &["core", "protocol", "workflow", "effects", "store", "node", "import"]),
+    ("site-access", &["core", "protocol", "store", "membership", "replication", "node", "trust"]),
+    ("sites", &["core", "protocol", "store", "replication", "node", "trust", "site-access"]),
+    ("grpc-server", SERVICES_USE),
     ("alerts", OPERATIONS_USE),
     ("archives", &["core"]),
     ("backup", BACKUP_USES),
@@ -40,40 +55,67 @@ const EDGES: &[(&str, &[&str])] = &[
     ("monitor", OPERATIONS_USE),
     ("secrets", OPERATIONS_USE),
     ("fleetd", FLEETD_USES),
-    ("fleetctl", &["core", "api", "archives", "workflow", "effects", "schedule", "rest", "graph", "import"]),
+    (
+        "fleetctl",
+        &["core", "protocol", "archives", "workflow", "effects", "schedule", "operations", "rest", "diagram", "import"],
+    ),
+    ("features", &[]),
     ("sim", &["core"]),
-    ("fixtures", &["core", "api", "trust"]),
+    ("fixtures", &["core", "protocol", "trust"]),
 ];
 
 const SERVICES_USE: &[&str] = &[
     "core",
     "schedule",
-    "api",
+    "protocol",
     "workflow",
     "store",
     "membership",
     "replication",
     "node",
     "trust",
-    "http",
+    "http-server",
+    "operations",
     "rest",
-    "runtime",
-    "gateway",
+    "job-runtime",
+    "site-access",
     "sites",
 ];
 
 /// The areas of operations know the site, but neither each other nor the services for jobs.
-const OPERATIONS_USE: &[&str] =
-    &["core", "api", "workflow", "schedule", "effects", "store", "replication", "node", "trust", "http", "gateway"];
+const OPERATIONS_USE: &[&str] = &[
+    "core",
+    "protocol",
+    "workflow",
+    "schedule",
+    "effects",
+    "store",
+    "replication",
+    "node",
+    "trust",
+    "http-server",
+    "site-access",
+];
 
 /// A backup also has the files of jobs, and its verification runs a workflow.
-const BACKUP_USES: &[&str] =
-    &["core", "api", "archives", "workflow", "schedule", "store", "replication", "node", "trust", "runtime", "gateway"];
+const BACKUP_USES: &[&str] = &[
+    "core",
+    "protocol",
+    "archives",
+    "workflow",
+    "schedule",
+    "store",
+    "replication",
+    "node",
+    "trust",
+    "job-runtime",
+    "site-access",
+];
 
 /// The daemon wires all others together.
 const FLEETD_USES: &[&str] = &[
     "core",
-    "api",
+    "protocol",
     "workflow",
     "effects",
     "store",
@@ -81,13 +123,14 @@ const FLEETD_USES: &[&str] = &[
     "replication",
     "node",
     "trust",
-    "http",
+    "http-server",
     "listener",
+    "operations",
     "rest",
-    "runtime",
-    "gateway",
+    "job-runtime",
+    "site-access",
     "sites",
-    "services",
+    "grpc-server",
     "ui",
     "alerts",
     "archives",
@@ -100,14 +143,15 @@ const FLEETD_USES: &[&str] = &[
 ];
 
 const GRPC_USERS: &[&str] = &[
-    "api",
+    "protocol",
     "effects",
     "trust",
     "listener",
-    "gateway",
+    "site-access",
     "sites",
+    "operations",
     "rest",
-    "services",
+    "grpc-server",
     "fleetd",
     "fleetctl",
     "alerts",
@@ -131,21 +175,21 @@ const TECHNOLOGIES: &[(&str, &[&str])] = &[
     ("foca", &["membership"]),
     ("openraft", &["replication"]),
     ("miniz_oxide", &["node"]),
-    ("flate2", &["fleetctl", "rest", "toolkit", "logs", "backup"]),
+    ("flate2", &["fleetctl", "operations", "tool-server", "logs", "backup"]),
     ("reqwest", &["effects", "archives", "logs", "alerts", "secrets", "backup", "fleetd"]),
     ("rumqttc", &["effects"]),
-    ("tokio-tungstenite", &["effects", "rest", "tools"]),
-    ("prost", &["api", "services"]),
+    ("tokio-tungstenite", &["effects", "rest", "fleet-tools"]),
+    ("prost", &["protocol", "grpc-server"]),
     ("prost-reflect", &["effects"]),
     ("tonic", GRPC_USERS),
     ("ractor", &["node"]),
     ("ractor_cluster", &["node"]),
-    ("axum", &["http", "listener", "rest", "ui", "services", "fleetd", "tools"]),
+    ("axum", &["http-server", "listener", "rest", "ui", "grpc-server", "fleetd", "fleet-tools"]),
     ("maud", &["ui"]),
-    ("metrics-exporter-prometheus", &["http", "fleetd"]),
+    ("metrics-exporter-prometheus", &["http-server", "fleetd"]),
     ("tracing-subscriber", &["logs", "fleetd", "fleetctl"]),
     ("rcgen", &["trust"]),
-    ("clap", &["fleetd", "fleetctl", "tools"]),
+    ("clap", &["fleetd", "fleetctl", "fleet-tools"]),
     ("comfy-table", &["fleetd", "fleetctl"]),
 ];
 
@@ -173,6 +217,22 @@ const CORE_LINES_MAX: usize = 1_500;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
+}
+
+/// The folders in `crates`, from the lowest layer to the highest. Each holds crates, except `node`, which is one.
+const LAYERS: [&str; 9] = ["base", "language", "cluster", "node", "work", "api", "ops", "bin", "testing"];
+
+/// The folders of all crates.
+fn crates() -> Vec<PathBuf> {
+    let is_crate = |folder: &PathBuf| folder.join("Cargo.toml").exists();
+    let layers = LAYERS.iter().map(|layer| root().join("crates").join(layer));
+    let inside =
+        |layer: PathBuf| fs::read_dir(&layer).into_iter().flatten().flatten().map(|entry| entry.path()).chain([layer]);
+    layers.flat_map(inside).filter(is_crate).collect()
+}
+
+fn folder(name: &str) -> PathBuf {
+    crates().into_iter().find(|folder| folder.ends_with(name)).unwrap_or_else(|| panic!("crate {name} does not exist"))
 }
 
 fn read(path: &Path) -> String {
@@ -203,7 +263,7 @@ fn files(under: &Path, extension: &str) -> Vec<PathBuf> {
 fn production_files() -> Vec<PathBuf> {
     EDGES
         .iter()
-        .flat_map(|(name, _)| rust_files(&root().join("crates").join(name).join("src")))
+        .flat_map(|(name, _)| rust_files(&folder(name).join("src")))
         .filter(|path| !is_test_file(path))
         .collect()
 }
@@ -284,7 +344,7 @@ fn nothing_else_stands_at_the_top() {
 fn crates_use_only_whom_they_may() {
     let mut problems = Vec::new();
     for (name, allowed) in EDGES {
-        let used = dependencies(&read(&root().join("crates").join(name).join("Cargo.toml")), "dependencies");
+        let used = dependencies(&read(&folder(name).join("Cargo.toml")), "dependencies");
         for ours in used.iter().filter_map(|used| used.strip_prefix("fleet-")) {
             if !allowed.contains(&ours) {
                 problems.push(format!("fleet-{ours} may not be used by {name}"));
@@ -292,8 +352,8 @@ fn crates_use_only_whom_they_may() {
         }
     }
     let listed: BTreeSet<&str> = EDGES.iter().map(|(name, _)| *name).collect();
-    for entry in fs::read_dir(root().join("crates")).expect("crates is readable").flatten() {
-        let name = entry.file_name().to_string_lossy().into_owned();
+    for folder in crates() {
+        let name = folder.file_name().expect("it has a name").to_string_lossy().into_owned();
         if !listed.contains(name.as_str()) {
             problems.push(format!("crate {name} has no row in EDGES"));
         }
@@ -304,8 +364,8 @@ fn crates_use_only_whom_they_may() {
 #[test]
 fn technologies_have_owners() {
     let mut problems = Vec::new();
-    for (name, _) in EDGES {
-        let used = dependencies(&read(&root().join("crates").join(name).join("Cargo.toml")), "dependencies");
+    for (name, _) in EDGES.iter().filter(|(name, _)| *name != "features") {
+        let used = dependencies(&read(&folder(name).join("Cargo.toml")), "dependencies");
         for (technology, owners) in TECHNOLOGIES {
             if used.contains(*technology) && !owners.contains(name) {
                 problems.push(format!("{name} names {technology}, which belongs to {}", owners.join(", ")));
@@ -319,7 +379,7 @@ fn technologies_have_owners() {
 fn versions_stand_in_the_workspace_only() {
     let mut problems = Vec::new();
     for (name, _) in EDGES {
-        let manifest = read(&root().join("crates").join(name).join("Cargo.toml"));
+        let manifest = read(&folder(name).join("Cargo.toml"));
         for (number, line) in manifest.lines().enumerate() {
             let is_package_field =
                 ["version.workspace", "rust-version.workspace"].iter().any(|field| line.starts_with(field));
@@ -330,11 +390,42 @@ fn versions_stand_in_the_workspace_only() {
                     && !is_package_field
                     && !["build =", "name =", "path ="].iter().any(|field| line.contains(field)))
             {
-                problems.push(format!("crates/{name}/Cargo.toml:{}: {line}", number + 1));
+                problems.push(format!("{name}/Cargo.toml:{}: {line}", number + 1));
             }
         }
     }
     report("versions belong into [workspace.dependencies]", problems);
+}
+
+/// See the crate `features`.
+#[test]
+fn one_crate_is_tested_with_the_features_of_all() {
+    let (common, mut problems) = (read(&folder("features").join("Cargo.toml")), Vec::new());
+    for folder in crates().into_iter().chain([root().to_owned()]).filter(|folder| !folder.ends_with("features")) {
+        let (manifest, place) = (read(&folder.join("Cargo.toml")), folder.display());
+        if !dependencies(&manifest, "dev-dependencies").contains("fleet-features") {
+            problems.push(format!("{place} needs `fleet-features` in [dev-dependencies]"));
+        }
+        let sections = [("dependencies", ""), ("dev-dependencies", ""), ("build-dependencies", "build-")];
+        for (section, kind) in sections {
+            let listed = dependencies(&common, &format!("{kind}dependencies"));
+            for name in dependencies(&manifest, section)
+                .iter()
+                .filter(|name| !name.starts_with(['#']) && !name.starts_with("fleet-"))
+            {
+                let line = manifest
+                    .lines()
+                    .rfind(|line| line.starts_with(&format!("{name} = {{ workspace")))
+                    .unwrap_or_default();
+                if line.contains("features") {
+                    problems.push(format!("{place}: the features of {name} belong into [workspace.dependencies]"));
+                } else if !listed.contains(name) && !line.contains("optional") {
+                    problems.push(format!("{place} uses {name}, which the crate `features` does not list"));
+                }
+            }
+        }
+    }
+    report("`cargo test -p` would compile dependencies again", problems);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use fleet_core::{Error, JobId, NodeId};
 use fleet_membership::{MemberState, View};
-use fleet_protocol::views;
+use fleet_operations::views;
 use fleet_replication::AppliedEntry;
 use fleet_replication::fsm::Event;
 use fleet_rest::{Description, Feed, FeedWriter, Kind, Place, Subject};

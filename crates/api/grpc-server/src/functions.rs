@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_operations::AnyOperation;
 use fleet_protocol::status::http_status;
-use fleet_rest::{Caller, Operation};
+use fleet_rest::Caller;
 use fleet_site_access::forward::until_led;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::record::JobSpec;
@@ -40,7 +41,7 @@ impl BuiltInFunctions {
     }
 
     async fn run(&self, job: JobId, name: &str, arguments: Value) -> Result<Value, Error> {
-        let operation = Operation::of_function(name)?;
+        let operation = AnyOperation::of_function(name)?;
         let mandate = until_led(ARRIVES_WITHIN, || std::future::ready(self.mandate(job))).await?;
         let rights = self.keys.rights_of(&mandate.principal).map_err(|error| {
             error.with_next_step("Submit the job again, or deploy or set its schedule again, with a valid credential.")

@@ -12,11 +12,11 @@ use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use fleet_core::{Error, ErrorKind, SiteName};
+use fleet_operations::Transport;
 use fleet_protocol::methods::{Method, Scoping};
 use fleet_protocol::pb::v1;
 use fleet_protocol::scope::Scope;
 use fleet_protocol::status::status_of;
-use fleet_rest::Transport;
 use fleet_trust::caller::PeerIdentity;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either};

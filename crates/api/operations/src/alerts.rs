@@ -1,43 +1,47 @@
 //! Alerts, silences, announcements and messages.
 
+use crate::views::{AlertRules, Alerts, Announcement, NotifiedReceivers, Silence, TestedReceivers};
 use fleet_core::{Error, text};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::alerts_client::AlertsClient;
-use fleet_protocol::views::{AlertRules, Alerts, Announcement, NotifiedReceivers, Silence, TestedReceivers};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
+use crate::declaration::operations;
 use crate::input::Moment;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Post, Put};
 
 /// Digits in the id of a silence.
 const SILENCE_ID_DIGITS: usize = 12;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("alert list", Method::AlertsListAlerts, (Get, "/alerts"), "List firing and pending alerts, silences and receivers", list),
-        Operation::new("alert rules", Method::AlertsListAlertRules, (Get, "/alerts/rules"), "List the alert rules", rules),
-        Operation::new("alert silence", Method::AlertsSilenceAlerts, (Post, "/alerts/silences"), "Keep matching alerts from firing for some time", silence),
-        Operation::new("alert unsilence", Method::AlertsUnsilenceAlerts, (Delete, "/alerts/silences/{silence}"), "End a silence", unsilence),
-        Operation::new("alert test", Method::AlertsTestAlertReceivers, (Post, "/alerts/test"), "Send a test to the receivers of notifications", test),
-        Operation::new("notify", Method::AlertsNotify, (Post, "/notifications"), "Send a message to the receivers of notifications", notify),
-        Operation::new("announce", Method::AlertsAnnounce, (Put, "/announcement"), "Show a text on every page, and send it to the receivers", announce),
-        Operation::new("announcement get", Method::AlertsGetAnnouncement, (Get, "/announcement"), "Show the announcement", announcement),
-        Operation::new("announcement clear", Method::AlertsAnnounce, (Delete, "/announcement"), "Remove the announcement", clear),
-    ]
+operations! {
+    /// List firing and pending alerts, silences and receivers
+    LIST: Listing => Alerts = "alert list", AlertsListAlerts, Get "/alerts", list;
+    /// List the alert rules
+    RULES: Nothing => AlertRules = "alert rules", AlertsListAlertRules, Get "/alerts/rules", rules;
+    /// Keep matching alerts from firing for some time
+    SILENCE: NewSilence => Silence = "alert silence", AlertsSilenceAlerts, Post "/alerts/silences", silence;
+    /// End a silence
+    UNSILENCE: WhichSilence => Silence = "alert unsilence", AlertsUnsilenceAlerts, Delete "/alerts/silences/{silence}", unsilence;
+    /// Send a test to the receivers of notifications
+    TEST: Test => TestedReceivers = "alert test", AlertsTestAlertReceivers, Post "/alerts/test", test;
+    /// Send a message to the receivers of notifications
+    NOTIFY: Message => NotifiedReceivers = "notify", AlertsNotify, Post "/notifications", notify;
+    /// Show a text on every page, and send it to the receivers
+    ANNOUNCE: NewAnnouncement => Announcement = "announce", AlertsAnnounce, Put "/announcement", announce;
+    /// Show the announcement
+    ANNOUNCEMENT_GET: Nothing => Announcement = "announcement get", AlertsGetAnnouncement, Get "/announcement", announcement;
+    /// Remove the announcement
+    ANNOUNCEMENT_CLEAR: Nothing => Announcement = "announcement clear", AlertsAnnounce, Delete "/announcement", clear;
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Listing {
+pub struct Listing {
     /// Respond from the state of the called node, without pending alerts.
     #[serde(default)]
-    local: bool,
+    pub local: bool,
 }
 
 async fn list(calls: Calls, listing: Listing) -> Result<Alerts, Error> {
@@ -51,15 +55,15 @@ async fn rules(calls: Calls, _: Nothing) -> Result<AlertRules, Error> {
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct NewSilence {
+pub struct NewSilence {
     /// The name of an alert, or `LABEL=VALUE`; also `!=`, `=~` and `!~`. All must match.
-    matchers: Vec<String>,
+    pub matchers: Vec<String>,
     /// Its length, milliseconds. The default is one hour.
-    duration_ms: Option<u64>,
+    pub duration_ms: Option<u64>,
     /// Its end, instead of a length.
-    until: Option<Moment>,
+    pub until: Option<Moment>,
     /// The reason.
-    comment: Option<String>,
+    pub comment: Option<String>,
 }
 
 async fn silence(calls: Calls, new: NewSilence) -> Result<Silence, Error> {
@@ -75,9 +79,9 @@ async fn silence(calls: Calls, new: NewSilence) -> Result<Silence, Error> {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct WhichSilence {
+pub struct WhichSilence {
     /// Id of the silence.
-    silence: String,
+    pub silence: String,
 }
 
 async fn unsilence(calls: Calls, which: WhichSilence) -> Result<Silence, Error> {
@@ -86,9 +90,9 @@ async fn unsilence(calls: Calls, which: WhichSilence) -> Result<Silence, Error> 
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Test {
+pub struct Test {
     /// Name of one receiver. The default is all.
-    receiver: Option<String>,
+    pub receiver: Option<String>,
 }
 
 async fn test(calls: Calls, test: Test) -> Result<TestedReceivers, Error> {
@@ -97,11 +101,11 @@ async fn test(calls: Calls, test: Test) -> Result<TestedReceivers, Error> {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Message {
+pub struct Message {
     /// The message. Its first line is the title.
-    text: String,
+    pub text: String,
     /// `info`, `warning` or `critical`. The default is `info`.
-    severity: Option<String>,
+    pub severity: Option<String>,
 }
 
 async fn notify(calls: Calls, Message { text, severity }: Message) -> Result<NotifiedReceivers, Error> {
@@ -111,11 +115,11 @@ async fn notify(calls: Calls, Message { text, severity }: Message) -> Result<Not
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct NewAnnouncement {
+pub struct NewAnnouncement {
     /// The text. It replaces an earlier announcement; an empty one removes it.
-    text: String,
+    pub text: String,
     /// When the banner disappears. The default is in one day.
-    until: Option<Moment>,
+    pub until: Option<Moment>,
 }
 
 async fn announce(calls: Calls, new: NewAnnouncement) -> Result<Announcement, Error> {

@@ -1,39 +1,38 @@
 //! Approvals.
 
+use crate::views::{Approval, Approvals, DecidedApproval};
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{Approval, Approvals, DecidedApproval};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Get, Post};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("approval list", Method::FleetListApprovals, (Get, "/approvals"), "List open approvals, or all approvals of a job", list),
-        Operation::new("approval get", Method::FleetListApprovals, (Get, "/approvals/{approval}"), "Show an approval with its form and its decision", get),
-        Operation::new("approval grant", Method::FleetDecideApproval, (Post, "/approvals/{approval}/grant"), "Grant an approval: the job continues", grant),
-        Operation::new("approval deny", Method::FleetDecideApproval, (Post, "/approvals/{approval}/deny"), "Deny an approval: its task fails with status 403", deny),
-    ]
+operations! {
+    /// List open approvals, or all approvals of a job
+    LIST: Page => Approvals = "approval list", FleetListApprovals, Get "/approvals", list;
+    /// Show an approval with its form and its decision
+    GET: Which => Approval = "approval get", FleetListApprovals, Get "/approvals/{approval}", get;
+    /// Grant an approval: the job continues
+    GRANT: Grant => DecidedApproval = "approval grant", FleetDecideApproval, Post "/approvals/{approval}/grant", grant;
+    /// Deny an approval: its task fails with status 403
+    DENY: Decision => DecidedApproval = "approval deny", FleetDecideApproval, Post "/approvals/{approval}/deny", deny;
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Page {
+pub struct Page {
     /// Only approvals of this job, also decided ones.
     #[serde(default)]
-    job: String,
+    pub job: String,
     /// Maximum number of approvals, 1 to 1000. The default is 100.
     #[serde(default)]
-    limit: u32,
+    pub limit: u32,
     /// `next` of the previous page.
     #[serde(default)]
-    page: String,
+    pub page: String,
 }
 
 async fn list(calls: Calls, page: Page) -> Result<Approvals, Error> {
@@ -49,9 +48,9 @@ async fn list(calls: Calls, page: Page) -> Result<Approvals, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Id of the approval or of the job that waits for it, or a unique prefix.
-    approval: String,
+    pub approval: String,
 }
 
 async fn get(calls: Calls, which: Which) -> Result<Approval, Error> {
@@ -62,24 +61,24 @@ async fn get(calls: Calls, which: Which) -> Result<Approval, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Decision {
+pub struct Decision {
     /// Id of the approval or of the job that waits for it, or a unique prefix.
-    approval: String,
+    pub approval: String,
     /// Note or reason, kept with the decision.
     #[serde(default)]
-    note: String,
+    pub note: String,
     /// Emergency override: decide in place of the approvers. The decision is marked.
     #[serde(default, rename = "override")]
-    is_override: bool,
+    pub is_override: bool,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Grant {
+pub struct Grant {
     #[serde(flatten)]
-    decision: Decision,
+    pub decision: Decision,
     /// Data of the form. It becomes the output of the task.
     #[serde(default)]
-    data: Value,
+    pub data: Value,
 }
 
 async fn grant(calls: Calls, grant: Grant) -> Result<DecidedApproval, Error> {

@@ -1,33 +1,30 @@
 //! The audit log.
 
+use crate::views::{AuditCopies, AuditEntries};
 use fleet_core::Error;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{AuditCopies, AuditEntries};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Get, Post};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("audit list", Method::FleetListAudit, (Get, "/audit"), "List who changed what: the latest entries, or those after a number", list),
-        Operation::new("audit verify", Method::FleetVerifyAudit, (Post, "/audit/verify"), "Check on all nodes whether entries were changed or deleted", verify),
-    ]
+operations! {
+    /// List who changed what: the latest entries, or those after a number
+    LIST: Page => AuditEntries = "audit list", FleetListAudit, Get "/audit", list;
+    /// Check on all nodes whether entries were changed or deleted
+    VERIFY: Nothing => AuditCopies = "audit verify", FleetVerifyAudit, Post "/audit/verify", verify;
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Page {
+pub struct Page {
     /// Only entries after this number, oldest first. The default is the latest entries.
-    after: Option<u64>,
+    pub after: Option<u64>,
     /// Maximum number of entries, 1 to 1000. The default is 100.
     #[serde(default)]
-    limit: u32,
+    pub limit: u32,
 }
 
 async fn list(calls: Calls, page: Page) -> Result<AuditEntries, Error> {

@@ -1,29 +1,29 @@
 //! Backups in the place of the node's settings. Only `fleetctl` transfers archives to and from other places.
 
+use crate::views::{BackupReport, Backups, CreatedBackups, Restore};
 use fleet_core::Error;
 use fleet_protocol::backup::POLL_EVERY;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::backup_client::BackupClient;
-use fleet_protocol::views::{BackupReport, Backups, CreatedBackups, Restore};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Get, Post};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("backup list", Method::BackupListBackups, (Get, "/backups"), "List the backups of a site", list),
-        Operation::new("backup create", Method::BackupCreateBackup, (Post, "/backups"), "Back up the site to the place in its settings, and verify the backup", create),
-        Operation::new("backup verify", Method::BackupVerifyBackup, (Post, "/backups/verify"), "Check a backup and run a test job on a temporary copy", verify),
-        Operation::new("backup drill", Method::BackupVerifyBackup, (Post, "/backups/drill"), "Restore a backup into a temporary node, and report recovery time and data loss", verify),
-        Operation::new("backup release", Method::BackupReleaseRestore, (Post, "/backups/release"), "Let a restored site start jobs, schedules and triggers", release),
-    ]
+operations! {
+    /// List the backups of a site
+    LIST: Nothing => Backups = "backup list", BackupListBackups, Get "/backups", list;
+    /// Back up the site to the place in its settings, and verify the backup
+    CREATE: New => CreatedBackups = "backup create", BackupCreateBackup, Post "/backups", create;
+    /// Check a backup and run a test job on a temporary copy
+    VERIFY: Which => BackupReport = "backup verify", BackupVerifyBackup, Post "/backups/verify", verify;
+    /// Restore a backup into a temporary node, and report recovery time and data loss
+    DRILL: Which => BackupReport = "backup drill", BackupVerifyBackup, Post "/backups/drill", verify;
+    /// Let a restored site start jobs, schedules and triggers
+    RELEASE: Nothing => Restore = "backup release", BackupReleaseRestore, Post "/backups/release", release;
 }
 
 async fn list(calls: Calls, _: Nothing) -> Result<Backups, Error> {
@@ -31,11 +31,11 @@ async fn list(calls: Calls, _: Nothing) -> Result<Backups, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct New {
+pub struct New {
     /// A place below the setting `backup.to`, absolute or relative to it. The default is `backup.to` itself.
-    to: Option<String>,
+    pub to: Option<String>,
     /// Whether to respond only when the backup has ended. The default is true.
-    wait: Option<bool>,
+    pub wait: Option<bool>,
 }
 
 async fn create(calls: Calls, new: New) -> Result<CreatedBackups, Error> {
@@ -48,10 +48,10 @@ async fn create(calls: Calls, new: New) -> Result<CreatedBackups, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Id of the backup. The default is the newest one in `backup.to`.
     #[serde(default)]
-    backup: String,
+    pub backup: String,
 }
 
 async fn verify(calls: Calls, which: Which) -> Result<BackupReport, Error> {

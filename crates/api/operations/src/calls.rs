@@ -4,7 +4,6 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::{Request as HttpRequest, Response as HttpResponse};
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_protocol::client::SITE_HEADER;
 use fleet_protocol::methods::Method;
@@ -13,6 +12,7 @@ use fleet_protocol::scope::Scope;
 use fleet_protocol::status::error_of;
 use tokio::time::Instant;
 use tonic::body::Body;
+use tonic::codegen::http::{Request as HttpRequest, Response as HttpResponse};
 use tonic::metadata::AsciiMetadataValue;
 use tonic::{Code, Request, Response, Status};
 use tower::util::BoxCloneSyncService;
@@ -63,17 +63,17 @@ impl Calls {
         Self { note: Some(Arc::new(note)), ..self }
     }
 
-    pub(crate) fn scope(&self) -> Arc<Scope> {
+    pub fn scope(&self) -> Arc<Scope> {
         Arc::clone(&self.scope)
     }
 
     /// As [`Self::check`], for a request that the caller has made.
-    pub(crate) fn admit(&self, method: Method) -> Result<(), Error> {
+    pub fn admit(&self, method: Method) -> Result<(), Error> {
         self.check(method).inspect_err(|refusal| self.note.iter().for_each(|note| note(method, refusal)))
     }
 
     /// Completes when the caller may no longer call `method`.
-    pub(crate) fn refused(&self, method: Method) -> impl Future<Output = Error> + Send + use<> {
+    pub fn refused(&self, method: Method) -> impl Future<Output = Error> + Send + use<> {
         let check = Arc::clone(&self.check);
         async move {
             loop {
@@ -89,7 +89,7 @@ impl Calls {
     ///
     /// # Errors
     /// `Unauthenticated` or `PermissionDenied`.
-    pub(crate) fn check(&self, method: Method) -> Result<(), Error> {
+    pub fn check(&self, method: Method) -> Result<(), Error> {
         (self.check)(method)
     }
 
@@ -97,7 +97,7 @@ impl Calls {
     ///
     /// # Errors
     /// `InvalidInput` if `site` is not a valid name.
-    pub(crate) fn at_site(self, site: &str) -> Result<Self, Error> {
+    pub fn at_site(self, site: &str) -> Result<Self, Error> {
         let wrong = |problem: String| Error::new(ErrorKind::InvalidInput, format!("site: {problem}"));
         let name = site.parse::<SiteName>().map_err(wrong)?;
         let value = AsciiMetadataValue::try_from(name.as_str()).map_err(|error| wrong(error.to_string()))?;
@@ -105,13 +105,13 @@ impl Calls {
     }
 
     /// The site that must handle the calls, if it is not that of the node.
-    pub(crate) fn site(&self) -> Option<&str> {
+    pub fn site(&self) -> Option<&str> {
         self.site.as_ref().and_then(|site| site.to_str().ok())
     }
 
     /// Calls a method of any service. Repeats the call for a few seconds while the site has no leader, so it must be safe to
     /// repeat: messages that create something have its id.
-    pub(crate) async fn fleet<Client: Stub, Req: Clone, Res>(
+    pub async fn fleet<Client: Stub, Req: Clone, Res>(
         &self,
         method: fn(&mut Client, Request<Req>) -> Reply<Res>,
         message: Req,
@@ -131,7 +131,7 @@ impl Calls {
     }
 
     /// Calls a method once.
-    pub(crate) async fn fleet_once<Client: Stub, Req, Res>(
+    pub async fn fleet_once<Client: Stub, Req, Res>(
         &self,
         method: fn(&mut Client, Request<Req>) -> Reply<Res>,
         message: Req,

@@ -1,32 +1,28 @@
 //! Changes of many jobs.
 
+use crate::views::ChangedJobs;
 use fleet_core::Error;
 use fleet_protocol::changes::Rules;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::retries;
-use fleet_protocol::views::ChangedJobs;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::filter::Conditions;
 use super::retries::Corrections;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::Post;
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("job change", Method::FleetChangeJobs, (Post, "/jobs/changes"), "Count, cancel, pause, resume, retry, resolve or discard all jobs that match a filter, up to 1000 per request", change),
-    ]
+operations! {
+    /// Count, cancel, pause, resume, retry, resolve or discard all jobs that match a filter, up to 1000 per request
+    CHANGE: Change => ChangedJobs = "job change", FleetChangeJobs, Post "/jobs/changes", change;
 }
 
 /// What to do with the jobs.
 #[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-enum Action {
+pub enum Action {
     /// Only count them.
     Count,
     /// Cancel them.
@@ -59,29 +55,29 @@ impl From<Action> for v1::JobsAction {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Change {
+pub struct Change {
     /// What to do with the jobs. `count` changes nothing.
-    action: Action,
+    pub action: Action,
     /// Conditions for the jobs. At least one is required, except to count. Without `state`, the action applies to the jobs
     /// that it usually changes: `retry`, for example, to failed ones.
-    filter: Option<Conditions>,
+    pub filter: Option<Conditions>,
     /// Ids of jobs, instead of conditions.
     #[serde(default)]
-    jobs: Vec<String>,
+    pub jobs: Vec<String>,
     /// The note of `resolve` and `discard`.
     #[serde(default)]
-    note: String,
+    pub note: String,
     /// For `retry`: repeat all steps, also completed ones.
     #[serde(default)]
-    from_beginning: bool,
+    pub from_beginning: bool,
     #[serde(flatten)]
-    corrections: Corrections,
+    pub corrections: Corrections,
     /// Most jobs to change in this request, 1 to 1000. The default is 1000.
     #[serde(default)]
-    limit: u32,
+    pub limit: u32,
     /// `next` of the previous response.
     #[serde(default)]
-    page: String,
+    pub page: String,
 }
 
 async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {

@@ -1,36 +1,36 @@
 //! The configuration of nodes, checklists and support bundles.
 
+use crate::views::{Checklist, Config, ConfigDiff, ReloadedConfig, SupportBundle};
 use fleet_core::Error;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::diagnostics_client::DiagnosticsClient;
-use fleet_protocol::views::{Checklist, Config, ConfigDiff, ReloadedConfig, SupportBundle};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::diagnostics;
+use crate::declaration::operations;
 use crate::input::Text;
-use crate::operation::Operation;
-use crate::operation::Verb::{Get, Post};
+use crate::support;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("config show", Method::DiagnosticsGetConfig, (Get, "/config"), "Show the settings of a node and their origins, without secrets", show),
-        Operation::new("config diff", Method::DiagnosticsGetConfigDiff, (Get, "/config/diff"), "Compare the settings of nodes with each other and with their files", diff),
-        Operation::new("config reload", Method::DiagnosticsReloadConfig, (Post, "/config/reload"), "Apply changed configuration files without a restart", reload),
-        Operation::new("checklist", Method::FleetRunDoctor, (Get, "/checklists/{name}"), "Go through a checklist for a deployment", checklist),
-        Operation::new("support-bundle", Method::DiagnosticsGetNodeDiagnostics, (Get, "/support-bundle"), "Collect the state of a site, without secrets and job data", bundle),
-    ]
+operations! {
+    /// Show the settings of a node and their origins, without secrets
+    SHOW: Shown => Config = "config show", DiagnosticsGetConfig, Get "/config", show;
+    /// Compare the settings of nodes with each other and with their files
+    DIFF: Compared => ConfigDiff = "config diff", DiagnosticsGetConfigDiff, Get "/config/diff", diff;
+    /// Apply changed configuration files without a restart
+    RELOAD: Reloaded => ReloadedConfig = "config reload", DiagnosticsReloadConfig, Post "/config/reload", reload;
+    /// Go through a checklist for a deployment
+    CHECKLIST: Named => Checklist = "checklist", FleetRunDoctor, Get "/checklists/{name}", checklist;
+    /// Collect the state of a site, without secrets and job data
+    SUPPORT_BUNDLE: Nothing => SupportBundle = "support-bundle", DiagnosticsGetNodeDiagnostics, Get "/support-bundle", bundle;
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Shown {
+pub struct Shown {
     /// Name or id of the node. The default is the called node.
     #[serde(default)]
-    node: Text,
+    pub node: Text,
 }
 
 async fn show(calls: Calls, shown: Shown) -> Result<Config, Error> {
@@ -38,10 +38,10 @@ async fn show(calls: Calls, shown: Shown) -> Result<Config, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Compared {
+pub struct Compared {
     /// Names or ids of the nodes. The default is all nodes of the site.
     #[serde(default)]
-    node: Vec<String>,
+    pub node: Vec<String>,
 }
 
 async fn diff(calls: Calls, compared: Compared) -> Result<ConfigDiff, Error> {
@@ -50,10 +50,10 @@ async fn diff(calls: Calls, compared: Compared) -> Result<ConfigDiff, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Reloaded {
+pub struct Reloaded {
     /// Name or id of the node. The default is all nodes of the site.
     #[serde(default)]
-    node: Text,
+    pub node: Text,
 }
 
 async fn reload(calls: Calls, reloaded: Reloaded) -> Result<ReloadedConfig, Error> {
@@ -62,15 +62,15 @@ async fn reload(calls: Calls, reloaded: Reloaded) -> Result<ReloadedConfig, Erro
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Named {
+pub struct Named {
     /// One of `pre-deploy`, `deploy`, `post-deploy` and `production`.
-    name: String,
+    pub name: String,
 }
 
 async fn checklist(calls: Calls, named: Named) -> Result<Checklist, Error> {
-    Ok(Checklist::new(&named.name, &diagnostics::checklist(calls, &named.name).await?))
+    Ok(Checklist::new(&named.name, &support::checklist(calls, &named.name).await?))
 }
 
 async fn bundle(calls: Calls, _: Nothing) -> Result<SupportBundle, Error> {
-    diagnostics::support_bundle(calls, None).await
+    support::support_bundle(calls, None).await
 }

@@ -1,37 +1,37 @@
 //! Events, and subscriptions to those of other sites.
 
+use crate::views::{Events, PublishedEvent, Subscriptions};
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{Events, PublishedEvent, Subscriptions};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Post};
+use crate::declaration::operations;
 
 /// The source of events whose sender names none.
 const SOURCE: &str = "/api/v1/events";
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("event publish", Method::FleetPublishEvent, (Post, "/events"), "Publish an event (CloudEvents 1.0) for the jobs of the site", publish),
-        Operation::new("event list", Method::FleetListEvents, (Get, "/events"), "List the events that the site keeps, oldest first", list),
-        Operation::new("event subscriptions", Method::FleetListSubscriptions, (Get, "/subscriptions"), "List the subscriptions to events of other sites", subscriptions),
-        Operation::new("event subscribe", Method::FleetSubscribe, (Post, "/subscriptions"), "Receive events of another site here, starting now", subscribe),
-        Operation::new("event unsubscribe", Method::FleetSubscribe, (Delete, "/subscriptions/{from}"), "Stop receiving events of another site", unsubscribe),
-    ]
+operations! {
+    /// Publish an event (CloudEvents 1.0) for the jobs of the site
+    PUBLISH: Publication => PublishedEvent = "event publish", FleetPublishEvent, Post "/events", publish;
+    /// List the events that the site keeps, oldest first
+    LIST: Page => Events = "event list", FleetListEvents, Get "/events", list;
+    /// List the subscriptions to events of other sites
+    SUBSCRIPTIONS: Nothing => Subscriptions = "event subscriptions", FleetListSubscriptions, Get "/subscriptions", subscriptions;
+    /// Receive events of another site here, starting now
+    SUBSCRIBE: Subscription => Subscriptions = "event subscribe", FleetSubscribe, Post "/subscriptions", subscribe;
+    /// Stop receiving events of another site
+    UNSUBSCRIBE: Other => Subscriptions = "event unsubscribe", FleetSubscribe, Delete "/subscriptions/{from}", unsubscribe;
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Publication {
+pub struct Publication {
     /// The event. Missing attributes get defaults, except for `type`.
-    event: Map<String, Value>,
+    pub event: Map<String, Value>,
 }
 
 async fn publish(calls: Calls, publication: Publication) -> Result<PublishedEvent, Error> {
@@ -51,16 +51,16 @@ async fn publish(calls: Calls, publication: Publication) -> Result<PublishedEven
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Page {
+pub struct Page {
     /// Only events of these types.
     #[serde(default, rename = "type")]
-    types: Vec<String>,
+    pub types: Vec<String>,
     /// Only events after this number: `next` of the previous page.
     #[serde(default)]
-    after: u64,
+    pub after: u64,
     /// Maximum number of events, 1 to 1000. The default is 50.
     #[serde(default)]
-    limit: u32,
+    pub limit: u32,
 }
 
 async fn list(calls: Calls, page: Page) -> Result<Events, Error> {
@@ -74,11 +74,11 @@ async fn subscriptions(calls: Calls, _: Nothing) -> Result<Subscriptions, Error>
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Subscription {
+pub struct Subscription {
     /// Name of the other site.
-    from: String,
+    pub from: String,
     /// Types of the events. They replace those of an earlier subscription.
-    types: Vec<String>,
+    pub types: Vec<String>,
 }
 
 async fn subscribe(calls: Calls, subscription: Subscription) -> Result<Subscriptions, Error> {
@@ -90,9 +90,9 @@ async fn subscribe(calls: Calls, subscription: Subscription) -> Result<Subscript
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Other {
+pub struct Other {
     /// Name of the other site.
-    from: String,
+    pub from: String,
 }
 
 async fn unsubscribe(calls: Calls, other: Other) -> Result<Subscriptions, Error> {

@@ -9,29 +9,29 @@ use crate::input::{Moment, Text};
 /// Conditions for jobs. A job must match all of them.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-pub(super) struct Conditions {
+pub struct Conditions {
     /// Only jobs in these states. `awaiting_approval` matches jobs with an open approval.
-    state: Vec<String>,
+    pub state: Vec<String>,
     /// Only jobs of this workflow: `namespace/name` or `namespace/name:version`.
-    workflow: Text,
+    pub workflow: Text,
     /// Only jobs of this queue.
-    queue: Text,
+    pub queue: Text,
     /// Only jobs with this reference.
-    reference: Text,
+    pub reference: Text,
     /// Only jobs that need these robot tags.
-    tag: Vec<String>,
+    pub tag: Vec<String>,
     /// Only jobs submitted at this time or later.
-    since: Moment,
+    pub since: Moment,
     /// Only jobs submitted before this time.
-    until: Moment,
+    pub until: Moment,
     /// Only jobs that this job started.
-    parent: Text,
+    pub parent: Text,
     /// Only jobs whose error or reason contains this text; case does not matter.
-    error: Text,
+    pub error: Text,
     /// Only jobs of this schedule.
-    schedule: Text,
+    pub schedule: Text,
     /// Omit dead-lettered jobs that were resolved, discarded or retried.
-    unresolved: bool,
+    pub unresolved: bool,
 }
 
 impl From<Conditions> for v1::JobFilter {

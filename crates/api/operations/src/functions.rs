@@ -5,15 +5,14 @@ use fleet_protocol::methods::Access;
 use fleet_protocol::roles::is_for_jobs;
 use serde_json::Value;
 
+use crate::AnyOperation;
 use crate::input::check_names;
-use crate::operation::Operation;
-use crate::operations;
 
 /// Short names, and the functions that they stand for.
 const ALIASES: [(&str, &str); 4] =
     [("backup", "backup-create"), ("drain", "node-drain"), ("restart", "node-restart"), ("scale", "node-resume")];
 
-impl Operation {
+impl AnyOperation {
     /// The operation of the function `fleet/NAME`.
     ///
     /// # Errors
@@ -21,7 +20,7 @@ impl Operation {
     pub fn of_function(name: &str) -> Result<&'static Self, Error> {
         let full = ALIASES.iter().find(|(alias, _)| *alias == name).map_or(name, |(_, full)| full);
         let refused = |why: &str| Error::new(ErrorKind::InvalidInput, format!("`fleet/{}` {why}", name.escape_debug()));
-        match operations::all().iter().find(|operation| operation.function() == full) {
+        match crate::all().iter().find(|operation| operation.function() == full) {
             Some(operation) if is_for_jobs(operation.method.rules()) => Ok(operation),
             Some(_) => Err(refused("is not available to jobs: it needs a person's own credential, or handles secrets")
                 .with_next_step("Run the command with `fleetctl` instead.")),
@@ -56,7 +55,7 @@ impl Operation {
 /// The next step after the unknown function `name`: the functions for the same object.
 fn similar(name: &str) -> String {
     let object = name.split(['-', '_', ' ', '.']).next().unwrap_or_default().to_lowercase();
-    let available = operations::all().iter().filter(|operation| is_for_jobs(operation.method.rules()));
+    let available = crate::all().iter().filter(|operation| is_for_jobs(operation.method.rules()));
     let related = available.filter(|operation| operation.name.split(' ').any(|word| word == object));
     let names: Vec<String> = related.map(|operation| format!("fleet/{}", operation.function())).collect();
     match names.is_empty() {

@@ -1,39 +1,41 @@
 //! Incidents.
 
+use crate::views::{Incident, Incidents};
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::alerts_client::AlertsClient;
-use fleet_protocol::views::{Incident, Incidents};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;
 
 use crate::calls::Calls;
+use crate::declaration::operations;
 use crate::input::Text;
-use crate::operation::Operation;
-use crate::operation::Verb::{Get, Post};
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    let step = Method::AlertsChangeIncident;
-    vec![
-        Operation::new("incident list", Method::AlertsListIncidents, (Get, "/incidents"), "List incidents, the newest first", list),
-        Operation::new("incident open", Method::AlertsOpenIncident, (Post, "/incidents"), "Open an incident and notify the receivers", open),
-        Operation::new("incident show", Method::AlertsListIncidents, (Get, "/incidents/{incident}"), "Show an incident with its timeline", show),
-        Operation::new("incident ack", step, (Post, "/incidents/{incident}/ack"), "Take an incident, which stops its escalation", |calls, input| change(calls, "ack", input)),
-        Operation::new("incident note", step, (Post, "/incidents/{incident}/note"), "Add a note to an incident, or change its owner or severity", |calls, input| change(calls, "note", input)),
-        Operation::new("incident mitigate", step, (Post, "/incidents/{incident}/mitigate"), "Record that the impact of an incident is contained", |calls, input| change(calls, "mitigate", input)),
-        Operation::new("incident resolve", step, (Post, "/incidents/{incident}/resolve"), "Record that the cause of an incident is removed", |calls, input| change(calls, "resolve", input)),
-        Operation::new("incident review", step, (Post, "/incidents/{incident}/review"), "Record the lessons of a resolved incident", |calls, input| change(calls, "review", input)),
-    ]
+operations! {
+    /// List incidents, the newest first
+    LIST: Listing => Incidents = "incident list", AlertsListIncidents, Get "/incidents", list;
+    /// Open an incident and notify the receivers
+    OPEN: New => Incident = "incident open", AlertsOpenIncident, Post "/incidents", open;
+    /// Show an incident with its timeline
+    SHOW: Which => Incident = "incident show", AlertsListIncidents, Get "/incidents/{incident}", show;
+    /// Take an incident, which stops its escalation
+    ACK: Change => Incident = "incident ack", AlertsChangeIncident, Post "/incidents/{incident}/ack", |calls, input| change(calls, "ack", input);
+    /// Add a note to an incident, or change its owner or severity
+    NOTE: Change => Incident = "incident note", AlertsChangeIncident, Post "/incidents/{incident}/note", |calls, input| change(calls, "note", input);
+    /// Record that the impact of an incident is contained
+    MITIGATE: Change => Incident = "incident mitigate", AlertsChangeIncident, Post "/incidents/{incident}/mitigate", |calls, input| change(calls, "mitigate", input);
+    /// Record that the cause of an incident is removed
+    RESOLVE: Change => Incident = "incident resolve", AlertsChangeIncident, Post "/incidents/{incident}/resolve", |calls, input| change(calls, "resolve", input);
+    /// Record the lessons of a resolved incident
+    REVIEW: Change => Incident = "incident review", AlertsChangeIncident, Post "/incidents/{incident}/review", |calls, input| change(calls, "review", input);
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Listing {
+pub struct Listing {
     /// Also list resolved incidents.
     #[serde(default)]
-    all: bool,
+    pub all: bool,
 }
 
 async fn list(calls: Calls, listing: Listing) -> Result<Incidents, Error> {
@@ -42,15 +44,15 @@ async fn list(calls: Calls, listing: Listing) -> Result<Incidents, Error> {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct New {
+pub struct New {
     /// What is wrong, in one line.
-    title: String,
+    pub title: String,
     /// `SEV1` to `SEV4`, `P1` to `P4`, or `critical`, `high`, `medium`, `low`. The default is `SEV3`.
-    severity: Option<String>,
+    pub severity: Option<String>,
     /// The responsible person or team.
-    owner: Option<String>,
+    pub owner: Option<String>,
     /// More text.
-    description: Option<String>,
+    pub description: Option<String>,
 }
 
 async fn open(calls: Calls, new: New) -> Result<Incident, Error> {
@@ -66,9 +68,9 @@ async fn open(calls: Calls, new: New) -> Result<Incident, Error> {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Id of the incident, such as `INC-7`.
-    incident: Text,
+    pub incident: Text,
 }
 
 async fn show(calls: Calls, which: Which) -> Result<Incident, Error> {
@@ -79,15 +81,15 @@ async fn show(calls: Calls, which: Which) -> Result<Incident, Error> {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Change {
+pub struct Change {
     /// Id of the incident, such as `INC-7`.
-    incident: String,
+    pub incident: String,
     /// The text for the timeline.
-    text: Option<String>,
+    pub text: Option<String>,
     /// A new owner.
-    owner: Option<String>,
+    pub owner: Option<String>,
     /// A new severity.
-    severity: Option<String>,
+    pub severity: Option<String>,
 }
 
 async fn change(calls: Calls, step: &'static str, change: Change) -> Result<Incident, Error> {

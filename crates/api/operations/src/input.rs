@@ -6,13 +6,13 @@ use serde::{Deserialize, Deserializer, de};
 use serde_json::{Map, Value};
 
 /// A name and its text, from the path or the query.
-pub(crate) type Parameter = (String, String);
+pub type Parameter = (String, String);
 
 /// The members of `body`, and the parameters of path and query with the types of `schema`.
 ///
 /// # Errors
 /// `InvalidInput` if a name is unknown or given twice, or if the body is no JSON object.
-pub(crate) fn input(
+pub fn input(
     schema: &Value,
     path: impl IntoIterator<Item = Parameter>,
     query: impl IntoIterator<Item = Parameter>,
@@ -53,7 +53,7 @@ pub(crate) fn input(
 ///
 /// # Errors
 /// `InvalidInput` with the names of the parameters.
-pub(crate) fn check_names(schema: &Value, input: &Map<String, Value>) -> Result<(), Error> {
+pub fn check_names(schema: &Value, input: &Map<String, Value>) -> Result<(), Error> {
     input.keys().try_for_each(|name| known(schema, name).map(drop))
 }
 
@@ -84,9 +84,20 @@ fn typed(schema: &Value, text: String) -> Value {
     value.filter(|value| value.is_number() || value.is_boolean()).unwrap_or(Value::String(text))
 }
 
+/// The input of an operation without parameters.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct Nothing {}
+
 /// A text that is not empty, if it is given. The empty variable of a script must not select everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Text(pub(crate) String);
+pub struct Text(pub String);
+
+impl Text {
+    /// `text`, unless it is empty.
+    pub fn optional(text: &str) -> Option<Self> {
+        (!text.is_empty()).then(|| Self(text.to_owned()))
+    }
+}
 
 impl<'de> Deserialize<'de> for Text {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -115,11 +126,11 @@ impl JsonSchema for Text {
 
 /// A time in RFC 3339.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Moment(Timestamp);
+pub struct Moment(pub Timestamp);
 
 impl Moment {
     /// Milliseconds since 1970, as messages have them.
-    pub(crate) fn ms(self) -> u64 {
+    pub fn ms(self) -> u64 {
         self.0.0
     }
 }

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
+use crate::views::{Job, JobDefinition, JobFiles, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob};
 use fleet_core::{Error, JobId};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pages;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::outbox_client::OutboxClient;
-use fleet_protocol::views::{Job, JobDefinition, JobFiles, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -18,9 +17,8 @@ use tokio::time::{Instant, timeout_at};
 use super::filter::Conditions;
 use super::workflows::Source;
 use crate::calls::Calls;
+use crate::declaration::operations;
 use crate::input::{Moment, Text};
-use crate::operation::Operation;
-use crate::operation::Verb::{Get, Post};
 
 /// Jobs in a response, unless the request says otherwise.
 const LIMIT_DEFAULT: u32 = 50;
@@ -29,63 +27,73 @@ const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Jobs that are read with all their tasks at the same time. Each may need several times the 64 MiB of its journal.
 static WHOLE_JOBS: Semaphore = Semaphore::const_new(8);
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("submit", Method::FleetSubmit, (Post, "/jobs"), "Run a workflow", submit),
-        Operation::new("job list", Method::FleetListJobs, (Get, "/jobs"), "List jobs, newest first", list),
-        Operation::new("job get", Method::FleetGetJob, (Get, "/jobs/{job}"), "Show a job and its tasks", get),
-        Operation::new("job wait", Method::FleetWatchJob, (Get, "/jobs/{job}/wait"), "Wait until a job ends, for up to a minute; `state` of the job tells whether it has ended", wait),
-        Operation::new("job journal", Method::FleetGetJournal, (Get, "/jobs/{job}/journal"), "Show the journal of a job, and the input and output of its tasks", journal),
-        Operation::new("job definition", Method::FleetGetJob, (Get, "/jobs/{job}/definition"), "Show the workflow as a job runs it", definition),
-        Operation::new("job logs", Method::FleetGetLiveLogs, (Get, "/jobs/{job}/logs"), "Show the output of a job's processes (last 64 KiB per process), also while it runs", logs),
-        Operation::new("job files", Method::FleetListJobFiles, (Get, "/jobs/{job}/files"), "List the files of a job, such as screenshots and reports", files),
-        Operation::new("job cancel", Method::FleetControlJob, (Post, "/jobs/{job}/cancel"), "Cancel a job", cancel),
-        Operation::new("job pause", Method::FleetControlJob, (Post, "/jobs/{job}/pause"), "Pause a job before its next effect", pause),
-        Operation::new("job resume", Method::FleetControlJob, (Post, "/jobs/{job}/resume"), "Resume a paused job", resume),
-        Operation::new("job recall", Method::OutboxRecall, (Post, "/jobs/{job}/recall"), "Recall a job that is being sent to another site", recall),
-        Operation::new("outbox abandon", Method::OutboxAbandon, (Post, "/jobs/{job}/abandon"), "Queue a job here again because the site that it was sent to is lost; it may run twice", abandon),
-    ]
+operations! {
+    /// Run a workflow
+    SUBMIT: Submission => SubmittedJob = "submit", FleetSubmit, Post "/jobs", submit;
+    /// List jobs, newest first
+    LIST: Page => Jobs = "job list", FleetListJobs, Get "/jobs", list;
+    /// Show a job and its tasks
+    GET: Which => Job = "job get", FleetGetJob, Get "/jobs/{job}", get;
+    /// Wait until a job ends, for up to a minute; `state` of the job tells whether it has ended
+    WAIT: Wait => Job = "job wait", FleetWatchJob, Get "/jobs/{job}/wait", wait;
+    /// Show the journal of a job, and the input and output of its tasks
+    JOURNAL: Journal => JobJournal = "job journal", FleetGetJournal, Get "/jobs/{job}/journal", journal;
+    /// Show the workflow as a job runs it
+    DEFINITION: Which => JobDefinition = "job definition", FleetGetJob, Get "/jobs/{job}/definition", definition;
+    /// Show the output of a job's processes (last 64 KiB per process), also while it runs
+    LOGS: Which => JobLogs = "job logs", FleetGetLiveLogs, Get "/jobs/{job}/logs", logs;
+    /// List the files of a job, such as screenshots and reports
+    FILES: Which => JobFiles = "job files", FleetListJobFiles, Get "/jobs/{job}/files", files;
+    /// Cancel a job
+    CANCEL: Which => Job = "job cancel", FleetControlJob, Post "/jobs/{job}/cancel", cancel;
+    /// Pause a job before its next effect
+    PAUSE: Which => Job = "job pause", FleetControlJob, Post "/jobs/{job}/pause", pause;
+    /// Resume a paused job
+    RESUME: Which => Job = "job resume", FleetControlJob, Post "/jobs/{job}/resume", resume;
+    /// Recall a job that is being sent to another site
+    RECALL: Which => MovedJob = "job recall", OutboxRecall, Post "/jobs/{job}/recall", recall;
+    /// Queue a job here again because the site that it was sent to is lost; it may run twice
+    OUTBOX_ABANDON: Which => MovedJob = "outbox abandon", OutboxAbandon, Post "/jobs/{job}/abandon", abandon;
 }
 
 /// Selects a job.
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Id of the job, or a unique prefix.
-    job: String,
+    pub job: String,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Submission {
+pub struct Submission {
     #[serde(flatten)]
-    source: Source,
+    pub source: Source,
     /// Input of the workflow. The default is `{}`.
     #[serde(default)]
-    input: Value,
+    pub input: Value,
     /// Site that runs the job. The default is the site that the workflow names, else that of the called node.
     #[serde(default)]
-    site: Text,
+    pub site: Text,
     /// Tags that the robot must have.
     #[serde(default)]
-    tags: Vec<String>,
+    pub tags: Vec<String>,
     /// Priority, 0 to 20; higher runs first.
-    priority: Option<u32>,
+    pub priority: Option<u32>,
     /// Submit only once: a repeated request with the same key returns the same job. Also the header `Idempotency-Key`.
     #[serde(default)]
-    idempotency_key: Text,
+    pub idempotency_key: Text,
     /// Queue of the job.
     #[serde(default)]
-    queue: Text,
+    pub queue: Text,
     /// Unique name of the job in its queue.
     #[serde(default)]
-    reference: Text,
+    pub reference: Text,
     /// Start the job not before this time.
     #[serde(default)]
-    not_before: Moment,
+    pub not_before: Moment,
     /// Time until which the job must have ended.
     #[serde(default)]
-    deadline: Moment,
+    pub deadline: Moment,
 }
 
 async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
@@ -107,17 +115,17 @@ async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Page {
+pub struct Page {
     #[serde(flatten)]
-    conditions: Conditions,
+    pub conditions: Conditions,
     /// Maximum number of jobs, 1 to 1000. The default is 50.
-    limit: Option<u32>,
+    pub limit: Option<u32>,
     /// `next` of the previous page. The default is the first page.
     #[serde(default)]
-    page: Text,
+    pub page: Text,
     /// Search only the next 10,000 jobs. The response is fast, but can have fewer jobs than `limit` and still have `next`.
     #[serde(default)]
-    partial: bool,
+    pub partial: bool,
 }
 
 async fn list(calls: Calls, page: Page) -> Result<Jobs, Error> {
@@ -151,11 +159,11 @@ async fn get(calls: Calls, which: Which) -> Result<Job, Error> {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Wait {
+pub struct Wait {
     /// Id of the job, or a unique prefix.
-    job: String,
+    pub job: String,
     /// Longest wait, milliseconds, at most a minute. The default is a minute.
-    timeout_ms: Option<u64>,
+    pub timeout_ms: Option<u64>,
 }
 
 async fn wait(calls: Calls, wait: Wait) -> Result<Job, Error> {
@@ -179,12 +187,12 @@ async fn definition(calls: Calls, which: Which) -> Result<JobDefinition, Error> 
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Journal {
+pub struct Journal {
     /// Id of the job, or a unique prefix.
-    job: String,
+    pub job: String,
     /// Omit the tasks. The node then does not replay the journal.
     #[serde(default)]
-    records_only: bool,
+    pub records_only: bool,
 }
 
 async fn journal(calls: Calls, which: Journal) -> Result<JobJournal, Error> {

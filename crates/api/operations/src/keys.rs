@@ -1,27 +1,26 @@
 //! API keys.
 
+use crate::views::{CreatedKey, Keys, RevokedKey};
 use fleet_core::Error;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::scope::Scope;
-use fleet_protocol::views::{CreatedKey, Keys, RevokedKey};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Post};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("key list", Method::FleetListKeys, (Get, "/keys"), "List the API keys that the site has created", list),
-        Operation::new("key create", Method::FleetCreateKey, (Post, "/keys"), "Create an API key; it is shown only in this response", create),
-        Operation::new("key revoke", Method::FleetRevokeKey, (Delete, "/keys/{key}"), "Revoke an API key", revoke),
-        Operation::new("key rotate", Method::FleetRotateKey, (Post, "/keys/{key}/rotate"), "Create an API key in place of another one, which is revoked a day later", rotate),
-    ]
+operations! {
+    /// List the API keys that the site has created
+    LIST: Nothing => Keys = "key list", FleetListKeys, Get "/keys", list;
+    /// Create an API key; it is shown only in this response
+    CREATE: New => CreatedKey = "key create", FleetCreateKey, Post "/keys", create;
+    /// Revoke an API key
+    REVOKE: Which => RevokedKey = "key revoke", FleetRevokeKey, Delete "/keys/{key}", revoke;
+    /// Create an API key in place of another one, which is revoked a day later
+    ROTATE: Rotation => CreatedKey = "key rotate", FleetRotateKey, Post "/keys/{key}/rotate", rotate;
 }
 
 async fn list(calls: Calls, _: Nothing) -> Result<Keys, Error> {
@@ -30,15 +29,15 @@ async fn list(calls: Calls, _: Nothing) -> Result<Keys, Error> {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct New {
+pub struct New {
     /// Name of the key, 1 to 63 characters.
-    name: String,
+    pub name: String,
     /// Name of a role: `viewer`, `approver`, `robot`, `developer`, `operator`, `admin`, or a role of the site.
-    role: String,
+    pub role: String,
     /// Lifetime of the key, milliseconds, at most 366 days. The default is 90 days.
-    ttl_ms: Option<u64>,
+    pub ttl_ms: Option<u64>,
     /// The namespaces, queues and sites to which the role applies. The default is all.
-    scope: Option<Scope>,
+    pub scope: Option<Scope>,
 }
 
 async fn create(calls: Calls, new: New) -> Result<CreatedKey, Error> {
@@ -48,9 +47,9 @@ async fn create(calls: Calls, new: New) -> Result<CreatedKey, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Id of the key, or a unique prefix.
-    key: String,
+    pub key: String,
 }
 
 async fn revoke(calls: Calls, which: Which) -> Result<RevokedKey, Error> {
@@ -60,13 +59,13 @@ async fn revoke(calls: Calls, which: Which) -> Result<RevokedKey, Error> {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Rotation {
+pub struct Rotation {
     /// Id of the old key, or a unique prefix.
-    key: String,
+    pub key: String,
     /// How long the old key remains valid, milliseconds. The default is a day.
-    overlap_ms: Option<u64>,
+    pub overlap_ms: Option<u64>,
     /// Lifetime of the new key, milliseconds, at most 366 days. The default is 90 days.
-    ttl_ms: Option<u64>,
+    pub ttl_ms: Option<u64>,
 }
 
 async fn rotate(calls: Calls, rotation: Rotation) -> Result<CreatedKey, Error> {

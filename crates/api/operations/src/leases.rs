@@ -1,46 +1,46 @@
 //! Leases of workers outside the fleet.
 
+use crate::views::{Claim, Lease};
 use fleet_core::Error;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{Claim, Lease};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::calls::Calls;
+use crate::declaration::operations;
 use crate::input::Text;
-use crate::operation::Operation;
-use crate::operation::Verb::Post;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("lease claim", Method::FleetClaimJob, (Post, "/leases"), "Claim a queued job with the tag `external`", claim),
-        Operation::new("lease extend", Method::FleetControlLease, (Post, "/leases/{job}/extend"), "Extend the lease of a claimed job", extend),
-        Operation::new("lease complete", Method::FleetControlLease, (Post, "/leases/{job}/complete"), "Complete a claimed job", complete),
-        Operation::new("lease fail", Method::FleetControlLease, (Post, "/leases/{job}/fail"), "End the attempt of a claimed job with an error", fail),
-        Operation::new("lease release", Method::FleetControlLease, (Post, "/leases/{job}/release"), "Return a claimed job to its queue", release),
-    ]
+operations! {
+    /// Claim a queued job with the tag `external`
+    CLAIM: Worker => Claim = "lease claim", FleetClaimJob, Post "/leases", claim;
+    /// Extend the lease of a claimed job
+    EXTEND: Extension => Lease = "lease extend", FleetControlLease, Post "/leases/{job}/extend", extend;
+    /// Complete a claimed job
+    COMPLETE: Success => Lease = "lease complete", FleetControlLease, Post "/leases/{job}/complete", complete;
+    /// End the attempt of a claimed job with an error
+    FAIL: Failure => Lease = "lease fail", FleetControlLease, Post "/leases/{job}/fail", fail;
+    /// Return a claimed job to its queue
+    RELEASE: Held => Lease = "lease release", FleetControlLease, Post "/leases/{job}/release", release;
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Worker {
+pub struct Worker {
     /// Name of the worker, for people.
-    worker: String,
+    pub worker: String,
     /// Only a job of this queue.
     #[serde(default)]
-    queue: Text,
+    pub queue: Text,
     /// Only a job in one of these namespaces.
     #[serde(default)]
-    namespaces: Vec<String>,
+    pub namespaces: Vec<String>,
     /// Tags of the worker. It must have all tags of the job except `external`.
     #[serde(default)]
-    tags: Vec<String>,
+    pub tags: Vec<String>,
     /// Length of the lease, milliseconds, from a second to an hour. The default is five minutes.
-    lease_ms: Option<u64>,
+    pub lease_ms: Option<u64>,
 }
 
 async fn claim(calls: Calls, worker: Worker) -> Result<Claim, Error> {
@@ -50,11 +50,11 @@ async fn claim(calls: Calls, worker: Worker) -> Result<Claim, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Held {
+pub struct Held {
     /// Id of the job.
-    job: String,
+    pub job: String,
     /// `fence` of the lease.
-    fence: Text,
+    pub fence: Text,
 }
 
 impl Held {
@@ -69,14 +69,14 @@ async fn control(calls: Calls, request: v1::ControlLeaseRequest) -> Result<Lease
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Extension {
+pub struct Extension {
     #[serde(flatten)]
-    held: Held,
+    pub held: Held,
     /// The time from now, milliseconds, from a second to an hour. The default is five minutes.
-    lease_ms: Option<u64>,
+    pub lease_ms: Option<u64>,
     /// The progress. Its first 100 characters appear in the reason of the job.
     #[serde(default)]
-    progress: String,
+    pub progress: String,
 }
 
 async fn extend(calls: Calls, Extension { held, lease_ms, progress }: Extension) -> Result<Lease, Error> {
@@ -84,11 +84,11 @@ async fn extend(calls: Calls, Extension { held, lease_ms, progress }: Extension)
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Success {
+pub struct Success {
     #[serde(flatten)]
-    held: Held,
+    pub held: Held,
     /// Output of the job. The default is `{}`.
-    output: Option<Value>,
+    pub output: Option<Value>,
 }
 
 async fn complete(calls: Calls, Success { held, output }: Success) -> Result<Lease, Error> {
@@ -97,11 +97,11 @@ async fn complete(calls: Calls, Success { held, output }: Success) -> Result<Lea
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Failure {
+pub struct Failure {
     #[serde(flatten)]
-    held: Held,
+    pub held: Held,
     /// The error message.
-    error: String,
+    pub error: String,
 }
 
 async fn fail(calls: Calls, Failure { held, error }: Failure) -> Result<Lease, Error> {

@@ -1,34 +1,34 @@
 //! Health, reports, slow steps and event streams.
 
+use crate::views::{Health, Performance, Report, SecurityReport, Streams};
 use fleet_core::Error;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::monitor_client::MonitorClient;
-use fleet_protocol::views::{Health, Performance, Report, SecurityReport, Streams};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::Get;
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("health", Method::MonitorGetHealth, (Get, "/health"), "Show the health, memory, disk and processors of nodes", health),
-        Operation::new("report", Method::MonitorGetReport, (Get, "/report"), "Show jobs, load and disks of a day, week or month", report),
-        Operation::new("report security", Method::MonitorGetSecurityReport, (Get, "/report/security"), "Check keys, certificates, encryption, permissions and refused calls", security),
-        Operation::new("perf", Method::MonitorGetPerformance, (Get, "/perf"), "Show durations of recent jobs and their slow steps", performance),
-        Operation::new("streams", Method::MonitorListStreams, (Get, "/streams"), "List the stored events by type, and their consumers", streams),
-    ]
+operations! {
+    /// Show the health, memory, disk and processors of nodes
+    HEALTH: Nodes => Health = "health", MonitorGetHealth, Get "/health", health;
+    /// Show jobs, load and disks of a day, week or month
+    REPORT: Kind => Report = "report", MonitorGetReport, Get "/report", report;
+    /// Check keys, certificates, encryption, permissions and refused calls
+    SECURITY: Nothing => SecurityReport = "report security", MonitorGetSecurityReport, Get "/report/security", security;
+    /// Show durations of recent jobs and their slow steps
+    PERF: Selection => Performance = "perf", MonitorGetPerformance, Get "/perf", performance;
+    /// List the stored events by type, and their consumers
+    STREAMS: Stream => Streams = "streams", MonitorListStreams, Get "/streams", streams;
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Nodes {
+pub struct Nodes {
     /// All nodes of the site instead of the called one.
     #[serde(default)]
-    all: bool,
+    pub all: bool,
 }
 
 async fn health(calls: Calls, nodes: Nodes) -> Result<Health, Error> {
@@ -36,10 +36,10 @@ async fn health(calls: Calls, nodes: Nodes) -> Result<Health, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Kind {
+pub struct Kind {
     /// `daily`, `weekly`, `monthly` or `capacity`. The default is `daily`.
     #[serde(default)]
-    kind: String,
+    pub kind: String,
 }
 
 async fn report(calls: Calls, Kind { kind }: Kind) -> Result<Report, Error> {
@@ -52,17 +52,17 @@ async fn security(calls: Calls, _: Nothing) -> Result<SecurityReport, Error> {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Selection {
+pub struct Selection {
     /// Only this workflow: `namespace/name` or `namespace/name:version`.
     #[serde(default)]
-    workflow: String,
+    pub workflow: String,
     /// Only jobs that ended within this time, milliseconds. The default is a day.
-    within_ms: Option<u64>,
+    pub within_ms: Option<u64>,
     /// Steps of at least this duration are slow, milliseconds. The default is 1000.
-    slower_than_ms: Option<u64>,
+    pub slower_than_ms: Option<u64>,
     /// Maximum number of rows in each list, 1 to 1000. The default is 20.
     #[serde(default)]
-    limit: u32,
+    pub limit: u32,
 }
 
 async fn performance(calls: Calls, selection: Selection) -> Result<Performance, Error> {
@@ -72,10 +72,10 @@ async fn performance(calls: Calls, selection: Selection) -> Result<Performance, 
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Stream {
+pub struct Stream {
     /// Only this stream: `events`, or a type of events.
     #[serde(default)]
-    name: String,
+    pub name: String,
 }
 
 async fn streams(calls: Calls, Stream { name }: Stream) -> Result<Streams, Error> {

@@ -2,47 +2,44 @@
 
 use std::time::Duration;
 
+use crate::views::{LogArchives, NodeLogs};
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
-use fleet_protocol::methods::Method;
 use fleet_protocol::node_logs::{Search, only_site};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::logs_client::LogsClient;
-use fleet_protocol::views::{LogArchives, NodeLogs};
 use jiff::{Span, SpanRelativeTo};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::calls::Calls;
+use crate::declaration::operations;
 use crate::input::{Moment, Text};
-use crate::operation::Operation;
-use crate::operation::Verb::{Get, Post};
 
 const ARCHIVE_AFTER_MS: u64 = 30 * 24 * 3_600_000;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("logs", Method::LogsListNodeLogs, (Get, "/logs"), "Show the latest lines of the logs of nodes; without `site`, those of all sites", search),
-        Operation::new("logs archive", Method::LogsArchiveLogs, (Post, "/logs/archive"), "Move old log files into an archive on each node of a site", archive),
-    ]
+operations! {
+    /// Show the latest lines of the logs of nodes; without `site`, those of all sites
+    LOGS: Conditions => NodeLogs = "logs", LogsListNodeLogs, Get "/logs", search;
+    /// Move old log files into an archive on each node of a site
+    ARCHIVE: Old => LogArchives = "logs archive", LogsArchiveLogs, Post "/logs/archive", archive;
 }
 
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default)]
-struct Conditions {
+pub struct Conditions {
     /// Only this node.
-    node: Text,
+    pub node: Text,
     /// Only the lines about this job: its id, or a unique prefix.
-    job: Text,
+    pub job: Text,
     /// Only this level and more severe ones: trace, debug, info, warn or error.
-    level: Text,
+    pub level: Text,
     /// Only lines since a time such as `2026-12-24T18:00:00Z`, or of the last period such as `15m`.
-    since: Text,
+    pub since: Text,
     /// Only lines that match this regular expression; case does not matter.
-    grep: Text,
+    pub grep: Text,
     /// Maximum number of lines, 1 to 5000. The default is 100.
-    limit: u32,
+    pub limit: u32,
 }
 
 async fn search(calls: Calls, conditions: Conditions) -> Result<NodeLogs, Error> {
@@ -72,11 +69,11 @@ fn since_ms(text: &str) -> Result<u64, Error> {
 
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "camelCase")]
-struct Old {
+pub struct Old {
     /// Only this node.
-    node: Text,
+    pub node: Text,
     /// Only files whose last change is this long ago. The default is 30 days.
-    older_than_ms: Option<u64>,
+    pub older_than_ms: Option<u64>,
 }
 
 async fn archive(calls: Calls, old: Old) -> Result<LogArchives, Error> {

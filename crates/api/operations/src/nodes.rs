@@ -1,27 +1,27 @@
 //! Nodes.
 
+use crate::views::{Node, Nodes, RemovedNode};
 use fleet_core::{Error, ErrorKind, NodeId};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{Node, Nodes, RemovedNode};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Post};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("node list", Method::FleetListNodes, (Get, "/nodes"), "List the nodes of a site", list),
-        Operation::new("node get", Method::FleetListNodes, (Get, "/nodes/{node}"), "Show a node", get),
-        Operation::new("node drain", Method::FleetDrainNode, (Post, "/nodes/{node}/drain"), "Stop placing jobs on a node", drain),
-        Operation::new("node resume", Method::FleetDrainNode, (Post, "/nodes/{node}/resume"), "Place jobs on a drained or isolated node again", resume),
-        Operation::new("node remove", Method::FleetRemoveNode, (Delete, "/nodes/{node}"), "Remove a node from the fleet permanently and revoke its certificate", remove),
-    ]
+operations! {
+    /// List the nodes of a site
+    LIST: Nothing => Nodes = "node list", FleetListNodes, Get "/nodes", list;
+    /// Show a node
+    GET: Which => Node = "node get", FleetListNodes, Get "/nodes/{node}", get;
+    /// Stop placing jobs on a node
+    DRAIN: Drain => Node = "node drain", FleetDrainNode, Post "/nodes/{node}/drain", drain;
+    /// Place jobs on a drained or isolated node again
+    RESUME: Which => Node = "node resume", FleetDrainNode, Post "/nodes/{node}/resume", resume;
+    /// Remove a node from the fleet permanently and revoke its certificate
+    REMOVE: Which => RemovedNode = "node remove", FleetRemoveNode, Delete "/nodes/{node}", remove;
 }
 
 async fn list(calls: Calls, _: Nothing) -> Result<Nodes, Error> {
@@ -29,9 +29,9 @@ async fn list(calls: Calls, _: Nothing) -> Result<Nodes, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Name or id of the node.
-    node: String,
+    pub node: String,
 }
 
 async fn get(calls: Calls, which: Which) -> Result<Node, Error> {
@@ -44,11 +44,11 @@ async fn get(calls: Calls, which: Which) -> Result<Node, Error> {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Drain {
+pub struct Drain {
     /// Name or id of the node.
-    node: String,
+    pub node: String,
     /// Move running jobs to other nodes after this time, milliseconds. The default is to let them finish.
-    deadline_ms: Option<u64>,
+    pub deadline_ms: Option<u64>,
 }
 
 async fn drain(calls: Calls, drain: Drain) -> Result<Node, Error> {

@@ -1,26 +1,24 @@
 //! Policies.
 
+use crate::views::{Policies, Policy};
 use fleet_core::Error;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{Policies, Policy};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Put};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("policy list", Method::FleetListPolicies, (Get, "/policies"), "List the quotas and time windows of namespaces", list),
-        Operation::new("policy set", Method::FleetPutPolicy, (Put, "/policies/{namespace}/{capability}"), "Create or replace a policy", set),
-        Operation::new("policy delete", Method::FleetDeletePolicy, (Delete, "/policies/{namespace}/{capability}"), "Delete a policy", delete),
-    ]
+operations! {
+    /// List the quotas and time windows of namespaces
+    LIST: Nothing => Policies = "policy list", FleetListPolicies, Get "/policies", list;
+    /// Create or replace a policy
+    SET: Limits => Policy = "policy set", FleetPutPolicy, Put "/policies/{namespace}/{capability}", set;
+    /// Delete a policy
+    DELETE: Which => Policy = "policy delete", FleetDeletePolicy, Delete "/policies/{namespace}/{capability}", delete;
 }
 
 async fn list(calls: Calls, _: Nothing) -> Result<Policies, Error> {
@@ -28,28 +26,28 @@ async fn list(calls: Calls, _: Nothing) -> Result<Policies, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Namespace of the jobs; `*` for each one without its own policy.
-    namespace: String,
+    pub namespace: String,
     /// What the jobs need, such as `shell` or `http`; `*` for all jobs.
-    capability: String,
+    pub capability: String,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Limits {
+pub struct Limits {
     #[serde(flatten)]
-    which: Which,
+    pub which: Which,
     /// Most jobs of a namespace that start in a period. The default is any number.
-    quota: Option<u32>,
+    pub quota: Option<u32>,
     /// The period of the quota, milliseconds.
-    period_ms: Option<u64>,
+    pub period_ms: Option<u64>,
     /// The times at which jobs start, as for schedules. The default is always.
-    calendar: Option<Map<String, Value>>,
+    pub calendar: Option<Map<String, Value>>,
     /// Most jobs of a namespace that robots run at the same time. The default is any number.
-    slots: Option<u32>,
+    pub slots: Option<u32>,
     /// The highest priority with which the jobs compete, 0 to 20. The default is their own.
-    max_priority: Option<u32>,
+    pub max_priority: Option<u32>,
 }
 
 async fn set(calls: Calls, limits: Limits) -> Result<Policy, Error> {

@@ -1,84 +1,87 @@
 //! Queues, and the jobs that are added to them.
 
+use crate::views::{AddedJobs, DeletedQueue, Queue, Queues};
 use fleet_core::{Error, ErrorKind, JobId, SiteName};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{AddedJobs, DeletedQueue, Queue, Queues};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::Nothing;
 use super::workflows::Source;
+use crate::Nothing;
 use crate::calls::Calls;
+use crate::declaration::operations;
 use crate::input::{Moment, Text};
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Patch, Post};
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("queue list", Method::FleetListQueues, (Get, "/queues"), "List the queues of a site with the number of their jobs", list),
-        Operation::new("queue create", Method::FleetPutQueue, (Post, "/queues"), "Create a queue; its failed jobs run again up to 3 times, unless the rules say otherwise", create),
-        Operation::new("queue get", Method::FleetListQueues, (Get, "/queues/{queue}"), "Show the rules of a queue and the number of its jobs in each state", get),
-        Operation::new("queue set", Method::FleetPutQueue, (Patch, "/queues/{queue}"), "Change rules of a queue; all others stay as they are", set),
-        Operation::new("queue delete", Method::FleetControlQueue, (Delete, "/queues/{queue}"), "Delete a queue without unfinished jobs", delete),
-        Operation::new("queue pause", Method::FleetControlQueue, (Post, "/queues/{queue}/pause"), "Stop starting jobs of a queue; running jobs continue", pause),
-        Operation::new("queue resume", Method::FleetControlQueue, (Post, "/queues/{queue}/resume"), "Start jobs of a paused queue again", resume),
-        Operation::new("queue add", Method::FleetAddJobs, (Post, "/queues/{queue}/jobs"), "Add jobs to a queue, one for each item, up to 1000 and 2 MiB per request", add),
-    ]
+operations! {
+    /// List the queues of a site with the number of their jobs
+    LIST: Nothing => Queues = "queue list", FleetListQueues, Get "/queues", list;
+    /// Create a queue; its failed jobs run again up to 3 times, unless the rules say otherwise
+    CREATE: New => Queue = "queue create", FleetPutQueue, Post "/queues", create;
+    /// Show the rules of a queue and the number of its jobs in each state
+    GET: Which => Queue = "queue get", FleetListQueues, Get "/queues/{queue}", get;
+    /// Change rules of a queue; all others stay as they are
+    SET: Change => Queue = "queue set", FleetPutQueue, Patch "/queues/{queue}", set;
+    /// Delete a queue without unfinished jobs
+    DELETE: Which => DeletedQueue = "queue delete", FleetControlQueue, Delete "/queues/{queue}", delete;
+    /// Stop starting jobs of a queue; running jobs continue
+    PAUSE: Which => Queue = "queue pause", FleetControlQueue, Post "/queues/{queue}/pause", pause;
+    /// Start jobs of a paused queue again
+    RESUME: Which => Queue = "queue resume", FleetControlQueue, Post "/queues/{queue}/resume", resume;
+    /// Add jobs to a queue, one for each item, up to 1000 and 2 MiB per request
+    ADD: Items => AddedJobs = "queue add", FleetAddJobs, Post "/queues/{queue}/jobs", add;
 }
 
 /// Selects a queue.
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Name of the queue.
-    queue: String,
+    pub queue: String,
 }
 
 /// The rules of a queue, named as in the queue itself. Times are in milliseconds.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
-struct Rules {
+pub struct Rules {
     /// Workflow that runs the items: `namespace/name` or `namespace/name:version`.
-    workflow: Option<String>,
+    pub workflow: Option<String>,
     /// Priority of jobs that set none, 0 to 20.
-    priority: Option<u32>,
+    pub priority: Option<u32>,
     /// How often a failed job runs again, 0 to 100.
-    retries: Option<u32>,
+    pub retries: Option<u32>,
     /// Delay before the first retry.
-    retry_delay_ms: Option<u64>,
+    pub retry_delay_ms: Option<u64>,
     /// Factor of each further delay, percent.
-    retry_backoff_percent: Option<u32>,
+    pub retry_backoff_percent: Option<u32>,
     /// Longest delay between two attempts.
-    retry_max_delay_ms: Option<u64>,
+    pub retry_max_delay_ms: Option<u64>,
     /// Largest random change of a delay, percent.
-    retry_jitter_percent: Option<u32>,
+    pub retry_jitter_percent: Option<u32>,
     /// Where a retry starts: `failed-task` or `beginning`.
-    retry_from: Option<String>,
+    pub retry_from: Option<String>,
     /// Most jobs of the queue that run at the same time.
-    concurrency: Option<u32>,
+    pub concurrency: Option<u32>,
     /// The same for jobs of one workflow.
-    per_workflow: Option<u32>,
+    pub per_workflow: Option<u32>,
     /// Expression of the input that groups the jobs, such as `${ .customer }`.
-    key: Option<String>,
+    pub key: Option<String>,
     /// Most jobs with the same key that run at the same time.
-    per_key: Option<u32>,
+    pub per_key: Option<u32>,
     /// Most jobs that start in a period.
-    rate_count: Option<u32>,
+    pub rate_count: Option<u32>,
     /// The period of `rateCount`.
-    rate_per_ms: Option<u64>,
+    pub rate_per_ms: Option<u64>,
     /// A waiting job counts as one priority higher after each such time.
-    aging_ms: Option<u64>,
+    pub aging_ms: Option<u64>,
     /// Longest wait of a job for its first start.
-    ttl_ms: Option<u64>,
+    pub ttl_ms: Option<u64>,
     /// Longest run time of a job, without the time that it waits.
-    max_run_time_ms: Option<u64>,
+    pub max_run_time_ms: Option<u64>,
     /// Longest time that a disconnected robot may continue a job.
-    lease_ms: Option<u64>,
+    pub lease_ms: Option<u64>,
     /// The only namespaces whose jobs the queue accepts. An empty list means all.
-    namespaces: Option<Vec<String>>,
+    pub namespaces: Option<Vec<String>>,
 }
 
 impl From<Rules> for v1::QueueRules {
@@ -110,7 +113,7 @@ impl From<Rules> for v1::QueueRules {
 /// A rule that can be removed.
 #[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-enum Clearable {
+pub enum Clearable {
     Workflow,
     Priority,
     Retries,
@@ -160,11 +163,11 @@ async fn get(calls: Calls, which: Which) -> Result<Queue, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct New {
+pub struct New {
     /// Name of the queue: 1 to 63 of a-z, 0-9, `-`, `_` and `.`.
-    name: String,
+    pub name: String,
     #[serde(flatten)]
-    rules: Rules,
+    pub rules: Rules,
 }
 
 async fn create(calls: Calls, new: New) -> Result<Queue, Error> {
@@ -174,14 +177,14 @@ async fn create(calls: Calls, new: New) -> Result<Queue, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Change {
+pub struct Change {
     /// Name of the queue.
-    queue: String,
+    pub queue: String,
     #[serde(flatten)]
-    rules: Rules,
+    pub rules: Rules,
     /// Rules to remove.
     #[serde(default)]
-    clear: Vec<Clearable>,
+    pub clear: Vec<Clearable>,
 }
 
 async fn set(calls: Calls, change: Change) -> Result<Queue, Error> {
@@ -211,36 +214,36 @@ async fn control(calls: &Calls, which: Which, action: v1::QueueAction) -> Result
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Items {
+pub struct Items {
     /// Name of the queue.
-    queue: String,
+    pub queue: String,
     #[serde(flatten)]
-    source: Source,
+    pub source: Source,
     /// The items.
-    items: Vec<Item>,
+    pub items: Vec<Item>,
     /// Add the items only once: a repeated request with the same key and items adds no more jobs. Also the header
     /// `Idempotency-Key`.
-    idempotency_key: Option<Text>,
+    pub idempotency_key: Option<Text>,
 }
 
 /// A job to add.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct Item {
+pub struct Item {
     /// Input of the workflow.
     #[serde(default)]
-    input: Value,
+    pub input: Value,
     /// Unique name of the job in the queue.
     #[serde(default)]
-    reference: String,
+    pub reference: String,
     /// Start the job not before this time.
     #[serde(default)]
-    not_before: Moment,
+    pub not_before: Moment,
     /// Time until which the job must have ended.
     #[serde(default)]
-    deadline: Moment,
+    pub deadline: Moment,
     /// Priority, 0 to 20.
-    priority: Option<u32>,
+    pub priority: Option<u32>,
 }
 
 async fn add(calls: Calls, items: Items) -> Result<AddedJobs, Error> {

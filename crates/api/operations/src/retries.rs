@@ -1,46 +1,43 @@
 //! Retries of ended jobs, and their previews.
 
+use crate::views::{RetryPlans, SubmittedJob};
 use fleet_core::{Error, JobId};
 use fleet_protocol::changes::Rules;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::retries;
-use fleet_protocol::views::{RetryPlans, SubmittedJob};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::filter::Conditions;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::Post;
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("job retry", Method::FleetRetryJob, (Post, "/jobs/{job}/retry"), "Run an ended job again as a new job: from the beginning, or with its finished work and a corrected workflow or input", retry),
-        Operation::new("job preview", Method::FleetPreviewRetries, (Post, "/jobs/previews"), "Show what the retries of jobs would keep and run, and which choices they need; changes nothing", preview),
-    ]
+operations! {
+    /// Run an ended job again as a new job: from the beginning, or with its finished work and a corrected workflow or input
+    RETRY: Retry => SubmittedJob = "job retry", FleetRetryJob, Post "/jobs/{job}/retry", retry;
+    /// Show what the retries of jobs would keep and run, and which choices they need; changes nothing
+    PREVIEW: Preview => RetryPlans = "job preview", FleetPreviewRetries, Post "/jobs/previews", preview;
 }
 
 /// What differs between an ended job and its retry. These members need the action `job.correct`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Corrections {
+pub struct Corrections {
     /// For a retry: run this deployed version of the workflow, or `latest`.
     #[serde(default)]
-    workflow_version: String,
+    pub workflow_version: String,
     /// For a retry: replace the input.
-    input: Option<Value>,
+    pub input: Option<Value>,
     /// For a retry: change members of the input (JSON Merge Patch); `null` removes a member.
-    input_patch: Option<Value>,
+    pub input_patch: Option<Value>,
     /// For a retry: ids of choices whose steps count as done. `*` answers all choices about finished steps.
     #[serde(default)]
-    keep: Vec<String>,
+    pub keep: Vec<String>,
     /// For a retry: ids of choices whose steps may run again.
     #[serde(default)]
-    again: Vec<String>,
+    pub again: Vec<String>,
 }
 
 impl Corrections {
@@ -56,15 +53,15 @@ impl Corrections {
 /// Where a retry starts, and what it corrects.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Options {
+pub struct Options {
     /// `failed-task` keeps all finished work. The name or JSON pointer of a task repeats that task and all later ones. The
     /// default is `failed-task` with a correction or choice, and otherwise to repeat all steps.
-    from: Option<String>,
+    pub from: Option<String>,
     /// Repeat all steps, also with a correction.
     #[serde(default)]
-    from_beginning: bool,
+    pub from_beginning: bool,
     #[serde(flatten)]
-    corrections: Corrections,
+    pub corrections: Corrections,
 }
 
 impl Options {
@@ -74,11 +71,11 @@ impl Options {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Retry {
+pub struct Retry {
     /// Id of the job, or a unique prefix.
-    job: String,
+    pub job: String,
     #[serde(flatten)]
-    options: Options,
+    pub options: Options,
 }
 
 async fn retry(calls: Calls, retry: Retry) -> Result<SubmittedJob, Error> {
@@ -94,17 +91,17 @@ async fn retry(calls: Calls, retry: Retry) -> Result<SubmittedJob, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Preview {
+pub struct Preview {
     /// Ids of jobs, or unique prefixes.
     #[serde(default)]
-    jobs: Vec<String>,
+    pub jobs: Vec<String>,
     /// Conditions for the jobs, instead of ids. Without `state`, they select failed jobs.
-    filter: Option<Conditions>,
+    pub filter: Option<Conditions>,
     #[serde(flatten)]
-    options: Options,
+    pub options: Options,
     /// `next` of the previous response.
     #[serde(default)]
-    page: String,
+    pub page: String,
 }
 
 async fn preview(calls: Calls, preview: Preview) -> Result<RetryPlans, Error> {

@@ -1,81 +1,85 @@
 //! Schedules and their ticks.
 
+use crate::views::{ControlledSchedule, PutSchedule, Schedule, Schedules, Ticks};
 use fleet_core::{Error, ErrorKind, JobId};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{ControlledSchedule, PutSchedule, Schedule, Schedules, Ticks};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::workflows::Source;
 use crate::calls::Calls;
+use crate::declaration::operations;
 use crate::input::Moment;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Patch, Post};
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("schedule list", Method::FleetListSchedules, (Get, "/schedules"), "List schedules with their next job", list),
-        Operation::new("schedule create", Method::FleetPutSchedule, (Post, "/schedules"), "Create a schedule that starts jobs of a workflow", create),
-        Operation::new("schedule get", Method::FleetListSchedules, (Get, "/schedules/{schedule}"), "Show the settings and the latest jobs of a schedule", get),
-        Operation::new("schedule set", Method::FleetPutSchedule, (Patch, "/schedules/{schedule}"), "Change settings of a schedule; all others stay as they are", set),
-        Operation::new("schedule delete", Method::FleetControlSchedule, (Delete, "/schedules/{schedule}"), "Delete a schedule; its jobs continue", delete),
-        Operation::new("schedule pause", Method::FleetControlSchedule, (Post, "/schedules/{schedule}/pause"), "Start no jobs until the schedule is resumed", pause),
-        Operation::new("schedule resume", Method::FleetControlSchedule, (Post, "/schedules/{schedule}/resume"), "Start jobs again; times during the pause are skipped", resume),
-        Operation::new("schedule trigger", Method::FleetControlSchedule, (Post, "/schedules/{schedule}/trigger"), "Start a job now", trigger),
-        Operation::new("schedule preview", Method::FleetListTicks, (Post, "/ticks"), "Show the next times of a schedule, or of settings", preview),
-    ]
+operations! {
+    /// List schedules with their next job
+    LIST: Page => Schedules = "schedule list", FleetListSchedules, Get "/schedules", list;
+    /// Create a schedule that starts jobs of a workflow
+    CREATE: New => PutSchedule = "schedule create", FleetPutSchedule, Post "/schedules", create;
+    /// Show the settings and the latest jobs of a schedule
+    GET: Which => Schedule = "schedule get", FleetListSchedules, Get "/schedules/{schedule}", get;
+    /// Change settings of a schedule; all others stay as they are
+    SET: Change => PutSchedule = "schedule set", FleetPutSchedule, Patch "/schedules/{schedule}", set;
+    /// Delete a schedule; its jobs continue
+    DELETE: Which => ControlledSchedule = "schedule delete", FleetControlSchedule, Delete "/schedules/{schedule}", delete;
+    /// Start no jobs until the schedule is resumed
+    PAUSE: Which => ControlledSchedule = "schedule pause", FleetControlSchedule, Post "/schedules/{schedule}/pause", pause;
+    /// Start jobs again; times during the pause are skipped
+    RESUME: Which => ControlledSchedule = "schedule resume", FleetControlSchedule, Post "/schedules/{schedule}/resume", resume;
+    /// Start a job now
+    TRIGGER: Which => ControlledSchedule = "schedule trigger", FleetControlSchedule, Post "/schedules/{schedule}/trigger", trigger;
+    /// Show the next times of a schedule, or of settings
+    PREVIEW: Preview => Ticks = "schedule preview", FleetListTicks, Post "/ticks", preview;
 }
 
 /// Selects a schedule.
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Name of the schedule. In an address, write `/` as `%2F`.
-    schedule: String,
+    pub schedule: String,
 }
 
 /// The settings of a schedule, named as in the schedule itself. At most one of `cron`, `everyMs`, `afterMs`, `at` and `on` is
 /// given.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
-struct Settings {
+pub struct Settings {
     /// Start jobs at the times of this cron expression: five fields, six with seconds first, or an alias such as `@daily`.
-    cron: Option<String>,
+    pub cron: Option<String>,
     /// Start jobs at this interval, milliseconds.
-    every_ms: Option<u64>,
+    pub every_ms: Option<u64>,
     /// Start each job this long after the end of the previous one, milliseconds.
-    after_ms: Option<u64>,
+    pub after_ms: Option<u64>,
     /// Start one job at this time.
-    at: Option<Moment>,
+    pub at: Option<Moment>,
     /// Start a job for each event of this type, or for a strategy of the workflow language as a JSON object.
-    on: Value,
+    pub on: Value,
     /// Time zone of the cron expression and the calendar, such as `Europe/Berlin`. The default is UTC.
-    zone: Option<String>,
+    pub zone: Option<String>,
     /// Input of the jobs.
-    input: Value,
+    pub input: Value,
     /// Queue of the jobs. The default is `schedules`.
-    queue: Option<String>,
+    pub queue: Option<String>,
     /// Priority of the jobs, 0 to 20.
-    priority: Option<u32>,
+    pub priority: Option<u32>,
     /// While an earlier job has not ended: `queue` (default), `allow`, `skip` or `cancel-previous`.
-    overlap: Option<String>,
+    pub overlap: Option<String>,
     /// For missed times: `last` (default), `none` or `all`.
-    catch_up: Option<String>,
+    pub catch_up: Option<String>,
     /// Do not catch up on times that are older than this, milliseconds. The default is a day.
-    catch_up_within_ms: Option<u64>,
+    pub catch_up_within_ms: Option<u64>,
     /// Start each job with a random delay up to this, milliseconds.
-    jitter_ms: Option<u64>,
+    pub jitter_ms: Option<u64>,
     /// Start no jobs before this time.
-    starts_at: Option<Moment>,
+    pub starts_at: Option<Moment>,
     /// Start no jobs from this time on.
-    ends_at: Option<Moment>,
+    pub ends_at: Option<Moment>,
     /// Stop after this many jobs; 0 removes the limit.
-    max_runs: Option<u64>,
+    pub max_runs: Option<u64>,
     /// Days and hours on which jobs start. The default is always.
-    calendar: Value,
+    pub calendar: Value,
 }
 
 impl From<Settings> for v1::SchedulePlan {
@@ -108,13 +112,13 @@ impl From<Settings> for v1::SchedulePlan {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Page {
+pub struct Page {
     /// Maximum number of schedules, 1 to 1000. The default is 1000.
     #[serde(default)]
-    limit: u32,
+    pub limit: u32,
     /// `next` of the previous page.
     #[serde(default)]
-    page: String,
+    pub page: String,
 }
 
 async fn list(calls: Calls, page: Page) -> Result<Schedules, Error> {
@@ -131,13 +135,13 @@ async fn get(calls: Calls, which: Which) -> Result<Schedule, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct New {
+pub struct New {
     /// Name of the schedule.
-    name: String,
+    pub name: String,
     #[serde(flatten)]
-    source: Source,
+    pub source: Source,
     #[serde(flatten)]
-    settings: Settings,
+    pub settings: Settings,
 }
 
 async fn create(calls: Calls, new: New) -> Result<PutSchedule, Error> {
@@ -148,13 +152,13 @@ async fn create(calls: Calls, new: New) -> Result<PutSchedule, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Change {
+pub struct Change {
     /// Name of the schedule. In an address, write `/` as `%2F`.
-    schedule: String,
+    pub schedule: String,
     #[serde(flatten)]
-    source: Source,
+    pub source: Source,
     #[serde(flatten)]
-    settings: Settings,
+    pub settings: Settings,
 }
 
 async fn set(calls: Calls, change: Change) -> Result<PutSchedule, Error> {
@@ -190,18 +194,18 @@ async fn control(calls: &Calls, which: Which, action: v1::ScheduleAction) -> Res
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Preview {
+pub struct Preview {
     /// Name of a schedule, whose settings the others replace. The default is to use only the given settings.
     #[serde(default)]
-    schedule: String,
+    pub schedule: String,
     #[serde(flatten)]
-    settings: Settings,
+    pub settings: Settings,
     /// Number of times, 1 to 1000. The default is 10.
     #[serde(default)]
-    count: u32,
+    pub count: u32,
     /// Another time zone in which to show the times.
     #[serde(default)]
-    local_zone: String,
+    pub local_zone: String,
 }
 
 async fn preview(calls: Calls, preview: Preview) -> Result<Ticks, Error> {

@@ -1,27 +1,26 @@
 //! Stored secrets.
 
+use crate::views::{Secret, Secrets};
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::secrets_client::SecretsClient;
-use fleet_protocol::views::{Secret, Secrets};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Post, Put};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("secret list", Method::SecretsListSecrets, (Get, "/secrets"), "List the stored secrets, without their values", list),
-        Operation::new("secret set", Method::SecretsSetSecret, (Put, "/secrets/{name}"), "Store a secret for jobs", set),
-        Operation::new("secret rotate", Method::SecretsRotateSecret, (Post, "/secrets/{name}/rotate"), "Replace the value of a secret; the next effect uses it", rotate),
-        Operation::new("secret delete", Method::SecretsDeleteSecret, (Delete, "/secrets/{name}"), "Delete a secret", delete),
-    ]
+operations! {
+    /// List the stored secrets, without their values
+    LIST: Nothing => Secrets = "secret list", SecretsListSecrets, Get "/secrets", list;
+    /// Store a secret for jobs
+    SET: NewSecret => Secret = "secret set", SecretsSetSecret, Put "/secrets/{name}", set;
+    /// Replace the value of a secret; the next effect uses it
+    ROTATE: NewValue => Secret = "secret rotate", SecretsRotateSecret, Post "/secrets/{name}/rotate", rotate;
+    /// Delete a secret
+    DELETE: Which => Secret = "secret delete", SecretsDeleteSecret, Delete "/secrets/{name}", delete;
 }
 
 async fn list(calls: Calls, _: Nothing) -> Result<Secrets, Error> {
@@ -29,18 +28,18 @@ async fn list(calls: Calls, _: Nothing) -> Result<Secrets, Error> {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Name of the secret, as workflows write it in `use.secrets`.
-    name: String,
+    pub name: String,
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct NewValue {
+pub struct NewValue {
     #[serde(flatten)]
-    which: Which,
+    pub which: Which,
     /// A text or a JSON object, at most 64 KiB. Nobody can read it afterwards.
     #[schemars(extend("type" = ["string", "object"], "writeOnly" = true))]
-    value: Value,
+    pub value: Value,
 }
 
 impl NewValue {
@@ -55,12 +54,12 @@ impl NewValue {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct NewSecret {
+pub struct NewSecret {
     #[serde(flatten)]
-    new: NewValue,
+    pub new: NewValue,
     /// Namespaces whose jobs may use it, or `*` for all. Without any, all namespaces may use a new secret, and an existing one keeps its namespaces.
     #[serde(default)]
-    namespaces: Vec<String>,
+    pub namespaces: Vec<String>,
 }
 
 async fn set(calls: Calls, NewSecret { new, namespaces }: NewSecret) -> Result<Secret, Error> {

@@ -1,28 +1,28 @@
 //! Sites, and the jobs that this site sent to others.
 
+use crate::views::{Outbox, Recovery, RemovedSite, Site, Sites};
 use fleet_core::{Error, ErrorKind, JobId};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::outbox_client::OutboxClient;
-use fleet_protocol::views::{Outbox, Recovery, RemovedSite, Site, Sites};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Post};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("site list", Method::FleetListSites, (Get, "/sites"), "List the sites of the fleet", list),
-        Operation::new("site get", Method::FleetListSites, (Get, "/sites/{name}"), "Show a site", get),
-        Operation::new("site remove", Method::FleetRemoveSite, (Delete, "/sites/{name}"), "Remove a site and all its nodes permanently", remove),
-        Operation::new("site recover", Method::FleetRecoverSite, (Post, "/sites/{name}/recover"), "Recover a site that lost most of its voters; shows the consequences first", recover),
-        Operation::new("outbox list", Method::OutboxList, (Get, "/outbox"), "List jobs that wait for other sites or run there", outbox),
-    ]
+operations! {
+    /// List the sites of the fleet
+    LIST: Nothing => Sites = "site list", FleetListSites, Get "/sites", list;
+    /// Show a site
+    GET: Which => Site = "site get", FleetListSites, Get "/sites/{name}", get;
+    /// Remove a site and all its nodes permanently
+    REMOVE: Which => RemovedSite = "site remove", FleetRemoveSite, Delete "/sites/{name}", remove;
+    /// Recover a site that lost most of its voters; shows the consequences first
+    RECOVER: Recover => Recovery = "site recover", FleetRecoverSite, Post "/sites/{name}/recover", recover;
+    /// List jobs that wait for other sites or run there
+    OUTBOX_LIST: Page => Outbox = "outbox list", OutboxList, Get "/outbox", outbox;
 }
 
 async fn list(calls: Calls, _: Nothing) -> Result<Sites, Error> {
@@ -30,9 +30,9 @@ async fn list(calls: Calls, _: Nothing) -> Result<Sites, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Name of the site.
-    name: String,
+    pub name: String,
 }
 
 async fn get(calls: Calls, which: Which) -> Result<Site, Error> {
@@ -49,15 +49,15 @@ async fn remove(calls: Calls, which: Which) -> Result<RemovedSite, Error> {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct Recover {
+pub struct Recover {
     /// Name of the site.
-    name: String,
+    pub name: String,
     /// Recover the site. Data that only the lost voters had is lost. The default is to only show the consequences.
     #[serde(default)]
-    accept_loss: bool,
+    pub accept_loss: bool,
     /// Run the jobs again that are on hold after a recovery.
     #[serde(default)]
-    release_hold: bool,
+    pub release_hold: bool,
 }
 
 async fn recover(calls: Calls, recover: Recover) -> Result<Recovery, Error> {
@@ -67,15 +67,15 @@ async fn recover(calls: Calls, recover: Recover) -> Result<Recovery, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Page {
+pub struct Page {
     /// Only jobs for this site.
     #[serde(default)]
-    to: String,
+    pub to: String,
     /// Maximum number of jobs, 1 to 1000. The default is 50.
     #[serde(default)]
-    limit: u32,
+    pub limit: u32,
     /// `next` of the previous page.
-    page: Option<String>,
+    pub page: Option<String>,
 }
 
 async fn outbox(calls: Calls, page: Page) -> Result<Outbox, Error> {

@@ -1,22 +1,19 @@
 //! The status of the fleet.
 
+use crate::views::{Checks, Status};
 use fleet_core::Error;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{Checks, Status};
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::Get;
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("status", Method::FleetGetStatus, (Get, "/status"), "Show the status of fleet, site and queue", status),
-        Operation::new("doctor", Method::FleetRunDoctor, (Get, "/doctor"), "Check the fleet's health and recommend actions", doctor),
-    ]
+operations! {
+    /// Show the status of fleet, site and queue
+    STATUS: Nothing => Status = "status", FleetGetStatus, Get "/status", status;
+    /// Check the fleet's health and recommend actions
+    DOCTOR: Nothing => Checks = "doctor", FleetRunDoctor, Get "/doctor", doctor;
 }
 
 async fn status(calls: Calls, _: Nothing) -> Result<Status, Error> {

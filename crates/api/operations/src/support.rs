@@ -15,8 +15,8 @@ use serde_json::Value;
 pub use self::bundle::{bundle_archive, support_bundle};
 pub use self::checklists::checklist;
 pub use self::items::CHECKLISTS;
+use crate::AnyOperation;
 use crate::calls::Calls;
-use crate::operation::Operation;
 
 /// Nodes that are asked concurrently.
 const ASKED_AT_ONCE_MAX: usize = 8;
@@ -46,7 +46,7 @@ async fn diagnose_nodes(calls: &Calls) -> Result<Vec<Diagnosed>, Error> {
 
 /// The output of the operation `name`.
 async fn read(calls: &Calls, name: &str, input: Value) -> Result<Value, Error> {
-    let operation = Operation::named(name)?;
+    let operation = AnyOperation::named(name)?;
     // Checked first, so that the audit log has no refusal for a part that the caller did not name.
     operation.check(calls)?;
     if calls.site().is_some() && !operation.is_for_sites() {

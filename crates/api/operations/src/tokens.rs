@@ -1,25 +1,23 @@
 //! Join tokens.
 
+use crate::views::{CreatedToken, RevokedToken, Tokens};
 use fleet_core::Error;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{CreatedToken, RevokedToken, Tokens};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Post};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("token list", Method::FleetListTokens, (Get, "/tokens"), "List the join tokens that can still be used", list),
-        Operation::new("token create", Method::FleetCreateToken, (Post, "/tokens"), "Create a join token; it is shown only in this response", create),
-        Operation::new("token revoke", Method::FleetRevokeToken, (Delete, "/tokens/{token}"), "Revoke a join token", revoke),
-    ]
+operations! {
+    /// List the join tokens that can still be used
+    LIST: Nothing => Tokens = "token list", FleetListTokens, Get "/tokens", list;
+    /// Create a join token; it is shown only in this response
+    CREATE: New => CreatedToken = "token create", FleetCreateToken, Post "/tokens", create;
+    /// Revoke a join token
+    REVOKE: Which => RevokedToken = "token revoke", FleetRevokeToken, Delete "/tokens/{token}", revoke;
 }
 
 async fn list(calls: Calls, _: Nothing) -> Result<Tokens, Error> {
@@ -28,14 +26,14 @@ async fn list(calls: Calls, _: Nothing) -> Result<Tokens, Error> {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct New {
+pub struct New {
     /// Lifetime of the token, milliseconds. The default is an hour.
-    ttl_ms: Option<u64>,
+    pub ttl_ms: Option<u64>,
     /// Number of nodes that can join with the token. The default is 1.
-    uses: Option<u32>,
+    pub uses: Option<u32>,
     /// Site that the nodes join. The default is the site of the called node.
     #[serde(default)]
-    site: String,
+    pub site: String,
 }
 
 async fn create(calls: Calls, new: New) -> Result<CreatedToken, Error> {
@@ -44,9 +42,9 @@ async fn create(calls: Calls, new: New) -> Result<CreatedToken, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Id of the token.
-    token: String,
+    pub token: String,
 }
 
 async fn revoke(calls: Calls, which: Which) -> Result<RevokedToken, Error> {

@@ -1,75 +1,77 @@
 //! Webhooks and file triggers.
 
+use crate::views::{Trigger, Triggers};
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{Trigger, Triggers};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Nothing;
 use super::workflows::Source;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Patch, Post};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("trigger list", Method::FleetListTriggers, (Get, "/triggers"), "List triggers with their last error", list),
-        Operation::new("trigger create", Method::FleetPutTrigger, (Post, "/triggers"), "Create a webhook, or a trigger for new files", create),
-        Operation::new("trigger get", Method::FleetListTriggers, (Get, "/triggers/{trigger}"), "Show the settings, the number of events and the last error of a trigger", get),
-        Operation::new("trigger set", Method::FleetPutTrigger, (Patch, "/triggers/{trigger}"), "Change settings of a trigger; all others stay as they are", set),
-        Operation::new("trigger delete", Method::FleetControlTrigger, (Delete, "/triggers/{trigger}"), "Delete a trigger and the schedule that was created with it; its jobs continue", delete),
-        Operation::new("trigger enable", Method::FleetControlTrigger, (Post, "/triggers/{trigger}/enable"), "Create events again", enable),
-        Operation::new("trigger disable", Method::FleetControlTrigger, (Post, "/triggers/{trigger}/disable"), "Create no events until the trigger is enabled", disable),
-    ]
+operations! {
+    /// List triggers with their last error
+    LIST: Nothing => Triggers = "trigger list", FleetListTriggers, Get "/triggers", list;
+    /// Create a webhook, or a trigger for new files
+    CREATE: New => Trigger = "trigger create", FleetPutTrigger, Post "/triggers", create;
+    /// Show the settings, the number of events and the last error of a trigger
+    GET: Which => Trigger = "trigger get", FleetListTriggers, Get "/triggers/{trigger}", get;
+    /// Change settings of a trigger; all others stay as they are
+    SET: Change => Trigger = "trigger set", FleetPutTrigger, Patch "/triggers/{trigger}", set;
+    /// Delete a trigger and the schedule that was created with it; its jobs continue
+    DELETE: Which => Trigger = "trigger delete", FleetControlTrigger, Delete "/triggers/{trigger}", delete;
+    /// Create events again
+    ENABLE: Which => Trigger = "trigger enable", FleetControlTrigger, Post "/triggers/{trigger}/enable", enable;
+    /// Create no events until the trigger is enabled
+    DISABLE: Which => Trigger = "trigger disable", FleetControlTrigger, Post "/triggers/{trigger}/disable", disable;
 }
 
 /// Selects a trigger.
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Name of the trigger.
-    trigger: String,
+    pub trigger: String,
 }
 
 /// The settings of a trigger.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
-struct Settings {
+pub struct Settings {
     /// Type of the events. The default is `io.fleet.trigger.NAME`.
-    event_type: Option<String>,
+    pub event_type: Option<String>,
     /// Least time between two events, milliseconds.
-    cooldown_ms: Option<u64>,
+    pub cooldown_ms: Option<u64>,
     /// Webhook: how callers identify themselves: `none`, `basic`, `header`, `hmac` or `jwt`. Required for a new one.
-    auth: Option<String>,
+    pub auth: Option<String>,
     /// Webhook: secret of the callers; `USER:PASSWORD` for `basic`.
-    secret: Option<String>,
+    pub secret: Option<String>,
     /// Webhook: header with the secret or the signature.
-    header: Option<String>,
+    pub header: Option<String>,
     /// Webhook: required audience of a JSON Web Token.
-    audience: Option<String>,
+    pub audience: Option<String>,
     /// Webhook: allowed HTTP methods. The default is `POST`.
-    methods: Option<Vec<String>>,
+    pub methods: Option<Vec<String>>,
     /// Webhook: largest body, bytes.
-    max_body_bytes: Option<u64>,
+    pub max_body_bytes: Option<u64>,
     /// Webhook: respond with the output of the job, not with its id.
-    wait: Option<bool>,
+    pub wait: Option<bool>,
     /// Webhook: header with the id of a delivery.
-    delivery_header: Option<String>,
+    pub delivery_header: Option<String>,
     /// Files: the directory on the robots. Without it, a new trigger is a webhook.
-    directory: Option<String>,
+    pub directory: Option<String>,
     /// Files: patterns of file names, such as `*.csv`.
-    patterns: Option<Vec<String>>,
+    pub patterns: Option<Vec<String>>,
     /// Files: watch the directories below too.
-    recursive: Option<bool>,
+    pub recursive: Option<bool>,
     /// Files: only robots with these tags watch.
-    tags: Option<Vec<String>>,
+    pub tags: Option<Vec<String>>,
     /// Files: how long a file must stay the same, milliseconds.
-    stable_ms: Option<u64>,
+    pub stable_ms: Option<u64>,
     /// Files: whether the robots share the directory.
-    shared: Option<bool>,
+    pub shared: Option<bool>,
 }
 
 impl From<Settings> for v1::TriggerSettings {
@@ -109,13 +111,13 @@ async fn get(calls: Calls, which: Which) -> Result<Trigger, Error> {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct New {
+pub struct New {
     /// Name of the trigger: 1 to 63 of a-z, 0-9, `-`, `_` and `.`.
-    name: String,
+    pub name: String,
     #[serde(flatten)]
-    source: Source,
+    pub source: Source,
     #[serde(flatten)]
-    settings: Settings,
+    pub settings: Settings,
 }
 
 async fn create(calls: Calls, new: New) -> Result<Trigger, Error> {
@@ -125,13 +127,13 @@ async fn create(calls: Calls, new: New) -> Result<Trigger, Error> {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Change {
+pub struct Change {
     /// Name of the trigger.
-    trigger: String,
+    pub trigger: String,
     #[serde(flatten)]
-    source: Source,
+    pub source: Source,
     #[serde(flatten)]
-    settings: Settings,
+    pub settings: Settings,
 }
 
 async fn set(calls: Calls, change: Change) -> Result<Trigger, Error> {

@@ -1,9 +1,8 @@
-//! An operation of the HTTP API, and how it runs.
+//! An operation with JSON as its input and output, for REST, MCP and playbooks.
 
-use std::future::Future;
+use std::ops::Deref;
 
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::methods::{Method, Remote};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use schemars::generate::SchemaSettings;
@@ -13,65 +12,31 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use crate::calls::Calls;
+use crate::declaration::{Declaration, Operation};
 use crate::input::check_names;
 
 /// The parameter that selects another site.
 const SITE: &str = "site";
 
-/// The beginnings of the names of operations that no command of `fleetctl` has.
-const WITHOUT_COMMAND: &[&str] = &["login", "logout", "lease", "job wait", "job change", "job preview", "announcement"];
-
-/// The HTTP method of an operation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verb {
-    /// Reads.
-    Get,
-    /// Creates or controls.
-    Post,
-    /// Creates or replaces.
-    Put,
-    /// Changes what the body names.
-    Patch,
-    /// Deletes.
-    Delete,
-}
-
 /// Returns the output as JSON text.
 type Run = dyn Fn(Calls, Value) -> BoxFuture<'static, Result<String, Error>> + Send + Sync;
 
-/// An operation.
-pub struct Operation {
-    /// The name; also that of the command of `fleetctl` that does the same.
-    pub name: &'static str,
-    /// The main RPC. Its rules say who may call it.
-    pub(crate) method: Method,
-    /// The HTTP method.
-    pub(crate) verb: Verb,
-    /// The path below the prefix, with names in braces.
-    pub path: &'static str,
-    /// One sentence for the documentation.
-    pub(crate) summary: &'static str,
+/// An [`Operation`] without its types.
+pub struct AnyOperation {
+    declaration: Declaration,
     /// The JSON Schema of the input, without references.
     pub input: Value,
     /// Returns the JSON Schema of the output.
-    pub(crate) output: fn(&mut SchemaGenerator) -> Schema,
+    pub output: fn(&mut SchemaGenerator) -> Schema,
     run: Box<Run>,
 }
 
-impl Operation {
-    /// An operation that runs `run`.
-    pub(crate) fn new<Input, Output, Running>(
-        name: &'static str,
-        method: Method,
-        (verb, path): (Verb, &'static str),
-        summary: &'static str,
-        run: fn(Calls, Input) -> Running,
-    ) -> Self
-    where
-        Input: DeserializeOwned + JsonSchema + 'static,
-        Output: Serialize + JsonSchema + 'static,
-        Running: Future<Output = Result<Output, Error>> + Send + 'static,
-    {
+impl<Input, Output> From<Operation<Input, Output>> for AnyOperation
+where
+    Input: DeserializeOwned + JsonSchema + 'static,
+    Output: Serialize + JsonSchema + 'static,
+{
+    fn from(Operation { declaration, run }: Operation<Input, Output>) -> Self {
         let run = move |calls: Calls, input: Value| {
             let running = parse::<Input>(input).map(|input| run(calls, input));
             async move {
@@ -82,55 +47,42 @@ impl Operation {
             .boxed()
         };
         let mut input = schema::<Input>();
-        if method.rules().remote == Remote::Allowed {
-            let description = "Site that handles the request. The default is the site of the called node.";
+        if declaration.is_for_sites() {
+            let description = match declaration.is_at_all_sites {
+                true => "The only site to call. The default is all sites.",
+                false => "Site that handles the request. The default is the site of the called node.",
+            };
             input["properties"][SITE] = json!({ "type": "string", "description": description });
         }
-        Self {
-            name,
-            method,
-            verb,
-            path,
-            summary,
-            input,
-            output: SchemaGenerator::subschema_for::<Output>,
-            run: Box::new(run),
-        }
+        Self { declaration, input, output: SchemaGenerator::subschema_for::<Output>, run: Box::new(run) }
     }
+}
 
-    /// Runs the operation for one caller. Returns the output as JSON text.
-    ///
-    /// # Errors
-    /// `InvalidInput` if `input` does not fit, and the errors of the services.
-    pub(crate) async fn run(&self, calls: Calls, mut input: Map<String, Value>) -> Result<String, Error> {
-        let calls = match self.is_for_sites().then(|| input.remove(SITE)).flatten() {
-            None | Some(Value::Null) => calls,
-            Some(Value::String(site)) => calls.at_site(&site)?,
-            Some(_) => return Err(Error::new(ErrorKind::InvalidInput, "site: it must be a string")),
-        };
-        (self.run)(calls, Value::Object(input)).await
+impl Deref for AnyOperation {
+    type Target = Declaration;
+
+    fn deref(&self) -> &Declaration {
+        &self.declaration
     }
+}
 
+impl AnyOperation {
     /// The operation called `name`.
     ///
     /// # Errors
     /// `Internal` if there is none.
     pub fn named(name: &str) -> Result<&'static Self, Error> {
-        let found = crate::operations::all().iter().find(|operation| operation.name == name);
+        let found = crate::all().iter().find(|operation| operation.name == name);
         found.ok_or_else(|| Error::new(ErrorKind::Internal, format!("operation `{name}` does not exist")))
     }
 
-    /// Whether another site can run it.
-    pub fn is_for_sites(&self) -> bool {
-        self.method.rules().remote == Remote::Allowed
-    }
-
-    /// Whether the caller of `calls` may run it.
+    /// Runs the operation for a caller that was admitted. Returns the output as JSON text.
     ///
     /// # Errors
-    /// `Unauthenticated` or `PermissionDenied`.
-    pub fn check(&self, calls: &Calls) -> Result<(), Error> {
-        calls.check(self.method)
+    /// `InvalidInput` if `input` does not fit, and the errors of the services.
+    pub async fn run(&self, calls: Calls, mut input: Map<String, Value>) -> Result<String, Error> {
+        let calls = self.select_site(calls, &mut input)?;
+        (self.run)(calls, Value::Object(input)).await
     }
 
     /// Runs it for code in this process, with the checks of a request to its path.
@@ -143,20 +95,35 @@ impl Operation {
         serde_json::from_str(&self.run(calls, input).await?)
             .map_err(|source| Error::new(ErrorKind::Internal, "read JSON").with_source(source))
     }
+}
 
-    /// The command that does the same, if there is one.
-    pub fn command(&self) -> Option<String> {
-        (!WITHOUT_COMMAND.iter().any(|start| self.name.starts_with(start))).then(|| format!("fleetctl {}", self.name))
+impl Declaration {
+    /// `calls` for the site that `input` selects. That member is removed from `input`.
+    fn select_site(&self, calls: Calls, input: &mut Map<String, Value>) -> Result<Calls, Error> {
+        match self.is_for_sites().then(|| input.remove(SITE)).flatten() {
+            None | Some(Value::Null) => Ok(calls),
+            Some(Value::String(site)) => calls.at_site(&site),
+            Some(_) => Err(Error::new(ErrorKind::InvalidInput, "site: it must be a string")),
+        }
     }
+}
 
-    /// The name as one word, for programs.
-    pub(crate) fn id(&self) -> String {
-        self.name.replace([' ', '-'], "_")
+impl<Input: DeserializeOwned, Output> Operation<Input, Output> {
+    /// Runs it with an input that a person has entered into a form, with the checks of a request to its path.
+    ///
+    /// # Errors
+    /// Those of that request.
+    pub async fn call_with_json(&self, calls: Calls, mut input: Map<String, Value>) -> Result<Output, Error> {
+        calls.admit(self.method)?;
+        check_names(&AnyOperation::named(self.name)?.input, &input)?;
+        let calls = self.select_site(calls, &mut input)?;
+        let running = (self.run)(calls, parse(Value::Object(input))?);
+        running.await
     }
 }
 
 /// The schema of an input, complete in itself, so that the types of parameters can be looked up.
-pub(crate) fn schema<Input: JsonSchema>() -> Value {
+pub fn schema<Input: JsonSchema>() -> Value {
     let settings = SchemaSettings::draft2020_12().with(|settings| {
         settings.meta_schema = None;
         settings.inline_subschemas = true;
@@ -170,7 +137,7 @@ pub(crate) fn schema<Input: JsonSchema>() -> Value {
 ///
 /// # Errors
 /// `InvalidInput` with the name of the wrong parameter.
-pub(crate) fn parse<Input: DeserializeOwned>(input: Value) -> Result<Input, Error> {
+pub fn parse<Input: DeserializeOwned>(input: Value) -> Result<Input, Error> {
     let (path, reason) = match read::<Input>(&input) {
         Ok(input) => return Ok(input),
         Err(wrong) => wrong,

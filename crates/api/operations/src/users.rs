@@ -1,43 +1,48 @@
 //! Users, their sessions, and roles.
 
+use crate::views::{Caller, ChangedUser, DeletedRole, Role, Roles, Session, Users};
 use fleet_core::Error;
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::scope::Scope;
-use fleet_protocol::views::{Caller, ChangedUser, DeletedRole, Role, Roles, Session, Users};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::Nothing;
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Patch, Post, Put};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("login", Method::FleetLogIn, (Post, "/auth/login"), "Sign in with a password; the token is used like an API key for a day", log_in),
-        Operation::new("logout", Method::FleetLogOut, (Post, "/auth/logout"), "End all sessions of the calling user", log_out),
-        Operation::new("whoami", Method::FleetGetCaller, (Get, "/auth/me"), "Show the name, role and scope of the caller", caller),
-        Operation::new("user list", Method::FleetListUsers, (Get, "/users"), "List the users of the site", list),
-        Operation::new("user create", Method::FleetPutUser, (Post, "/users"), "Create a user; the password is shown only in this response", create),
-        Operation::new("user set", Method::FleetPutUser, (Patch, "/users/{user}"), "Change the role of a user, or disable the user", set),
-        Operation::new("user reset", Method::FleetPutUser, (Post, "/users/{user}/reset"), "Set a new password and end the sessions of a user", reset),
-        Operation::new("role list", Method::FleetListRoles, (Get, "/roles"), "List the roles with their actions", roles),
-        Operation::new("role set", Method::FleetPutRole, (Put, "/roles/{name}"), "Create a role, or change its actions; existing keys keep theirs", set_role),
-        Operation::new("role delete", Method::FleetDeleteRole, (Delete, "/roles/{name}"), "Delete a role; existing keys keep its actions", delete_role),
-    ]
+operations! {
+    /// Sign in with a password; the token is used like an API key for a day
+    LOGIN: Credentials => Session = "login", FleetLogIn, Post "/auth/login", log_in;
+    /// End all sessions of the calling user
+    LOGOUT: Nothing => Caller = "logout", FleetLogOut, Post "/auth/logout", log_out;
+    /// Show the name, role and scope of the caller
+    WHOAMI: Nothing => Caller = "whoami", FleetGetCaller, Get "/auth/me", caller;
+    /// List the users of the site
+    LIST: Nothing => Users = "user list", FleetListUsers, Get "/users", list;
+    /// Create a user; the password is shown only in this response
+    CREATE: New => ChangedUser = "user create", FleetPutUser, Post "/users", create;
+    /// Change the role of a user, or disable the user
+    SET: Change => ChangedUser = "user set", FleetPutUser, Patch "/users/{user}", set;
+    /// Set a new password and end the sessions of a user
+    RESET: Who => ChangedUser = "user reset", FleetPutUser, Post "/users/{user}/reset", reset;
+    /// List the roles with their actions
+    ROLE_LIST: Nothing => Roles = "role list", FleetListRoles, Get "/roles", roles;
+    /// Create a role, or change its actions; existing keys keep theirs
+    ROLE_SET: RoleActions => Role = "role set", FleetPutRole, Put "/roles/{name}", set_role;
+    /// Delete a role; existing keys keep its actions
+    ROLE_DELETE: Which => DeletedRole = "role delete", FleetDeleteRole, Delete "/roles/{name}", delete_role;
 }
 
 /// What somebody enters to sign in. It has no `Debug`, which would print the password.
 #[derive(Deserialize, JsonSchema)]
-struct Credentials {
+pub struct Credentials {
     /// Name of the user.
     #[serde(alias = "user")]
-    username: String,
+    pub username: String,
     /// The password.
-    password: String,
+    pub password: String,
 }
 
 async fn log_in(calls: Calls, credentials: Credentials) -> Result<Session, Error> {
@@ -59,13 +64,13 @@ async fn list(calls: Calls, _: Nothing) -> Result<Users, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct New {
+pub struct New {
     /// Name of the user: 1 to 63 of a-z, 0-9, `-`, `_` and `.`.
-    name: String,
+    pub name: String,
     /// Name of a role.
-    role: String,
+    pub role: String,
     /// The namespaces, queues and sites to which the role applies. The default is all.
-    scope: Option<Scope>,
+    pub scope: Option<Scope>,
 }
 
 async fn create(calls: Calls, new: New) -> Result<ChangedUser, Error> {
@@ -80,15 +85,15 @@ async fn create(calls: Calls, new: New) -> Result<ChangedUser, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Change {
+pub struct Change {
     /// Name of the user.
-    user: String,
+    pub user: String,
     /// Name of a role.
-    role: Option<String>,
+    pub role: Option<String>,
     /// Whether the user cannot sign in. Also ends the sessions of the user.
-    disabled: Option<bool>,
+    pub disabled: Option<bool>,
     /// The namespaces, queues and sites to which the role applies. It replaces the whole scope.
-    scope: Option<Scope>,
+    pub scope: Option<Scope>,
 }
 
 async fn set(calls: Calls, change: Change) -> Result<ChangedUser, Error> {
@@ -101,9 +106,9 @@ async fn set(calls: Calls, change: Change) -> Result<ChangedUser, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Who {
+pub struct Who {
     /// Name of the user.
-    user: String,
+    pub user: String,
 }
 
 async fn reset(calls: Calls, who: Who) -> Result<ChangedUser, Error> {
@@ -120,13 +125,13 @@ async fn roles(calls: Calls, _: Nothing) -> Result<Roles, Error> {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-struct RoleActions {
+pub struct RoleActions {
     /// Name of the role: 1 to 63 of a-z, 0-9, `-`, `_` and `.`.
-    name: String,
+    pub name: String,
     /// Actions such as `job.submit`, or `job.*` for all actions about jobs.
-    actions: Vec<String>,
+    pub actions: Vec<String>,
     /// Whether its holders may run only deployed workflows. The default is no for a new role, and no change otherwise.
-    deployed_only: Option<bool>,
+    pub deployed_only: Option<bool>,
 }
 
 async fn set_role(calls: Calls, role: RoleActions) -> Result<Role, Error> {
@@ -135,9 +140,9 @@ async fn set_role(calls: Calls, role: RoleActions) -> Result<Role, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Name of the role.
-    name: String,
+    pub name: String,
 }
 
 async fn delete_role(calls: Calls, which: Which) -> Result<DeletedRole, Error> {

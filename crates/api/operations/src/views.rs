@@ -6,41 +6,42 @@
 //! Invariant: keys, their order and their nulls are a contract. `tests/expected.txt` has
 //! every object, and a test compares them.
 
-mod alert;
-mod approval;
-mod audit;
-mod backup;
-mod diagnostics;
-mod event;
-mod file;
-mod incident;
-mod job;
-mod key;
-mod lease;
+pub mod alert;
+pub mod approval;
+pub mod audit;
+pub mod backup;
+pub mod diagnostics;
+pub mod event;
+pub mod file;
+pub mod incident;
+pub mod job;
+pub mod key;
+pub mod lease;
 pub mod maintenance;
-mod monitor;
-mod node;
-mod node_log;
-mod outbox;
-mod policy;
-mod queue;
-mod report;
-mod retry;
-mod schedule;
-mod secret;
-mod site;
-mod status;
-mod token;
-mod trigger;
-mod validation;
-mod workflow;
+pub mod monitor;
+pub mod node;
+pub mod node_log;
+pub mod outbox;
+pub mod policy;
+pub mod queue;
+pub mod report;
+pub mod retry;
+pub mod schedule;
+pub mod secret;
+pub mod site;
+pub mod status;
+pub mod token;
+pub mod trigger;
+pub mod validation;
+pub mod workflow;
 
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, HashMap};
 
-use fleet_core::{Digest, JobId, Timestamp};
+use fleet_core::{Digest, Timestamp};
+pub use fleet_protocol::text::{job_id, size};
 use serde_json::Value;
 
 pub use alert::{AlertRules, Alerts, Announcement, NotifiedReceivers, Silence, TestedReceivers};
@@ -49,7 +50,7 @@ pub use audit::{AuditCopies, AuditCopy, AuditEntries, AuditEntry};
 pub use backup::{Archive, Archives, Backup, BackupReport, Backups, CreatedBackups, Restore};
 pub use diagnostics::{BundleFile, Checklist, Config, ConfigDiff, MissingPart, ReloadedConfig, SupportBundle};
 pub use event::{Event, Events, PublishedEvent, Subscription, Subscriptions};
-pub use file::{JobFile, JobFiles, size};
+pub use file::{JobFile, JobFiles};
 pub use incident::{Incident, Incidents};
 pub use job::{Job, JobDefinition, JobJournal, JobLogs, Jobs, JournalRecord, LogChunk, SubmittedJob, Task};
 pub use key::{Caller, ChangedUser, CreatedKey, DeletedRole, Key, Keys, RevokedKey, Role, Roles, Session, User, Users};
@@ -70,11 +71,6 @@ pub use token::{CreatedToken, RevokedToken, Token, Tokens};
 pub use trigger::{Trigger, Triggers};
 pub use validation::{FileReport, Problem, Severity, Validation};
 pub use workflow::{DeletedWorkflow, DeployedWorkflow, DeployedWorkflows, Workflow, Workflows};
-
-/// A job's id as text; `None` if it is not set.
-pub fn job_id(bytes: &[u8]) -> Option<String> {
-    JobId::from_slice(bytes).map(|id| id.to_string())
-}
 
 /// A time in milliseconds since 1970 as RFC 3339 text; `None` for 0, which means that it is not set.
 pub fn time(milliseconds: u64) -> Option<String> {

@@ -1,38 +1,38 @@
 //! The catalog of workflows, and the workflow in a request.
 
+use crate::views::{DeletedWorkflow, DeployedWorkflows, FileReport, Validation, Workflow, Workflows};
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::catalog_client::CatalogClient;
-use fleet_protocol::views::{DeletedWorkflow, DeployedWorkflows, FileReport, Validation, Workflow, Workflows};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::calls::Calls;
-use crate::operation::Operation;
-use crate::operation::Verb::{Delete, Get, Post};
+use crate::declaration::operations;
 
-#[rustfmt::skip]
-pub(super) fn operations() -> Vec<Operation> {
-    vec![
-        Operation::new("workflow deploy", Method::CatalogDeploy, (Post, "/workflows"), "Deploy workflows, all or none; a `schedule` in them is created or changed", deploy),
-        Operation::new("workflow list", Method::CatalogListWorkflows, (Get, "/workflows"), "List deployed workflows", list),
-        Operation::new("workflow get", Method::CatalogGetWorkflow, (Get, "/workflows/{namespace}/{name}"), "Show a deployed workflow with its file", get),
-        Operation::new("validate", Method::CatalogCheckFiles, (Post, "/workflows/check"), "Check workflow files for errors without deploying them", check),
-        Operation::new("workflow delete", Method::CatalogDeleteWorkflow, (Delete, "/workflows/{namespace}/{name}"), "Delete a version of a workflow; its jobs continue", delete),
-    ]
+operations! {
+    /// Deploy workflows, all or none; a `schedule` in them is created or changed
+    DEPLOY: Deployment => DeployedWorkflows = "workflow deploy", CatalogDeploy, Post "/workflows", deploy;
+    /// List deployed workflows
+    LIST: List => Workflows = "workflow list", CatalogListWorkflows, Get "/workflows", list;
+    /// Show a deployed workflow with its file
+    GET: Which => Workflow = "workflow get", CatalogGetWorkflow, Get "/workflows/{namespace}/{name}", get;
+    /// Check workflow files for errors without deploying them
+    VALIDATE: Files => Validation = "validate", CatalogCheckFiles, Post "/workflows/check", check;
+    /// Delete a version of a workflow; its jobs continue
+    DELETE: Which => DeletedWorkflow = "workflow delete", CatalogDeleteWorkflow, Delete "/workflows/{namespace}/{name}", delete;
 }
 
 /// A workflow to run.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default)]
-pub(super) struct Source {
+pub struct Source {
     /// The workflow: a deployed one as `namespace/name` (its latest release) or `namespace/name:version`, or a definition as a
     /// JSON object.
-    workflow: Value,
+    pub workflow: Value,
     /// The definition as text, JSON or YAML, instead of `workflow`.
-    file: Option<String>,
+    pub file: Option<String>,
 }
 
 impl Source {
@@ -78,9 +78,9 @@ fn named(text: &str) -> Result<v1::GetWorkflowRequest, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Deployment {
+pub struct Deployment {
     /// The definitions as text, JSON or YAML, at most 1 MiB each and 2 MiB together.
-    files: Vec<String>,
+    pub files: Vec<String>,
 }
 
 async fn deploy(calls: Calls, deployment: Deployment) -> Result<DeployedWorkflows, Error> {
@@ -90,9 +90,9 @@ async fn deploy(calls: Calls, deployment: Deployment) -> Result<DeployedWorkflow
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Files {
+pub struct Files {
     /// The definitions as text, JSON or YAML, at most 1 MiB each and 2 MiB together.
-    files: Vec<String>,
+    pub files: Vec<String>,
 }
 
 async fn check(calls: Calls, files: Files) -> Result<Validation, Error> {
@@ -103,10 +103,10 @@ async fn check(calls: Calls, files: Files) -> Result<Validation, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct List {
+pub struct List {
     /// Only workflows of this namespace.
     #[serde(default)]
-    namespace: String,
+    pub namespace: String,
 }
 
 async fn list(calls: Calls, list: List) -> Result<Workflows, Error> {
@@ -123,14 +123,14 @@ async fn list(calls: Calls, list: List) -> Result<Workflows, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-struct Which {
+pub struct Which {
     /// Namespace of the workflow.
-    namespace: String,
+    pub namespace: String,
     /// Name of the workflow.
-    name: String,
+    pub name: String,
     /// Version of the workflow. To read, the default is the latest release.
     #[serde(default)]
-    version: String,
+    pub version: String,
 }
 
 async fn get(calls: Calls, which: Which) -> Result<Workflow, Error> {

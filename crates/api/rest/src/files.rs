@@ -15,8 +15,8 @@ use futures_util::{StreamExt, stream};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::calls::Calls;
-use crate::input::Text;
+use fleet_operations::Calls;
+use fleet_operations::input::Text;
 
 /// The path below the prefix.
 pub(crate) const PATH: &str = "/jobs/{job}/files/{file}";

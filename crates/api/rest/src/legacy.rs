@@ -24,10 +24,10 @@ use serde::de::IgnoredAny;
 
 use self::request::{Reply, Request};
 use self::route::{Mount, Route};
-use crate::calls::Calls;
-use crate::input::Parameter;
-use crate::operation::Operation;
 use crate::router::{Caller, filter, own};
+use fleet_operations::AnyOperation;
+use fleet_operations::Calls;
+use fleet_operations::input::Parameter;
 
 /// All routes that have an address of their own.
 pub(crate) fn routes(caller: &Caller) -> Router {
@@ -61,7 +61,7 @@ async fn answer(route: &Route, calls: Calls, parameters: Vec<Parameter>, request
 }
 
 /// The response to an original body at the address of a native operation. `None` for all other bodies.
-pub(crate) async fn instead_of(operation: &Operation, calls: &Calls, body: &[u8]) -> Option<Response> {
+pub(crate) async fn instead_of(operation: &AnyOperation, calls: &Calls, body: &[u8]) -> Option<Response> {
     let route = table::all().iter().find(|route| (route.verb, route.path) == (operation.verb, operation.path))?;
     let Mount::ByBody(markers) = route.mount else { return None };
     let members: BTreeMap<String, IgnoredAny> = serde_json::from_slice(body).ok()?;

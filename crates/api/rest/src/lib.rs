@@ -1,23 +1,17 @@
 //! The HTTP API: JSON requests to `/api/v1` become calls to the services of the node, and their responses become the same
 //! JSON objects that `fleetctl -o json` prints.
 //!
-//! `operations` is the only list. The router, the OpenAPI document and the checks of parameters are made from it. The
+//! [`fleet_operations::all`] is the only list. The router, the OpenAPI document and the checks of parameters are made from it. The
 //! services decide who may call a method, so this crate has no access rules.
 
 mod browser;
-mod calls;
-mod diagnostics;
 mod feed;
 mod files;
-mod functions;
-mod input;
 mod legacy;
 mod live;
 mod logs;
 mod mcp;
 mod openapi;
-mod operation;
-mod operations;
 mod origin;
 mod page;
 mod plain;
@@ -27,12 +21,9 @@ mod sign_in;
 mod socket;
 
 pub use browser::open_in_browser;
-pub use calls::{Calls, Transport};
-pub use diagnostics::{CHECKLISTS, bundle_archive, checklist, support_bundle};
 pub use feed::{Description, Feed, FeedWriter, Kind, Place, Subject};
 pub use files::IMAGE_TYPES;
 pub use mcp::{Assistant, Reply};
-pub use operation::Operation;
 pub use plain::plain_routes;
 pub use relay::Relay;
 pub use router::{Caller, PREFIX, routes};

@@ -8,17 +8,17 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use fleet_core::Error;
+use fleet_operations::views::{Job, Task};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::{Job, Task};
 use futures_util::StreamExt;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::calls::Calls;
 use crate::feed::{Feed, Kind};
-use crate::input::Text;
+use fleet_operations::Calls;
+use fleet_operations::input::Text;
 
 /// The path of the changes of a job.
 pub(crate) const JOB_PATH: &str = "/jobs/{job}/live";

@@ -7,18 +7,19 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_operations::views;
 use fleet_protocol::output::Selection;
+use fleet_protocol::pages;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::{pages, views};
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
-use crate::calls::Calls;
 use crate::feed::{Feed, Kind};
 use crate::socket::{NORMAL, closing, code, parts};
+use fleet_operations::Calls;
 
 /// The pause after all followed jobs were read.
 const PAUSE: Duration = Duration::from_millis(500);

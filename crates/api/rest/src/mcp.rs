@@ -10,7 +10,7 @@ mod tools;
 use fleet_core::Error;
 use serde_json::{Value, json};
 
-use crate::calls::Calls;
+use fleet_operations::Calls;
 use message::{Refusal, Request};
 use tools::Tools;
 

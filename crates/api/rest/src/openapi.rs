@@ -9,11 +9,11 @@ use serde_json::{Map, Value, json};
 use crate::feed::Kind;
 use crate::files;
 use crate::live;
-use crate::operation::{Operation, Verb};
 use crate::router::PREFIX;
+use fleet_operations::{AnyOperation, Verb};
 
 /// The document, OpenAPI 3.1.
-pub(crate) fn document(operations: &[Operation]) -> Value {
+pub(crate) fn document(operations: &[AnyOperation]) -> Value {
     let settings = SchemaSettings::draft2020_12().for_serialize().with(|settings| {
         settings.meta_schema = None;
         settings.definitions_path = "/components/schemas".into();
@@ -76,7 +76,7 @@ pub(crate) enum Place {
 }
 
 /// The names and schemas of the parameters of `operation`.
-pub(crate) fn parameters(operation: &Operation) -> impl Iterator<Item = (&String, &Value, Place)> {
+pub(crate) fn parameters(operation: &AnyOperation) -> impl Iterator<Item = (&String, &Value, Place)> {
     let properties = operation.input["properties"].as_object();
     properties.into_iter().flatten().map(|(name, schema)| {
         let place = if operation.path.contains(&format!("{{{name}}}")) {
@@ -91,11 +91,11 @@ pub(crate) fn parameters(operation: &Operation) -> impl Iterator<Item = (&String
 }
 
 /// Whether a request must have the parameter `name`.
-pub(crate) fn is_required(operation: &Operation, name: &str) -> bool {
+pub(crate) fn is_required(operation: &AnyOperation, name: &str) -> bool {
     operation.input["required"].as_array().is_some_and(|required| required.iter().any(|one| one == name))
 }
 
-fn described(operation: &Operation, output: &Value) -> Value {
+fn described(operation: &AnyOperation, output: &Value) -> Value {
     let (mut outside, mut body, mut required) = (Vec::new(), Map::new(), Vec::new());
     for (name, schema, place) in parameters(operation) {
         let is_required = is_required(operation, name);
@@ -206,4 +206,42 @@ fn problem() -> Value {
             "nextStep": { "type": ["string", "null"], "description": "What to do about it" },
         },
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use fleet_operations::all;
+
+    use super::*;
+
+    #[test]
+    fn names_and_parameters_are_complete() {
+        let operations = all();
+        let ids: BTreeSet<String> = operations.iter().map(|operation| operation.id()).collect();
+        assert_eq!(ids.len(), operations.len(), "ids are unique");
+        for operation in operations {
+            for part in operation.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')) {
+                assert!(is_required(operation, part), "{}: {part}", operation.name);
+            }
+            for (name, schema, _) in parameters(operation) {
+                assert!(schema["description"].is_string(), "{}: {name} has no description: {schema}", operation.name);
+            }
+        }
+    }
+
+    #[test]
+    fn document_has_all_schemas_that_it_names() {
+        let document = document(all());
+        let text = document.to_string();
+        let names = text.split("\"#/components/schemas/").skip(1).filter_map(|rest| rest.split('"').next());
+        let schemas: BTreeSet<&str> = names.collect();
+        assert!(schemas.contains("Job") && schemas.contains("Problem"), "{schemas:?}");
+        for name in schemas {
+            assert!(document["components"]["schemas"][name].is_object(), "{name} is missing");
+        }
+        let required = &document["components"]["schemas"]["Job"]["required"];
+        assert!(required.as_array().is_some_and(|keys| keys.contains(&Value::from("reason"))), "{required}");
+    }
 }

@@ -7,8 +7,8 @@ use axum::response::{IntoResponse, Response};
 use serde_json::Value;
 
 use crate::openapi::{Place, is_required, parameters, verb};
-use crate::operation::Operation;
 use crate::router::PREFIX;
+use fleet_operations::AnyOperation;
 
 /// Only the style in the page itself.
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
@@ -42,7 +42,7 @@ impl IntoResponse for Page {
 }
 
 /// The page about `operations`.
-pub(crate) fn page(operations: &[Operation]) -> Page {
+pub(crate) fn page(operations: &[AnyOperation]) -> Page {
     let mut html = format!(
         "<p><a href=/>Web UI</a> · <a href=\"{PREFIX}/auth/me\">Your role</a> · <a href=\"{PREFIX}/status\">Status</a> · \
          <a href=\"{PREFIX}/jobs\">Jobs</a> · For programs: <a href=\"{PREFIX}/openapi.json\">openapi.json</a>"

@@ -15,19 +15,19 @@ use axum::{Json, Router};
 use fleet_core::{Error, ErrorKind};
 use fleet_http_server::session::{SESSION, cookie, is_same, protected, takes_cookies};
 use fleet_http_server::{Bounds, problem};
+use fleet_operations::views::Caller;
 use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
 use fleet_protocol::ui::{HOME, SIGN_OUT, is_page};
-use fleet_protocol::views::Caller;
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
+use crate::PREFIX;
 use crate::origin::{other_machine, other_page};
 use crate::page::Page;
 use crate::sign_in::{error_page, field, redirect, secret};
-use crate::{PREFIX, operations};
 
 const LINK_PATH: &str = "/auth/link";
 const LINK_LIFETIME: Duration = Duration::from_secs(60);
@@ -174,7 +174,7 @@ fn needs_leader(path: &str) -> bool {
             .iter()
             .any(|start| path.starts_with(start));
     }
-    let mut proven = operations::all().iter().filter(|operation| operation.method.rules().is_proven);
+    let mut proven = fleet_operations::all().iter().filter(|operation| operation.method.rules().is_proven);
     let objects = path.strip_prefix(PREFIX).unwrap_or_default().split('/').nth(1);
     proven.any(|operation| operation.path.split('/').nth(1) == objects)
 }

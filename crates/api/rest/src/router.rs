@@ -13,14 +13,14 @@ use fleet_core::{Digest, Error, ErrorKind};
 use fleet_http_server::{problem, read_body, with_status};
 use serde_json::Value;
 
-use crate::calls::Calls;
 use crate::feed::Feed;
-use crate::input::{Parameter, input};
 use crate::live;
-use crate::operation::{Operation, Verb, parse, schema};
 use crate::origin::other_page;
 use crate::page::{self, Page};
-use crate::{files, legacy, mcp, openapi, operations, sign_in, socket};
+use crate::{files, legacy, mcp, openapi, sign_in, socket};
+use fleet_operations::Calls;
+use fleet_operations::input::{Parameter, input};
+use fleet_operations::{AnyOperation, Verb, parse, schema};
 
 /// The start of all paths.
 pub const PREFIX: &str = "/api/v1";
@@ -28,9 +28,9 @@ pub const PREFIX: &str = "/api/v1";
 const IDEMPOTENCY_KEY: (&str, &str) = ("idempotency-key", "idempotencyKey");
 
 /// The OpenAPI document. Made for the first reader, because most nodes have none.
-static DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| openapi::document(operations::all()).to_string().into());
+static DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| openapi::document(fleet_operations::all()).to_string().into());
 /// The page for people, made in the same way.
-static PAGE: LazyLock<Page> = LazyLock::new(|| page::page(operations::all()));
+static PAGE: LazyLock<Page> = LazyLock::new(|| page::page(fleet_operations::all()));
 
 /// Creates the calls of the sender of a request, from the extensions of the request.
 pub type Caller = Arc<dyn Fn(&Extensions) -> Calls + Send + Sync>;
@@ -41,7 +41,7 @@ pub fn routes(caller: Caller, feed: Feed, pages: Router) -> Router {
     let mut router = Router::new()
         .route("/openapi.json", get(|| async { json(&HeaderMap::new(), DOCUMENT.clone()) }))
         .route("/docs", get(|| async { PAGE.clone() }));
-    for operation in operations::all() {
+    for operation in fleet_operations::all() {
         let caller = Arc::clone(&caller);
         let handler = move |path: RawPathParams, query: Query<Vec<Parameter>>, request: Request| {
             let caller = Arc::clone(&caller);
@@ -124,7 +124,7 @@ pub(crate) fn filter(verb: Verb) -> MethodFilter {
 }
 
 async fn answer(
-    operation: &Operation,
+    operation: &AnyOperation,
     caller: &Caller,
     path: &RawPathParams,
     query: Vec<Parameter>,

@@ -26,13 +26,13 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
 
-use crate::calls::Calls;
 use crate::feed::{Feed, Kind};
-use crate::input::{Text, input};
 use crate::live::method;
 use crate::logs;
-use crate::operation::{parse, schema};
 use crate::router::Caller;
+use fleet_operations::Calls;
+use fleet_operations::input::{Text, input};
+use fleet_operations::{parse, schema};
 
 /// Longest message of a client. Clients only send `ping`.
 const MESSAGE_BYTES_MAX: usize = 4_096;

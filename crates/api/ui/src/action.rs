@@ -5,12 +5,13 @@
 
 mod asking;
 mod input;
+mod running;
 
 use std::sync::LazyLock;
 
 use axum::routing::get;
 use fleet_core::{Error, ErrorKind};
-use fleet_rest::Operation;
+use fleet_operations::Declaration;
 use maud::{Markup, html};
 use serde_json::{Map, Value};
 
@@ -22,6 +23,7 @@ use crate::visit::{SITE, Visit};
 use crate::{manage, pages};
 
 pub(crate) use self::asking::back;
+pub(crate) use self::running::{Current, Open, Reads, Runs, Show};
 
 /// The parameter with the page to return to.
 pub(crate) const BACK: &str = "back";
@@ -33,7 +35,8 @@ pub(crate) const COUNTED: &str = "counted";
 pub(crate) struct Action {
     /// The last segment of its address.
     pub(crate) id: &'static str,
-    pub(crate) operation: &'static str,
+    /// Its operation, or that inside [`Open`] or [`Show`].
+    pub(crate) runs: &'static dyn Runs,
     /// The text of its buttons, such as `Pause`.
     pub(crate) label: &'static str,
     /// The title of its form, such as `Pause the queue`.
@@ -51,16 +54,17 @@ pub(crate) struct Action {
     /// further members that the form requires.
     pub(crate) keywords: fn() -> Value,
     pub(crate) reversal: Reversal,
-    /// An operation that reads the object, and a function that finds the values of the fields in its output. Only changed values
-    /// are then sent. An emptied field is `null`; it is refused unless `prepare` replaces or removes it.
-    pub(crate) current: Option<(&'static str, Current)>,
+    /// A [`Current`] fills the fields. Only changed values are then sent.
+    /// An emptied field is `null`; it is refused unless `prepare` replaces or removes it.
+    pub(crate) current: Option<&'static dyn Reads>,
+    pub(crate) current_json: Option<(&'static str, CurrentJson)>,
     /// Changes the input before it is sent.
     pub(crate) prepare: fn(&mut Map<String, Value>),
     pub(crate) then: Then,
 }
 
 /// Receives the output of an operation, and the fixed input of an action.
-type Current = fn(Value, &Value) -> Value;
+type CurrentJson = fn(Value, &Value) -> Value;
 
 /// Operations without a parameter for the site that have the same effect whichever site is selected.
 const FOR_ANY_SITE: [&str; 6] = ["submit", "workflow delete", "site remove", "job recall", "outbox abandon", "logout"];
@@ -113,12 +117,12 @@ impl Action {
     /// An action without fields that returns to its page. `id` is usually the operation with `_` for spaces.
     pub(crate) const fn new(
         id: &'static str,
-        operation: &'static str,
+        runs: &'static dyn Runs,
         [label, title, done]: [&'static str; 3],
     ) -> Self {
         Self {
             id,
-            operation,
+            runs,
             label,
             title,
             done,
@@ -128,19 +132,24 @@ impl Action {
             keywords: || Value::Null,
             reversal: Reversal::NotNeeded,
             current: None,
+            current_json: None,
             prepare: |_| {},
             then: Then::Back,
         }
     }
 
+    pub(crate) fn operation(&self) -> &'static Declaration {
+        self.runs.declaration()
+    }
+
     /// Whether the visitor may use it at the selected site.
     fn check(&self, visit: &Visit) -> Result<(), Error> {
-        let is_possible = Operation::named(self.operation)?.is_for_sites() || FOR_ANY_SITE.contains(&self.operation);
+        let is_possible = self.operation().is_for_sites() || FOR_ANY_SITE.contains(&self.operation().name);
         if visit.is_elsewhere() && !is_possible {
             let error = Error::new(ErrorKind::FailedPrecondition, "only the nodes of the selected site can do this");
             return Err(error.with_next_step("Open the web UI of one of them."));
         }
-        visit.check(self.operation)
+        visit.check(self.operation())
     }
 
     /// A button for the object that `fixed` names; nothing if the visitor may not use it.
@@ -219,16 +228,13 @@ mod tests {
     #[test]
     fn every_action_fits_its_operation() {
         for action in all() {
-            let operation = Operation::named(action.operation).unwrap();
+            let operation = fleet_operations::AnyOperation::named(action.operation().name).unwrap();
             for field in action.fields.iter().chain(action.more_fields) {
                 assert!(operation.input["properties"].get(field).is_some(), "{}: {field}", action.id);
             }
             assert_eq!(all().iter().filter(|other| other.id == action.id).count(), 1, "{}", action.id);
             if let Reversal::Undo(id) = action.reversal {
                 assert!(find(id).is_some(), "{}: {id}", action.id);
-            }
-            if let Some((current, _)) = action.current {
-                assert!(Operation::named(current).is_ok(), "{}: {current}", action.id);
             }
         }
     }

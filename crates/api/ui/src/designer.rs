@@ -48,13 +48,13 @@ pub(crate) fn routes() -> Routes {
 }
 
 async fn page(visit: Visit) -> Result<Page, Error> {
-    visit.check(READ)?;
+    visit.check_json(READ)?;
     let (source, data) = (opened_file(&visit).await?, visit.query("job").to_owned());
-    let job = if data.is_empty() { Value::Null } else { visit.glance("job get", json!({ "job": data })).await };
+    let job = if data.is_empty() { Value::Null } else { visit.glance_json("job get", json!({ "job": data })).await };
     let selected = job.text("/error/instance").to_owned();
     let request = Request { source: source.clone(), data, selected, ..Request::default() };
     let view = respond(&visit, request).await?;
-    let deployed = visit.glance("workflow list", json!({})).await;
+    let deployed = visit.glance_json("workflow list", json!({})).await;
     Ok(Page::new("Designer", frame::render(&visit, &source, &view, deployed.items("workflows")))
         .with_script("designer.js"))
 }
@@ -67,9 +67,12 @@ async fn opened_file(visit: &Visit) -> Result<String, Error> {
     let Some((namespace, name)) = visit.query("workflow").split_once('/') else {
         return Err(Error::new(ErrorKind::InvalidInput, "name the workflow as `namespace/name`"));
     };
-    match visit.read(READ, json!({ "namespace": namespace, "name": name, "version": visit.query("version") })).await {
+    match visit
+        .read_json(READ, json!({ "namespace": namespace, "name": name, "version": visit.query("version") }))
+        .await
+    {
         Err(error) if error.kind == ErrorKind::NotFound && !visit.query("job").is_empty() => {
-            let job = visit.read("job definition", json!({ "job": visit.query("job") })).await?;
+            let job = visit.read_json("job definition", json!({ "job": visit.query("job") })).await?;
             if job["definition"].is_null() { Err(error) } else { Ok(format!("{:#}\n", job["definition"])) }
         }
         workflow => Ok(workflow?.text("file").to_owned()),
@@ -78,7 +81,7 @@ async fn opened_file(visit: &Visit) -> Result<String, Error> {
 
 async fn update(visit: Visit, body: Body) -> Response {
     let view = async {
-        visit.check(READ)?;
+        visit.check_json(READ)?;
         let request = serde_json::from_slice(&fleet_http_server::read_body(body).await?)
             .map_err(|error| Error::new(ErrorKind::InvalidInput, format!("cannot read the request: {error}")))?;
         respond(&visit, request).await
@@ -102,14 +105,17 @@ async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
     let data = outcome.job.clone().unwrap_or_else(|| draft.request.data.clone());
     let job = match data.as_str() {
         "" | request::DRY_RUN => Ok(Value::Null),
-        job => visit.read("job get", json!({ "job": job })).await,
+        job => visit.read_json("job get", json!({ "job": job })).await,
     };
     let (mut jobs, mut deployed) = (Value::Null, Ok(Value::Null));
     if let Some(name) = &draft.name {
         match draft.request.tab {
             Tab::Test => {
                 jobs = visit
-                    .glance("job list", json!({ "workflow": name.to_string(), "limit": JOBS_MAX, "partial": true }))
+                    .glance_json(
+                        "job list",
+                        json!({ "workflow": name.to_string(), "limit": JOBS_MAX, "partial": true }),
+                    )
                     .await
             }
             Tab::Changes => deployed = publish::deployed(visit, name).await,

@@ -119,9 +119,14 @@ fn duration(object: &Value, key: &str) -> Markup {
     html! { @if object.number(key) > 0 { (time::took(object.number(key))) } }
 }
 
+/// A duration; nothing if it is missing or 0.
+fn milliseconds_or_nothing(ms: impl Into<Option<u64>>) -> Markup {
+    html! { @if let Some(ms) = ms.into().filter(|ms| *ms > 0) { (time::took(ms)) } }
+}
+
 /// A card with the latest jobs whose `condition` has `value`; nothing if the visitor may not read them.
 async fn latest_jobs(visit: &Visit, condition: &str, value: &str) -> Markup {
-    let found = visit.glance("job list", json!({ condition: value, "limit": LATEST_JOBS, "partial": true })).await;
+    let found = visit.glance_json("job list", json!({ condition: value, "limit": LATEST_JOBS, "partial": true })).await;
     let table = jobs::table(visit).brief().empty(html! { p.quiet { "It has no recent jobs." } });
     let content = html! {
         (table.render(&jobs::rows(visit, found.items("jobs"))))

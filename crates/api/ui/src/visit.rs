@@ -8,8 +8,13 @@ use axum::http::request::Parts;
 use axum::response::Response;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_http_server::session::CSRF;
-use fleet_rest::{Caller, Calls, Operation};
+use fleet_operations::AnyOperation;
+use fleet_operations::status::STATUS;
+use fleet_operations::views::{Site, Status};
+use fleet_operations::{Calls, Declaration, Nothing, Operation};
+use fleet_rest::Caller;
 use maud::{Markup, html};
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use tokio::time::{Instant, timeout_at};
 
@@ -35,7 +40,8 @@ struct Inner {
     done: String,
     segments: Vec<(String, String)>,
     csrf: String,
-    status: Value,
+    status: Option<Status>,
+    status_json: Value,
     now_ms: u64,
     began: Instant,
     download: OnceLock<Download>,
@@ -54,14 +60,13 @@ impl FromRequestParts<Caller> for Visit {
     async fn from_request_parts(head: &mut Parts, caller: &Caller) -> Result<Self, Response> {
         let calls = caller(&head.extensions);
         let status = async {
-            let status = Operation::named("status")?;
-            status.check(&calls)?;
-            status.call(calls.clone(), Map::new()).await
+            STATUS.check(&calls)?;
+            STATUS.call(calls.clone(), Nothing {}).await
         };
         let status = match status.await {
             Err(error) if error.kind == ErrorKind::Unauthenticated => return Err(fleet_http_server::problem(&error)),
             // Some roles may not read the status.
-            status => status.unwrap_or_default(),
+            status => status.ok(),
         };
         let segments = RawPathParams::from_request_parts(head, &()).await.ok();
         let segments = segments.iter().flatten().map(|(name, text)| (name.to_owned(), text.to_owned())).collect();
@@ -72,6 +77,7 @@ impl FromRequestParts<Caller> for Visit {
             address: address.without(DONE),
             segments,
             csrf: head.headers.get(CSRF).and_then(|token| token.to_str().ok()).unwrap_or_default().to_owned(),
+            status_json: serde_json::json!(status),
             status,
             now_ms: SystemClock.now().0,
             began: Instant::now(),
@@ -81,9 +87,78 @@ impl FromRequestParts<Caller> for Visit {
 }
 
 impl Visit {
+    /// Runs `operation` at the selected site. An operation with a `site` in its own input gets it from its caller.
+    pub(crate) async fn call<Input, Output: 'static>(
+        &self,
+        operation: Operation<Input, Output>,
+        input: Input,
+    ) -> Result<Output, Error> {
+        let site = self.selected_site().filter(|_| operation.is_for_sites());
+        operation.call(site.into_iter().try_fold(self.0.calls.clone(), Calls::at_site)?, input).await
+    }
+
+    /// The same for an operation that changes nothing, within the time of the page.
+    pub(crate) async fn read<Input, Output: 'static>(
+        &self,
+        operation: Operation<Input, Output>,
+        input: Input,
+    ) -> Result<Output, Error> {
+        self.in_time(self.call(operation, input)).await
+    }
+
+    /// The same for an optional part of a page: `None` if it fails, or if the visitor may not read it.
+    pub(crate) async fn glance<Input, Output: 'static>(
+        &self,
+        operation: Operation<Input, Output>,
+        input: Input,
+    ) -> Option<Output> {
+        if self.may(&operation) { self.read(operation, input).await.ok() } else { None }
+    }
+
+    /// Runs `operation` at the selected site with the values of a form or a query. Members that are `null` or empty text are
+    /// omitted.
+    pub(crate) async fn submit<Input: DeserializeOwned, Output>(
+        &self,
+        operation: Operation<Input, Output>,
+        mut input: Map<String, Value>,
+    ) -> Result<Output, Error> {
+        input.retain(|_, value| !value.is_null() && value.as_str() != Some(""));
+        let has_site = AnyOperation::named(operation.name)?.input["properties"].get(SITE).is_some();
+        if let Some(site) = self.selected_site().filter(|_| has_site) {
+            input.entry(SITE).or_insert_with(|| site.into());
+        }
+        operation.call_with_json(self.0.calls.clone(), input).await
+    }
+
+    /// Whether the visitor may run `operation`.
+    pub(crate) fn may(&self, operation: &Declaration) -> bool {
+        self.check(operation).is_ok()
+    }
+
+    /// The same with the reason.
+    pub(crate) fn check(&self, operation: &Declaration) -> Result<(), Error> {
+        operation.check(&self.0.calls)
+    }
+
+    /// The status at this node, if the visitor may read it.
+    pub(crate) fn status(&self) -> Option<&Status> {
+        self.0.status.as_ref()
+    }
+
+    /// The name of the site in the address, if it has one.
+    pub(crate) fn selected_site(&self) -> Option<&str> {
+        Some(self.query(SITE)).filter(|site| !site.is_empty())
+    }
+
+    /// The selected site, as this node knows it.
+    pub(crate) fn site(&self) -> Option<&Site> {
+        let status = self.status()?;
+        status.other_sites.iter().find(|site| site.name == self.query(SITE)).or(status.site.as_ref())
+    }
+
     /// Runs an operation of the API at the selected site. Members of `input` that are `null` or empty text are omitted.
-    pub(crate) async fn call(&self, name: &str, input: Value) -> Result<Value, Error> {
-        let operation = Operation::named(name)?;
+    pub(crate) async fn call_json(&self, name: &str, input: Value) -> Result<Value, Error> {
+        let operation = AnyOperation::named(name)?;
         let Value::Object(mut input) = input else { return Err(Error::new(ErrorKind::Internal, "input is no object")) };
         input.retain(|_, value| !value.is_null() && value.as_str() != Some(""));
         if operation.input["properties"].get(SITE).is_some() && !self.query(SITE).is_empty() {
@@ -93,10 +168,18 @@ impl Visit {
     }
 
     /// The same for an operation that changes nothing, within the time of the page.
-    pub(crate) async fn read(&self, name: &str, input: Value) -> Result<Value, Error> {
+    pub(crate) async fn read_json(&self, name: &str, input: Value) -> Result<Value, Error> {
+        self.in_time(self.call_json(name, input)).await
+    }
+
+    /// The result of `reading`, within the time of the page.
+    pub(crate) async fn in_time<Output>(
+        &self,
+        reading: impl Future<Output = Result<Output, Error>>,
+    ) -> Result<Output, Error> {
         let trouble = self.trouble();
         let until = self.0.began + if trouble.is_some() { READ_TIME_IN_TROUBLE } else { READ_TIME };
-        match (timeout_at(until, self.call(name, input)).await, trouble) {
+        match (timeout_at(until, reading).await, trouble) {
             (Ok(Err(error)), Some(trouble)) if error.kind.is_retryable() => Err(trouble),
             (Ok(result), _) => result,
             (Err(_), Some(trouble)) => Err(trouble),
@@ -105,40 +188,41 @@ impl Visit {
     }
 
     /// The same for an optional part of a page: `null` if it fails, or if the visitor may not read it.
-    pub(crate) async fn glance(&self, name: &str, input: Value) -> Value {
-        if self.may(name) { self.read(name, input).await.unwrap_or_default() } else { Value::Null }
+    pub(crate) async fn glance_json(&self, name: &str, input: Value) -> Value {
+        if self.may_json(name) { self.read_json(name, input).await.unwrap_or_default() } else { Value::Null }
     }
 
     /// Whether the visitor may run an operation.
-    pub(crate) fn may(&self, name: &str) -> bool {
-        self.check(name).is_ok()
+    pub(crate) fn may_json(&self, name: &str) -> bool {
+        self.check_json(name).is_ok()
     }
 
     /// The same with the reason.
-    pub(crate) fn check(&self, name: &str) -> Result<(), Error> {
-        Operation::named(name)?.check(&self.0.calls)
+    pub(crate) fn check_json(&self, name: &str) -> Result<(), Error> {
+        AnyOperation::named(name)?.check(&self.0.calls)
     }
 
     /// The result of the operation `status` at this node; `null` if the visitor may not read it.
-    pub(crate) fn status(&self) -> &Value {
-        &self.0.status
+    pub(crate) fn status_json(&self) -> &Value {
+        &self.0.status_json
     }
 
     /// The selected site, as this node knows it.
-    pub(crate) fn site(&self) -> &Value {
-        let other = self.status().items("otherSites").iter().find(|site| site.text("name") == self.query(SITE));
-        other.unwrap_or_else(|| self.status().field("site"))
+    pub(crate) fn site_json(&self) -> &Value {
+        let other = self.status_json().items("otherSites").iter().find(|site| site.text("name") == self.query(SITE));
+        other.unwrap_or_else(|| self.status_json().field("site"))
     }
 
     /// Whether the visitor has selected another site than that of this node.
     pub(crate) fn is_elsewhere(&self) -> bool {
-        !["", self.status().text("/site/name")].contains(&self.query(SITE))
+        let own = self.status().and_then(|status| status.site.as_ref());
+        self.selected_site().is_some_and(|selected| own.is_none_or(|own| own.name != selected))
     }
 
     /// Why the selected site cannot respond, if this node knows a reason.
     pub(crate) fn trouble(&self) -> Option<Error> {
-        let name = self.site().text("name");
-        let (message, next_step) = match self.site().text("state") {
+        let Site { name, state, .. } = self.site()?;
+        let (message, next_step) = match state.as_str() {
             "leaderless" => (
                 format!("site {name} has no leader"),
                 "Running steps continue. The site accepts and shows jobs again when most of its voting nodes are connected.",

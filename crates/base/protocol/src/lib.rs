@@ -1,4 +1,4 @@
-//! The interface between processes: the generated protocol, its JSON views, the mapping between error kinds and gRPC
+//! The interface between processes: the generated protocol, the mapping between error kinds and gRPC
 //! statuses, the identity in a certificate, and the client side of every connection.
 //!
 //! This crate has no server, no actors and no store, and makes no decision about jobs.
@@ -30,10 +30,10 @@ pub mod roles;
 pub mod rpc;
 pub mod scope;
 pub mod status;
+pub mod text;
 pub mod tls;
 pub mod ui;
 pub mod validity;
-pub mod views;
 
 pub use api_key::ApiKey;
 pub use chain::{AuthorityMark, Chain, Issuer, Signer, SiteFacts, Voucher};

@@ -3,7 +3,7 @@
 use fleet_core::{Error, ErrorKind};
 
 use crate::pb::v1;
-use crate::views::job_id;
+use crate::text::job_id;
 
 /// The name that calls to nodes have for the failed task.
 pub const FAILED: &str = "failed";

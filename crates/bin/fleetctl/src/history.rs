@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use fleet_operations::views;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
 use serde_json::Value;
 

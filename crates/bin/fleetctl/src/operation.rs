@@ -1,7 +1,7 @@
 //! Runs operations of the HTTP API in this process, for commands that need several calls. So both behave the same.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_rest::Operation;
+use fleet_operations::AnyOperation;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
@@ -16,7 +16,7 @@ pub(crate) async fn run<Output: DeserializeOwned>(
 ) -> Result<Output, Error> {
     let members = input.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
     let input: Map<String, Value> = members.map(|(key, value)| (key.clone(), value.clone())).collect();
-    let output = progress::during(name, Operation::named(name)?.call(session.calls(), input)).await?;
+    let output = progress::during(name, AnyOperation::named(name)?.call(session.calls(), input)).await?;
     serde_json::from_value(output)
         .map_err(|source| Error::new(ErrorKind::Internal, format!("read the result of `{name}`")).with_source(source))
 }

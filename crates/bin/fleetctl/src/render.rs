@@ -7,7 +7,7 @@ use std::io::{self, IsTerminal, Write};
 
 use fleet_core::text::{is_direction_mark, printable};
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::views;
+use fleet_operations::views;
 use jiff::SignedDuration;
 use serde::Serialize;
 use serde_json::Value;

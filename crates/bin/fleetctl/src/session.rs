@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use fleet_core::Error;
+use fleet_operations::Transport;
+use fleet_operations::{Calls, Operation};
 use fleet_protocol::credential::{self, Credential};
 use fleet_protocol::{ApiKey, ClientOptions, FleetClient};
-use fleet_rest::{Calls, Transport};
 
 use crate::cli::Global;
 use crate::progress;
@@ -84,6 +85,17 @@ impl Session {
             async move { Ok(client.forward(request).await) }
         }));
         Calls::new(transport, |_| Ok(()))
+    }
+
+    /// Runs `operation` at `site`, or at the site of the endpoint.
+    pub(crate) async fn run<Input, Output: 'static>(
+        &self,
+        operation: Operation<Input, Output>,
+        site: Option<&str>,
+        input: Input,
+    ) -> Result<Output, Error> {
+        let calls = site.into_iter().try_fold(self.calls(), Calls::at_site)?;
+        self.call(operation.call(calls, input)).await
     }
 
     /// Waits for a request to the fleet, with a progress line if it takes long.

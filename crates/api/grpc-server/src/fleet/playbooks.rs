@@ -5,8 +5,8 @@
 
 use fleet_core::{Error, ErrorKind};
 use fleet_node::JobRequest;
+use fleet_operations::AnyOperation;
 use fleet_replication::command::OPERATIONS_VERSION;
-use fleet_rest::Operation;
 use fleet_site_access::check_gate;
 use fleet_store::record::{JobSpec, WorkflowName};
 use fleet_trust::principal::{Mandate, Requester};
@@ -90,7 +90,7 @@ impl FleetService {
     }
 
     /// The built-in functions that a workflow `file` of `namespace` calls, if the requester may use it and the calls are valid.
-    async fn checked_functions(&self, namespace: &str, file: &[u8]) -> Result<Vec<&'static Operation>, Error> {
+    async fn checked_functions(&self, namespace: &str, file: &[u8]) -> Result<Vec<&'static AnyOperation>, Error> {
         if namespace != PLAYBOOKS_NAMESPACE {
             return Ok(Vec::new());
         }
@@ -100,7 +100,7 @@ impl FleetService {
             self.check_operator()?;
         }
         let check = |(name, arguments): &(String, Vec<String>)| {
-            let function = Operation::of_function(name)?;
+            let function = AnyOperation::of_function(name)?;
             function.check_arguments(arguments).map(|()| function).map_err(|mut error| {
                 error.message = format!("`fleet/{name}`: {}", error.message);
                 error

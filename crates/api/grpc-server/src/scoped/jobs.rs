@@ -5,7 +5,7 @@
 use fleet_core::{Error, JobId};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::job_id;
+use fleet_protocol::text::job_id;
 use fleet_store::record::DEFAULT_QUEUE;
 use fleet_workflow::dsl::run::LATEST;
 use prost::Message;

@@ -2,18 +2,18 @@
 
 use std::time::Duration;
 
+use crate::views::maintenance::{Finding, NamedNode, Store, Stores, VerifiedNode};
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::maintenance_client::MaintenanceClient;
-use fleet_protocol::views::maintenance::{Finding, NamedNode, Store, Stores, VerifiedNode};
 use futures_util::{StreamExt, stream};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::time::Instant;
 
+use crate::Nothing;
 use crate::calls::Calls;
-use crate::operations::Nothing;
 
 /// Interval between two looks at a node.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
@@ -42,11 +42,11 @@ async fn until_ok<Res, Look: Future<Output = Result<Res, Error>>>(
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Wait {
+pub struct Wait {
     /// Name or id of the node.
-    node: String,
+    pub node: String,
     /// Fail if it still runs jobs after this time, milliseconds. The default is a minute.
-    timeout_ms: Option<u64>,
+    pub timeout_ms: Option<u64>,
 }
 
 pub(super) async fn wait(calls: Calls, wait: Wait) -> Result<NamedNode, Error> {
@@ -66,12 +66,12 @@ async fn idle(calls: &Calls, node: &str) -> Result<NamedNode, Error> {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Verify {
+pub struct Verify {
     /// Name or id of the node.
-    node: String,
+    pub node: String,
     /// Repeat failed checks for this time, milliseconds. The default is to check once.
     #[serde(default)]
-    timeout_ms: u64,
+    pub timeout_ms: u64,
 }
 
 pub(super) async fn verify(calls: Calls, verify: Verify) -> Result<VerifiedNode, Error> {
@@ -90,12 +90,12 @@ async fn ready(calls: &Calls, node: &str) -> Result<VerifiedNode, Error> {
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-pub(super) struct Restart {
+pub struct Restart {
     /// Name or id of the node.
-    node: String,
+    pub node: String,
     /// Restart it even if the site is then unavailable until the node is back.
     #[serde(default)]
-    force: bool,
+    pub force: bool,
 }
 
 pub(super) async fn restart(calls: Calls, restart: Restart) -> Result<NamedNode, Error> {
@@ -114,9 +114,9 @@ async fn begin_restart(calls: &Calls, Restart { node, force }: Restart, compact:
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
-pub(super) struct Which {
+pub struct Which {
     /// Name or id of the node.
-    node: String,
+    pub node: String,
 }
 
 pub(super) async fn isolate(calls: Calls, Which { node }: Which) -> Result<NamedNode, Error> {

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use crate::views::maintenance::{NodeVersion, Pause, Pauses, UnreachedSite, Versions};
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::maintenance_client::MaintenanceClient;
-use fleet_protocol::views::maintenance::{NodeVersion, Pause, Pauses, UnreachedSite, Versions};
 use futures_util::{StreamExt, stream};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::Nothing;
 use crate::calls::Calls;
 use crate::input::Moment;
-use crate::operations::Nothing;
 
 /// Sites that are called concurrently.
 const CALLED_AT_ONCE_MAX: usize = 32;
@@ -59,14 +59,14 @@ pub(super) async fn status(calls: Calls, _: Nothing) -> Result<Pauses, Error> {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Enable {
+pub struct Enable {
     /// The end of the pause. Give either this or its duration.
-    until: Option<Moment>,
+    pub until: Option<Moment>,
     /// The length of the pause, milliseconds.
-    duration_ms: Option<u64>,
+    pub duration_ms: Option<u64>,
     /// The reason, which the status and every page show.
     #[serde(default)]
-    reason: String,
+    pub reason: String,
 }
 
 pub(super) async fn enable(calls: Calls, enable: Enable) -> Result<Pauses, Error> {

@@ -4,10 +4,10 @@
 
 use std::io;
 
+use crate::views::{self, BundleFile, Config, MissingPart, SupportBundle};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
-use fleet_protocol::views::{self, BundleFile, Config, MissingPart, SupportBundle};
 use futures_util::future::{join, join_all};
 use serde_json::{Value, json};
 

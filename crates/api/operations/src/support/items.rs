@@ -1,7 +1,7 @@
 //! The items of the checklists. Pure.
 
+use crate::views::document;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::document;
 use serde_json::{Value, json};
 
 use super::checklists::Facts;

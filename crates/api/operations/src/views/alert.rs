@@ -6,16 +6,16 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// The alerts of a site, the most severe first.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Alerts {
-    alerts: Vec<Alert>,
-    silences: Vec<Silence>,
-    receivers: Vec<Receiver>,
+    pub alerts: Vec<Alert>,
+    pub silences: Vec<Silence>,
+    pub receivers: Vec<Receiver>,
     /// Whether the leader has responded. Otherwise the list may be old, and has no pending alerts.
-    current: bool,
+    pub current: bool,
 }
 
 impl From<&v1::ListAlertsResponse> for Alerts {
@@ -31,16 +31,16 @@ impl From<&v1::ListAlertsResponse> for Alerts {
 
 /// An alert.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct Alert {
-    name: String,
+pub struct Alert {
+    pub name: String,
     /// `firing`, `pending` or `silenced`.
-    state: String,
-    severity: String,
-    node: Option<String>,
-    summary: String,
-    description: Option<String>,
-    labels: BTreeMap<String, String>,
-    since: Option<String>,
+    pub state: String,
+    pub severity: String,
+    pub node: Option<String>,
+    pub summary: String,
+    pub description: Option<String>,
+    pub labels: BTreeMap<String, String>,
+    pub since: Option<String>,
 }
 
 impl From<&v1::ActiveAlert> for Alert {
@@ -62,11 +62,11 @@ impl From<&v1::ActiveAlert> for Alert {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Silence {
-    silence_id: String,
-    matchers: Vec<String>,
-    until: Option<String>,
-    comment: Option<String>,
-    by: Option<String>,
+    pub silence_id: String,
+    pub matchers: Vec<String>,
+    pub until: Option<String>,
+    pub comment: Option<String>,
+    pub by: Option<String>,
 }
 
 impl From<&v1::AlertSilence> for Silence {
@@ -83,12 +83,12 @@ impl From<&v1::AlertSilence> for Silence {
 
 /// A receiver of notifications, without its address.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct Receiver {
-    name: String,
+pub struct Receiver {
+    pub name: String,
     #[serde(rename = "type")]
-    type_name: String,
-    waiting: u32,
-    error: Option<String>,
+    pub type_name: String,
+    pub waiting: u32,
+    pub error: Option<String>,
 }
 
 impl From<&v1::AlertReceiver> for Receiver {
@@ -101,7 +101,7 @@ impl From<&v1::AlertReceiver> for Receiver {
 /// The results of a test. A receiver without an error has accepted it.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct TestedReceivers {
-    receivers: Vec<Receiver>,
+    pub receivers: Vec<Receiver>,
 }
 
 impl From<&v1::TestAlertReceiversResponse> for TestedReceivers {
@@ -113,7 +113,7 @@ impl From<&v1::TestAlertReceiversResponse> for TestedReceivers {
 /// The receivers that will get a message.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct NotifiedReceivers {
-    receivers: Vec<String>,
+    pub receivers: Vec<String>,
 }
 
 impl From<&v1::NotifyResponse> for NotifiedReceivers {
@@ -125,7 +125,7 @@ impl From<&v1::NotifyResponse> for NotifiedReceivers {
 /// The alert rules of a node.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct AlertRules {
-    rules: Vec<AlertRule>,
+    pub rules: Vec<AlertRule>,
 }
 
 impl From<&v1::ListAlertRulesResponse> for AlertRules {
@@ -137,12 +137,12 @@ impl From<&v1::ListAlertRulesResponse> for AlertRules {
 /// An alert rule.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct AlertRule {
-    name: String,
-    expr: String,
-    for_ms: u64,
-    severity: String,
-    source: String,
+pub struct AlertRule {
+    pub name: String,
+    pub expr: String,
+    pub for_ms: u64,
+    pub severity: String,
+    pub source: String,
 }
 
 impl From<&v1::AlertRule> for AlertRule {
@@ -155,9 +155,9 @@ impl From<&v1::AlertRule> for AlertRule {
 /// The announcement of a site. All members are `null` if there is none.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Announcement {
-    text: Option<String>,
-    until: Option<String>,
-    by: Option<String>,
+    pub text: Option<String>,
+    pub until: Option<String>,
+    pub by: Option<String>,
 }
 
 impl From<&v1::Announcement> for Announcement {

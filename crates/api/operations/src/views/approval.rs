@@ -5,31 +5,31 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{all, document, job_id, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A task that waits for the decision of a person.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Approval {
-    approval_id: Option<String>,
-    job_id: Option<String>,
-    workflow: String,
-    site: String,
-    task: String,
-    title: String,
-    description: Option<String>,
-    state: String,
-    approvers: Vec<String>,
-    level: u32,
-    levels_left: u32,
-    opened_at: Option<String>,
-    due_at: Option<String>,
-    form: Value,
-    decided_by: Option<String>,
-    decided_at: Option<String>,
-    note: Option<String>,
+    pub approval_id: Option<String>,
+    pub job_id: Option<String>,
+    pub workflow: String,
+    pub site: String,
+    pub task: String,
+    pub title: String,
+    pub description: Option<String>,
+    pub state: String,
+    pub approvers: Vec<String>,
+    pub level: u32,
+    pub levels_left: u32,
+    pub opened_at: Option<String>,
+    pub due_at: Option<String>,
+    pub form: Value,
+    pub decided_by: Option<String>,
+    pub decided_at: Option<String>,
+    pub note: Option<String>,
     #[serde(rename = "override")]
-    overridden: bool,
+    pub overridden: bool,
 }
 
 impl From<&v1::Approval> for Approval {
@@ -60,9 +60,9 @@ impl From<&v1::Approval> for Approval {
 /// A page of approvals.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Approvals {
-    approvals: Vec<Approval>,
+    pub approvals: Vec<Approval>,
     /// Where the next page begins; `null` on the last page.
-    next: Option<String>,
+    pub next: Option<String>,
 }
 
 impl From<&v1::ListApprovalsResponse> for Approvals {
@@ -75,8 +75,8 @@ impl From<&v1::ListApprovalsResponse> for Approvals {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct DecidedApproval {
     /// Whether this decision changed it. If not, the same decision was made before.
-    changed: bool,
-    approval: Approval,
+    pub changed: bool,
+    pub approval: Approval,
 }
 
 impl From<&v1::DecideApprovalResponse> for DecidedApproval {

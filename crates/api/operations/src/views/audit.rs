@@ -4,22 +4,22 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, digest, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// What a caller did.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AuditEntry {
-    number: u64,
-    at: Option<String>,
-    caller: String,
-    source: Option<String>,
-    action: String,
-    object: Option<String>,
-    outcome: String,
-    count: u32,
-    node: String,
-    hash: Option<String>,
+    pub number: u64,
+    pub at: Option<String>,
+    pub caller: String,
+    pub source: Option<String>,
+    pub action: String,
+    pub object: Option<String>,
+    pub outcome: String,
+    pub count: u32,
+    pub node: String,
+    pub hash: Option<String>,
 }
 
 impl From<&v1::AuditEntry> for AuditEntry {
@@ -42,9 +42,9 @@ impl From<&v1::AuditEntry> for AuditEntry {
 /// Entries of the audit log.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct AuditEntries {
-    entries: Vec<AuditEntry>,
+    pub entries: Vec<AuditEntry>,
     /// Number of the last entry: the next page is after it.
-    next: Option<u64>,
+    pub next: Option<u64>,
 }
 
 impl From<&v1::ListAuditResponse> for AuditEntries {
@@ -57,11 +57,11 @@ impl From<&v1::ListAuditResponse> for AuditEntries {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AuditCopy {
-    node: String,
-    first: u64,
-    last: u64,
-    hash: Option<String>,
-    problem: Option<String>,
+    pub node: String,
+    pub first: u64,
+    pub last: u64,
+    pub hash: Option<String>,
+    pub problem: Option<String>,
 }
 
 impl From<&v1::AuditCopy> for AuditCopy {
@@ -79,7 +79,7 @@ impl From<&v1::AuditCopy> for AuditCopy {
 /// The result of a check of the audit log.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct AuditCopies {
-    copies: Vec<AuditCopy>,
+    pub copies: Vec<AuditCopy>,
 }
 
 impl From<&v1::VerifyAuditResponse> for AuditCopies {

@@ -4,26 +4,26 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A backup, or an attempt to create one.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Backup {
-    backup_id: String,
-    site: String,
-    state: String,
-    origin: String,
-    place: Option<String>,
-    node: Option<String>,
-    started_at: Option<String>,
-    duration_ms: u64,
-    bytes: u64,
-    jobs: u64,
-    encrypted: bool,
-    verified_at: Option<String>,
-    error: Option<String>,
-    warnings: Vec<String>,
+    pub backup_id: String,
+    pub site: String,
+    pub state: String,
+    pub origin: String,
+    pub place: Option<String>,
+    pub node: Option<String>,
+    pub started_at: Option<String>,
+    pub duration_ms: u64,
+    pub bytes: u64,
+    pub jobs: u64,
+    pub encrypted: bool,
+    pub verified_at: Option<String>,
+    pub error: Option<String>,
+    pub warnings: Vec<String>,
 }
 
 impl From<&v1::BackupRecord> for Backup {
@@ -51,11 +51,11 @@ impl From<&v1::BackupRecord> for Backup {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Backups {
-    backups: Vec<Backup>,
-    place: Option<String>,
-    schedule: Option<String>,
-    next_at: Option<String>,
-    restore: Option<Restore>,
+    pub backups: Vec<Backup>,
+    pub place: Option<String>,
+    pub schedule: Option<String>,
+    pub next_at: Option<String>,
+    pub restore: Option<Restore>,
 }
 
 impl From<&v1::ListBackupsResponse> for Backups {
@@ -73,7 +73,7 @@ impl From<&v1::ListBackupsResponse> for Backups {
 /// New backups, one per site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct CreatedBackups {
-    backups: Vec<Backup>,
+    pub backups: Vec<Backup>,
 }
 
 impl From<&[v1::BackupRecord]> for CreatedBackups {
@@ -104,21 +104,21 @@ pub struct Archives {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct BackupReport {
-    backup_id: String,
-    place: String,
-    site: String,
-    created_at: Option<String>,
-    release: String,
-    encrypted: bool,
-    jobs: u64,
-    unfinished_jobs: u64,
-    workflows: u64,
-    files: u64,
-    lost_blobs: u64,
-    age_ms: u64,
-    jobs_since: Option<u64>,
-    recovery_ms: Option<u64>,
-    imported_jobs: Option<u64>,
+    pub backup_id: String,
+    pub place: String,
+    pub site: String,
+    pub created_at: Option<String>,
+    pub release: String,
+    pub encrypted: bool,
+    pub jobs: u64,
+    pub unfinished_jobs: u64,
+    pub workflows: u64,
+    pub files: u64,
+    pub lost_blobs: u64,
+    pub age_ms: u64,
+    pub jobs_since: Option<u64>,
+    pub recovery_ms: Option<u64>,
+    pub imported_jobs: Option<u64>,
 }
 
 impl From<&v1::BackupReport> for BackupReport {
@@ -147,10 +147,10 @@ impl From<&v1::BackupReport> for BackupReport {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Restore {
-    backup_at: Option<String>,
-    restored_at: Option<String>,
-    schedules: u64,
-    triggers: u64,
+    pub backup_at: Option<String>,
+    pub restored_at: Option<String>,
+    pub schedules: u64,
+    pub triggers: u64,
 }
 
 impl From<&v1::SiteRestore> for Restore {

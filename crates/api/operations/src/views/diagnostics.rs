@@ -5,17 +5,17 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{Check, all, document, text};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// The settings with which a node runs. Secrets are hidden.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Config {
     #[serde(flatten)]
-    pending: ConfigChanges,
-    environment: Option<String>,
-    files: Vec<String>,
-    settings: Vec<ConfigEntry>,
-    warnings: Vec<String>,
+    pub pending: ConfigChanges,
+    pub environment: Option<String>,
+    pub files: Vec<String>,
+    pub settings: Vec<ConfigEntry>,
+    pub warnings: Vec<String>,
 }
 
 impl From<&v1::NodeConfig> for Config {
@@ -32,11 +32,11 @@ impl From<&v1::NodeConfig> for Config {
 
 /// A setting.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct ConfigEntry {
-    key: String,
-    value: Value,
-    origin: String,
-    reloadable: bool,
+pub struct ConfigEntry {
+    pub key: String,
+    pub value: Value,
+    pub origin: String,
+    pub reloadable: bool,
 }
 
 impl From<&v1::ConfigEntry> for ConfigEntry {
@@ -48,13 +48,13 @@ impl From<&v1::ConfigEntry> for ConfigEntry {
 
 /// The differences between the running settings of a node and its files.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct ConfigChanges {
-    node: String,
+pub struct ConfigChanges {
+    pub node: String,
     /// Why the node did not respond.
-    error: Option<String>,
+    pub error: Option<String>,
     /// The errors in its files.
-    problems: Vec<String>,
-    changes: Vec<ConfigChange>,
+    pub problems: Vec<String>,
+    pub changes: Vec<ConfigChange>,
 }
 
 impl From<&v1::ConfigChanges> for ConfigChanges {
@@ -66,12 +66,12 @@ impl From<&v1::ConfigChanges> for ConfigChanges {
 
 /// A setting that has another value in the files.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct ConfigChange {
-    key: String,
-    from: Value,
-    to: Value,
+pub struct ConfigChange {
+    pub key: String,
+    pub from: Value,
+    pub to: Value,
     /// Whether a reload applies it. Otherwise it needs a restart.
-    reloadable: bool,
+    pub reloadable: bool,
 }
 
 impl From<&v1::ConfigChange> for ConfigChange {
@@ -84,8 +84,8 @@ impl From<&v1::ConfigChange> for ConfigChange {
 /// The differences among nodes, and between each node and its files.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct ConfigDiff {
-    differences: Vec<ConfigDifference>,
-    nodes: Vec<ConfigChanges>,
+    pub differences: Vec<ConfigDifference>,
+    pub nodes: Vec<ConfigChanges>,
 }
 
 impl From<&v1::ConfigDiff> for ConfigDiff {
@@ -97,10 +97,10 @@ impl From<&v1::ConfigDiff> for ConfigDiff {
 /// A setting that differs among nodes.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct ConfigDifference {
-    key: String,
-    must_be_equal: bool,
-    variants: Vec<ConfigVariant>,
+pub struct ConfigDifference {
+    pub key: String,
+    pub must_be_equal: bool,
+    pub variants: Vec<ConfigVariant>,
 }
 
 impl From<&v1::ConfigDifference> for ConfigDifference {
@@ -116,15 +116,15 @@ impl From<&v1::ConfigDifference> for ConfigDifference {
 
 /// A value and the nodes that run with it.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct ConfigVariant {
-    value: Value,
-    nodes: Vec<String>,
+pub struct ConfigVariant {
+    pub value: Value,
+    pub nodes: Vec<String>,
 }
 
 /// The result of a reload. The reloadable changes were applied.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct ReloadedConfig {
-    nodes: Vec<ConfigChanges>,
+    pub nodes: Vec<ConfigChanges>,
 }
 
 impl From<&v1::ReloadConfigResponse> for ReloadedConfig {
@@ -136,8 +136,8 @@ impl From<&v1::ReloadConfigResponse> for ReloadedConfig {
 /// A checklist. The result of an item is `ok`, `warn`, `fail` or `manual`.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Checklist {
-    name: String,
-    checks: Vec<Check>,
+    pub name: String,
+    pub checks: Vec<Check>,
 }
 
 impl Checklist {

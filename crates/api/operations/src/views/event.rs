@@ -5,28 +5,28 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{all, document, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// An event that a site keeps.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Event {
-    place: u64,
-    at: Option<String>,
-    site: Option<String>,
-    event: Value,
+    pub place: u64,
+    pub at: Option<String>,
+    pub site: Option<String>,
+    pub event: Value,
     /// Who created it; `null` if a node of an earlier release stored it.
-    origin: Option<EventOrigin>,
+    pub origin: Option<EventOrigin>,
 }
 
 /// Who created an event.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct EventOrigin {
+pub struct EventOrigin {
     /// `fleet`, `trigger`, `job` or `client`.
-    kind: String,
+    pub kind: String,
     /// The id of the job, or the name of the trigger or client.
-    name: Option<String>,
+    pub name: Option<String>,
     /// The namespace of the job, or of the trigger's workflow.
-    namespace: Option<String>,
+    pub namespace: Option<String>,
 }
 
 impl From<&v1::KeptEvent> for Event {
@@ -43,9 +43,9 @@ impl From<&v1::KeptEvent> for Event {
 /// A page of events.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Events {
-    events: Vec<Event>,
+    pub events: Vec<Event>,
     /// The place after which the next page begins.
-    next: u64,
+    pub next: u64,
 }
 
 impl From<&v1::ListEventsResponse> for Events {
@@ -57,11 +57,11 @@ impl From<&v1::ListEventsResponse> for Events {
 /// An event that was published.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct PublishedEvent {
-    id: String,
-    source: String,
+    pub id: String,
+    pub source: String,
     #[serde(rename = "type")]
-    type_name: String,
-    place: u64,
+    pub type_name: String,
+    pub place: u64,
 }
 
 impl PublishedEvent {
@@ -76,9 +76,9 @@ impl PublishedEvent {
 /// A subscription to events of another site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Subscription {
-    site: String,
-    types: Vec<String>,
-    read: Option<u64>,
+    pub site: String,
+    pub types: Vec<String>,
+    pub read: Option<u64>,
 }
 
 impl From<&v1::Subscription> for Subscription {
@@ -90,7 +90,7 @@ impl From<&v1::Subscription> for Subscription {
 /// All subscriptions of a site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Subscriptions {
-    subscriptions: Vec<Subscription>,
+    pub subscriptions: Vec<Subscription>,
 }
 
 impl From<&v1::ListSubscriptionsResponse> for Subscriptions {

@@ -4,12 +4,12 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, digest, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// The files of a job.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct JobFiles {
-    files: Vec<JobFile>,
+    pub files: Vec<JobFile>,
 }
 
 impl From<&[v1::JobFile]> for JobFiles {
@@ -22,17 +22,17 @@ impl From<&[v1::JobFile]> for JobFiles {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct JobFile {
-    id: String,
-    name: String,
-    media_type: String,
-    size: u64,
-    sha256: Option<String>,
-    task: String,
-    task_failed: bool,
-    at: Option<String>,
-    node: Option<String>,
-    replicated: bool,
-    state: String,
+    pub id: String,
+    pub name: String,
+    pub media_type: String,
+    pub size: u64,
+    pub sha256: Option<String>,
+    pub task: String,
+    pub task_failed: bool,
+    pub at: Option<String>,
+    pub node: Option<String>,
+    pub replicated: bool,
+    pub state: String,
 }
 
 impl From<&v1::JobFile> for JobFile {
@@ -51,10 +51,4 @@ impl From<&v1::JobFile> for JobFile {
             state: file.state.clone(),
         }
     }
-}
-
-/// A size for people, such as `812 B` or `1.4 MiB`.
-pub fn size(bytes: u64) -> String {
-    let unit = [(1_u64 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")].into_iter().find(|(unit, _)| bytes >= *unit);
-    unit.map_or_else(|| format!("{bytes} B"), |(unit, name)| format!("{:.1} {name}", bytes as f64 / unit as f64))
 }

@@ -4,25 +4,25 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// An incident.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Incident {
-    incident_id: String,
-    title: String,
-    severity: String,
-    severity_name: String,
-    state: String,
-    owner: Option<String>,
-    opened_at: Option<String>,
-    respond_by: Option<String>,
-    escalations: u32,
-    alerts_firing: u32,
-    next_step: Option<String>,
+    pub incident_id: String,
+    pub title: String,
+    pub severity: String,
+    pub severity_name: String,
+    pub state: String,
+    pub owner: Option<String>,
+    pub opened_at: Option<String>,
+    pub respond_by: Option<String>,
+    pub escalations: u32,
+    pub alerts_firing: u32,
+    pub next_step: Option<String>,
     /// Empty in lists.
-    timeline: Vec<IncidentEntry>,
+    pub timeline: Vec<IncidentEntry>,
 }
 
 impl From<&v1::Incident> for Incident {
@@ -46,11 +46,11 @@ impl From<&v1::Incident> for Incident {
 
 /// An entry of the timeline of an incident.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct IncidentEntry {
-    at: Option<String>,
-    kind: String,
-    by: String,
-    text: Option<String>,
+pub struct IncidentEntry {
+    pub at: Option<String>,
+    pub kind: String,
+    pub by: String,
+    pub text: Option<String>,
 }
 
 impl From<&v1::IncidentEntry> for IncidentEntry {
@@ -62,7 +62,7 @@ impl From<&v1::IncidentEntry> for IncidentEntry {
 /// The incidents of a site, the newest first.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Incidents {
-    incidents: Vec<Incident>,
+    pub incidents: Vec<Incident>,
 }
 
 impl From<&v1::ListIncidentsResponse> for Incidents {

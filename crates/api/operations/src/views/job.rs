@@ -5,39 +5,39 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{all, document, job_id, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A job.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Job {
-    job_id: Option<String>,
-    retry_of: Option<String>,
-    parent: Option<String>,
-    workflow: String,
-    site: String,
-    state: String,
-    reason: Option<String>,
-    node: Option<String>,
-    attempt: u32,
-    created_at: Option<String>,
-    started_at: Option<String>,
-    ended_at: Option<String>,
-    input: Value,
-    output: Value,
-    error: Value,
-    tasks: Vec<Task>,
-    queue: Option<String>,
-    reference: Option<String>,
-    schedule: Option<String>,
-    not_before: Option<String>,
-    deadline: Option<String>,
-    failures: u32,
-    failed_attempts: Vec<FailedAttempt>,
-    open_approvals: u32,
-    resolution: Option<Resolution>,
+    pub job_id: Option<String>,
+    pub retry_of: Option<String>,
+    pub parent: Option<String>,
+    pub workflow: String,
+    pub site: String,
+    pub state: String,
+    pub reason: Option<String>,
+    pub node: Option<String>,
+    pub attempt: u32,
+    pub created_at: Option<String>,
+    pub started_at: Option<String>,
+    pub ended_at: Option<String>,
+    pub input: Value,
+    pub output: Value,
+    pub error: Value,
+    pub tasks: Vec<Task>,
+    pub queue: Option<String>,
+    pub reference: Option<String>,
+    pub schedule: Option<String>,
+    pub not_before: Option<String>,
+    pub deadline: Option<String>,
+    pub failures: u32,
+    pub failed_attempts: Vec<FailedAttempt>,
+    pub open_approvals: u32,
+    pub resolution: Option<Resolution>,
     /// The caller that submitted it, or that created its schedule or trigger; `null` if that was before the upgrade.
-    principal: Option<String>,
+    pub principal: Option<String>,
 }
 
 impl Job {
@@ -82,11 +82,11 @@ impl From<&v1::Job> for Job {
 
 /// A failed attempt of a job that ran again.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct FailedAttempt {
-    number: u32,
-    node: Option<String>,
-    at: Option<String>,
-    error: Value,
+pub struct FailedAttempt {
+    pub number: u32,
+    pub node: Option<String>,
+    pub at: Option<String>,
+    pub error: Value,
 }
 
 impl From<&v1::FailedAttempt> for FailedAttempt {
@@ -103,12 +103,12 @@ impl From<&v1::FailedAttempt> for FailedAttempt {
 /// The decision of an operator about a job that failed for good.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Resolution {
-    kind: String,
-    by: String,
-    at: Option<String>,
-    note: Option<String>,
-    retried_as: Option<String>,
+pub struct Resolution {
+    pub kind: String,
+    pub by: String,
+    pub at: Option<String>,
+    pub note: Option<String>,
+    pub retried_as: Option<String>,
 }
 
 impl From<&v1::Resolution> for Resolution {
@@ -127,17 +127,17 @@ impl From<&v1::Resolution> for Resolution {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Task {
-    task: String,
-    name: String,
-    state: String,
-    runs: u32,
-    attempt: u32,
-    node: Option<String>,
-    started_at: Option<String>,
-    ended_at: Option<String>,
-    input: Value,
-    output: Value,
-    error: Value,
+    pub task: String,
+    pub name: String,
+    pub state: String,
+    pub runs: u32,
+    pub attempt: u32,
+    pub node: Option<String>,
+    pub started_at: Option<String>,
+    pub ended_at: Option<String>,
+    pub input: Value,
+    pub output: Value,
+    pub error: Value,
 }
 
 impl From<&v1::Task> for Task {
@@ -161,9 +161,9 @@ impl From<&v1::Task> for Task {
 /// A page of jobs.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Jobs {
-    jobs: Vec<Job>,
+    pub jobs: Vec<Job>,
     /// Where the next page begins; `null` on the last page.
-    next: Option<String>,
+    pub next: Option<String>,
 }
 
 impl From<&v1::ListJobsResponse> for Jobs {
@@ -176,10 +176,10 @@ impl From<&v1::ListJobsResponse> for Jobs {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SubmittedJob {
-    job_id: String,
+    pub job_id: String,
     /// Present and true if no job was added, because this earlier one has the reference.
     #[serde(skip_serializing_if = "Option::is_none")]
-    existing: Option<bool>,
+    pub existing: Option<bool>,
 }
 
 impl From<&v1::SubmitResponse> for SubmittedJob {
@@ -191,9 +191,9 @@ impl From<&v1::SubmitResponse> for SubmittedJob {
 /// The workflow as a job runs it.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct JobDefinition {
-    workflow: String,
+    pub workflow: String,
     /// `null` if the site no longer has it, or if its leader is too old to send it.
-    definition: Value,
+    pub definition: Value,
 }
 
 impl From<&v1::Job> for JobDefinition {
@@ -205,7 +205,7 @@ impl From<&v1::Job> for JobDefinition {
 /// The output of a job's processes.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct JobLogs {
-    chunks: Vec<LogChunk>,
+    pub chunks: Vec<LogChunk>,
 }
 
 impl From<&[v1::LogChunk]> for JobLogs {
@@ -217,12 +217,12 @@ impl From<&[v1::LogChunk]> for JobLogs {
 /// What one effect wrote to one stream.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct LogChunk {
-    task: String,
-    stream: String,
-    at: Option<String>,
-    node: Option<String>,
-    file: Option<String>,
-    text: String,
+    pub task: String,
+    pub stream: String,
+    pub at: Option<String>,
+    pub node: Option<String>,
+    pub file: Option<String>,
+    pub text: String,
 }
 
 impl From<&v1::LogChunk> for LogChunk {
@@ -241,9 +241,9 @@ impl From<&v1::LogChunk> for LogChunk {
 /// A job's journal, with the state of its tasks.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct JobJournal {
-    records: Vec<JournalRecord>,
-    total: usize,
-    tasks: Vec<Task>,
+    pub records: Vec<JournalRecord>,
+    pub total: usize,
+    pub tasks: Vec<Task>,
 }
 
 impl JobJournal {
@@ -256,9 +256,9 @@ impl JobJournal {
 /// A record of a journal.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct JournalRecord {
-    position: u32,
-    node: Option<String>,
-    event: Value,
+    pub position: u32,
+    pub node: Option<String>,
+    pub event: Value,
 }
 
 impl From<&v1::JournalRecord> for JournalRecord {

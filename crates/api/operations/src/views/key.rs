@@ -4,22 +4,22 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, text, time};
-use crate::pb::v1;
-use crate::scope::Scope;
+use fleet_protocol::pb::v1;
+use fleet_protocol::scope::Scope;
 
 /// An API key without its secret.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Key {
-    key_id: String,
-    name: String,
-    role: String,
-    kind: String,
-    state: String,
-    created_at: Option<String>,
-    expires_at: Option<String>,
-    last_used_at: Option<String>,
-    scope: Scope,
+    pub key_id: String,
+    pub name: String,
+    pub role: String,
+    pub kind: String,
+    pub state: String,
+    pub created_at: Option<String>,
+    pub expires_at: Option<String>,
+    pub last_used_at: Option<String>,
+    pub scope: Scope,
 }
 
 impl From<&v1::Key> for Key {
@@ -41,7 +41,7 @@ impl From<&v1::Key> for Key {
 /// The API keys of a site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Keys {
-    keys: Vec<Key>,
+    pub keys: Vec<Key>,
 }
 
 impl From<&v1::ListKeysResponse> for Keys {
@@ -54,9 +54,9 @@ impl From<&v1::ListKeysResponse> for Keys {
 #[derive(Clone, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CreatedKey {
-    key: String,
+    pub key: String,
     #[serde(flatten)]
-    info: Key,
+    pub info: Key,
 }
 
 impl From<&v1::CreateKeyResponse> for CreatedKey {
@@ -69,7 +69,7 @@ impl From<&v1::CreateKeyResponse> for CreatedKey {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RevokedKey {
-    key_id: String,
+    pub key_id: String,
 }
 
 impl From<&v1::RevokeKeyResponse> for RevokedKey {
@@ -82,11 +82,11 @@ impl From<&v1::RevokeKeyResponse> for RevokedKey {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Role {
-    name: String,
-    built_in: bool,
-    actions: Vec<String>,
+    pub name: String,
+    pub built_in: bool,
+    pub actions: Vec<String>,
     /// Whether its holders may run only deployed workflows.
-    deployed_only: bool,
+    pub deployed_only: bool,
 }
 
 impl From<&v1::Role> for Role {
@@ -103,7 +103,7 @@ impl From<&v1::Role> for Role {
 /// The roles of a site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Roles {
-    roles: Vec<Role>,
+    pub roles: Vec<Role>,
 }
 
 impl From<&v1::ListRolesResponse> for Roles {
@@ -115,7 +115,7 @@ impl From<&v1::ListRolesResponse> for Roles {
 /// A role that was deleted.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct DeletedRole {
-    name: String,
+    pub name: String,
 }
 
 impl From<&v1::DeleteRoleRequest> for DeletedRole {
@@ -128,11 +128,11 @@ impl From<&v1::DeleteRoleRequest> for DeletedRole {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct User {
-    name: String,
-    role: String,
-    disabled: bool,
-    created_at: Option<String>,
-    scope: Scope,
+    pub name: String,
+    pub role: String,
+    pub disabled: bool,
+    pub created_at: Option<String>,
+    pub scope: Scope,
 }
 
 impl From<&v1::User> for User {
@@ -151,7 +151,7 @@ impl From<&v1::User> for User {
 /// The users of a site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Users {
-    users: Vec<User>,
+    pub users: Vec<User>,
 }
 
 impl From<&v1::ListUsersResponse> for Users {
@@ -164,9 +164,9 @@ impl From<&v1::ListUsersResponse> for Users {
 #[derive(Clone, JsonSchema, Serialize)]
 pub struct ChangedUser {
     #[serde(flatten)]
-    user: User,
+    pub user: User,
     /// The new password, if there is one.
-    password: Option<String>,
+    pub password: Option<String>,
 }
 
 impl From<&v1::PutUserResponse> for ChangedUser {
@@ -179,8 +179,8 @@ impl From<&v1::PutUserResponse> for ChangedUser {
 #[derive(Clone, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Session {
-    token: String,
-    expires_at: Option<String>,
+    pub token: String,
+    pub expires_at: Option<String>,
 }
 
 impl From<&v1::LogInResponse> for Session {
@@ -193,12 +193,12 @@ impl From<&v1::LogInResponse> for Session {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Caller {
-    name: String,
-    kind: String,
-    role: String,
-    scope: Scope,
-    expires_at: Option<String>,
-    key_id: Option<String>,
+    pub name: String,
+    pub kind: String,
+    pub role: String,
+    pub scope: Scope,
+    pub expires_at: Option<String>,
+    pub key_id: Option<String>,
 }
 
 impl From<&v1::Caller> for Caller {

@@ -5,17 +5,17 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{document, job_id, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// The right of a worker to end a job.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Lease {
-    job_id: Option<String>,
-    fence: String,
-    expires_at: Option<String>,
-    state: String,
-    attempt: u32,
+    pub job_id: Option<String>,
+    pub fence: String,
+    pub expires_at: Option<String>,
+    pub state: String,
+    pub attempt: u32,
 }
 
 impl From<&v1::Lease> for Lease {
@@ -33,9 +33,9 @@ impl From<&v1::Lease> for Lease {
 /// A claimed job. All members are `null` if no job waits.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Claim {
-    lease: Option<Lease>,
-    input: Value,
-    definition: Value,
+    pub lease: Option<Lease>,
+    pub input: Value,
+    pub definition: Value,
 }
 
 impl From<&v1::ClaimJobResponse> for Claim {

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// The pauses of sites.
 #[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]

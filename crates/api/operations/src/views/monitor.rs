@@ -4,12 +4,12 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Check, all, job_id, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// The health of nodes.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Health {
-    nodes: Vec<NodeHealth>,
+    pub nodes: Vec<NodeHealth>,
 }
 
 impl From<&v1::GetHealthResponse> for Health {
@@ -21,14 +21,14 @@ impl From<&v1::GetHealthResponse> for Health {
 /// The health of one node.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct NodeHealth {
-    node: String,
-    status: String,
-    cpu_percent: Option<f64>,
-    memory_percent: Option<f64>,
-    disk_percent: Option<f64>,
-    disk_free_bytes: Option<u64>,
-    checks: Vec<Check>,
+pub struct NodeHealth {
+    pub node: String,
+    pub status: String,
+    pub cpu_percent: Option<f64>,
+    pub memory_percent: Option<f64>,
+    pub disk_percent: Option<f64>,
+    pub disk_free_bytes: Option<u64>,
+    pub checks: Vec<Check>,
 }
 
 impl From<&v1::NodeHealth> for NodeHealth {
@@ -49,14 +49,14 @@ impl From<&v1::NodeHealth> for NodeHealth {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Performance {
-    queue_depth: u64,
-    processing_rate: f64,
-    jobs: u64,
-    partial: bool,
-    slower_than_ms: u64,
-    workflows: Vec<PerformanceRow>,
-    tasks: Vec<PerformanceRow>,
-    slow_steps: Vec<SlowStep>,
+    pub queue_depth: u64,
+    pub processing_rate: f64,
+    pub jobs: u64,
+    pub partial: bool,
+    pub slower_than_ms: u64,
+    pub workflows: Vec<PerformanceRow>,
+    pub tasks: Vec<PerformanceRow>,
+    pub slow_steps: Vec<SlowStep>,
 }
 
 impl From<&v1::PerformanceReport> for Performance {
@@ -77,13 +77,13 @@ impl From<&v1::PerformanceReport> for Performance {
 /// Durations of a workflow or of one of its tasks.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct PerformanceRow {
-    workflow: String,
-    task: Option<String>,
-    count: u64,
-    average_ms: u64,
-    p95_ms: u64,
-    max_ms: u64,
+pub struct PerformanceRow {
+    pub workflow: String,
+    pub task: Option<String>,
+    pub count: u64,
+    pub average_ms: u64,
+    pub p95_ms: u64,
+    pub max_ms: u64,
 }
 
 impl From<&v1::PerformanceRow> for PerformanceRow {
@@ -96,12 +96,12 @@ impl From<&v1::PerformanceRow> for PerformanceRow {
 /// One slow call or process.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct SlowStep {
-    job_id: Option<String>,
-    workflow: String,
-    task: String,
-    started_at: Option<String>,
-    duration_ms: u64,
+pub struct SlowStep {
+    pub job_id: Option<String>,
+    pub workflow: String,
+    pub task: String,
+    pub started_at: Option<String>,
+    pub duration_ms: u64,
 }
 
 impl From<&v1::SlowStep> for SlowStep {
@@ -119,8 +119,8 @@ impl From<&v1::SlowStep> for SlowStep {
 /// Event streams and their consumers.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Streams {
-    streams: Vec<EventStream>,
-    consumers: Vec<StreamConsumer>,
+    pub streams: Vec<EventStream>,
+    pub consumers: Vec<StreamConsumer>,
 }
 
 impl From<&v1::ListStreamsResponse> for Streams {
@@ -132,14 +132,14 @@ impl From<&v1::ListStreamsResponse> for Streams {
 /// The stored events of a site, or those of one type.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct EventStream {
-    name: String,
-    messages: u64,
-    bytes: Option<u64>,
-    first: u64,
-    last: u64,
-    last_at: Option<String>,
-    consumers: u64,
+pub struct EventStream {
+    pub name: String,
+    pub messages: u64,
+    pub bytes: Option<u64>,
+    pub first: u64,
+    pub last: u64,
+    pub last_at: Option<String>,
+    pub consumers: u64,
 }
 
 impl From<&v1::EventStream> for EventStream {
@@ -152,12 +152,12 @@ impl From<&v1::EventStream> for EventStream {
 /// A reader of events.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct StreamConsumer {
-    name: String,
-    kind: String,
-    state: String,
-    types: Vec<String>,
-    position: u64,
-    pending: u64,
+    pub name: String,
+    pub kind: String,
+    pub state: String,
+    pub types: Vec<String>,
+    pub position: u64,
+    pub pending: u64,
 }
 
 impl From<&v1::StreamConsumer> for StreamConsumer {

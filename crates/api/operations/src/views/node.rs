@@ -5,24 +5,24 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, text};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A node.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Node {
-    node_id: Option<String>,
-    name: String,
-    site: String,
-    state: String,
-    leader: bool,
-    voter: bool,
-    tags: Vec<String>,
-    slots: u32,
-    slots_busy: u32,
-    version: String,
-    address: Option<String>,
-    http_address: Option<String>,
+    pub node_id: Option<String>,
+    pub name: String,
+    pub site: String,
+    pub state: String,
+    pub leader: bool,
+    pub voter: bool,
+    pub tags: Vec<String>,
+    pub slots: u32,
+    pub slots_busy: u32,
+    pub version: String,
+    pub address: Option<String>,
+    pub http_address: Option<String>,
 }
 
 impl From<&v1::Node> for Node {
@@ -47,7 +47,7 @@ impl From<&v1::Node> for Node {
 /// The nodes of a site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Nodes {
-    nodes: Vec<Node>,
+    pub nodes: Vec<Node>,
 }
 
 impl From<&v1::ListNodesResponse> for Nodes {
@@ -59,7 +59,7 @@ impl From<&v1::ListNodesResponse> for Nodes {
 /// A node that was removed, as the request named it.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct RemovedNode {
-    node: String,
+    pub node: String,
 }
 
 impl From<&v1::RemoveNodeRequest> for RemovedNode {

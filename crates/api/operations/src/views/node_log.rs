@@ -4,18 +4,18 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A line of a node's log.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct NodeLogLine {
-    at: Option<String>,
-    level: String,
-    site: String,
-    node: String,
-    target: String,
-    message: String,
-    job: Option<String>,
+    pub at: Option<String>,
+    pub level: String,
+    pub site: String,
+    pub node: String,
+    pub target: String,
+    pub message: String,
+    pub job: Option<String>,
 }
 
 impl From<&v1::NodeLogLine> for NodeLogLine {
@@ -28,12 +28,12 @@ impl From<&v1::NodeLogLine> for NodeLogLine {
 /// A node that was asked for its log, or a site that did not respond.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct NodeLogSource {
-    site: String,
-    node: Option<String>,
+    pub site: String,
+    pub node: Option<String>,
     /// Why it did not respond.
-    problem: Option<String>,
+    pub problem: Option<String>,
     /// Outputs that fail, and reasons why lines may be missing.
-    warnings: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 impl From<&v1::NodeLogSource> for NodeLogSource {
@@ -48,10 +48,10 @@ impl From<&v1::NodeLogSource> for NodeLogSource {
 #[serde(rename_all = "camelCase")]
 pub struct NodeLogs {
     /// The oldest line first.
-    lines: Vec<NodeLogLine>,
-    sources: Vec<NodeLogSource>,
+    pub lines: Vec<NodeLogLine>,
+    pub sources: Vec<NodeLogSource>,
     /// Whether older lines match too.
-    has_more: bool,
+    pub has_more: bool,
 }
 
 impl From<&v1::ListNodeLogsResponse> for NodeLogs {
@@ -64,13 +64,13 @@ impl From<&v1::ListNodeLogsResponse> for NodeLogs {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LogArchive {
-    node: String,
-    file: Option<String>,
-    files: u32,
-    bytes: u64,
+    pub node: String,
+    pub file: Option<String>,
+    pub files: u32,
+    pub bytes: u64,
     /// Whether old files remain for another call.
-    has_more: bool,
-    problem: Option<String>,
+    pub has_more: bool,
+    pub problem: Option<String>,
 }
 
 impl From<&v1::LogArchive> for LogArchive {
@@ -83,7 +83,7 @@ impl From<&v1::LogArchive> for LogArchive {
 /// The new archives of the nodes of a site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct LogArchives {
-    archives: Vec<LogArchive>,
+    pub archives: Vec<LogArchive>,
 }
 
 impl From<&v1::ArchiveLogsResponse> for LogArchives {

@@ -4,21 +4,21 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, job_id, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A job that was sent, or will be sent, to another site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct OutboxJob {
-    job_id: Option<String>,
-    workflow: String,
-    site: String,
-    state: String,
-    accepted: bool,
-    generation: u32,
-    since: Option<String>,
-    wish: Option<String>,
-    reason: Option<String>,
+    pub job_id: Option<String>,
+    pub workflow: String,
+    pub site: String,
+    pub state: String,
+    pub accepted: bool,
+    pub generation: u32,
+    pub since: Option<String>,
+    pub wish: Option<String>,
+    pub reason: Option<String>,
 }
 
 impl From<&v1::OutboxJob> for OutboxJob {
@@ -40,10 +40,10 @@ impl From<&v1::OutboxJob> for OutboxJob {
 /// A page of the outbox.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Outbox {
-    jobs: Vec<OutboxJob>,
-    waiting: u64,
+    pub jobs: Vec<OutboxJob>,
+    pub waiting: u64,
     /// Where the next page begins; `null` on the last page.
-    next: Option<String>,
+    pub next: Option<String>,
 }
 
 impl From<&v1::ListOutboxResponse> for Outbox {
@@ -56,8 +56,8 @@ impl From<&v1::ListOutboxResponse> for Outbox {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MovedJob {
-    job_id: Option<String>,
-    state: String,
+    pub job_id: Option<String>,
+    pub state: String,
 }
 
 impl From<&v1::RecallResponse> for MovedJob {
@@ -75,8 +75,8 @@ impl From<&v1::AbandonResponse> for MovedJob {
 /// A site whose jobs were all abandoned.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct AbandonedSite {
-    site: String,
-    jobs: u64,
+    pub site: String,
+    pub jobs: u64,
 }
 
 impl AbandonedSite {

@@ -7,20 +7,20 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{all, counts, document};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// Limits the starts of jobs.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Policy {
-    namespace: String,
-    capability: String,
-    quota: Option<u32>,
-    period_ms: Option<u64>,
-    calendar: Value,
-    slots: Option<u32>,
-    max_priority: Option<u32>,
-    started: BTreeMap<String, u64>,
+    pub namespace: String,
+    pub capability: String,
+    pub quota: Option<u32>,
+    pub period_ms: Option<u64>,
+    pub calendar: Value,
+    pub slots: Option<u32>,
+    pub max_priority: Option<u32>,
+    pub started: BTreeMap<String, u64>,
 }
 
 impl From<&v1::Policy> for Policy {
@@ -41,7 +41,7 @@ impl From<&v1::Policy> for Policy {
 /// The policies of a site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Policies {
-    policies: Vec<Policy>,
+    pub policies: Vec<Policy>,
 }
 
 impl From<&v1::ListPoliciesResponse> for Policies {

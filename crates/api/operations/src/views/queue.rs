@@ -6,48 +6,48 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, counts, job_id, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A queue.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Queue {
-    name: String,
-    site: String,
-    paused: bool,
-    created_at: Option<String>,
-    changed_at: Option<String>,
+    pub name: String,
+    pub site: String,
+    pub paused: bool,
+    pub created_at: Option<String>,
+    pub changed_at: Option<String>,
     /// When the oldest waiting job was submitted.
-    oldest_at: Option<String>,
-    rules: Rules,
-    jobs: BTreeMap<String, u64>,
+    pub oldest_at: Option<String>,
+    pub rules: Rules,
+    pub jobs: BTreeMap<String, u64>,
 }
 
 /// The rules of a queue, named after the flags of `fleetctl queue set`. Times are in milliseconds.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Rules {
-    workflow: Option<String>,
-    priority: Option<u32>,
-    retries: Option<u32>,
-    retry_delay_ms: Option<u64>,
-    retry_backoff_percent: Option<u32>,
-    retry_max_delay_ms: Option<u64>,
-    retry_jitter_percent: Option<u32>,
-    retry_from: Option<String>,
-    concurrency: Option<u32>,
-    per_workflow: Option<u32>,
-    key: Option<String>,
-    per_key: Option<u32>,
-    rate_count: Option<u32>,
-    rate_per_ms: Option<u64>,
-    aging_ms: Option<u64>,
-    ttl_ms: Option<u64>,
-    max_run_time_ms: Option<u64>,
-    lease_ms: Option<u64>,
+pub struct Rules {
+    pub workflow: Option<String>,
+    pub priority: Option<u32>,
+    pub retries: Option<u32>,
+    pub retry_delay_ms: Option<u64>,
+    pub retry_backoff_percent: Option<u32>,
+    pub retry_max_delay_ms: Option<u64>,
+    pub retry_jitter_percent: Option<u32>,
+    pub retry_from: Option<String>,
+    pub concurrency: Option<u32>,
+    pub per_workflow: Option<u32>,
+    pub key: Option<String>,
+    pub per_key: Option<u32>,
+    pub rate_count: Option<u32>,
+    pub rate_per_ms: Option<u64>,
+    pub aging_ms: Option<u64>,
+    pub ttl_ms: Option<u64>,
+    pub max_run_time_ms: Option<u64>,
+    pub lease_ms: Option<u64>,
     /// The only namespaces whose jobs the queue accepts; absent if it accepts all.
     #[serde(skip_serializing_if = "Option::is_none")]
-    namespaces: Option<Vec<String>>,
+    pub namespaces: Option<Vec<String>>,
 }
 
 impl From<v1::QueueRules> for Rules {
@@ -94,7 +94,7 @@ impl From<&v1::Queue> for Queue {
 /// The queues of a site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Queues {
-    queues: Vec<Queue>,
+    pub queues: Vec<Queue>,
 }
 
 impl From<&v1::ListQueuesResponse> for Queues {
@@ -106,7 +106,7 @@ impl From<&v1::ListQueuesResponse> for Queues {
 /// A queue that was deleted.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct DeletedQueue {
-    queue: String,
+    pub queue: String,
 }
 
 impl From<&v1::Queue> for DeletedQueue {
@@ -118,23 +118,23 @@ impl From<&v1::Queue> for DeletedQueue {
 /// The results of adding items to a queue.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct AddedJobs {
-    queue: String,
-    added: usize,
+    pub queue: String,
+    pub added: usize,
     /// Number of items whose reference an earlier job has.
-    existing: usize,
-    refused: usize,
-    jobs: Vec<AddedJob>,
+    pub existing: usize,
+    pub refused: usize,
+    pub jobs: Vec<AddedJob>,
 }
 
 /// The result of adding one item.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct AddedJob {
+pub struct AddedJob {
     /// Line or position of the item in the data, from 1.
-    line: u64,
-    job_id: Option<String>,
-    existing: bool,
-    error: Option<String>,
+    pub line: u64,
+    pub job_id: Option<String>,
+    pub existing: bool,
+    pub error: Option<String>,
 }
 
 impl AddedJobs {
@@ -161,15 +161,15 @@ impl AddedJob {
 /// The result of changing the jobs that match a filter.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct ChangedJobs {
-    matched: u64,
-    changed: u64,
+    pub matched: u64,
+    pub changed: u64,
     /// Why jobs were not changed, a few examples.
-    errors: Vec<String>,
+    pub errors: Vec<String>,
     /// The ids of all jobs that were not changed because of an error.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    left: Vec<String>,
+    pub left: Vec<String>,
     /// Where the next call continues; `null` after the last one.
-    next: Option<String>,
+    pub next: Option<String>,
 }
 
 impl From<&v1::ChangeJobsResponse> for ChangedJobs {

@@ -4,23 +4,23 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Check, all, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A report from the recorded history of a site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
-    kind: String,
-    site: String,
-    status: String,
-    to: Option<String>,
-    data_from: Option<String>,
-    step_ms: u64,
-    total: ReportPeriod,
-    periods: Vec<ReportPeriod>,
-    failures: Vec<WorkflowFailures>,
-    disks: Vec<DiskForecast>,
-    findings: Vec<Check>,
+    pub kind: String,
+    pub site: String,
+    pub status: String,
+    pub to: Option<String>,
+    pub data_from: Option<String>,
+    pub step_ms: u64,
+    pub total: ReportPeriod,
+    pub periods: Vec<ReportPeriod>,
+    pub failures: Vec<WorkflowFailures>,
+    pub disks: Vec<DiskForecast>,
+    pub findings: Vec<Check>,
 }
 
 impl From<&v1::SiteReport> for Report {
@@ -44,21 +44,21 @@ impl From<&v1::SiteReport> for Report {
 /// The figures of a period.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct ReportPeriod {
-    from: Option<String>,
-    recorded_minutes: u64,
-    completed: u64,
-    failed: u64,
-    cancelled: u64,
-    success_percent: Option<f64>,
-    average_ms: Option<u64>,
-    p95_ms: Option<u64>,
-    max_ms: Option<u64>,
-    queue_average: f64,
-    queue_max: u64,
-    slots_percent: Option<f64>,
-    slots_busy_max: u64,
-    availability_percent: Option<f64>,
+pub struct ReportPeriod {
+    pub from: Option<String>,
+    pub recorded_minutes: u64,
+    pub completed: u64,
+    pub failed: u64,
+    pub cancelled: u64,
+    pub success_percent: Option<f64>,
+    pub average_ms: Option<u64>,
+    pub p95_ms: Option<u64>,
+    pub max_ms: Option<u64>,
+    pub queue_average: f64,
+    pub queue_max: u64,
+    pub slots_percent: Option<f64>,
+    pub slots_busy_max: u64,
+    pub availability_percent: Option<f64>,
 }
 
 impl From<&v1::ReportPeriod> for ReportPeriod {
@@ -84,9 +84,9 @@ impl From<&v1::ReportPeriod> for ReportPeriod {
 
 /// Failed jobs of a workflow.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct WorkflowFailures {
-    workflow: String,
-    failed: u64,
+pub struct WorkflowFailures {
+    pub workflow: String,
+    pub failed: u64,
 }
 
 impl From<&v1::WorkflowFailures> for WorkflowFailures {
@@ -98,12 +98,12 @@ impl From<&v1::WorkflowFailures> for WorkflowFailures {
 /// The disk of a node.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct DiskForecast {
-    node: String,
-    used_bytes: u64,
-    free_bytes: u64,
-    growth_bytes_per_day: Option<i64>,
-    days_until_full: Option<u64>,
+pub struct DiskForecast {
+    pub node: String,
+    pub used_bytes: u64,
+    pub free_bytes: u64,
+    pub growth_bytes_per_day: Option<i64>,
+    pub days_until_full: Option<u64>,
 }
 
 impl From<&v1::DiskForecast> for DiskForecast {
@@ -116,7 +116,7 @@ impl From<&v1::DiskForecast> for DiskForecast {
 /// Findings about keys, certificates, endpoints, permissions and refused calls.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct SecurityReport {
-    findings: Vec<Check>,
+    pub findings: Vec<Check>,
 }
 
 impl From<&v1::SecurityReport> for SecurityReport {

@@ -4,51 +4,51 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{job_id, text};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// What the retry of one job does.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RetryPlan {
     /// The job that is retried. If the named job was retried before, it is the latest retry.
-    job_id: Option<String>,
+    pub job_id: Option<String>,
     /// The workflow and version that the new job runs.
-    workflow: Option<String>,
+    pub workflow: Option<String>,
     /// Whether the new job keeps nothing.
-    from_beginning: bool,
+    pub from_beginning: bool,
     /// The tasks whose results are kept. A task of a child job is named `parent > task`.
-    kept: Vec<RetrySteps>,
+    pub kept: Vec<RetrySteps>,
     /// The tasks whose results are kept if the new job makes the same requests after its first effect.
-    kept_later: Vec<RetrySteps>,
+    pub kept_later: Vec<RetrySteps>,
     /// The tasks whose finished effects run again.
-    repeated: Vec<RetrySteps>,
+    pub repeated: Vec<RetrySteps>,
     /// The tasks that run first.
-    runs: Vec<String>,
+    pub runs: Vec<String>,
     /// The choices without which the job cannot continue.
-    choices: Vec<RetryChoice>,
+    pub choices: Vec<RetryChoice>,
     /// Why the retry is refused; `null` if it is possible.
-    refusal: Option<String>,
+    pub refusal: Option<String>,
     /// What helps against the refusal, unless it is a choice.
-    next_step: Option<String>,
+    pub next_step: Option<String>,
 }
 
 /// The results of one task.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct RetrySteps {
-    task: String,
-    count: u64,
+pub struct RetrySteps {
+    pub task: String,
+    pub count: u64,
 }
 
 /// A choice between keeping a step and running it again.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct RetryChoice {
+pub struct RetryChoice {
     /// Its name in `keep` or `again`.
-    id: String,
-    reason: String,
+    pub id: String,
+    pub reason: String,
     /// What `keep` does; `null` if that is not possible.
-    keep: Option<String>,
+    pub keep: Option<String>,
     /// What `again` does.
-    again: String,
+    pub again: String,
 }
 
 impl From<&v1::RetryPlan> for RetryPlan {
@@ -80,9 +80,9 @@ impl From<&v1::RetryPlan> for RetryPlan {
 /// What the retries of several jobs would do.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct RetryPlans {
-    plans: Vec<RetryPlan>,
+    pub plans: Vec<RetryPlan>,
     /// Where the next call continues; `null` after the last one.
-    next: Option<String>,
+    pub next: Option<String>,
 }
 
 impl From<&v1::ChangeJobsResponse> for RetryPlans {

@@ -5,54 +5,54 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{all, document, job_id, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A schedule.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Schedule {
-    name: String,
-    site: Option<String>,
-    workflow: Option<String>,
-    paused: bool,
+    pub name: String,
+    pub site: Option<String>,
+    pub workflow: Option<String>,
+    pub paused: bool,
     /// Whether the deployment of its workflow created it.
-    deployed: bool,
+    pub deployed: bool,
     #[serde(flatten)]
-    plan: Plan,
-    next_at: Option<String>,
-    running: Vec<String>,
-    started: u64,
-    skipped: u64,
-    missed: u64,
-    recent: Vec<Occurrence>,
-    created_at: Option<String>,
-    changed_at: Option<String>,
+    pub plan: Plan,
+    pub next_at: Option<String>,
+    pub running: Vec<String>,
+    pub started: u64,
+    pub skipped: u64,
+    pub missed: u64,
+    pub recent: Vec<Occurrence>,
+    pub created_at: Option<String>,
+    pub changed_at: Option<String>,
     /// The caller that gave it its workflow; `null` if that was before the upgrade.
-    principal: Option<String>,
+    pub principal: Option<String>,
 }
 
 /// The settings of a schedule.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Plan {
-    every_ms: Option<u64>,
-    cron: Option<String>,
-    after_ms: Option<u64>,
-    at: Option<String>,
-    on: Value,
-    zone: Option<String>,
+pub struct Plan {
+    pub every_ms: Option<u64>,
+    pub cron: Option<String>,
+    pub after_ms: Option<u64>,
+    pub at: Option<String>,
+    pub on: Value,
+    pub zone: Option<String>,
     /// `null` in lists.
-    input: Value,
-    queue: Option<String>,
-    priority: Option<u32>,
-    overlap: Option<String>,
-    catch_up: Option<String>,
-    catch_up_within_ms: Option<u64>,
-    jitter_ms: Option<u64>,
-    starts_at: Option<String>,
-    ends_at: Option<String>,
-    max_runs: Option<u64>,
-    calendar: Value,
+    pub input: Value,
+    pub queue: Option<String>,
+    pub priority: Option<u32>,
+    pub overlap: Option<String>,
+    pub catch_up: Option<String>,
+    pub catch_up_within_ms: Option<u64>,
+    pub jitter_ms: Option<u64>,
+    pub starts_at: Option<String>,
+    pub ends_at: Option<String>,
+    pub max_runs: Option<u64>,
+    pub calendar: Value,
 }
 
 impl From<v1::SchedulePlan> for Plan {
@@ -83,13 +83,13 @@ impl From<v1::SchedulePlan> for Plan {
 /// The result of a tick or an event.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Occurrence {
+pub struct Occurrence {
     /// `null` for an event.
-    tick: Option<String>,
-    at: Option<String>,
-    result: String,
-    job_id: Option<String>,
-    missed: u64,
+    pub tick: Option<String>,
+    pub at: Option<String>,
+    pub result: String,
+    pub job_id: Option<String>,
+    pub missed: u64,
 }
 
 impl From<&v1::Occurrence> for Occurrence {
@@ -129,9 +129,9 @@ impl From<&v1::Schedule> for Schedule {
 /// A page of schedules.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Schedules {
-    schedules: Vec<Schedule>,
+    pub schedules: Vec<Schedule>,
     /// The page after this one.
-    next: Option<String>,
+    pub next: Option<String>,
 }
 
 impl From<&v1::ListSchedulesResponse> for Schedules {
@@ -144,8 +144,8 @@ impl From<&v1::ListSchedulesResponse> for Schedules {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct PutSchedule {
     /// `created`, `changed` or `unchanged`.
-    result: String,
-    schedule: Option<Schedule>,
+    pub result: String,
+    pub schedule: Option<Schedule>,
 }
 
 impl From<&v1::PutScheduleResponse> for PutSchedule {
@@ -158,11 +158,11 @@ impl From<&v1::PutScheduleResponse> for PutSchedule {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ControlledSchedule {
-    name: String,
+    pub name: String,
     /// The started job, if it was triggered.
-    job_id: Option<String>,
+    pub job_id: Option<String>,
     /// `null` after its deletion.
-    schedule: Option<Schedule>,
+    pub schedule: Option<Schedule>,
 }
 
 impl ControlledSchedule {
@@ -179,20 +179,20 @@ impl ControlledSchedule {
 /// The next ticks of a schedule.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Ticks {
-    zone: Option<String>,
-    ticks: Vec<Tick>,
+    pub zone: Option<String>,
+    pub ticks: Vec<Tick>,
 }
 
 /// A tick.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
-struct Tick {
-    at: Option<String>,
+pub struct Tick {
+    pub at: Option<String>,
     /// In the zone of the schedule.
-    time: Option<String>,
+    pub time: Option<String>,
     /// In the zone of the caller.
-    local: Option<String>,
+    pub local: Option<String>,
     /// The effect of a clock change on it.
-    note: Option<String>,
+    pub note: Option<String>,
 }
 
 impl From<&v1::Tick> for Tick {

@@ -4,17 +4,17 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A secret without its value.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Secret {
-    name: String,
-    site: String,
-    namespaces: Vec<String>,
-    created_at: Option<String>,
-    changed_at: Option<String>,
+    pub name: String,
+    pub site: String,
+    pub namespaces: Vec<String>,
+    pub created_at: Option<String>,
+    pub changed_at: Option<String>,
 }
 
 impl From<&v1::SecretInfo> for Secret {
@@ -32,7 +32,7 @@ impl From<&v1::SecretInfo> for Secret {
 /// Secrets without their values.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Secrets {
-    secrets: Vec<Secret>,
+    pub secrets: Vec<Secret>,
 }
 
 impl From<&[v1::SecretInfo]> for Secrets {

@@ -5,25 +5,25 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Site {
-    name: String,
-    own: bool,
-    state: String,
-    heard_at: Option<String>,
-    nodes: Option<u32>,
-    group_id: Option<String>,
+    pub name: String,
+    pub own: bool,
+    pub state: String,
+    pub heard_at: Option<String>,
+    pub nodes: Option<u32>,
+    pub group_id: Option<String>,
     /// `null` for other sites than that of the node that answered.
-    epoch: Option<u64>,
-    leader: Option<String>,
-    voters: Vec<String>,
-    learners: Vec<String>,
-    held: bool,
-    contacts: Vec<String>,
+    pub epoch: Option<u64>,
+    pub leader: Option<String>,
+    pub voters: Vec<String>,
+    pub learners: Vec<String>,
+    pub held: bool,
+    pub contacts: Vec<String>,
 }
 
 impl From<&v1::Site> for Site {
@@ -48,7 +48,7 @@ impl From<&v1::Site> for Site {
 /// The sites of the fleet.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Sites {
-    sites: Vec<Site>,
+    pub sites: Vec<Site>,
 }
 
 impl From<&v1::ListSitesResponse> for Sites {
@@ -60,7 +60,7 @@ impl From<&v1::ListSitesResponse> for Sites {
 /// A site that was removed.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct RemovedSite {
-    site: String,
+    pub site: String,
 }
 
 impl From<&v1::RemoveSiteRequest> for RemovedSite {
@@ -73,11 +73,11 @@ impl From<&v1::RemoveSiteRequest> for RemovedSite {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Recovery {
-    epoch: u64,
-    recovered: bool,
-    doubtful_jobs: Vec<String>,
-    doubtful_count: u64,
-    applied_index: u64,
+    pub epoch: u64,
+    pub recovered: bool,
+    pub doubtful_jobs: Vec<String>,
+    pub doubtful_count: u64,
+    pub applied_index: u64,
 }
 
 impl From<&v1::RecoverSiteResponse> for Recovery {

@@ -7,22 +7,22 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Job, Node, Site, all, counts, text};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// The status of fleet, site and queue.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Status {
-    fleet_id: Option<String>,
-    health: String,
-    node: String,
-    version: String,
-    dev: bool,
-    checks: Vec<Check>,
-    site: Option<Site>,
-    other_sites: Vec<Site>,
-    nodes: BTreeMap<String, u64>,
-    jobs: BTreeMap<String, u64>,
+    pub fleet_id: Option<String>,
+    pub health: String,
+    pub node: String,
+    pub version: String,
+    pub dev: bool,
+    pub checks: Vec<Check>,
+    pub site: Option<Site>,
+    pub other_sites: Vec<Site>,
+    pub nodes: BTreeMap<String, u64>,
+    pub jobs: BTreeMap<String, u64>,
 }
 
 impl From<&v1::Status> for Status {
@@ -45,11 +45,11 @@ impl From<&v1::Status> for Status {
 /// Status, nodes and unfinished jobs at one time.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Overview {
-    at: String,
-    status: Status,
-    nodes: Vec<Node>,
+    pub at: String,
+    pub status: Status,
+    pub nodes: Vec<Node>,
     /// `null` if the site has no leader: its jobs are unknown then.
-    jobs: Option<Vec<Job>>,
+    pub jobs: Option<Vec<Job>>,
 }
 
 impl Overview {
@@ -63,11 +63,11 @@ impl Overview {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Check {
-    name: String,
-    node: Option<String>,
-    result: String,
-    detail: String,
-    next_step: Option<String>,
+    pub name: String,
+    pub node: Option<String>,
+    pub result: String,
+    pub detail: String,
+    pub next_step: Option<String>,
 }
 
 impl From<&v1::Check> for Check {
@@ -85,7 +85,7 @@ impl From<&v1::Check> for Check {
 /// The results of all health checks.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Checks {
-    checks: Vec<Check>,
+    pub checks: Vec<Check>,
 }
 
 impl From<&v1::RunDoctorResponse> for Checks {
@@ -97,7 +97,7 @@ impl From<&v1::RunDoctorResponse> for Checks {
 /// The version of a program.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Version {
-    version: String,
+    pub version: String,
 }
 
 impl Version {

@@ -11,7 +11,7 @@ use super::{
     RemovedSite, RevokedToken, Severity, Site, Sites, Status, SubmittedJob, Subscriptions, Tokens, Validation, Version,
     Workflow, Workflows,
 };
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 use samples::{id, text};
 
 /// One line for the object of a filled message and one for that of an empty message.

@@ -4,16 +4,16 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A join token without its secret.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Token {
-    token_id: String,
-    site: String,
-    uses_left: u32,
-    expires_at: Option<String>,
+    pub token_id: String,
+    pub site: String,
+    pub uses_left: u32,
+    pub expires_at: Option<String>,
 }
 
 impl From<&v1::Token> for Token {
@@ -30,7 +30,7 @@ impl From<&v1::Token> for Token {
 /// The join tokens that can still be used.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Tokens {
-    tokens: Vec<Token>,
+    pub tokens: Vec<Token>,
 }
 
 impl From<&v1::ListTokensResponse> for Tokens {
@@ -43,9 +43,9 @@ impl From<&v1::ListTokensResponse> for Tokens {
 #[derive(Clone, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CreatedToken {
-    token: String,
-    expires_at: Option<String>,
-    token_id: String,
+    pub token: String,
+    pub expires_at: Option<String>,
+    pub token_id: String,
 }
 
 impl From<&v1::CreateTokenResponse> for CreatedToken {
@@ -62,7 +62,7 @@ impl From<&v1::CreateTokenResponse> for CreatedToken {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RevokedToken {
-    token_id: String,
+    pub token_id: String,
 }
 
 impl From<&v1::RevokeTokenRequest> for RevokedToken {

@@ -4,56 +4,56 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A trigger, without its secret.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Trigger {
-    name: String,
-    site: Option<String>,
-    enabled: bool,
+    pub name: String,
+    pub site: Option<String>,
+    pub enabled: bool,
     /// The workflow that runs for each event.
-    workflow: Option<String>,
-    event_type: Option<String>,
-    cooldown_ms: Option<u64>,
+    pub workflow: Option<String>,
+    pub event_type: Option<String>,
+    pub cooldown_ms: Option<u64>,
     /// `null` for a file trigger.
-    webhook: Option<Webhook>,
+    pub webhook: Option<Webhook>,
     /// `null` for a webhook.
-    files: Option<Files>,
-    fired: u64,
-    last_at: Option<String>,
-    error: Option<String>,
-    created_at: Option<String>,
-    changed_at: Option<String>,
+    pub files: Option<Files>,
+    pub fired: u64,
+    pub last_at: Option<String>,
+    pub error: Option<String>,
+    pub created_at: Option<String>,
+    pub changed_at: Option<String>,
     /// The caller that gave it its workflow; `null` if that was before the upgrade, or without a workflow.
-    principal: Option<String>,
+    pub principal: Option<String>,
 }
 
 /// The settings of a webhook.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Webhook {
-    path: String,
-    methods: Vec<String>,
-    auth: Option<String>,
-    header: Option<String>,
-    audience: Option<String>,
-    max_body_bytes: Option<u64>,
-    wait: bool,
-    delivery_header: Option<String>,
+pub struct Webhook {
+    pub path: String,
+    pub methods: Vec<String>,
+    pub auth: Option<String>,
+    pub header: Option<String>,
+    pub audience: Option<String>,
+    pub max_body_bytes: Option<u64>,
+    pub wait: bool,
+    pub delivery_header: Option<String>,
 }
 
 /// The settings of a file trigger.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Files {
-    directory: Option<String>,
-    patterns: Vec<String>,
-    recursive: bool,
-    tags: Vec<String>,
-    stable_ms: Option<u64>,
-    shared: bool,
+pub struct Files {
+    pub directory: Option<String>,
+    pub patterns: Vec<String>,
+    pub recursive: bool,
+    pub tags: Vec<String>,
+    pub stable_ms: Option<u64>,
+    pub shared: bool,
 }
 
 /// The items of a list with commas.
@@ -105,7 +105,7 @@ impl From<&v1::Trigger> for Trigger {
 /// The triggers of a site.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Triggers {
-    triggers: Vec<Trigger>,
+    pub triggers: Vec<Trigger>,
 }
 
 impl From<&v1::ListTriggersResponse> for Triggers {

@@ -3,13 +3,13 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// The result of checking several files.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Validation {
-    valid: bool,
-    files: Vec<FileReport>,
+    pub valid: bool,
+    pub files: Vec<FileReport>,
 }
 
 impl Validation {
@@ -22,9 +22,9 @@ impl Validation {
 /// The result of checking one file.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct FileReport {
-    file: String,
-    valid: bool,
-    problems: Vec<Problem>,
+    pub file: String,
+    pub valid: bool,
+    pub problems: Vec<Problem>,
 }
 
 impl FileReport {

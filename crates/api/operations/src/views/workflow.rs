@@ -4,28 +4,28 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, digest, text, time};
-use crate::pb::v1;
+use fleet_protocol::pb::v1;
 
 /// A version of a workflow.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Workflow {
     /// `namespace/name:version`.
-    workflow: String,
-    namespace: String,
-    name: String,
-    version: String,
-    digest: Option<String>,
-    bytes: u32,
-    deployed_at: Option<String>,
-    deployed_by: Option<String>,
+    pub workflow: String,
+    pub namespace: String,
+    pub name: String,
+    pub version: String,
+    pub digest: Option<String>,
+    pub bytes: u32,
+    pub deployed_at: Option<String>,
+    pub deployed_by: Option<String>,
     /// The sites that have deployed it; empty if that was before the upgrade.
-    sites: Vec<String>,
+    pub sites: Vec<String>,
     /// Whether this site trusts it. Otherwise it gets no secrets, and a trusted version runs by its name.
-    trusted: bool,
+    pub trusted: bool,
     /// Left out of lists.
     #[serde(skip_serializing_if = "Option::is_none")]
-    file: Option<String>,
+    pub file: Option<String>,
 }
 
 impl Workflow {
@@ -60,7 +60,7 @@ fn full_name(namespace: &str, name: &str, version: &str) -> String {
 /// Versions of workflows.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Workflows {
-    workflows: Vec<Workflow>,
+    pub workflows: Vec<Workflow>,
 }
 
 impl Workflows {
@@ -80,13 +80,13 @@ impl From<&[v1::Workflow]> for Workflows {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DeployedWorkflow {
-    workflow: String,
-    digest: Option<String>,
+    pub workflow: String,
+    pub digest: Option<String>,
     /// `false` if the catalog had this version with the same file before.
-    new: bool,
+    pub new: bool,
     /// The change of the workflow's schedule, such as `created`; `null` if none.
-    schedule: Option<String>,
-    schedule_error: Option<String>,
+    pub schedule: Option<String>,
+    pub schedule_error: Option<String>,
 }
 
 impl From<&v1::DeployedWorkflow> for DeployedWorkflow {
@@ -104,7 +104,7 @@ impl From<&v1::DeployedWorkflow> for DeployedWorkflow {
 /// The result of a deployment.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct DeployedWorkflows {
-    workflows: Vec<DeployedWorkflow>,
+    pub workflows: Vec<DeployedWorkflow>,
 }
 
 impl From<&[v1::DeployedWorkflow]> for DeployedWorkflows {
@@ -116,7 +116,7 @@ impl From<&[v1::DeployedWorkflow]> for DeployedWorkflows {
 /// The name of a version of a workflow that was deleted.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct DeletedWorkflow {
-    workflow: String,
+    pub workflow: String,
 }
 
 impl From<&v1::DeleteWorkflowRequest> for DeletedWorkflow {

@@ -6,14 +6,13 @@ use axum::Json;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::views::Job;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use fleet_protocol::views::Job;
 use serde_json::{Map, Value, json};
 
-use crate::calls::Calls;
-use crate::input::Parameter;
-use crate::operations;
+use fleet_operations::Calls;
+use fleet_operations::input::Parameter;
 
 /// Most entries that one request reads from a native list.
 const SCANNED_MAX: usize = 20_000;
@@ -92,7 +91,7 @@ impl Request {
     /// Runs the native operation `name`. Members of `input` that are `null` are omitted.
     pub(super) async fn run(&self, name: &str, input: Value) -> Result<Value, Error> {
         let failed = || Error::new(ErrorKind::Internal, format!("run the operation `{name}`"));
-        let operation = operations::all().iter().find(|operation| operation.name == name).ok_or_else(failed)?;
+        let operation = fleet_operations::all().iter().find(|operation| operation.name == name).ok_or_else(failed)?;
         let Value::Object(mut input) = input else { return Err(failed()) };
         input.retain(|_, value| !value.is_null());
         let output = operation.run(self.calls.clone(), input).await?;

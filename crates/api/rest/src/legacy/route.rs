@@ -7,9 +7,9 @@ use futures_util::future::BoxFuture;
 
 use super::request::{Reply, Request};
 use super::{casare, demon};
-use crate::calls::Calls;
-use crate::operation::Verb;
 use crate::router::PREFIX;
+use fleet_operations::Calls;
+use fleet_operations::Verb;
 
 /// The start of the paths of the complete API of CasareRPA.
 const CASARE_PREFIX: &str = "/api/casare/api/v1";

@@ -9,7 +9,7 @@ use super::demon::{approvals, rituals, runs, streams};
 use super::maintenance;
 use super::route::Mount::{ByBody, Casare, Demon, Ritual, Runbook, Shadowed};
 use super::route::Route;
-use crate::operation::Verb::{Delete, Get, Post, Put};
+use fleet_operations::Verb::{Delete, Get, Post, Put};
 
 const REFRESH: (&str, &str) = ("a session cannot be extended", "Sign in again, or use an API key.");
 const UPLOAD: (&str, &str) =

@@ -7,8 +7,8 @@ use fleet_core::{Error, ErrorKind};
 use serde_json::Value;
 
 use super::{Assistant, Reply, message};
-use crate::calls::Calls;
-use crate::input::Parameter;
+use fleet_operations::Calls;
+use fleet_operations::input::Parameter;
 
 /// The path for assistants.
 pub(crate) const PATH: &str = "/mcp";

@@ -10,10 +10,9 @@ use fleet_protocol::roles;
 use serde_json::{Map, Value, json};
 
 use super::message::Refusal;
-use crate::calls::Calls;
-use crate::input::check_names;
-use crate::operation::Operation;
-use crate::operations;
+use fleet_operations::AnyOperation;
+use fleet_operations::Calls;
+use fleet_operations::input::check_names;
 
 /// Longest result, bytes. Models have limited memory.
 const RESULT_BYTES_MAX: usize = 64 * 1024;
@@ -35,7 +34,7 @@ impl Tools {
         let mut allowed = BTreeSet::new();
         for pattern in allow {
             let is_offered = |action: &String| {
-                let mut rules = operations::all().iter().map(|operation| operation.method.rules());
+                let mut rules = fleet_operations::all().iter().map(|operation| operation.method.rules());
                 rules.any(|rules| rules.action == action && is_possible(rules))
             };
             let actions: Vec<String> = roles::matching(pattern).into_iter().filter(is_offered).collect();
@@ -49,7 +48,9 @@ impl Tools {
         }
         let tools = Self { calls, allowed: Arc::new(allowed) };
         let mut refusal = None;
-        for operation in operations::all().iter().filter(|operation| operation.method.rules().access == Access::Read) {
+        for operation in
+            fleet_operations::all().iter().filter(|operation| operation.method.rules().access == Access::Read)
+        {
             match tools.calls.check(operation.method) {
                 Ok(()) => return Ok(tools),
                 Err(error) => refusal = refusal.or(Some(error)),
@@ -59,21 +60,21 @@ impl Tools {
     }
 
     /// Whether the user allows `operation`.
-    fn allows(&self, operation: &Operation) -> bool {
+    fn allows(&self, operation: &AnyOperation) -> bool {
         let rules = operation.method.rules();
         rules.access == Access::Read || is_possible(rules) && self.allowed.contains(rules.action)
     }
 
     /// The tools that the caller may use.
     pub(super) fn list(&self) -> Vec<Value> {
-        let usable = |operation: &&Operation| self.allows(operation) && self.calls.check(operation.method).is_ok();
-        operations::all().iter().filter(usable).map(described).collect()
+        let usable = |operation: &&AnyOperation| self.allows(operation) && self.calls.check(operation.method).is_ok();
+        fleet_operations::all().iter().filter(usable).map(described).collect()
     }
 
     /// The result of the tool that `params` names. An error of the operation is a result too, so that the model sees it.
     pub(super) async fn call(&self, params: &Value) -> Result<Value, Refusal> {
         let name = params["name"].as_str().unwrap_or_default();
-        let Some(operation) = operations::all().iter().find(|operation| operation.id() == name) else {
+        let Some(operation) = fleet_operations::all().iter().find(|operation| operation.id() == name) else {
             return Err(Refusal::wrong_parameters(format!("there is no tool `{name}`")));
         };
         if !self.allows(operation) {
@@ -106,7 +107,7 @@ fn is_possible(rules: Rules) -> bool {
     matches!(rules.access, Access::Read | Access::Change) && !rules.is_proven
 }
 
-fn described(operation: &Operation) -> Value {
+fn described(operation: &AnyOperation) -> Value {
     let reads = operation.method.rules().access == Access::Read;
     json!({
         "name": operation.id(),
@@ -134,7 +135,7 @@ mod tests {
     /// The names of the tools for a caller who may do everything.
     fn names(allow: &[&str]) -> Result<Vec<String>, Error> {
         let transport = tower::service_fn(|_| async { Ok(tonic::Status::internal("not called").into_http()) });
-        let calls = Calls::new(crate::Transport::new(transport), |_: Method| Ok(()));
+        let calls = Calls::new(fleet_operations::Transport::new(transport), |_: Method| Ok(()));
         let allow: Vec<String> = allow.iter().map(|&action| action.to_owned()).collect();
         let tools = Tools::new(calls, &allow)?.list();
         Ok(tools.iter().filter_map(|tool| Some(tool["name"].as_str()?.to_owned())).collect())

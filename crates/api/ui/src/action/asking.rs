@@ -3,11 +3,12 @@
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::AnyOperation;
 use fleet_protocol::ui::{HOME, is_own_address};
-use fleet_rest::Operation;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
+use super::running::Outcome;
 use super::{Action, BACK, Reversal, Then, find, fixed, input};
 use crate::address::Address;
 use crate::fields::plain;
@@ -26,7 +27,7 @@ const PREVIEW: &str = "preview";
 struct Asked<'a> {
     visit: &'a Visit,
     action: &'static Action,
-    operation: &'static Operation,
+    operation: &'static AnyOperation,
     fixed: Map<String, Value>,
     /// The schemas of `fields` and `more_fields`.
     schemas: [Value; 2],
@@ -36,7 +37,7 @@ impl<'a> Asked<'a> {
     fn of(visit: &'a Visit) -> Result<Self, Error> {
         let action = find(visit.segment("action"))
             .ok_or_else(|| Error::new(ErrorKind::NotFound, "this action does not exist"))?;
-        let operation = Operation::named(action.operation)?;
+        let operation = AnyOperation::named(action.operation().name)?;
         action.check(visit)?;
         let is_fixable = |name: &str| action.fixable.contains(&name) || operation.path.contains(&format!("{{{name}}}"));
         let (fixed, keywords) =
@@ -54,13 +55,19 @@ impl<'a> Asked<'a> {
 
     /// The texts of all fields before the visitor changes them.
     async fn filled(&self) -> Result<Filled, Error> {
-        let Some((operation, values)) = self.action.current else {
+        if let Some(current) = self.action.current {
+            let current = current.read(self.visit, &self.fixed).await?;
+            let mut filled: Filled = self.forms().iter().flat_map(|form| form.filled(&current)).collect();
+            filled.insert(SHOWN.to_owned(), json!(filled).to_string());
+            return Ok(filled);
+        }
+        let Some((operation, values)) = self.action.current_json else {
             return Ok(self.forms().iter().flat_map(|form| form.filled(&Value::Null)).collect());
         };
-        let (known, mut which) = (&Operation::named(operation)?.input["properties"], self.fixed.clone());
+        let (known, mut which) = (&AnyOperation::named(operation)?.input["properties"], self.fixed.clone());
         which.retain(|name, _| known.get(name).is_some());
         let current =
-            values(self.visit.read(operation, Value::Object(which)).await?, &Value::Object(self.fixed.clone()));
+            values(self.visit.read_json(operation, Value::Object(which)).await?, &Value::Object(self.fixed.clone()));
         let mut filled: Filled = self.forms().iter().flat_map(|form| form.filled(&current)).collect();
         filled.insert(SHOWN.to_owned(), json!(filled).to_string());
         Ok(filled)
@@ -84,12 +91,17 @@ impl<'a> Asked<'a> {
         Ok(input)
     }
 
-    /// Runs the action. If it succeeds, `filled` also gets the texts that were sent.
-    async fn run(&self, filled: &mut Filled) -> Result<Value, Error> {
-        let input = self.input(filled).await?;
-        let output = self.visit.call(self.action.operation, Value::Object(input.clone())).await?;
-        filled.extend(input.into_iter().filter_map(|(name, value)| Some((name, value.as_str()?.to_owned()))));
-        Ok(output)
+    /// Runs the action with the posted fields.
+    async fn run(&self, filled: &Filled) -> Result<Outcome, Error> {
+        let (input, mut sent) = (self.input(filled).await?, filled.clone());
+        sent.extend(input.iter().filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned()))));
+        let output = async { self.visit.call_json(self.action.operation().name, Value::Object(input.clone())).await };
+        match self.action.then {
+            Then::Open(address) => return Ok(Outcome::Opened(address(self.visit, &output.await?))),
+            Then::Show(show) => return Ok(Outcome::Shown(show(self.visit, &output.await?, &sent))),
+            Then::Back => drop(output),
+        }
+        self.action.runs.run(self.visit, input, &sent).await
     }
 
     /// The site and all fixed input.
@@ -172,7 +184,7 @@ pub(super) async fn ask(visit: Visit) -> Response {
 }
 
 pub(super) async fn run(visit: Visit, body: Body) -> Response {
-    let (asked, mut filled) =
+    let (asked, filled) =
         match async { Ok((Asked::of(&visit)?, form::posted(&fleet_http_server::read_body(body).await?))) }.await {
             Ok(read) => read,
             Err(error) => return respond(&visit, Err(error)).await,
@@ -181,16 +193,16 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
         return respond(&visit, Ok(asked.form(&filled, None).await)).await;
     }
     let action = asked.action;
-    let next = match (asked.run(&mut filled).await, action.then) {
-        (Err(error), _) => return respond(&visit, Ok(asked.form(&filled, Some(&error)).await)).await,
-        (Ok(output), Then::Show(show)) => {
+    let next = match asked.run(&filled).await {
+        Err(error) => return respond(&visit, Ok(asked.form(&filled, Some(&error)).await)).await,
+        Ok(Outcome::Shown(output)) => {
             let content = html! {
-                div.ask { h1 { (action.done) } (show(&visit, &output, &filled)) div.buttons { a.button href=(back(&visit)) { "Back" } } }
+                div.ask { h1 { (action.done) } (output) div.buttons { a.button href=(back(&visit)) { "Back" } } }
             };
             return respond(&visit, Ok(Page::new(action.done, content))).await;
         }
-        (Ok(output), Then::Open(address)) => address(&visit, &output),
-        (Ok(_), Then::Back) => back(&visit),
+        Ok(Outcome::Opened(address)) => address,
+        Ok(Outcome::Back) => back(&visit),
     };
     let here = visit.here();
     let done = fixed(&here).into_iter().fold(Address::new(action.id), |done, (name, value)| done.and(name, value));

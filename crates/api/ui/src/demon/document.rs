@@ -32,7 +32,7 @@ pub(super) fn parameters(kind: DocumentKind) -> [&'static str; 2] {
 
 /// The document in the address of `visit`.
 pub(super) async fn of_visit(visit: &Visit, documents: &dyn Documents, kind: DocumentKind) -> Result<Document, Error> {
-    visit.check(READ_RIGHT)?;
+    visit.check_json(READ_RIGHT)?;
     load(documents, kind, parameters(kind).map(|name| visit.query(name))).await
 }
 
@@ -91,7 +91,7 @@ pub(super) async fn choice(
     kind: DocumentKind,
     error: &Error,
 ) -> Result<Page, Error> {
-    visit.check(READ_RIGHT)?;
+    visit.check_json(READ_RIGHT)?;
     let ([local, remote], names) = (parameters(kind), local_names(documents, kind).await);
     let error = Some(error).filter(|_| !visit.query(local).is_empty() || !visit.query(remote).is_empty());
     let (title, label, setting) = match kind {

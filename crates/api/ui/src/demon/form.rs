@@ -116,7 +116,7 @@ fn show(visit: &Visit, schema: &Document, filled: &Filled, error: Option<&Error>
                     (visit.token_field())
                     @if !description.is_empty() { p { (text::message(description)) } }
                     (fields(&schema.content).render("form", filled))
-                    @if visit.may(PUBLISH) {
+                    @if visit.may_json(PUBLISH) {
                         div.buttons { button.main { "Submit" } }
                         p.hint { "Publishes the data as the event " code { (EVENT_TYPE) } ". This is final." }
                     } @else {

@@ -14,7 +14,7 @@ const JOBS_SEARCHED: u32 = 200;
 pub(super) async fn current(visit: Visit) -> Response {
     let id = visit.query("workflowId");
     let found = async {
-        visit.check(READ_RIGHT)?;
+        visit.check_json(READ_RIGHT)?;
         if id.is_empty() {
             return Err(Error::new(ErrorKind::InvalidInput, "workflowId must be provided"));
         }
@@ -40,17 +40,17 @@ async fn full_name(visit: &Visit, id: &str) -> Result<Option<String>, Error> {
         let mut names = list.iter().filter_map(|entry| entry.text("workflow").split(':').next());
         names.find(|name| name.split_once('/').is_some_and(|(_, name)| name == id)).map(str::to_owned)
     };
-    match among(visit.read("job list", json!({ "limit": JOBS_SEARCHED, "partial": true })).await?.items("jobs")) {
+    match among(visit.read_json("job list", json!({ "limit": JOBS_SEARCHED, "partial": true })).await?.items("jobs")) {
         Some(name) => Ok(Some(name)),
-        None => Ok(among(visit.read("workflow list", json!({})).await?.items("workflows"))),
+        None => Ok(among(visit.read_json("workflow list", json!({})).await?.items("workflows"))),
     }
 }
 
 /// The newest job of a workflow with its tasks; `null` if there is none.
 pub(super) async fn newest_job(visit: &Visit, workflow: &str) -> Result<Value, Error> {
-    let jobs = visit.read("job list", json!({ "workflow": workflow, "limit": 1, "partial": true })).await?;
+    let jobs = visit.read_json("job list", json!({ "workflow": workflow, "limit": 1, "partial": true })).await?;
     match jobs.field("/jobs/0/jobId").as_str() {
-        Some(id) => visit.read("job get", json!({ "job": id })).await,
+        Some(id) => visit.read_json("job get", json!({ "job": id })).await,
         None => Ok(Value::Null),
     }
 }

@@ -18,7 +18,7 @@ pub(super) const EVENT_TYPE: &str = "form.submitted";
 
 pub(super) async fn submit(Extension(documents): Port, visit: Visit, body: Body) -> Response {
     let submitted = async {
-        visit.check(PUBLISH)?;
+        visit.check_json(PUBLISH)?;
         let payload: Value = serde_json::from_slice(&fleet_http_server::read_body(body).await?).unwrap_or_default();
         let (Some(id), Some(data)) = (payload["schemaId"].as_str(), payload.get("data")) else {
             return Err(Error::new(
@@ -29,7 +29,7 @@ pub(super) async fn submit(Extension(documents): Port, visit: Visit, body: Body)
         let schema = match document::parameters(DocumentKind::Schema).map(|name| payload.text(name)) {
             ["", ""] => local_schema(&*documents, id).await?,
             names => {
-                visit.check(READ_RIGHT)?;
+                visit.check_json(READ_RIGHT)?;
                 Some(document::load(&*documents, DocumentKind::Schema, names).await?.content)
             }
         };
@@ -62,10 +62,10 @@ async fn local_schema(documents: &dyn Documents, id: &str) -> Result<Option<Valu
 
 /// Checks `data` if there is a schema, and publishes it.
 pub(super) async fn publish(visit: &Visit, id: &str, schema: Option<Value>, data: Value) -> Result<Value, Error> {
-    visit.check(PUBLISH)?;
+    visit.check_json(PUBLISH)?;
     let content = json!({ "schemaId": id, "validated": schema.is_some(), "data": data });
     if let Some(schema) = schema {
         validate(schema, data).await?;
     }
-    visit.call(PUBLISH, json!({ "event": { "type": EVENT_TYPE, "source": "/ui/form", "data": content } })).await
+    visit.call_json(PUBLISH, json!({ "event": { "type": EVENT_TYPE, "source": "/ui/form", "data": content } })).await
 }

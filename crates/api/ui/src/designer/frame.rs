@@ -17,8 +17,8 @@ pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Value
             span #saved.quiet.small {}
             div.buttons.end.scripted {
                 button #dry-run type="button" data-do="dryRun" { "Dry run" }
-                @if visit.may("submit") { button #run type="button" data-do="run" { "Run" } }
-                @if visit.may("workflow deploy") { button #deploy.main type="button" data-do="deploy" { "Deploy" } }
+                @if visit.may_json("submit") { button #run type="button" data-do="run" { "Run" } }
+                @if visit.may_json("workflow deploy") { button #deploy.main type="button" data-do="deploy" { "Deploy" } }
             }
         }
         noscript { (notice::warning(html! { "The designer needs JavaScript" }, html! { "Without it, this page only shows the workflow." }, html! {})) }

@@ -41,7 +41,7 @@ pub(super) async fn run(visit: &Visit, draft: &Draft) -> Outcome {
         (_, Err(reason)) => return Outcome::failed(&Error::new(ErrorKind::InvalidInput, reason)),
         (_, Ok(input)) => input,
     };
-    match visit.call("submit", json!({ "file": draft.request.source, "input": input })).await {
+    match visit.call_json("submit", json!({ "file": draft.request.source, "input": input })).await {
         Ok(job) => {
             let id = job.text("jobId");
             let link = html! { a href=(visit.to("/jobs").below(id)) { "Open job " (text::short_id(id)) } };
@@ -57,7 +57,7 @@ pub(super) async fn run(visit: &Visit, draft: &Draft) -> Outcome {
 
 pub(super) async fn deploy(visit: &Visit, draft: &Draft) -> Outcome {
     let (Some(name), Some(_)) = (&draft.name, &draft.workflow) else { return Outcome::invalid("deploy") };
-    let result = match visit.call("workflow deploy", json!({ "files": [draft.request.source] })).await {
+    let result = match visit.call_json("workflow deploy", json!({ "files": [draft.request.source] })).await {
         Ok(result) => result,
         Err(error) if error.kind == ErrorKind::Conflict => return version_exists(visit, name).await,
         Err(error) => return Outcome::failed(&error),
@@ -81,7 +81,7 @@ pub(super) async fn deploy(visit: &Visit, draft: &Draft) -> Outcome {
 }
 
 async fn version_exists(visit: &Visit, name: &Name) -> Outcome {
-    let all = visit.glance("workflow list", json!({ "namespace": name.namespace })).await;
+    let all = visit.glance_json("workflow list", json!({ "namespace": name.namespace })).await;
     let others = all.items("workflows").iter().filter(|other| other.text("name") == name.name);
     let next = next_version(others.map(|other| other.text("version")).chain([name.version.as_str()]));
     let buttons = html! {
@@ -106,7 +106,8 @@ fn next_version<'a>(versions: impl Iterator<Item = &'a str>) -> String {
 /// The deployed file of this version, or else of the latest one; `null` if there is none.
 pub(super) async fn deployed(visit: &Visit, name: &Name) -> Result<Value, Error> {
     for version in [name.version.as_str(), ""] {
-        match visit.read(READ, json!({ "namespace": name.namespace, "name": name.name, "version": version })).await {
+        match visit.read_json(READ, json!({ "namespace": name.namespace, "name": name.name, "version": version })).await
+        {
             Err(error) if matches!(error.kind, ErrorKind::NotFound | ErrorKind::InvalidInput) => {}
             result => return result,
         }

@@ -8,7 +8,7 @@ use super::{count_in, extended};
 use crate::action::{Action, Look, Then};
 use crate::fields::{Fields, plain};
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, text, time};
 use crate::visit::Visit;
 
@@ -19,24 +19,31 @@ const SILENCE: Action = Action {
     fixable: &["matchers"],
     fields: &["matchers", "durationMs", "comment"],
     keywords: || json!({ "durationMs": { "title": "Length", "description": "The default is one hour." } }),
-    ..Action::new("alert_silence", "alert silence", ["Silence", "Silence the alerts", "The alerts are silenced"])
+    ..Action::new(
+        "alert_silence",
+        &fleet_operations::alerts::SILENCE,
+        ["Silence", "Silence the alerts", "The alerts are silenced"],
+    )
 };
-const UNSILENCE: Action =
-    Action::new("alert_unsilence", "alert unsilence", ["End", "End the silence", "The silence has ended"]);
+const UNSILENCE: Action = Action::new(
+    "alert_unsilence",
+    &fleet_operations::alerts::UNSILENCE,
+    ["End", "End the silence", "The silence has ended"],
+);
 const TEST: Action = Action {
     then: Then::Show(|_, tested, _| {
         let result = |one: &Value| html! { (one["error"].as_str().unwrap_or("accepted the test")) };
         parts::facts(tested.items("receivers").iter().map(|one| (one.text("name"), result(one))))
     }),
-    ..Action::new("alert_test", "alert test", ["Send a test", "Send a test", "The test is sent"])
+    ..Action::new("alert_test", &fleet_operations::alerts::TEST, ["Send a test", "Send a test", "The test is sent"])
 };
 const ANNOUNCE: Action = Action {
     fields: &["text", "until"],
-    ..Action::new("announce", "announce", ["Announce", "Announce", "The text is announced"])
+    ..Action::new("announce", &fleet_operations::alerts::ANNOUNCE, ["Announce", "Announce", "The text is announced"])
 };
 const CLEAR: Action = Action::new(
     "announcement_clear",
-    "announcement clear",
+    &fleet_operations::alerts::ANNOUNCEMENT_CLEAR,
     ["Remove the announcement", "Remove the announcement", "The announcement is removed"],
 );
 
@@ -44,9 +51,9 @@ pub(super) const ACTIONS: &[Action] = &[SILENCE, UNSILENCE, TEST, ANNOUNCE, CLEA
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let (found, rules, announcement) = tokio::join!(
-        Box::pin(visit.read("alert list", json!({ "local": visit.trouble().is_some() }))),
-        Box::pin(visit.glance("alert rules", json!({}))),
-        Box::pin(visit.glance("announcement get", json!({}))),
+        Box::pin(visit.read_json("alert list", json!({ "local": visit.trouble().is_some() }))),
+        Box::pin(visit.glance_json("alert rules", json!({}))),
+        Box::pin(visit.glance_json("announcement get", json!({}))),
     );
     let found = found?;
     let title = match count_in(found.items("alerts"), &["firing"]) {
@@ -133,7 +140,7 @@ fn rule_table(visit: &Visit, rules: &[Value]) -> Markup {
 
 /// The most severe alerts that fire, for the overview.
 pub(crate) async fn firing(visit: &Visit) -> Markup {
-    let found = visit.glance("alert list", json!({ "local": true })).await;
+    let found = visit.glance_json("alert list", json!({ "local": true })).await;
     let firing: Vec<&Value> = found.items("alerts").iter().filter(|alert| alert["state"] == "firing").collect();
     html! {
         @for alert in firing.iter().take(SHOWN_MAX) {
@@ -147,8 +154,8 @@ pub(crate) async fn firing(visit: &Visit) -> Markup {
 
 /// The announcement of the site of this node, for every page.
 pub(crate) async fn banner(visit: &Visit) -> Markup {
-    let own = json!({ "site": visit.status().field("/site/name") });
-    let announcement = visit.glance("announcement get", own).await;
+    let own = json!({ "site": visit.status_json().field("/site/name") });
+    let announcement = visit.glance_json("announcement get", own).await;
     html! {
         @if let Some(text) = announcement["text"].as_str() {
             div.notice.running #announcement {

@@ -9,7 +9,7 @@ use crate::action::{Action, Look, Then};
 use crate::fields::Fields;
 use crate::page::Page;
 use crate::parts::form::Filled;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, state, text};
 use crate::visit::Visit;
 
@@ -18,7 +18,11 @@ const ENTRIES_READ: u64 = 1_000;
 
 const VERIFY: Action = Action {
     then: Then::Show(verdict),
-    ..Action::new("audit_verify", "audit verify", ["Verify", "Verify the audit log", "Verification of the audit log"])
+    ..Action::new(
+        "audit_verify",
+        &fleet_operations::audit::VERIFY,
+        ["Verify", "Verify the audit log", "Verification of the audit log"],
+    )
 };
 pub(super) const ACTIONS: &[Action] = &[VERIFY];
 
@@ -28,7 +32,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     }
     let before = visit.query("page").parse::<u64>().ok();
     let after = before.map(|before| before.saturating_sub(ENTRIES_READ + 1));
-    let found = visit.read("audit list", json!({ "after": after, "limit": ENTRIES_READ })).await?;
+    let found = visit.read_json("audit list", json!({ "after": after, "limit": ENTRIES_READ })).await?;
     let is_wanted = |entry: &&Value| before.is_none_or(|before| entry.number("number") < before);
     let rows: Vec<Value> = found.items("entries").iter().filter(is_wanted).rev().cloned().collect();
     let oldest = rows.last().map_or(0, |entry| entry.number("number"));

@@ -1,7 +1,7 @@
 //! The backups of a site: their age, verification and failures, and the release of a restored site.
 
 use fleet_core::Error;
-use fleet_protocol::views::size;
+use fleet_operations::views::size;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
@@ -10,27 +10,39 @@ use crate::action::{Action, Look, Reversal, Then};
 use crate::fields::{Fields, plain};
 use crate::page::Page;
 use crate::parts::form::Filled;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, text, time};
 use crate::visit::Visit;
 
 const CREATE: Action = Action {
     prepare: |input| drop(input.insert("wait".to_owned(), json!(false))),
-    ..Action::new("backup_create", "backup create", ["Back up now", "Back up the site", "The backup has started"])
+    ..Action::new(
+        "backup_create",
+        &fleet_operations::backups::CREATE,
+        ["Back up now", "Back up the site", "The backup has started"],
+    )
 };
 const DRILL: Action = Action {
     fixable: &["backup"],
     then: Then::Show(report),
-    ..Action::new("backup_drill", "backup drill", ["Drill", "Try a restore", "The backup can be restored"])
+    ..Action::new(
+        "backup_drill",
+        &fleet_operations::backups::DRILL,
+        ["Drill", "Try a restore", "The backup can be restored"],
+    )
 };
 const RELEASE: Action = Action {
     reversal: Reversal::Final("Unfinished jobs continue. Their steps that ran after the backup run again."),
-    ..Action::new("backup_release", "backup release", ["Release the site", "Release the site", "The site is released"])
+    ..Action::new(
+        "backup_release",
+        &fleet_operations::backups::RELEASE,
+        ["Release the site", "Release the site", "The site is released"],
+    )
 };
 pub(super) const ACTIONS: &[Action] = &[CREATE, DRILL, RELEASE];
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read("backup list", json!({})).await?;
+    let found = visit.read_json("backup list", json!({})).await?;
     let rows = found.items("backups");
     // Changes need a node of the site itself.
     let can_act = !visit.is_elsewhere() && found["place"].is_string();

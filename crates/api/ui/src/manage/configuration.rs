@@ -8,20 +8,24 @@ use super::{answer, extended};
 use crate::action::{Action, Look, Then};
 use crate::fields::{Fields, plain};
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
 const RELOAD: Action = Action {
     then: Then::Show(|_, output, _| changes(output.items("nodes"), "applied")),
-    ..Action::new("config_reload", "config reload", ["Reload", "Reload the configuration", "The files were read again"])
+    ..Action::new(
+        "config_reload",
+        &fleet_operations::diagnostics::RELOAD,
+        ["Reload", "Reload the configuration", "The files were read again"],
+    )
 };
 pub(super) const ACTIONS: &[Action] = &[RELOAD];
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     // Not `read`, which gives up early without a leader. These operations need none.
-    let shown = visit.call("config show", json!({ "node": visit.query("node") }));
-    let (config, diff) = tokio::try_join!(shown, visit.call("config diff", json!({})))?;
+    let shown = visit.call_json("config show", json!({ "node": visit.query("node") }));
+    let (config, diff) = tokio::try_join!(shown, visit.call_json("config diff", json!({})))?;
     let (nodes, name) = (diff.items("nodes"), config.text("node"));
     let is_changed = |node: &&Value| !node.items("changes").is_empty() || !node.items("problems").is_empty();
     let unequal = diff.items("differences").iter().filter(|difference| difference.flag("mustBeEqual")).count();

@@ -8,7 +8,7 @@ use crate::fields::Fields;
 use crate::page::Page;
 use crate::pages::jobs::{self, DISCARD, RESOLVE, RETRY};
 use crate::parts::filter::{self, Filter};
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
@@ -33,7 +33,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         Err(error) if matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::NotFound) => (Value::Null, Some(error)),
         found => (found?, None),
     };
-    let queues = visit.glance("queue list", json!({})).await;
+    let queues = visit.glance_json("queue list", json!({})).await;
     let names: Vec<&str> = queues.items("queues").iter().map(|queue| queue.text("name")).collect();
     let empty = match (&refusal, found["next"].is_string(), is_filtered) {
         (Some(error), ..) => notice::error(error, html! {}),
@@ -54,7 +54,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     ];
     let table = Table::new(&visit, "jobs", columns).link(|job| jobs::address(&visit, job));
     let table = table.without_search().next(&found["next"]).empty(empty);
-    let table = if visit.may("job change") { table.selectable("jobs", "jobId") } else { table };
+    let table = if visit.may_json("job change") { table.selectable("jobs", "jobId") } else { table };
     let (rows, is_partial) =
         (found.items("jobs"), refusal.is_some() || found["next"].is_string() || !visit.query("page").is_empty());
     let content = html! {

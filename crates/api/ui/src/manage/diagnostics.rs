@@ -1,8 +1,9 @@
 //! The checklists of the site of this node, and its support bundle.
 
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::views::SupportBundle;
-use fleet_rest::{CHECKLISTS, bundle_archive};
+use fleet_operations::support::CHECKLISTS;
+use fleet_operations::support::bundle_archive;
+use fleet_operations::views::SupportBundle;
 use maud::html;
 use serde_json::json;
 
@@ -22,7 +23,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         return Ok(page);
     }
     if visit.query("export") == BUNDLE {
-        let bundle: SupportBundle = serde_json::from_value(visit.call("support-bundle", json!({})).await?)
+        let bundle: SupportBundle = serde_json::from_value(visit.call_json("support-bundle", json!({})).await?)
             .map_err(|source| Error::new(ErrorKind::Internal, "read the support bundle").with_source(source))?;
         let archive = bundle_archive(&bundle)?;
         visit.offer(BUNDLE, "application/gzip", || archive);
@@ -31,11 +32,11 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let current = Some(visit.query("list")).filter(|name| !name.is_empty()).unwrap_or("production");
     let checks = match current {
         DOCTOR => health::checks(&visit).await,
-        name => health::list(&visit, visit.call("checklist", json!({ "name": name })).await?.items("checks")),
+        name => health::list(&visit, visit.call_json("checklist", json!({ "name": name })).await?.items("checks")),
     };
     let tab = |name: &'static str| (name, visit.to("/diagnostics").with("list", name), name == current);
     let download = html! {
-        @if visit.may("support-bundle") {
+        @if visit.may_json("support-bundle") {
             a.button.main href=(visit.to("/diagnostics").with("export", BUNDLE)) download { "Download support bundle" }
         }
     };

@@ -8,7 +8,7 @@ use super::count_in;
 use crate::action::{Action, Look, Then};
 use crate::fields::Fields;
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
@@ -16,22 +16,34 @@ const OPEN: Action = Action {
     fields: &["title", "severity", "owner", "description"],
     keywords,
     then: Then::Open(|visit, incident| visit.to("/incidents").below(incident.text("incidentId"))),
-    ..Action::new("incident_open", "incident open", ["Open an incident", "Open the incident", "The incident is open"])
+    ..Action::new(
+        "incident_open",
+        &fleet_operations::incidents::OPEN,
+        ["Open an incident", "Open the incident", "The incident is open"],
+    )
 };
-const ACK: Action =
-    Action::new("incident_ack", "incident ack", ["Acknowledge", "Acknowledge the incident", "It is acknowledged"]);
+const ACK: Action = Action::new(
+    "incident_ack",
+    &fleet_operations::incidents::ACK,
+    ["Acknowledge", "Acknowledge the incident", "It is acknowledged"],
+);
 const NOTE: Action = Action {
     more_fields: &["owner", "severity"],
-    ..step("incident_note", "incident note", ["Add a note", "Add the note", "The note is added"])
+    ..step("incident_note", &fleet_operations::incidents::NOTE, ["Add a note", "Add the note", "The note is added"])
 };
-const MITIGATE: Action =
-    step("incident_mitigate", "incident mitigate", ["Mitigate", "Mark as mitigated", "It is mitigated"]);
-const RESOLVE: Action = step("incident_resolve", "incident resolve", ["Resolve", "Mark as resolved", "It is resolved"]);
-const REVIEW: Action = step("incident_review", "incident review", ["Review", "Record the review", "It is reviewed"]);
+const MITIGATE: Action = step(
+    "incident_mitigate",
+    &fleet_operations::incidents::MITIGATE,
+    ["Mitigate", "Mark as mitigated", "It is mitigated"],
+);
+const RESOLVE: Action =
+    step("incident_resolve", &fleet_operations::incidents::RESOLVE, ["Resolve", "Mark as resolved", "It is resolved"]);
+const REVIEW: Action =
+    step("incident_review", &fleet_operations::incidents::REVIEW, ["Review", "Record the review", "It is reviewed"]);
 
 pub(super) const ACTIONS: &[Action] = &[OPEN, ACK, NOTE, MITIGATE, RESOLVE, REVIEW];
 
-const fn step(id: &'static str, operation: &'static str, texts: [&'static str; 3]) -> Action {
+const fn step(id: &'static str, operation: &'static dyn crate::action::Runs, texts: [&'static str; 3]) -> Action {
     Action { fields: &["text"], keywords, ..Action::new(id, operation, texts) }
 }
 
@@ -47,7 +59,7 @@ fn keywords() -> Value {
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read("incident list", json!({ "all": true })).await?;
+    let found = visit.read_json("incident list", json!({ "all": true })).await?;
     let incidents = found.items("incidents");
     let columns = vec![
         Column::new("Incident", "incidentId").narrow(),
@@ -77,7 +89,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 }
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
-    let incident = visit.read("incident show", json!({ "incident": visit.segment("incident") })).await?;
+    let incident = visit.read_json("incident show", json!({ "incident": visit.segment("incident") })).await?;
     let (id, state) = (incident.text("incidentId"), incident.text("state"));
     let actions: &[Action] = match state {
         "open" => &[ACK, RESOLVE, NOTE],

@@ -9,7 +9,7 @@ use crate::action::{Action, Look, Reversal, Then};
 use crate::fields::Fields;
 use crate::page::Page;
 use crate::parts::form::Filled;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{notice, text, time};
 use crate::visit::Visit;
 
@@ -21,18 +21,18 @@ const CREATE: Action = Action {
     more_fields: &["scope"],
     keywords: || json!({ "ttlMs": { "title": "Lifetime" } }),
     then: Then::Show(created),
-    ..Action::new("key_create", "key create", ["New key", "Create the key", "The key is created"])
+    ..Action::new("key_create", &fleet_operations::keys::CREATE, ["New key", "Create the key", "The key is created"])
 };
 const ROTATE: Action = Action {
     fields: &["overlapMs", "ttlMs"],
     keywords: CREATE.keywords,
     reversal: Reversal::Final("You get a new key with the same role. The old one is revoked after the overlap."),
     then: Then::Show(created),
-    ..Action::new("key_rotate", "key rotate", ["Rotate", "Rotate the key", "This is the new key"])
+    ..Action::new("key_rotate", &fleet_operations::keys::ROTATE, ["Rotate", "Rotate the key", "This is the new key"])
 };
 const REVOKE: Action = Action {
     reversal: Reversal::Final("Programs that use this key lose their access."),
-    ..Action::new("key_revoke", "key revoke", ["Revoke", "Revoke the key", "The key is revoked"])
+    ..Action::new("key_revoke", &fleet_operations::keys::REVOKE, ["Revoke", "Revoke the key", "The key is revoked"])
 };
 pub(super) const ACTIONS: &[Action] = &[CREATE, ROTATE, REVOKE];
 
@@ -50,7 +50,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     if let Some(page) = only_here(&visit, "API keys") {
         return Ok(page);
     }
-    let found = visit.read("key list", json!({})).await?;
+    let found = visit.read_json("key list", json!({})).await?;
     let mut rows = extended(found.items("keys"), |key| json!({ "appliesTo": settings::scope(&key["scope"]) }));
     rows.sort_by_key(|key| key["state"] != "valid");
     let columns = vec![

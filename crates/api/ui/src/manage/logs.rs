@@ -25,13 +25,13 @@ const REFRESH_MS: u32 = 5_000;
 const STATES: [(&str, &str); 3] = [("", "Running and failed"), ("running", "Running"), ("failed", "Failed")];
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    visit.check("job logs")?;
+    visit.check_json("job logs")?;
     let mut latest = Vec::new();
     for (choice, states) in [("running", &["running"][..]), ("failed", &jobs::FAILED)] {
         if ["", choice].contains(&visit.query("state")) {
             let workflow = visit.query("workflow").trim();
             let input = json!({ "state": states, "workflow": workflow, "limit": JOBS_READ, "partial": true });
-            latest.extend_from_slice(visit.read("job list", input).await?.items("jobs"));
+            latest.extend_from_slice(visit.read_json("job list", input).await?.items("jobs"));
         }
     }
     // The output of a job that was sent to another site is there.
@@ -65,7 +65,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 
 /// Nothing if the job has no such output.
 async fn card(visit: Visit, job: Value) -> Markup {
-    let output = visit.read("job logs", json!({ "job": job["jobId"] })).await;
+    let output = visit.read_json("job logs", json!({ "job": job["jobId"] })).await;
     let chunks = output.as_ref().map_or(&[][..], |output| output.items("chunks"));
     let (blocks, address) =
         (tail(chunks.iter(), &visit.query("find").to_lowercase(), LINES_MAX), jobs::address(&visit, &job));

@@ -1,7 +1,7 @@
 //! The page for maintenance: the pauses of all sites, the nodes of one with their stores, and the banner of a pause.
 
 use fleet_core::Error;
-use fleet_protocol::views::size;
+use fleet_operations::views::size;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ use super::{count_in, extended};
 use crate::action::{Action, Look, Reversal, Then};
 use crate::fields::Fields;
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, text};
 use crate::visit::{SITE, Visit};
 
@@ -19,31 +19,46 @@ const ENABLE: Action = Action {
     fields: &["durationMs", "reason"],
     keywords: || json!({ "required": ["durationMs"] }),
     then: Then::Open(|visit, _| visit.to(PATH)),
-    ..Action::new("maintenance_enable", "maintenance enable", ["Pause", "Start no jobs for a time", "The pause is set"])
+    ..Action::new(
+        "maintenance_enable",
+        &fleet_operations::maintenance::MAINTENANCE_ENABLE,
+        ["Pause", "Start no jobs for a time", "The pause is set"],
+    )
 };
 const DISABLE: Action = Action {
     then: Then::Open(|visit, _| visit.to(PATH)),
     ..Action::new(
         "maintenance_disable",
-        "maintenance disable",
+        &fleet_operations::maintenance::MAINTENANCE_DISABLE,
         ["End the pause", "End the pause", "The pause has ended"],
     )
 };
 pub(super) const RESTART: Action = Action {
     fields: &["force"],
-    ..Action::new("node_restart", "node restart", ["Restart", "Restart the node", "The node is restarting"])
+    ..Action::new(
+        "node_restart",
+        &fleet_operations::maintenance::RESTART,
+        ["Restart", "Restart the node", "The node is restarting"],
+    )
 };
 pub(super) const ISOLATE: Action = Action {
     reversal: Reversal::Undo("node_resume"),
-    ..Action::new("node_isolate", "node isolate", ["Isolate", "Isolate the node", "The node is isolated"])
+    ..Action::new(
+        "node_isolate",
+        &fleet_operations::maintenance::ISOLATE,
+        ["Isolate", "Isolate the node", "The node is isolated"],
+    )
 };
-pub(super) const VERIFY: Action =
-    Action::new("node_verify", "node verify", ["Verify", "Verify the node", "The node has passed all checks"]);
+pub(super) const VERIFY: Action = Action::new(
+    "node_verify",
+    &fleet_operations::maintenance::VERIFY,
+    ["Verify", "Verify the node", "The node has passed all checks"],
+);
 const COMPACT: Action = Action {
     fields: &["force"],
     ..Action::new(
         "store_compact",
-        "store compact",
+        &fleet_operations::maintenance::STORE_COMPACT,
         ["Compact", "Restart the node and compact its store", "The node is restarting"],
     )
 };
@@ -52,26 +67,26 @@ pub(super) const ACTIONS: &[Action] = &[ENABLE, DISABLE, RESTART, ISOLATE, VERIF
 /// The buttons of `actions` for `node`. Visitors who may not restart it see none, although they may verify it.
 pub(super) fn node_buttons(visit: &Visit, node: &str, actions: &[Action], look: Look) -> Markup {
     html! {
-        @if visit.may(RESTART.operation) { @for action in actions { (action.button(visit, &[("node", node)], look)) } }
+        @if visit.may_json(RESTART.operation().name) { @for action in actions { (action.button(visit, &[("node", node)], look)) } }
     }
 }
 
 /// The notice above other pages while the site of this node is paused.
 pub(crate) fn banner(visit: &Visit) -> Markup {
-    let check = visit.status().items("checks").iter().find(|check| check["name"] == "maintenance");
+    let check = visit.status_json().items("checks").iter().find(|check| check["name"] == "maintenance");
     let Some(check) = check.filter(|_| !visit.is_elsewhere() && visit.here().path() != PATH) else { return html! {} };
     notice::warning(
         html! { "The site is paused for maintenance" },
         html! { (text::capital(check.text("detail"))) },
-        html! { @if visit.may("maintenance status") { a.button href=(visit.to(PATH)) { "Open maintenance" } } },
+        html! { @if visit.may_json("maintenance status") { a.button href=(visit.to(PATH)) { "Open maintenance" } } },
     )
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let (pauses, versions, stores) = tokio::join!(
-        visit.read("maintenance status", json!({})),
-        visit.glance("version", json!({})),
-        visit.glance("store status", json!({})),
+        visit.read_json("maintenance status", json!({})),
+        visit.glance_json("version", json!({})),
+        visit.glance_json("store status", json!({})),
     );
     let pauses = pauses?;
     let sites = pauses.items("sites");

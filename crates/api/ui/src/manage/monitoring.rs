@@ -5,7 +5,7 @@ mod reports;
 mod streams;
 
 use fleet_core::Error;
-use fleet_protocol::views::size;
+use fleet_operations::views::size;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ use super::{answer, only_here};
 use crate::address::Address;
 use crate::fields::Fields;
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, state, text};
 use crate::visit::Visit;
 
@@ -47,7 +47,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         },
         _ => Box::pin(health(&visit)).await?,
     };
-    let tabs = TABS.into_iter().filter(|(.., operation)| visit.may(operation));
+    let tabs = TABS.into_iter().filter(|(.., operation)| visit.may_json(operation));
     let content = html! {
         (parts::heading(&title, html! { span.quiet { (details) } }, html! {}))
         (parts::tabs("Monitoring", tabs.map(|(tab, label, _)| (label, address(&visit, tab), tab == current))))
@@ -65,10 +65,10 @@ fn address(visit: &Visit, tab: &str) -> Address {
 
 /// Runs an operation that needs no leader. `read` would give up early without one.
 async fn read(visit: &Visit, operation: &str, input: Value) -> Result<Value, Error> {
-    if visit.site().text("state") == "leaderless" {
-        visit.call(operation, input).await
+    if visit.site_json().text("state") == "leaderless" {
+        visit.call_json(operation, input).await
     } else {
-        visit.read(operation, input).await
+        visit.read_json(operation, input).await
     }
 }
 
@@ -96,7 +96,7 @@ async fn health(visit: &Visit) -> Result<Tab, Error> {
 }
 
 async fn security(visit: &Visit) -> Result<Tab, Error> {
-    let found = visit.read("report security", json!({})).await?;
+    let found = visit.read_json("report security", json!({})).await?;
     let warnings = found.items("findings").iter().filter(|finding| finding["result"] != "ok").count();
     let content = findings("Findings", found.items("findings"));
     Ok(Tab { title: answer(warnings, "security warning", &[]), details: String::new(), content })

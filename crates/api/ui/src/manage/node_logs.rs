@@ -10,7 +10,7 @@ use crate::fields::Fields;
 use crate::page::Page;
 use crate::parts::filter::{self, Filter};
 use crate::parts::form::Filled;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, state, text};
 use crate::visit::Visit;
 
@@ -34,20 +34,24 @@ const PERIODS: [(&str, &str); 5] = [
 const ARCHIVE: Action = Action {
     fields: &["olderThanMs", "node"],
     then: Then::Show(archives),
-    ..Action::new("logs_archive", "logs archive", ["Archive", "Archive old log files", "Archives of the nodes"])
+    ..Action::new(
+        "logs_archive",
+        &fleet_operations::node_logs::ARCHIVE,
+        ["Archive", "Archive old log files", "Archives of the nodes"],
+    )
 };
 pub(super) const ACTIONS: &[Action] = &[ARCHIVE];
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let filters_output = ["find", "workflow", "state"].iter().any(|name| !visit.query(name).is_empty());
-    if visit.query("tab") == "output" || filters_output || !visit.may("logs") {
+    if visit.query("tab") == "output" || filters_output || !visit.may_json("logs") {
         return logs::page(visit).await;
     }
     let [node, job, level, since, grep] =
         ["node", "job", "level", "since", "grep"].map(|name| visit.query(name).trim());
     let input = json!({ "node": node, "job": job, "level": level, "since": since, "grep": grep, "limit": LINES_READ });
     // The search has its own time limit, and works without a leader.
-    let (found, error) = match visit.call("logs", input).await {
+    let (found, error) = match visit.call_json("logs", input).await {
         Ok(found) => (found, None),
         Err(error) => (Value::Null, Some(error)),
     };
@@ -86,7 +90,7 @@ pub(super) fn tabs(visit: &Visit, is_output: bool) -> Markup {
         ("Nodes", visit.to("/logs"), !is_output),
         ("Output of jobs", visit.to("/logs").with("tab", "output"), is_output),
     ];
-    html! { @if visit.may("logs") { (parts::tabs("Logs", tabs)) } }
+    html! { @if visit.may_json("logs") { (parts::tabs("Logs", tabs)) } }
 }
 
 fn columns(visit: &Visit) -> Vec<Column<'_>> {

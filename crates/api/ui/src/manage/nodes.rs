@@ -11,7 +11,7 @@ use crate::address::Address;
 use crate::fields::{Fields, plain};
 use crate::page::Page;
 use crate::pages::jobs;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, state, text};
 use crate::visit::Visit;
 
@@ -20,7 +20,11 @@ const RUNNING_READ: usize = 1_000;
 
 const DRAIN: Action = Action {
     reversal: Reversal::Undo("node_resume"),
-    ..Action::new("node_drain", "node drain", ["Drain", "Drain the node", "The node gets no new jobs"])
+    ..Action::new(
+        "node_drain",
+        &fleet_operations::nodes::DRAIN,
+        ["Drain", "Drain the node", "The node gets no new jobs"],
+    )
 };
 const MOVE_JOBS: Action = Action {
     fields: &["deadlineMs"],
@@ -30,18 +34,22 @@ const MOVE_JOBS: Action = Action {
     },
     ..Action::new(
         "node_move_jobs",
-        "node drain",
+        &fleet_operations::nodes::DRAIN,
         ["Move its jobs", "Move the node's jobs", "The jobs move after that time"],
     )
 };
 const RESUME: Action = Action {
     reversal: Reversal::Undo("node_drain"),
-    ..Action::new("node_resume", "node resume", ["Resume", "Resume the node", "The node gets jobs again"])
+    ..Action::new(
+        "node_resume",
+        &fleet_operations::nodes::RESUME,
+        ["Resume", "Resume the node", "The node gets jobs again"],
+    )
 };
 const REMOVE: Action = Action {
     reversal: Reversal::Final("The node's certificate is revoked. The machine can only join again as a new node."),
     then: Then::Open(|visit, _| visit.to("/nodes")),
-    ..Action::new("node_remove", "node remove", ["Remove", "Remove the node", "The node is removed"])
+    ..Action::new("node_remove", &fleet_operations::nodes::REMOVE, ["Remove", "Remove the node", "The node is removed"])
 };
 pub(super) const ACTIONS: &[Action] = &[DRAIN, MOVE_JOBS, RESUME, REMOVE];
 
@@ -78,7 +86,7 @@ fn add_machine(visit: &Visit) -> Markup {
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read("node list", json!({})).await?;
+    let found = visit.read_json("node list", json!({})).await?;
     let mut rows = extended(found.items("nodes"), |node| json!({ "role": role(node) }));
     rows.sort_by_cached_key(|node| (node["state"] == "left", node.text("name").to_owned()));
     let columns = vec![
@@ -98,8 +106,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let notable = [("down", "down"), ("suspect", "not responding"), ("draining", "draining"), ("isolated", "isolated")];
     let notable = notable.map(|(state, words)| (count_in(&rows, &[state]), words));
     let title = answer(rows.len() - count_in(&rows, &["left"]), "node", &notable);
-    let site =
-        html! { @if visit.site().is_object() { span.quiet { "at site " (text::name(visit.site().text("name"))) } } };
+    let site = html! { @if visit.site_json().is_object() { span.quiet { "at site " (text::name(visit.site_json().text("name"))) } } };
     let content = html! {
         (parts::heading(&title, site, add_machine(&visit)))
         @if let Some(trouble) = visit.trouble() { (notice::error(&trouble, html! {})) }
@@ -109,10 +116,10 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 }
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
-    let node = visit.read("node get", json!({ "node": visit.segment("name") })).await?;
+    let node = visit.read_json("node get", json!({ "node": visit.segment("name") })).await?;
     let (name, site) = (node.text("name"), node.text("site"));
     let input = json!({ "state": ["assigned", "running"], "limit": RUNNING_READ, "partial": true });
-    let running = visit.glance("job list", input).await;
+    let running = visit.glance_json("job list", input).await;
     let own: Vec<Value> = running.items("jobs").iter().filter(|job| job["node"] == name).cloned().collect();
     let table = jobs::table(&visit).empty(html! { p.quiet { "No job runs on this node." } });
     let buttons = html! {

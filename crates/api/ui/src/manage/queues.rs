@@ -16,7 +16,7 @@ use crate::action::Look;
 use crate::fields::{Fields, plain};
 use crate::page::Page;
 use crate::pages::jobs;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
@@ -46,7 +46,7 @@ fn switch(visit: &Visit, queue: &Value, look: Look) -> Markup {
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read("queue list", json!({})).await?;
+    let found = visit.read_json("queue list", json!({})).await?;
     let rows = extended(found.items("queues"), |queue| {
         let running = queue.number("/jobs/running") + queue.number("/jobs/assigned");
         let queued = queue.number("/jobs/queued");
@@ -75,7 +75,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let name = visit.segment("name");
-    let queue = visit.read("queue get", json!({ "queue": name })).await?;
+    let queue = visit.read_json("queue get", json!({ "queue": name })).await?;
     let (latest, waiting) =
         tokio::join!(Box::pin(latest_jobs(&visit, "queue", name)), Box::pin(waiting(&visit, &queue)));
     let fixed = [("queue", name)];
@@ -130,7 +130,7 @@ async fn waiting(visit: &Visit, queue: &Value) -> Markup {
     let queued = |limit: usize, until: Option<String>| {
         let input =
             json!({ "queue": queue["name"], "state": ["queued"], "limit": limit, "until": until, "partial": true });
-        Box::pin(visit.glance("job list", input))
+        Box::pin(visit.glance_json("job list", input))
     };
     let (latest, oldest) =
         tokio::join!(queued(REASONS_READ, None), queued(1, Some(Timestamp(oldest_ms + 1).to_string())));

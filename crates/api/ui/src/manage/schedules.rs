@@ -13,7 +13,7 @@ use super::{answer, count_in, duration, extended, latest_jobs, workflow_link};
 use crate::action::Look;
 use crate::fields::{Fields, plain};
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
@@ -26,7 +26,7 @@ fn switch(visit: &Visit, schedule: &Value, look: Look) -> Markup {
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read("schedule list", json!({ "page": visit.query("page") })).await?;
+    let found = visit.read_json("schedule list", json!({ "page": visit.query("page") })).await?;
     let rows = extended(
         found.items("schedules"),
         |schedule| json!({ "state": words::state(schedule, visit.now_ms()), "when": words::when(schedule) }),
@@ -66,10 +66,10 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let name = visit.segment("name");
-    let schedule = visit.read("schedule get", json!({ "schedule": name })).await?;
+    let schedule = visit.read_json("schedule get", json!({ "schedule": name })).await?;
     let (latest, next) = tokio::join!(
         Box::pin(latest_jobs(&visit, "schedule", name)),
-        Box::pin(visit.glance("schedule preview", json!({ "schedule": name, "count": NEXT_TIMES }))),
+        Box::pin(visit.glance_json("schedule preview", json!({ "schedule": name, "count": NEXT_TIMES }))),
     );
     let (fixed, state) = ([("schedule", name)], words::state(&schedule, visit.now_ms()));
     let buttons = html! {

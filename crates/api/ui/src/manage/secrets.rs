@@ -8,7 +8,7 @@ use super::{answer, extended};
 use crate::action::{Action, Look, Reversal};
 use crate::fields::{Fields, plain};
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
@@ -16,18 +16,30 @@ const SET: Action = Action {
     fields: &["name", "value", "namespaces"],
     keywords: || json!({ "value": { "type": "string", "format": "textarea" } }),
     prepare: trim_value,
-    ..Action::new("secret_set", "secret set", ["New secret", "Store the secret", "The secret is stored"])
+    ..Action::new(
+        "secret_set",
+        &fleet_operations::secrets::SET,
+        ["New secret", "Store the secret", "The secret is stored"],
+    )
 };
 const ROTATE: Action = Action {
     fields: &["value"],
     keywords: SET.keywords,
     prepare: trim_value,
     reversal: Reversal::Final("The next call of every job uses the new value. The old one is not kept."),
-    ..Action::new("secret_rotate", "secret rotate", ["Rotate", "Replace the value", "The value is replaced"])
+    ..Action::new(
+        "secret_rotate",
+        &fleet_operations::secrets::ROTATE,
+        ["Rotate", "Replace the value", "The value is replaced"],
+    )
 };
 const DELETE: Action = Action {
     reversal: Reversal::Final("Jobs that need this secret will fail."),
-    ..Action::new("secret_delete", "secret delete", ["Delete", "Delete the secret", "The secret is deleted"])
+    ..Action::new(
+        "secret_delete",
+        &fleet_operations::secrets::DELETE,
+        ["Delete", "Delete the secret", "The secret is deleted"],
+    )
 };
 pub(super) const ACTIONS: &[Action] = &[SET, ROTATE, DELETE];
 
@@ -39,7 +51,7 @@ fn trim_value(input: &mut Map<String, Value>) {
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read("secret list", json!({})).await?;
+    let found = visit.read_json("secret list", json!({})).await?;
     let rows = extended(found.items("secrets"), |secret| {
         let is_for_all = secret["namespaces"][0] == "*";
         json!({ "usedBy": if is_for_all { "all".to_owned() } else { plain(&secret["namespaces"]) } })

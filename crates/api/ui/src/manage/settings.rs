@@ -12,7 +12,7 @@ use super::only_here;
 use crate::action::{self, Look};
 use crate::fields::{Fields, plain};
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, text, time};
 use crate::visit::Visit;
 
@@ -22,7 +22,7 @@ const TABS: [[&str; 3]; 3] =
 
 /// The heading and the tabs.
 pub(super) fn top(visit: &Visit, title: &str, buttons: Markup) -> Markup {
-    let (here, allowed) = (visit.here(), TABS.into_iter().filter(|[.., operation]| visit.may(operation)));
+    let (here, allowed) = (visit.here(), TABS.into_iter().filter(|[.., operation]| visit.may_json(operation)));
     html! {
         (parts::heading(title, html! {}, buttons))
         (parts::tabs("Settings", allowed.map(|[label, path, _]| (label, visit.to(path), here.path() == path))))
@@ -46,7 +46,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         return Ok(page);
     }
     let (caller, tokens, policies, subscriptions) = tokio::join!(
-        Box::pin(visit.call("whoami", json!({}))),
+        Box::pin(visit.call_json("whoami", json!({}))),
         Box::pin(tokens(&visit)),
         Box::pin(policies(&visit)),
         Box::pin(subscriptions(&visit)),
@@ -84,14 +84,14 @@ fn visitor(visit: &Visit, caller: &Value) -> Markup {
 fn node(visit: &Visit) -> Markup {
     let facts = [("Name", "node"), ("Site", "/site/name"), ("Version", "version"), ("Fleet", "fleetId")];
     html! {
-        (parts::facts(facts.map(|(label, key)| (label, text::name(visit.status().text(key))))))
+        (parts::facts(facts.map(|(label, key)| (label, text::name(visit.status_json().text(key))))))
         div.foot { a href="/api/v1/docs" { "HTTP API" } a href="/ui/parts" { "Components of these pages" } }
     }
 }
 
 /// The result of an operation without input; `None` if the visitor may not read it.
 async fn read(visit: &Visit, operation: &str) -> Option<Result<Value, Error>> {
-    if visit.may(operation) { Some(visit.read(operation, json!({})).await) } else { None }
+    if visit.may_json(operation) { Some(visit.read_json(operation, json!({})).await) } else { None }
 }
 
 /// The table `name` for the member of that name, or why it could not be read.

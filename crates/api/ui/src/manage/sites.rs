@@ -25,12 +25,12 @@ const REMOVE: Action = Action {
         "All nodes of the site lose access to the fleet. Remove a site only if it is lost, stolen or no longer needed.",
     ),
     then: Then::Open(|_, _| Address::new("/sites")),
-    ..Action::new("site_remove", "site remove", ["Remove", "Remove the site", "The site is removed"])
+    ..Action::new("site_remove", &fleet_operations::sites::REMOVE, ["Remove", "Remove the site", "The site is removed"])
 };
 pub(super) const ACTIONS: &[Action] = &[REMOVE, outbox::ABANDON];
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    visit.check("status")?;
+    visit.check_json("status")?;
     let all = sites::all(&visit);
     let removed = removed(&visit).await;
     let next_step = html! {
@@ -52,20 +52,20 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
                 @for site in &removed { " " a href=(Address::new("/sites").below(site.text("name"))) { (text::name(site.text("name"))) } }
             }
         }
-        @if all.len() == 1 && visit.may("token create") { (parts::sheet("Add a site", next_step)) }
+        @if all.len() == 1 && visit.may_json("token create") { (parts::sheet("Add a site", next_step)) }
     };
     Ok(Page::new("Sites", content).live(&["node"]))
 }
 
 /// The status omits these sites. Jobs may still wait for them.
 async fn removed(visit: &Visit) -> Vec<Value> {
-    let known = visit.glance("site list", json!({})).await;
+    let known = visit.glance_json("site list", json!({})).await;
     known.items("sites").iter().filter(|site| site["state"] == "removed").cloned().collect()
 }
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
-    visit.check("status")?;
-    let (name, status) = (visit.segment("name"), visit.status());
+    visit.check_json("status")?;
+    let (name, status) = (visit.segment("name"), visit.status_json());
     let site = status.items("otherSites").iter().chain([&status["site"]]).find(|site| site["name"] == name);
     let removed = if site.is_none() { removed(&visit).await } else { Vec::new() };
     let site = site.or_else(|| removed.iter().find(|site| site["name"] == name));
@@ -84,14 +84,14 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&format!("Site {name}"), state::badge(site.text("state")), buttons))
         (situation(&visit, site))
-        @if is_own && visit.may("doctor") { (parts::tabs("Views of the site", tabs)) }
+        @if is_own && visit.may_json("doctor") { (parts::tabs("Views of the site", tabs)) }
         @if shows_health { (health::checks(&visit).await) }
         @else {
             div.columns {
                 div.stack {
                     @if is_linked { (sites::card(&visit, site, nodes(&visit, site).await.items("nodes"))) }
                     @if !is_own { (outbox::jobs(&visit, site).await) }
-                    @if is_own && site["state"] != "alive" && visit.may("site recover") { (health::recovery(name)) }
+                    @if is_own && site["state"] != "alive" && visit.may_json("site recover") { (health::recovery(name)) }
                 }
                 (parts::sheet("Details", details(&visit, site)))
             }
@@ -102,7 +102,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
 }
 
 async fn nodes(visit: &Visit, site: &Value) -> Value {
-    let nodes = tokio::time::timeout(NODES_TIME, visit.call("node list", json!({ "site": site["name"] }))).await;
+    let nodes = tokio::time::timeout(NODES_TIME, visit.call_json("node list", json!({ "site": site["name"] }))).await;
     nodes.ok().and_then(Result::ok).unwrap_or_default()
 }
 

@@ -12,7 +12,7 @@ use super::{answer, count_in, duration, extended, latest_jobs, workflow_link};
 use crate::action::Look;
 use crate::fields::{Fields, plain};
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
@@ -26,7 +26,7 @@ fn switch(visit: &Visit, trigger: &Value, look: Look) -> Markup {
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read("trigger list", json!({})).await?;
+    let found = visit.read_json("trigger list", json!({})).await?;
     let rows = extended(found.items("triggers"), |trigger| {
         let (kind, source) =
             if trigger["webhook"].is_object() { ("webhook", "/webhook/path") } else { ("files", "/files/directory") };
@@ -58,7 +58,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let name = visit.segment("name");
-    let trigger = visit.read("trigger get", json!({ "trigger": name })).await?;
+    let trigger = visit.read_json("trigger get", json!({ "trigger": name })).await?;
     let (fixed, is_webhook) = ([("trigger", name)], trigger["webhook"].is_object());
     let change = if is_webhook { CHANGE_WEBHOOK } else { CHANGE_FILES };
     let buttons = html! {
@@ -101,7 +101,7 @@ fn events(visit: &Visit, trigger: &Value) -> Markup {
 }
 
 async fn webhook(visit: &Visit, name: &str, webhook: &Value) -> Markup {
-    let nodes = visit.glance("node list", json!({})).await;
+    let nodes = visit.glance_json("node list", json!({})).await;
     let node = nodes.items("nodes").iter().find(|node| node["state"] == "alive" && node["httpAddress"].is_string());
     let (member, auth) = (|key: &str| text::name(&plain(&webhook[key])), webhook.text("auth"));
     html! {

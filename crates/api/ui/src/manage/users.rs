@@ -9,7 +9,7 @@ use crate::action::{Action, Look, Reversal, Then};
 use crate::fields::{Fields, plain};
 use crate::page::Page;
 use crate::parts::form::Filled;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{notice, text};
 use crate::visit::Visit;
 
@@ -21,40 +21,64 @@ const CREATE: Action = Action {
         json!({ "role": { "description": description } })
     },
     then: Then::Show(password),
-    ..Action::new("user_create", "user create", ["New user", "Create the user", "The user is created"])
+    ..Action::new(
+        "user_create",
+        &fleet_operations::users::CREATE,
+        ["New user", "Create the user", "The user is created"],
+    )
 };
 const CHANGE: Action = Action {
     fields: &["role"],
     more_fields: &["scope"],
     keywords: CREATE.keywords,
-    current: Some(("user list", |found, fixed| {
+    current_json: Some(("user list", |found, fixed| {
         found.items("users").iter().find(|user| user["name"] == fixed["user"]).cloned().unwrap_or_default()
     })),
     prepare: |input| super::restore_defaults(input, &json!({ "scope": {} })),
-    ..Action::new("user_set", "user set", ["Change", "Change the user", "The user is changed"])
+    ..Action::new("user_set", &fleet_operations::users::SET, ["Change", "Change the user", "The user is changed"])
 };
 const DISABLE: Action = Action {
     prepare: |input| drop(input.insert("disabled".to_owned(), true.into())),
     reversal: Reversal::Undo("user_enable"),
-    ..Action::new("user_disable", "user set", ["Disable", "Disable the user", "The user cannot sign in"])
+    ..Action::new(
+        "user_disable",
+        &fleet_operations::users::SET,
+        ["Disable", "Disable the user", "The user cannot sign in"],
+    )
 };
 const ENABLE: Action = Action {
     prepare: |input| drop(input.insert("disabled".to_owned(), false.into())),
     reversal: Reversal::Undo("user_disable"),
-    ..Action::new("user_enable", "user set", ["Enable", "Enable the user", "The user can sign in again"])
+    ..Action::new(
+        "user_enable",
+        &fleet_operations::users::SET,
+        ["Enable", "Enable the user", "The user can sign in again"],
+    )
 };
 const RESET: Action = Action {
     reversal: Reversal::Final("The old password stops working, and the user's sessions end."),
     then: Then::Show(password),
-    ..Action::new("user_reset", "user reset", ["New password", "Replace the password", "The password is replaced"])
+    ..Action::new(
+        "user_reset",
+        &fleet_operations::users::RESET,
+        ["New password", "Replace the password", "The password is replaced"],
+    )
 };
 const SET_ROLE: Action = Action {
     fields: &["name", "actions"],
-    ..Action::new("role_set", "role set", ["Set a role", "Create or replace the role", "The role is set"])
+    ..Action::new(
+        "role_set",
+        &fleet_operations::users::ROLE_SET,
+        ["Set a role", "Create or replace the role", "The role is set"],
+    )
 };
 const DELETE_ROLE: Action = Action {
     reversal: Reversal::Final("Existing keys keep the role's actions."),
-    ..Action::new("role_delete", "role delete", ["Delete", "Delete the role", "The role is deleted"])
+    ..Action::new(
+        "role_delete",
+        &fleet_operations::users::ROLE_DELETE,
+        ["Delete", "Delete the role", "The role is deleted"],
+    )
 };
 pub(super) const ACTIONS: &[Action] = &[CREATE, CHANGE, DISABLE, ENABLE, RESET, SET_ROLE, DELETE_ROLE];
 
@@ -66,8 +90,8 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     if let Some(page) = only_here(&visit, "Users and roles") {
         return Ok(page);
     }
-    let known = visit.read("role list", json!({})).await?;
-    let found = if visit.may("user list") { Some(visit.read("user list", json!({})).await?) } else { None };
+    let known = visit.read_json("role list", json!({})).await?;
+    let found = if visit.may_json("user list") { Some(visit.read_json("user list", json!({})).await?) } else { None };
     let rows = extended(found.as_ref().map_or(&[], |found| found.items("users")), |user| {
         let state = if user.flag("disabled") { "disabled" } else { "active" };
         json!({ "state": state, "appliesTo": settings::scope(&user["scope"]) })

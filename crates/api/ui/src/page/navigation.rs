@@ -64,7 +64,7 @@ const MORE: [(&str, &[Section]); 4] = [
 
 pub(super) async fn rail(visit: &Visit) -> Markup {
     let approvals = match visit.trouble() {
-        None => visit.glance("approval list", json!({ "limit": APPROVALS_COUNTED_MAX })).await,
+        None => visit.glance_json("approval list", json!({ "limit": APPROVALS_COUNTED_MAX })).await,
         Some(_) => json!({}),
     };
     let open = approvals.items("approvals").len();
@@ -73,7 +73,7 @@ pub(super) async fn rail(visit: &Visit) -> Markup {
     let current = if matches!(first, "keys" | "users") { "settings" } else { first };
     let link = |(path, label, operation, key): Section| {
         html! {
-            @if visit.may(operation) {
+            @if visit.may_json(operation) {
                 a href=(visit.to(path)) data-key=(key) aria-current=[(path[1..] == *current).then_some("page")] {
                     (label)
                     @if path == "/approvals" && open > 0 {
@@ -90,7 +90,7 @@ pub(super) async fn rail(visit: &Visit) -> Markup {
             button.more type="button" popovertarget="more" { "More" }
             div #more popover {
                 @for (title, sections) in MORE {
-                    @if sections.iter().any(|(_, _, operation, _)| visit.may(operation)) { small { (title) } }
+                    @if sections.iter().any(|(_, _, operation, _)| visit.may_json(operation)) { small { (title) } }
                     @for section in sections { (link(*section)) }
                 }
                 div.end {
@@ -105,14 +105,14 @@ pub(super) async fn rail(visit: &Visit) -> Markup {
 
 /// The selected site, with links to the same section at the others.
 fn sites(visit: &Visit) -> Markup {
-    let (status, here) = (visit.status(), visit.here());
+    let (status, here) = (visit.status_json(), visit.here());
     let section =
         Address::new(&format!("/{}", here.path().split('/').nth(1).filter(|first| *first != "ui").unwrap_or("")));
     let others: Vec<_> = status.items("otherSites").iter().filter(|site| site.text("state") != "removed").collect();
     html! {
         @if !others.is_empty() {
             details #site-choice {
-                summary { "Site " strong { (visit.site().text("name")) } }
+                summary { "Site " strong { (visit.site_json().text("name")) } }
                 a href=(section) { (status.text("/site/name")) " (here)" }
                 @for site in others {
                     a href=(section.clone().with(SITE, site.text("name"))) { (site.text("name")) }

@@ -11,14 +11,20 @@ use crate::action::{Action, BACK, back};
 use crate::fields::{Fields, plain};
 use crate::page::{Page, respond};
 use crate::parts::form::{self, Filled, Form};
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::{DONE, Visit};
 
-const GRANT: Action =
-    Action::new("approval_grant", "approval grant", ["Grant", "Grant the approval", "The approval is granted"]);
-const DENY: Action =
-    Action::new("approval_deny", "approval deny", ["Deny", "Deny the approval", "The approval is denied"]);
+const GRANT: Action = Action::new(
+    "approval_grant",
+    &fleet_operations::approvals::GRANT,
+    ["Grant", "Grant the approval", "The approval is granted"],
+);
+const DENY: Action = Action::new(
+    "approval_deny",
+    &fleet_operations::approvals::DENY,
+    ["Deny", "Deny the approval", "The approval is denied"],
+);
 pub(super) const ACTIONS: [Action; 2] = [GRANT, DENY];
 
 /// Approvals that one page reads.
@@ -32,9 +38,9 @@ fn is_for(approval: &Value, caller: &Value) -> bool {
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read("approval list", json!({ "limit": READ_MAX, "page": visit.query("page") })).await?;
-    let caller = visit.glance("whoami", json!({})).await;
-    let shows_all = !visit.query("all").is_empty() || !visit.may("approval grant");
+    let found = visit.read_json("approval list", json!({ "limit": READ_MAX, "page": visit.query("page") })).await?;
+    let caller = visit.glance_json("whoami", json!({})).await;
+    let shows_all = !visit.query("all").is_empty() || !visit.may_json("approval grant");
     let approvals: Vec<Value> =
         found.items("approvals").iter().filter(|approval| shows_all || is_for(approval, &caller)).cloned().collect();
     let columns = vec![
@@ -60,7 +66,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&title, html! {}, html! {}))
         section.sheet {
-            @if visit.may("approval grant") { (parts::tabs("Whose approvals", views)) }
+            @if visit.may_json("approval grant") { (parts::tabs("Whose approvals", views)) }
             (Table::new(&visit, "approvals", columns).link(link).next(&found["next"]).empty(empty).render(&approvals))
         }
     };
@@ -68,7 +74,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 }
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
-    let approval = visit.read("approval get", json!({ "approval": visit.segment("approval") })).await?;
+    let approval = visit.read_json("approval get", json!({ "approval": visit.segment("approval") })).await?;
     Ok(page(&visit, &approval, None).live(&["approval"]))
 }
 
@@ -113,7 +119,7 @@ pub(super) fn card(visit: &Visit, approval: &Value, refused: Option<(&Filled, &E
                 @if !approval.items("approvers").is_empty() { " · for " (text::name(&plain(&approval["approvers"]))) }
             }
             @if let Some((_, error)) = refused { (notice::error(error, html! {})) }
-            @if visit.may("approval grant") {
+            @if visit.may_json("approval grant") {
                 form.fields method="post" action=(target("grant")) data-deliberate {
                     (visit.token_field())
                     @if !approval["form"].is_null() { (form.render(&format!("form-{id}"), &filled)) }
@@ -138,7 +144,7 @@ pub(super) async fn decide(visit: Visit, body: Body) -> Response {
             _ => return Err(Error::new(ErrorKind::NotFound, "an approval is either granted or denied")),
         };
         let filled = form::posted(&fleet_http_server::read_body(body).await?);
-        Ok((action, filled, visit.read("approval get", json!({ "approval": visit.segment("approval") })).await?))
+        Ok((action, filled, visit.read_json("approval get", json!({ "approval": visit.segment("approval") })).await?))
     };
     let (action, filled, approval) = match read.await {
         Ok(read) => read,
@@ -149,7 +155,7 @@ pub(super) async fn decide(visit: Visit, body: Body) -> Response {
         if action.id == GRANT.id && !approval["form"].is_null() {
             input["data"] = Form::new(&approval["form"], "data", "Data").read(&filled)?;
         }
-        visit.call(action.operation, input).await
+        visit.call_json(action.operation().name, input).await
     };
     match decided.await {
         Ok(_) => Redirect::to(&back(&visit).with(DONE, action.id).to_string()).into_response(),

@@ -39,14 +39,14 @@ const RUN_EXAMPLE: Action = Action {
     fixable: &["example"],
     prepare: example,
     then: Then::Open(job::address_of_new),
-    ..Action::new("example", "submit", ["Run", "Run the example", "The job is submitted"])
+    ..Action::new("example", &fleet_operations::jobs::SUBMIT, ["Run", "Run the example", "The job is submitted"])
 };
 pub(super) const ADD_MACHINE: Action = Action {
     fields: &["uses", "ttlMs"],
     then: Then::Show(join_command),
     ..Action::new(
         "add_machine",
-        "token create",
+        &fleet_operations::tokens::CREATE,
         ["Add a machine", "Create a join command", "Start the new node with this command"],
     )
 };
@@ -64,9 +64,9 @@ fn example(input: &mut Map<String, Value>) {
 }
 
 fn join_command(visit: &Visit, token: &Value, _: &Filled) -> Markup {
-    let seed = visit.status()["site"].items("contacts").first().and_then(Value::as_str).unwrap_or("HOST:7000");
+    let seed = visit.status_json()["site"].items("contacts").first().and_then(Value::as_str).unwrap_or("HOST:7000");
     html! {
-        @if visit.status().flag("dev") {
+        @if visit.status_json().flag("dev") {
             p { "This is a development fleet. It accepts only nodes on this machine, and they need no token:" }
             (parts::copyable(&format!("fleetd join --dev --seed {seed} {SECOND_NODE}")))
         } @else {

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::page::Page;
 use crate::parts::chart::{self, Bar};
 use crate::parts::form::Form;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::timeline::{self, Row, Span};
 use crate::parts::{self, diff, graph, json, notice, state};
 use crate::visit::Visit;

@@ -61,24 +61,24 @@ impl Shown<'_> {
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let which = json!({ "job": visit.segment("job") });
-    let job = visit.read("job get", which.clone()).await?;
+    let job = visit.read_json("job get", which.clone()).await?;
     // Another site may be disconnected. The page links to it instead of waiting for it.
-    let is_here = visit.site().is_null() || visit.site()["name"] == job["site"];
+    let is_here = visit.site_json().is_null() || visit.site_json()["name"] == job["site"];
     let here = async |operation: &str, input: Value| {
-        if is_here && visit.may(operation) { visit.read(operation, input).await } else { Ok(Value::Null) }
+        if is_here && visit.may_json(operation) { visit.read_json(operation, input).await } else { Ok(Value::Null) }
     };
     let (namespace, name) = workflow_of(&job).split_once('/').unwrap_or_default();
     let (journal, approvals, definition, deployed) = tokio::join!(
         Box::pin(here("job journal", json!({ "job": job["jobId"], "recordsOnly": true }))),
         Box::pin(here("approval list", which.clone())),
-        Box::pin(visit.glance("job definition", which.clone())),
-        Box::pin(visit.glance("workflow get", json!({ "namespace": namespace, "name": name }))),
+        Box::pin(visit.glance_json("job definition", which.clone())),
+        Box::pin(visit.glance_json("workflow get", json!({ "namespace": namespace, "name": name }))),
     );
     let (journal, approvals, tab) = (journal?, approvals?, visit.query("tab"));
-    let output = if tab == "logs" { Some(visit.read("job logs", which.clone()).await) } else { None };
-    let has_files = files::has_files(journal.items("records")) && visit.may("job files");
+    let output = if tab == "logs" { Some(visit.read_json("job logs", which.clone()).await) } else { None };
+    let has_files = files::has_files(journal.items("records")) && visit.may_json("job files");
     let needs_files = tab == "files" || (has_files && (job["error"].is_object() || !visit.query("task").is_empty()));
-    let listed = if needs_files { visit.read("job files", which).await } else { Ok(Value::Null) };
+    let listed = if needs_files { visit.read_json("job files", which).await } else { Ok(Value::Null) };
     let (tasks, is_deployed) = (job.items("tasks"), deployed.is_object());
     let selected =
         tasks.iter().find(|task| task["task"] == visit.query("task")).or_else(|| outcome::central_task(&job));

@@ -11,7 +11,7 @@ use crate::address::Address;
 use crate::fields::Fields;
 use crate::page::Page;
 use crate::parts::filter::{self, Filter};
-use crate::parts::table::{Column, PAGE_ROWS, Table};
+use crate::parts::json_table::{Column, PAGE_ROWS, Table};
 use crate::parts::{self, notice, text, time};
 use crate::visit::Visit;
 
@@ -112,7 +112,7 @@ pub(crate) async fn find(visit: &Visit, conditions: &Map<String, Value>) -> Resu
     input["limit"] = if needs_all { SORTED_MAX } else { PAGE_ROWS }.into();
     input["page"] = visit.query("page").into();
     input["partial"] = true.into();
-    visit.read("job list", input).await
+    visit.read_json("job list", input).await
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
@@ -121,7 +121,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         Err(error) if matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::NotFound) => (Value::Null, Some(error)),
         found => (found?, None),
     };
-    let workflows = visit.glance("workflow list", json!({})).await;
+    let workflows = visit.glance_json("workflow list", json!({})).await;
     let id = visit.query("reference").trim();
     let empty = match (found["next"].is_string(), conditions.is_empty()) {
         _ if id.len() >= 8 && id.chars().all(|digit| digit.is_ascii_hexdigit() || digit == '-') => {
@@ -136,7 +136,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         }
     };
     let (jobs, table) = (rows(&visit, found.items("jobs")), table(&visit).next(&found["next"]).empty(empty));
-    let table = if visit.may("job change") { table.selectable("jobs", "jobId") } else { table };
+    let table = if visit.may_json("job change") { table.selectable("jobs", "jobId") } else { table };
     let content = html! {
         (parts::heading("Jobs", html! {}, html! {}))
         section.sheet {

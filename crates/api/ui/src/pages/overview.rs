@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::{activity, first_run, jobs, sites};
 use crate::fields::Fields;
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
@@ -32,19 +32,19 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let failures = json!({ "state": jobs::FAILED, "unresolved": true, "limit": FAILURES_READ, "partial": true });
     let (cards, latest, failed, approvals, dead, schedules) = tokio::join!(
         Box::pin(cards(&visit)),
-        Box::pin(visit.glance("job list", json!({ "limit": CHARTED_MAX, "partial": true }))),
-        Box::pin(visit.glance("job list", failures)),
-        Box::pin(visit.glance("approval list", json!({ "limit": LISTED_MAX }))),
-        Box::pin(visit.glance(
+        Box::pin(visit.glance_json("job list", json!({ "limit": CHARTED_MAX, "partial": true }))),
+        Box::pin(visit.glance_json("job list", failures)),
+        Box::pin(visit.glance_json("approval list", json!({ "limit": LISTED_MAX }))),
+        Box::pin(visit.glance_json(
             "job list",
             json!({ "state": ["dead_lettered"], "unresolved": true, "limit": 1, "partial": true })
         )),
-        Box::pin(visit.glance("schedule list", json!({}))),
+        Box::pin(visit.glance_json("schedule list", json!({}))),
     );
     let alerts = Box::pin(crate::manage::alerts::firing(&visit)).await;
     let buttons = html! {
         (first_run::ADD_MACHINE.button(&visit, &[], crate::action::Look::Plain))
-        @if visit.may("submit") { a.button.main href=(visit.to("/workflows")) { "Run a workflow" } }
+        @if visit.may_json("submit") { a.button.main href=(visit.to("/workflows")) { "Run a workflow" } }
     };
     let content = html! {
         (parts::heading(&answer(&sites::all(&visit)), unfinished(&visit), buttons))
@@ -85,22 +85,23 @@ pub(crate) fn answer(sites: &[&Value]) -> String {
 fn unfinished(visit: &Visit) -> Markup {
     let groups = [("running", &["assigned", "running"][..]), ("waiting", &["waiting"]), ("queued", &["queued"])];
     html! {
-        @if visit.site().flag("own") {
+        @if visit.site_json().flag("own") {
             span.counts {
                 @for (word, states) in groups {
-                    @let count: u64 = states.iter().map(|state| visit.status()["jobs"].number(state)).sum();
+                    @let count: u64 = states.iter().map(|state| visit.status_json()["jobs"].number(state)).sum();
                     a.quiet href=(visit.to("/jobs").with("state", states.join(","))) { (text::number(count)) " " (word) }
                 }
             }
-        } @else if visit.site().is_object() {
-            span.quiet { "Jobs of site " (text::name(visit.site().text("name"))) }
+        } @else if visit.site_json().is_object() {
+            span.quiet { "Jobs of site " (text::name(visit.site_json().text("name"))) }
         }
     }
 }
 
 /// The failed checks of this node.
 fn problems(visit: &Visit) -> Markup {
-    let checks = visit.status().items("checks").iter().filter(|check| state::tone(check.text("result")) != "completed");
+    let checks =
+        visit.status_json().items("checks").iter().filter(|check| state::tone(check.text("result")) != "completed");
     html! {
         @if let Some(trouble) = visit.trouble() { (notice::error(&trouble, html! {})) }
         @else {
@@ -115,10 +116,10 @@ fn problems(visit: &Visit) -> Markup {
 pub(crate) async fn cards(visit: &Visit) -> Markup {
     let sites = sites::all(visit);
     let nodes = sites.iter().enumerate().map(|(position, site)| async move {
-        if position >= SITES_READ_MAX || sites::is_disconnected(site) || !visit.may("node list") {
+        if position >= SITES_READ_MAX || sites::is_disconnected(site) || !visit.may_json("node list") {
             return Value::Null;
         }
-        let nodes = visit.call("node list", json!({ "site": site["name"] }));
+        let nodes = visit.call_json("node list", json!({ "site": site["name"] }));
         let nodes = if site.flag("own") { Ok(nodes.await) } else { tokio::time::timeout(OTHER_SITE_TIME, nodes).await };
         nodes.ok().and_then(Result::ok).unwrap_or_default()
     });

@@ -44,7 +44,7 @@ const INSTALL: Action = Action {
     prepare: file,
     ..Action::new(
         "playbook_install",
-        "workflow deploy",
+        &fleet_operations::workflows::DEPLOY,
         ["Install", "Install the playbook", "The playbook is installed"],
     )
 };
@@ -60,7 +60,7 @@ fn file(input: &mut Map<String, Value>) {
 
 /// The cards, for visitors who operate the fleet. `deployed` has a row with the `name` of each workflow.
 pub(super) fn sheet(visit: &Visit, deployed: &[Value]) -> Markup {
-    if !visit.may("node drain") {
+    if !visit.may_json("node drain") {
         return html! {};
     }
     let cards = html! {

@@ -13,7 +13,7 @@ const TILES_MAX: usize = 24;
 
 /// All sites that this node knows, its own first.
 pub(crate) fn all(visit: &Visit) -> Vec<&Value> {
-    let status = visit.status();
+    let status = visit.status_json();
     let sites = [status.field("site")].into_iter().chain(status.items("otherSites"));
     sites.filter(|site| site.is_object() && site.text("state") != "removed").collect()
 }

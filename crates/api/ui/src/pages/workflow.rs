@@ -16,7 +16,7 @@ use crate::fields::Fields;
 use crate::heavy;
 use crate::page::{Page, respond};
 use crate::parts::form::{self, Filled, Form};
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, diff, graph, notice, state, text, time};
 use crate::visit::Visit;
 
@@ -24,7 +24,11 @@ const DELETE: Action = Action {
     fixable: &["version"],
     reversal: Reversal::Final("This version is deleted at all sites. Its jobs continue."),
     then: Then::Open(|visit, _| visit.to("/workflows")),
-    ..Action::new("workflow_delete", "workflow delete", ["Delete", "Delete the version", "The version is deleted"])
+    ..Action::new(
+        "workflow_delete",
+        &fleet_operations::workflows::DELETE,
+        ["Delete", "Delete the version", "The version is deleted"],
+    )
 };
 pub(super) const ACTIONS: [Action; 1] = [DELETE];
 
@@ -42,7 +46,7 @@ pub(crate) fn address(visit: &Visit, workflow: &str) -> Address {
 
 async fn get(visit: &Visit, version: &str) -> Result<Value, Error> {
     let which = json!({ "namespace": visit.segment("namespace"), "name": visit.segment("name"), "version": version });
-    visit.call("workflow get", which).await.map_err(|error| match error.kind {
+    visit.call_json("workflow get", which).await.map_err(|error| match error.kind {
         ErrorKind::NotFound => {
             error.with_next_step("Jobs can also run files that are not deployed. Their pages show the graph.")
         }
@@ -87,7 +91,7 @@ async fn build(visit: &Visit, refused: Option<(&Filled, &Error)>) -> Result<Page
     let details = html! { span.quiet { (text::name(workflow.text("version"))) " " (text::name(document.text("/document/title"))) } };
     let designer = visit.to("/designer").with("workflow", name).with("version", workflow.text("version"));
     let content = html! {
-        (parts::heading(name, details, html! { @if visit.may("workflow deploy") { a.button href=(designer) { "Edit" } } }))
+        (parts::heading(name, details, html! { @if visit.may_json("workflow deploy") { a.button href=(designer) { "Edit" } } }))
         div.columns {
             section.sheet {
                 (parts::tabs("Views of the workflow", TABS.map(|(other, label)| (label, base.clone().with("tab", other), other == tab))))
@@ -107,7 +111,7 @@ fn run_form(visit: &Visit, document: &Value, refused: Option<(&Filled, &Error)>)
     let filled = refused.map_or_else(|| form.filled(&Value::Null), |(filled, _)| filled.clone());
     html! {
         @if let Some(summary) = document.field("/document/summary").as_str() { p.lines { (text::short(summary, 2_000)) } }
-        @if visit.may("submit") {
+        @if visit.may_json("submit") {
             form.fields #run method="post" action=(visit.here()) {
                 (visit.token_field())
                 // A form that is sent twice starts one job.
@@ -134,7 +138,7 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
                 .await?;
         }
         visit
-            .call(
+            .call_json(
                 "submit",
                 json!({ "workflow": workflow["workflow"], "input": input, "idempotencyKey": filled.get("key") }),
             )
@@ -150,13 +154,14 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
 }
 
 async fn runs(visit: &Visit, name: &str) -> Markup {
-    if !visit.may("job list") {
+    if !visit.may_json("job list") {
         return html! {};
     }
-    let found = match visit.read("job list", json!({ "workflow": name, "limit": JOBS_READ, "partial": true })).await {
-        Ok(found) => found,
-        Err(error) => return notice::error(&error, html! {}),
-    };
+    let found =
+        match visit.read_json("job list", json!({ "workflow": name, "limit": JOBS_READ, "partial": true })).await {
+            Ok(found) => found,
+            Err(error) => return notice::error(&error, html! {}),
+        };
     let all = found.items("jobs");
     let none = if found["next"].is_string() { "It is not among the latest 10,000 jobs." } else { "It has no jobs." };
     html! {
@@ -168,7 +173,7 @@ async fn runs(visit: &Visit, name: &str) -> Markup {
 }
 
 async fn schedules(visit: &Visit, name: &str) -> Markup {
-    let found = visit.glance("schedule list", json!({})).await;
+    let found = visit.glance_json("schedule list", json!({})).await;
     let own: Vec<&Value> = found.items("schedules").iter().filter(|schedule| workflow_of(schedule) == name).collect();
     let list = html! {
         ul.list {
@@ -191,7 +196,7 @@ async fn schedules(visit: &Visit, name: &str) -> Markup {
 
 /// All versions, and the differences between the shown one and another: by default the one that was deployed before it.
 async fn versions(visit: &Visit, shown: &Value) -> Result<Markup, Error> {
-    let found = visit.call("workflow list", json!({ "namespace": shown["namespace"] })).await?;
+    let found = visit.call_json("workflow list", json!({ "namespace": shown["namespace"] })).await?;
     let mut all: Vec<Value> =
         found.items("workflows").iter().filter(|other| other["name"] == shown["name"]).cloned().collect();
     all.sort_by(|one, other| other.text("deployedAt").cmp(one.text("deployedAt")));

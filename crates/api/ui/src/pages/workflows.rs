@@ -10,7 +10,7 @@ use super::jobs::workflow_of;
 use super::{first_run, playbooks, workflow};
 use crate::fields::Fields;
 use crate::page::Page;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, notice, state, text};
 use crate::visit::Visit;
 
@@ -40,8 +40,8 @@ fn rows(versions: &[Value], jobs: &[Value]) -> Vec<Value> {
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let versions = visit.call("workflow list", json!({})).await?;
-    let jobs = visit.glance("job list", json!({ "limit": JOBS_READ, "partial": true })).await;
+    let versions = visit.call_json("workflow list", json!({})).await?;
+    let jobs = visit.glance_json("job list", json!({ "limit": JOBS_READ, "partial": true })).await;
     let rows = rows(versions.items("workflows"), jobs.items("jobs"));
     let columns = vec![
         Column::new("Workflow", "name"),
@@ -52,8 +52,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
             .cell(|row| html! { @if let Some(last) = row["lastState"].as_str() { (state::badge(last)) } }),
         Column::time("Submitted", "lastAt", &visit).wide(),
     ];
-    let new =
-        html! { @if visit.may("workflow deploy") { a.button.main href=(visit.to("/designer")) { "New workflow" } } };
+    let new = html! { @if visit.may_json("workflow deploy") { a.button.main href=(visit.to("/designer")) { "New workflow" } } };
     let next_step = "Create one in the designer, or run `fleetctl workflow deploy FILE`.";
     let empty = notice::empty("No workflow is deployed", next_step, html! {});
     let table =
@@ -61,7 +60,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&if rows.is_empty() { "Workflows".to_owned() } else { text::count(rows.len(), "workflow") }, html! {}, new))
         section.sheet { (table.render(&rows)) }
-        @if rows.is_empty() && visit.may("submit") { (parts::sheet("Try an example", first_run::examples(&visit))) }
+        @if rows.is_empty() && visit.may_json("submit") { (parts::sheet("Try an example", first_run::examples(&visit))) }
         (playbooks::sheet(&visit, &rows))
     };
     Ok(Page::new("Workflows", content).live(&[]))

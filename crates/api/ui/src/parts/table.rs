@@ -3,68 +3,79 @@
 mod rows;
 
 use maud::{Markup, html};
+use serde::Serialize;
 use serde_json::Value;
 
 use super::filter::{self, Filter};
 use super::{notice, state, text, time};
 use crate::address::Address;
-use crate::fields::{Fields, plain};
+use crate::fields::{milliseconds, plain};
 use crate::visit::Visit;
 
 /// Rows on one page.
 pub(crate) const PAGE_ROWS: usize = 50;
 
-type OfRow<'a, Output> = Box<dyn Fn(&Value) -> Output + 'a>;
+type OfRow<'a, Row, Output> = Box<dyn Fn(&Row) -> Output + 'a>;
+/// Shows a row, and the value of a column for it.
+type Cell<'a, Row> = Box<dyn Fn(&Row, &Value) -> Markup + 'a>;
 
 /// A column.
-pub(crate) struct Column<'a> {
+pub(crate) struct Column<'a, Row> {
     label: &'a str,
-    /// Key or JSON pointer of the value for sorting and export. Empty for a column of buttons.
+    /// Its name in addresses and in exported JSON. Empty for a column of buttons.
     key: &'a str,
+    /// The value for search, sorting and export.
+    value: OfRow<'a, Row, Value>,
     class: &'static str,
     is_wide: bool,
     is_hidden: bool,
-    cell: OfRow<'a, Markup>,
+    cell: Cell<'a, Row>,
 }
 
-impl<'a> Column<'a> {
-    /// Shows the member `key` as text.
-    pub(crate) fn new(label: &'a str, key: &'a str) -> Self {
-        Self {
-            label,
-            key,
-            class: "",
-            is_wide: false,
-            is_hidden: false,
-            cell: Box::new(move |row| text::name(&plain(row.field(key)))),
-        }
+impl<'a, Row> Column<'a, Row> {
+    /// Shows `value` as text.
+    pub(crate) fn new(label: &'a str, key: &'a str, value: impl Fn(&Row) -> Value + 'a) -> Self {
+        let cell: Cell<'a, Row> = Box::new(|_, value| text::name(&plain(value)));
+        Self { label, key, value: Box::new(value), class: "", is_wide: false, is_hidden: false, cell }
     }
 
-    pub(crate) fn state(label: &'a str, key: &'a str) -> Self {
-        Self { class: "narrow", ..Self::new(label, key).cell(move |row| state::badge(row.text(key))) }
+    pub(crate) fn state(label: &'a str, key: &'a str, value: impl Fn(&Row) -> Value + 'a) -> Self {
+        Self::new(label, key, value).showing("narrow", |state| state::badge(&plain(state)))
     }
 
-    pub(crate) fn number(label: &'a str, key: &'a str) -> Self {
-        Self { class: "number", ..Self::new(label, key).cell(move |row| html! { (text::number(row.number(key))) }) }
+    pub(crate) fn number(label: &'a str, key: &'a str, value: impl Fn(&Row) -> Value + 'a) -> Self {
+        let show = |number: &Value| html! { (text::number(number.as_u64().unwrap_or_default())) };
+        Self::new(label, key, value).showing("number", show)
     }
 
-    pub(crate) fn time(label: &'a str, key: &'a str, visit: &Visit) -> Self {
+    /// For times in RFC 3339.
+    pub(crate) fn time(label: &'a str, key: &'a str, visit: &Visit, value: impl Fn(&Row) -> Value + 'a) -> Self {
         let now_ms = visit.now_ms();
-        Self::number(label, key).cell(move |row| time::relative(row.time(key), now_ms))
+        Self::new(label, key, value)
+            .showing("number", move |at| time::relative(at.as_str().and_then(milliseconds), now_ms))
     }
 
     /// For milliseconds.
-    pub(crate) fn duration(label: &'a str, key: &'a str) -> Self {
-        Self::number(label, key)
-            .cell(move |row| html! { @if let Some(ms) = row.field(key).as_u64() { (time::took(ms)) } })
+    pub(crate) fn duration(label: &'a str, key: &'a str, value: impl Fn(&Row) -> Value + 'a) -> Self {
+        Self::new(label, key, value)
+            .showing("number", |ms| html! { @if let Some(ms) = ms.as_u64() { (time::took(ms)) } })
     }
 
-    pub(crate) fn buttons(cell: impl Fn(&Value) -> Markup + 'a) -> Self {
-        Self { class: "controls", ..Self::new("Actions", "").cell(move |row| html! { div.buttons { (cell(row)) } }) }
+    pub(crate) fn buttons(cell: impl Fn(&Row) -> Markup + 'a) -> Self {
+        let column = Self::new("Actions", "", |_| Value::Null).cell(move |row| html! { div.buttons { (cell(row)) } });
+        Self { class: "controls", ..column }
     }
 
-    pub(crate) fn cell(self, cell: impl Fn(&Value) -> Markup + 'a) -> Self {
-        Self { cell: Box::new(cell), ..self }
+    pub(crate) fn cell(self, cell: impl Fn(&Row) -> Markup + 'a) -> Self {
+        Self { cell: Box::new(move |row, _| cell(row)), ..self }
+    }
+
+    fn showing(self, class: &'static str, show: impl Fn(&Value) -> Markup + 'a) -> Self {
+        Self { class, cell: Box::new(move |_, value| show(value)), ..self }
+    }
+
+    fn render(&self, row: &Row) -> Markup {
+        (self.cell)(row, &(self.value)(row))
     }
 
     /// For short values such as the name of a node. The column gets only the room that they need.
@@ -88,28 +99,28 @@ impl<'a> Column<'a> {
 }
 
 /// A table. The first column names the row.
-pub(crate) struct Table<'a> {
+pub(crate) struct Table<'a, Row> {
     visit: &'a Visit,
     name: &'a str,
-    columns: Vec<Column<'a>>,
-    link: Option<OfRow<'a, Address>>,
-    /// The id of a form, and the key of the value that a selected row adds to it.
-    selection: Option<(&'a str, &'a str)>,
+    columns: Vec<Column<'a, Row>>,
+    link: Option<OfRow<'a, Row, Address>>,
+    /// The id of a form, and the value that a selected row adds to it.
+    selection: Option<(&'a str, OfRow<'a, Row, String>)>,
     empty: Markup,
     next: Option<&'a str>,
     has_search: bool,
     is_brief: bool,
 }
 
-impl<'a> Table<'a> {
+impl<'a, Row: Serialize> Table<'a, Row> {
     /// `name` is unique on the page, such as `queues`. The parameters are `NAME-q`, `NAME-sort` and `NAME-page`.
-    pub(crate) fn new(visit: &'a Visit, name: &'a str, columns: Vec<Column<'a>>) -> Self {
+    pub(crate) fn new(visit: &'a Visit, name: &'a str, columns: Vec<Column<'a, Row>>) -> Self {
         let (link, selection, next) = (None, None, None);
         Self { visit, name, columns, link, selection, empty: html! {}, next, has_search: true, is_brief: false }
     }
 
     /// The page that a click on a row opens.
-    pub(crate) fn link(self, link: impl Fn(&Value) -> Address + 'a) -> Self {
+    pub(crate) fn link(self, link: impl Fn(&Row) -> Address + 'a) -> Self {
         Self { link: Some(Box::new(link)), ..self }
     }
 
@@ -119,13 +130,13 @@ impl<'a> Table<'a> {
     }
 
     /// `next` of the operation, if it has more rows. The link after the last row has it as the parameter `page`.
-    pub(crate) fn next(self, next: &'a Value) -> Self {
-        Self { next: next.as_str(), ..self }
+    pub(crate) fn next(self, next: Option<&'a str>) -> Self {
+        Self { next, ..self }
     }
 
-    /// Adds a checkbox to each row. It sends the member `key` with the form whose id is `form`, as a field of that name.
-    pub(crate) fn selectable(self, form: &'a str, key: &'a str) -> Self {
-        Self { selection: Some((form, key)), ..self }
+    /// Adds a checkbox to each row. It sends `value` with the form whose id is `form`, as a field of that name.
+    pub(crate) fn selectable(self, form: &'a str, value: impl Fn(&Row) -> String + 'a) -> Self {
+        Self { selection: Some((form, Box::new(value))), ..self }
     }
 
     /// For a page with a filter bar of its own.
@@ -138,7 +149,7 @@ impl<'a> Table<'a> {
         Self { is_brief: true, has_search: false, ..self }
     }
 
-    fn shown(&self) -> impl Iterator<Item = &Column<'a>> {
+    fn shown(&self) -> impl Iterator<Item = &Column<'a, Row>> {
         self.columns.iter().filter(|column| !column.is_hidden)
     }
 
@@ -146,10 +157,10 @@ impl<'a> Table<'a> {
         format!("{}-{kind}", self.name)
     }
 
-    pub(crate) fn render(&self, all: &[Value]) -> Markup {
-        let (search, keys) = (self.parameter("q"), self.columns.iter().map(|column| column.key).collect::<Vec<_>>());
+    pub(crate) fn render(&self, all: &[Row]) -> Markup {
+        let search = self.parameter("q");
         let (wanted, order) = (self.visit.query(&search), self.visit.query(&self.parameter("sort")));
-        let rows = rows::select(all, &keys, wanted, order);
+        let rows = rows::select(all, &self.columns, wanted, order);
         let pages = rows.len().div_ceil(PAGE_ROWS).max(1);
         let page = self.visit.query(&self.parameter("page")).parse().unwrap_or(1).clamp(1, pages);
         html! {
@@ -163,7 +174,7 @@ impl<'a> Table<'a> {
             } @else {
                 table #{ (self.name) "-table" } {
                     thead { tr {
-                        @if let Some((form, _)) = self.selection {
+                        @if let Some((form, _)) = &self.selection {
                             td.select { input.scripted type="checkbox" data-select-all=(form) aria-label="Select all rows"; }
                         }
                         @for column in self.shown() { (self.head(column, order)) }
@@ -175,7 +186,7 @@ impl<'a> Table<'a> {
         }
     }
 
-    fn head(&self, column: &Column<'_>, order: &str) -> Markup {
+    fn head(&self, column: &Column<'_, Row>, order: &str) -> Markup {
         let is_ascending = order == column.key;
         let sorted = [(is_ascending, "ascending"), (order.strip_prefix('-') == Some(column.key), "descending")];
         let sorted = sorted.into_iter().find(|(is, _)| *is && !column.key.is_empty()).map(|(_, word)| word);
@@ -190,21 +201,21 @@ impl<'a> Table<'a> {
         }
     }
 
-    fn row(&self, row: &Value) -> Markup {
+    fn row(&self, row: &Row) -> Markup {
         let link = self.link.as_ref().map(|link| link(row));
         html! {
             tr data-row=[&link] {
-                @if let Some((form, key)) = self.selection {
+                @if let Some((form, value)) = &self.selection {
                     td.select {
-                        input type="checkbox" form=(form) name=(form) value=(row.text(key))
-                            aria-label={ "Select " (row.text(key)) };
+                        input type="checkbox" form=(form) name=(form) value=(value(row))
+                            aria-label={ "Select " (value(row)) };
                     }
                 }
                 @for (position, column) in self.shown().enumerate() {
                     td class=(column.class()) {
                         @match link.as_ref().filter(|_| position == 0) {
-                            Some(link) => a.row href=(link) { ((column.cell)(row)) },
-                            None => ((column.cell)(row)),
+                            Some(link) => a.row href=(link) { (column.render(row)) },
+                            None => (column.render(row)),
                         }
                     }
                 }
@@ -213,12 +224,11 @@ impl<'a> Table<'a> {
     }
 
     /// Links to other pages, and to the rows of all pages as files.
-    fn foot(&self, rows: &[&Value], page: usize, pages: usize) -> Markup {
+    fn foot(&self, rows: &[&Row], page: usize, pages: usize) -> Markup {
         let (visit, number) = (self.visit, self.parameter("page"));
-        let columns: Vec<_> = self.columns.iter().map(|column| (column.label, column.key)).collect();
-        let csv = visit.offer(&format!("{}.csv", self.name), "text/csv; charset=utf-8", || rows::csv(rows, &columns));
-        let json = || serde_json::to_string_pretty(rows).unwrap_or_default();
-        let json = visit.offer(&format!("{}.json", self.name), "application/json", json);
+        let columns = &self.columns;
+        let csv = visit.offer(&format!("{}.csv", self.name), "text/csv; charset=utf-8", || rows::csv(rows, columns));
+        let json = visit.offer(&format!("{}.json", self.name), "application/json", || rows::json(rows, columns));
         html! {
             div.foot {
                 @if pages > 1 { span.quiet { "Page " (page) " of " (pages) } }

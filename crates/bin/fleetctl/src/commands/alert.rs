@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use fleet_core::ErrorKind;
+use fleet_operations::views::{AlertRules, Alerts, Silence, TestedReceivers};
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::alerts_client::AlertsClient;
-use fleet_protocol::views::{AlertRules, Alerts, Silence, TestedReceivers};
 use uuid::Uuid;
 
 use crate::error::Failure;

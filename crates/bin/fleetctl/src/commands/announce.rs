@@ -2,10 +2,10 @@
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
+use fleet_operations::views::{Announcement, NotifiedReceivers};
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::alerts_client::AlertsClient;
-use fleet_protocol::views::{Announcement, NotifiedReceivers};
 use uuid::Uuid;
 
 use crate::error::Failure;

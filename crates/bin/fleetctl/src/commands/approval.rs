@@ -5,9 +5,9 @@ mod terminal;
 
 use clap::{Args, Subcommand};
 use fleet_core::Error;
+use fleet_operations::views::{self, Approvals, DecidedApproval};
 use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, Approvals, DecidedApproval};
 use serde_json::Value;
 
 use self::form::fields;

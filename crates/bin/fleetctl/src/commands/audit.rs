@@ -2,8 +2,8 @@
 
 use clap::Subcommand;
 use fleet_core::ErrorKind;
+use fleet_operations::views::{AuditCopies, AuditEntries, AuditEntry};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{AuditCopies, AuditEntries, AuditEntry};
 
 use crate::error::Failure;
 use crate::render;

@@ -9,11 +9,11 @@ use clap::{Args, Subcommand};
 use fleet_archives::{Passphrase, Place, Storage};
 use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::views::{Archive, Archives, BackupReport, Backups, CreatedBackups, Restore};
 use fleet_protocol::FleetClient;
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::backup_client::BackupClient;
-use fleet_protocol::views::{Archive, Archives, BackupReport, Backups, CreatedBackups, Restore};
 use uuid::Uuid;
 
 use crate::error::Failure;

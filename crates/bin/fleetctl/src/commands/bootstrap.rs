@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
+use fleet_operations::views;
+use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
-use fleet_protocol::{FleetClient, views};
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout_at};

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use fleet_core::ErrorKind;
-use fleet_protocol::views::Checklist;
+use fleet_operations::views::Checklist;
 
 use crate::error::Failure;
 use crate::render;
@@ -13,12 +13,12 @@ use crate::session::Session;
 #[command(after_help = "Examples:\n  fleetctl checklist post-deploy\n  fleetctl checklist production -o json")]
 pub(crate) struct Flags {
     /// Name of the checklist
-    #[arg(value_parser = fleet_rest::CHECKLISTS)]
+    #[arg(value_parser = fleet_operations::support::CHECKLISTS)]
     name: String,
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let checks = session.call(Box::pin(fleet_rest::checklist(session.calls(), &flags.name))).await?;
+    let checks = session.call(Box::pin(fleet_operations::support::checklist(session.calls(), &flags.name))).await?;
     render::data(session.format, &Checklist::new(&flags.name, &checks), || {
         let rows = checks.iter().map(|check| {
             let finding = format!("{}\n{}", check.detail, check.next_step);

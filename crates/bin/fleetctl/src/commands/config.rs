@@ -5,10 +5,10 @@ use std::process::Stdio;
 
 use clap::Subcommand;
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::views::{self, Config, ConfigDiff, ReloadedConfig};
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::diagnostics_client::DiagnosticsClient;
-use fleet_protocol::views::{self, Config, ConfigDiff, ReloadedConfig};
 
 use crate::error::Failure;
 use crate::render::{self, Format};

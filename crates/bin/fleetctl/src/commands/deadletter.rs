@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use fleet_core::ErrorKind;
+use fleet_operations::views::{self, ChangedJobs, Jobs};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, ChangedJobs, Jobs};
 use fleet_protocol::{pages, retries};
 
 use crate::commands::follow::why;

@@ -1,8 +1,8 @@
 //! `doctor`: runs the fleet's health checks.
 
 use fleet_core::ErrorKind;
+use fleet_operations::views::Checks;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::Checks;
 
 use crate::error::Failure;
 use crate::render;

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use clap::Subcommand;
 use fleet_core::{Clock, Error, JobId, SystemClock};
+use fleet_operations::views::{self, Events, PublishedEvent, Subscriptions};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, Events, PublishedEvent, Subscriptions};
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::{TaskMilestone, event_type};
 use serde_json::{Map, Value, json};

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_operations::views;
 use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views;
 use serde_json::Value;
 use tokio::time::Instant;
 

@@ -2,10 +2,10 @@
 
 use clap::Args;
 use fleet_core::ErrorKind;
+use fleet_operations::views::{self, Health};
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::monitor_client::MonitorClient;
-use fleet_protocol::views::{self, Health};
 
 use crate::error::Failure;
 use crate::render;

@@ -2,10 +2,10 @@
 
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
+use fleet_operations::views::{Incident, Incidents};
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::alerts_client::AlertsClient;
-use fleet_protocol::views::{Incident, Incidents};
 use uuid::Uuid;
 
 use crate::error::Failure;

@@ -8,8 +8,8 @@ pub(crate) mod retry;
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_operations::views::{self, JobJournal};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, JobJournal};
 use fleet_protocol::{FleetClient, pages, retries};
 
 use self::details::details;

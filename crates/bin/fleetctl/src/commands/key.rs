@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use fleet_core::Error;
+use fleet_operations::views::{self, CreatedKey, Keys, RevokedKey};
 use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
 use fleet_protocol::tls::is_revoked_here;
-use fleet_protocol::views::{self, CreatedKey, Keys, RevokedKey};
 
 use super::scope::{self, ScopeFlags};
 use crate::error::Failure;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::views::{self, JobLogs};
 use fleet_protocol::output::{Selection, last_lines};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, JobLogs};
 use fleet_protocol::{FleetClient, pages};
 
 use crate::commands::follow::{completed, queue_reason};

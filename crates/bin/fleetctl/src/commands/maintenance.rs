@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
 use fleet_core::{ErrorKind, Timestamp};
-use fleet_protocol::views::maintenance::{Pause, Pauses};
+use fleet_operations::views::maintenance::{Pause, Pauses};
 use serde_json::json;
 
 use crate::error::Failure;

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind, NodeId};
+use fleet_operations::views::maintenance::NamedNode;
+use fleet_operations::views::{self, Nodes, RemovedNode};
 use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::maintenance::NamedNode;
-use fleet_protocol::views::{self, Nodes, RemovedNode};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 

@@ -8,12 +8,12 @@ use std::time::Duration;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use fleet_core::{Clock, Error, SystemClock};
+use fleet_operations::views::{self, NodeLogs};
 use fleet_protocol::client::Repeat;
 use fleet_protocol::node_logs::{LINES_DEFAULT, LINES_MAX, Search, only_site};
 use fleet_protocol::output::last_lines;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::logs_client::LogsClient;
-use fleet_protocol::views::{self, NodeLogs};
 use serde::Serialize;
 
 use crate::commands::logs as output;

@@ -2,8 +2,8 @@
 
 use clap::Subcommand;
 use clap::builder::NonEmptyStringValueParser;
+use fleet_operations::views::{self, AbandonedSite, MovedJob, Outbox};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, AbandonedSite, MovedJob, Outbox};
 
 use crate::commands::confirm_or_refuse;
 use crate::error::Failure;

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use clap::Args;
+use fleet_operations::views::{self, Performance};
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::monitor_client::MonitorClient;
-use fleet_protocol::views::{self, Performance};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};

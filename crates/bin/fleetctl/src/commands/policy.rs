@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
+use fleet_operations::views::{Policies, Policy};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{Policies, Policy};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_priority, parse_rate, read_flag};

@@ -5,8 +5,8 @@ mod items;
 mod rules;
 
 use clap::{Args, Subcommand};
+use fleet_operations::views::{self, DeletedQueue, Queues};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, DeletedQueue, Queues};
 
 use self::rules::{CLEARABLE, RuleFlags};
 use crate::commands::confirm;

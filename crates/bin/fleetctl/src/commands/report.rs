@@ -1,10 +1,10 @@
 //! `report`: shows the history of a site, its capacity, or findings about its security.
 
 use clap::{Args, ValueEnum};
+use fleet_operations::views::{self, Report, SecurityReport};
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::monitor_client::MonitorClient;
-use fleet_protocol::views::{self, Report, SecurityReport};
 
 use crate::error::Failure;
 use crate::render;

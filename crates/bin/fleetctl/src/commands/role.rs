@@ -1,8 +1,8 @@
 //! `role`: shows the roles for API keys and users, and creates further ones.
 
 use clap::Subcommand;
+use fleet_operations::views::{DeletedRole, Role, Roles};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{DeletedRole, Role, Roles};
 
 use crate::error::Failure;
 use crate::render;

@@ -4,9 +4,9 @@ mod settings;
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
+use fleet_operations::views::{self, ControlledSchedule, PutSchedule, Schedules, Ticks};
 use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, ControlledSchedule, PutSchedule, Schedules, Ticks};
 
 use crate::commands::confirm;
 use crate::commands::workflow::file_of;

@@ -4,11 +4,11 @@ mod value;
 
 use clap::{Args, Subcommand};
 use fleet_core::Error;
+use fleet_operations::views::Secrets;
 use fleet_protocol::FleetClient;
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::secrets_client::SecretsClient;
-use fleet_protocol::views::Secrets;
 
 use self::value::ValueFlags;
 use super::confirm;

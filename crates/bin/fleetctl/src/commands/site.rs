@@ -3,8 +3,8 @@
 use clap::Subcommand;
 use fleet_core::time::age;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
+use fleet_operations::views::{self, Recovery, RemovedSite, Sites};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, Recovery, RemovedSite, Sites};
 
 use crate::error::Failure;
 use crate::render;

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use fleet_core::{Clock, SystemClock, Timestamp};
+use fleet_operations::views::Status;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::Status;
 
 use super::site::state;
 use crate::error::Failure;

@@ -1,8 +1,8 @@
 //! `store`: shows and shrinks the database files of nodes.
 
 use clap::Subcommand;
-use fleet_protocol::views::maintenance::{Store, Stores};
-use fleet_protocol::views::size;
+use fleet_operations::views::maintenance::{Store, Stores};
+use fleet_operations::views::size;
 use serde_json::json;
 
 use super::node::restart;

@@ -2,10 +2,10 @@
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::views::{self, StreamConsumer, Streams};
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::monitor_client::MonitorClient;
-use fleet_protocol::views::{self, StreamConsumer, Streams};
 
 use crate::error::Failure;
 use crate::render;

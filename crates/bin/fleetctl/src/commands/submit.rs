@@ -1,8 +1,8 @@
 //! `submit`: runs a workflow on the fleet, and optionally waits for its end.
 
 use fleet_core::JobId;
+use fleet_operations::views::{self, SubmittedJob};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, SubmittedJob};
 
 use crate::cli::SubmitFlags;
 use crate::commands::follow::{Shown, completed, follow};

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use clap::Subcommand;
+use fleet_operations::views::{self, CreatedToken, RevokedToken, Tokens};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, CreatedToken, RevokedToken, Tokens};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};

@@ -8,8 +8,8 @@ use crossterm::cursor::{Hide, MoveTo, Show};
 use crossterm::execute;
 use crossterm::terminal::{Clear, ClearType, EnterAlternateScreen, LeaveAlternateScreen};
 use fleet_core::{Clock, Error, SystemClock, Timestamp};
+use fleet_operations::views::Overview;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::Overview;
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::commands::{job, node, status};

@@ -3,8 +3,8 @@
 mod settings;
 
 use clap::{Args, Subcommand};
+use fleet_operations::views::{self, Triggers};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, Triggers};
 use uuid::Uuid;
 
 use self::settings::Settings;

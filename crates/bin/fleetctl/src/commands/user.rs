@@ -1,8 +1,8 @@
 //! `user`: manages people who sign in with a password.
 
 use clap::Subcommand;
+use fleet_operations::views::{ChangedUser, Users};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{ChangedUser, Users};
 
 use super::scope::{self, ScopeFlags};
 use crate::error::Failure;

@@ -1,7 +1,7 @@
 //! `validate`: prints every problem of workflow files with its position. Needs no network.
 
 use fleet_core::ErrorKind;
-use fleet_protocol::views::{self, FileReport, Validation};
+use fleet_operations::views::{self, FileReport, Validation};
 use fleet_workflow::{Problem, Severity};
 
 use crate::cli::ValidateFlags;

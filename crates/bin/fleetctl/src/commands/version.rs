@@ -1,8 +1,8 @@
 //! `version`: prints the version of this program, or those of all nodes.
 
 use fleet_core::ErrorKind;
-use fleet_protocol::views::Version;
-use fleet_protocol::views::maintenance::{NodeVersion, Versions};
+use fleet_operations::views::Version;
+use fleet_operations::views::maintenance::{NodeVersion, Versions};
 use serde_json::json;
 
 use crate::error::Failure;

@@ -1,7 +1,7 @@
 //! `whoami`: shows the caller.
 
+use fleet_operations::views::{self, Caller};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, Caller};
 
 use super::scope;
 use crate::error::Failure;

@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::views::{self, DeletedWorkflow, DeployedWorkflows, Workflows};
 use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, DeletedWorkflow, DeployedWorkflows, Workflows};
 use serde_json::Value;
 
 use crate::commands::schedule::{create_or_change, described};

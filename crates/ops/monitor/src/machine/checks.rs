@@ -1,7 +1,7 @@
 //! The checks `memory`, `disk` and `cpu` of `/health`. Pure.
 
 use fleet_http_server::{HealthCheck, ResourceCheck};
-use fleet_protocol::views::size;
+use fleet_protocol::text::size;
 use serde_json::{Value, json};
 
 use super::{CPU_WINDOW, CpuUse, Resources, Space};

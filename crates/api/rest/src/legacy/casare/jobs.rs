@@ -1,10 +1,10 @@
 //! Jobs and their leases. A robot of CasareRPA that claims jobs is a worker outside the fleet.
 
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::views::Lease;
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::{ControlLeaseRequest, LeaseAction};
-use fleet_protocol::views::Lease;
 use serde_json::{Value, json};
 
 use super::{STATUSES, now};

@@ -8,7 +8,7 @@ use super::{Tab, read};
 use crate::fields::Fields;
 use crate::manage::workflow_link;
 use crate::parts::filter::{self, Filter};
-use crate::parts::table::{Column, PAGE_ROWS, Table};
+use crate::parts::json_table::{Column, PAGE_ROWS, Table};
 use crate::parts::{self, text, time};
 use crate::visit::Visit;
 

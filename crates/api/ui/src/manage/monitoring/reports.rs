@@ -1,7 +1,7 @@
 //! The tabs with the recorded history: charts by period, disks and findings.
 
 use fleet_core::{Error, Timestamp};
-use fleet_protocol::views::growth;
+use fleet_operations::views::growth;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ use super::{Tab, address, bytes, findings, percent, read, share};
 use crate::fields::Fields;
 use crate::manage::workflow_link;
 use crate::parts::chart::{self, Bar};
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, text, time};
 use crate::visit::Visit;
 

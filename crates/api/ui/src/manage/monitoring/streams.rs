@@ -1,14 +1,14 @@
 //! The tab with the stored events by type, and their consumers.
 
 use fleet_core::Error;
-use fleet_protocol::views::size;
+use fleet_operations::views::size;
 use maud::html;
 use serde_json::{Value, json};
 
 use super::{Tab, read};
 use crate::fields::{Fields, plain};
 use crate::manage::answer;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{self, text};
 use crate::visit::Visit;
 

@@ -49,23 +49,31 @@ pub(super) const CREATE: Action = Action {
     more_fields: MORE_RULES,
     keywords,
     then: Then::Open(|visit, queue| visit.to("/queues").below(queue.text("name"))),
-    ..Action::new("queue_create", "queue create", ["New queue", "Create the queue", "The queue is created"])
+    ..Action::new(
+        "queue_create",
+        &fleet_operations::queues::CREATE,
+        ["New queue", "Create the queue", "The queue is created"],
+    )
 };
 pub(super) const CHANGE: Action = Action {
     fields: &["workflow", "concurrency", "rateCount", "ratePerMs", "retries"],
     more_fields: MORE_RULES,
     keywords,
-    current: Some(("queue get", |mut queue, _| queue["rules"].take())),
+    current_json: Some(("queue get", |mut queue, _| queue["rules"].take())),
     prepare: remove_emptied_rules,
-    ..Action::new("queue_set", "queue set", ["Change", "Change the queue", "The queue is changed"])
+    ..Action::new("queue_set", &fleet_operations::queues::SET, ["Change", "Change the queue", "The queue is changed"])
 };
 pub(super) const PAUSE: Action = Action {
     reversal: Reversal::Undo("queue_resume"),
-    ..Action::new("queue_pause", "queue pause", ["Pause", "Pause the queue", "The queue is paused"])
+    ..Action::new("queue_pause", &fleet_operations::queues::PAUSE, ["Pause", "Pause the queue", "The queue is paused"])
 };
 pub(super) const RESUME: Action = Action {
     reversal: Reversal::Undo("queue_pause"),
-    ..Action::new("queue_resume", "queue resume", ["Resume", "Resume the queue", "The queue starts jobs again"])
+    ..Action::new(
+        "queue_resume",
+        &fleet_operations::queues::RESUME,
+        ["Resume", "Resume the queue", "The queue starts jobs again"],
+    )
 };
 pub(super) const ADD: Action = Action {
     fields: &["items", "workflow"],
@@ -77,12 +85,16 @@ pub(super) const ADD: Action = Action {
     },
     prepare: inputs_to_items,
     then: Then::Show(added),
-    ..Action::new("queue_add", "queue add", ["Add jobs", "Add the jobs", "Adding jobs"])
+    ..Action::new("queue_add", &fleet_operations::queues::ADD, ["Add jobs", "Add the jobs", "Adding jobs"])
 };
 pub(super) const DELETE: Action = Action {
     reversal: Reversal::Final("The queue's rules are deleted. A queue with unfinished jobs cannot be deleted."),
     then: Then::Open(|visit, _| visit.to("/queues")),
-    ..Action::new("queue_delete", "queue delete", ["Delete", "Delete the queue", "The queue is deleted"])
+    ..Action::new(
+        "queue_delete",
+        &fleet_operations::queues::DELETE,
+        ["Delete", "Delete the queue", "The queue is deleted"],
+    )
 };
 pub(in crate::manage) const ACTIONS: &[Action] = &[CREATE, CHANGE, PAUSE, RESUME, ADD, DELETE];
 

@@ -33,7 +33,7 @@ pub(super) const CREATE: Action = Action {
     then: Then::Open(|visit, created| visit.to("/schedules").below(created.text("/schedule/name"))),
     ..Action::new(
         "schedule_create",
-        "schedule create",
+        &fleet_operations::schedules::CREATE,
         ["New schedule", "Create the schedule", "The schedule is created"],
     )
 };
@@ -41,19 +41,27 @@ pub(super) const CHANGE: Action = Action {
     fields: &["cron", "zone", "everyMs", "workflow"],
     more_fields: MORE_SETTINGS,
     keywords,
-    current: Some(("schedule get", |schedule, _| schedule)),
+    current_json: Some(("schedule get", |schedule, _| schedule)),
     prepare: reset_emptied_settings,
-    ..Action::new("schedule_set", "schedule set", ["Change", "Change the schedule", "The schedule is changed"])
+    ..Action::new(
+        "schedule_set",
+        &fleet_operations::schedules::SET,
+        ["Change", "Change the schedule", "The schedule is changed"],
+    )
 };
 pub(super) const PAUSE: Action = Action {
     reversal: Reversal::Undo("schedule_resume"),
-    ..Action::new("schedule_pause", "schedule pause", ["Pause", "Pause the schedule", "The schedule is paused"])
+    ..Action::new(
+        "schedule_pause",
+        &fleet_operations::schedules::PAUSE,
+        ["Pause", "Pause the schedule", "The schedule is paused"],
+    )
 };
 pub(super) const RESUME: Action = Action {
     reversal: Reversal::Undo("schedule_pause"),
     ..Action::new(
         "schedule_resume",
-        "schedule resume",
+        &fleet_operations::schedules::RESUME,
         ["Resume", "Resume the schedule", "The schedule starts jobs again"],
     )
 };
@@ -62,12 +70,20 @@ pub(super) const RUN: Action = Action {
         Some(job) => visit.to("/jobs").below(job),
         None => visit.to("/schedules").below(started.text("name")),
     }),
-    ..Action::new("schedule_trigger", "schedule trigger", ["Run now", "Start a job now", "The job is submitted"])
+    ..Action::new(
+        "schedule_trigger",
+        &fleet_operations::schedules::TRIGGER,
+        ["Run now", "Start a job now", "The job is submitted"],
+    )
 };
 pub(super) const DELETE: Action = Action {
     reversal: Reversal::Final("The schedule starts no more jobs. Those that it has started continue."),
     then: Then::Open(|visit, _| visit.to("/schedules")),
-    ..Action::new("schedule_delete", "schedule delete", ["Delete", "Delete the schedule", "The schedule is deleted"])
+    ..Action::new(
+        "schedule_delete",
+        &fleet_operations::schedules::DELETE,
+        ["Delete", "Delete the schedule", "The schedule is deleted"],
+    )
 };
 pub(in crate::manage) const ACTIONS: &[Action] = &[CREATE, CHANGE, PAUSE, RESUME, RUN, DELETE];
 

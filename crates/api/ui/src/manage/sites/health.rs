@@ -14,7 +14,7 @@ const CHECKS_MAX: usize = 300;
 /// Runs the checks on all nodes, which takes seconds.
 pub(crate) async fn checks(visit: &Visit) -> Markup {
     // Not `read`, which gives up early without a leader. The checks matter most then.
-    match visit.call("doctor", json!({})).await {
+    match visit.call_json("doctor", json!({})).await {
         Ok(found) => list(visit, found.items("checks")),
         Err(error) => notice::error(&error, html! {}),
     }

@@ -7,20 +7,24 @@ use crate::action::{self, Action, Look, Reversal};
 use crate::address::Address;
 use crate::fields::Fields;
 use crate::pages::{jobs, sites};
-use crate::parts::table::{Column, PAGE_ROWS, Table};
+use crate::parts::json_table::{Column, PAGE_ROWS, Table};
 use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
 pub(super) const ABANDON: Action = Action {
     reversal: Reversal::Final("The job is queued here again. If the other site has started it, it runs twice."),
-    ..Action::new("outbox_abandon", "outbox abandon", ["Run here", "Run the job here", "The job is queued here"])
+    ..Action::new(
+        "outbox_abandon",
+        &fleet_operations::jobs::OUTBOX_ABANDON,
+        ["Run here", "Run the job here", "The job is queued here"],
+    )
 };
 
 pub(super) async fn jobs(visit: &Visit, site: &Value) -> Markup {
     let input = json!({ "to": site["name"], "limit": PAGE_ROWS, "page": visit.query("page") });
-    let found = match visit.read("outbox list", input).await {
+    let found = match visit.read_json("outbox list", input).await {
         Ok(found) => found,
-        Err(_) if !visit.may("outbox list") => return html! {},
+        Err(_) if !visit.may_json("outbox list") => return html! {},
         Err(error) => return notice::error(&error, html! {}),
     };
     let is_away = sites::is_disconnected(site) || site["state"] == "removed";

@@ -28,7 +28,11 @@ pub(super) const CREATE_WEBHOOK: Action = Action {
     keywords,
     prepare: complete_secret,
     then: Then::Show(how_to_call),
-    ..Action::new("webhook_create", "trigger create", ["New webhook", "Create the webhook", "The webhook is created"])
+    ..Action::new(
+        "webhook_create",
+        &fleet_operations::triggers::CREATE,
+        ["New webhook", "Create the webhook", "The webhook is created"],
+    )
 };
 pub(super) const CREATE_FILES: Action = Action {
     fields: &["name", "workflow", "directory", "patterns"],
@@ -37,7 +41,7 @@ pub(super) const CREATE_FILES: Action = Action {
     then: Then::Open(|visit, trigger| visit.to("/triggers").below(trigger.text("name"))),
     ..Action::new(
         "files_create",
-        "trigger create",
+        &fleet_operations::triggers::CREATE,
         ["Watch a folder", "Create the file trigger", "The trigger is created"],
     )
 };
@@ -45,9 +49,13 @@ pub(super) const CHANGE_WEBHOOK: Action = Action {
     fields: &["workflow", "methods", "wait"],
     more_fields: &["maxBodyBytes", "deliveryHeader", "cooldownMs", "eventType"],
     keywords,
-    current: Some(("trigger get", |trigger, _| settings(trigger))),
+    current_json: Some(("trigger get", |trigger, _| settings(trigger))),
     prepare: reset_emptied_settings,
-    ..Action::new("webhook_set", "trigger set", ["Change", "Change the trigger", "The trigger is changed"])
+    ..Action::new(
+        "webhook_set",
+        &fleet_operations::triggers::SET,
+        ["Change", "Change the trigger", "The trigger is changed"],
+    )
 };
 pub(super) const CHANGE_FILES: Action = Action {
     id: "files_set",
@@ -65,22 +73,34 @@ pub(super) const SECRET: Action = Action {
     then: Then::Show(how_to_call),
     ..Action::new(
         "webhook_secret",
-        "trigger set",
+        &fleet_operations::triggers::SET,
         ["Change authentication", "Replace the secret", "The webhook is changed"],
     )
 };
 pub(super) const DISABLE: Action = Action {
     reversal: Reversal::Undo("trigger_enable"),
-    ..Action::new("trigger_disable", "trigger disable", ["Disable", "Disable the trigger", "The trigger is disabled"])
+    ..Action::new(
+        "trigger_disable",
+        &fleet_operations::triggers::DISABLE,
+        ["Disable", "Disable the trigger", "The trigger is disabled"],
+    )
 };
 pub(super) const ENABLE: Action = Action {
     reversal: Reversal::Undo("trigger_disable"),
-    ..Action::new("trigger_enable", "trigger enable", ["Enable", "Enable the trigger", "The trigger is enabled"])
+    ..Action::new(
+        "trigger_enable",
+        &fleet_operations::triggers::ENABLE,
+        ["Enable", "Enable the trigger", "The trigger is enabled"],
+    )
 };
 pub(super) const DELETE: Action = Action {
     reversal: Reversal::Final("The trigger and its schedule are deleted. Jobs that it has started continue."),
     then: Then::Open(|visit, _| visit.to("/triggers")),
-    ..Action::new("trigger_delete", "trigger delete", ["Delete", "Delete the trigger", "The trigger is deleted"])
+    ..Action::new(
+        "trigger_delete",
+        &fleet_operations::triggers::DELETE,
+        ["Delete", "Delete the trigger", "The trigger is deleted"],
+    )
 };
 pub(in crate::manage) const ACTIONS: &[Action] =
     &[CREATE_WEBHOOK, CREATE_FILES, CHANGE_WEBHOOK, CHANGE_FILES, SECRET, DISABLE, ENABLE, DELETE];

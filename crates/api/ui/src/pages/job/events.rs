@@ -8,7 +8,7 @@ use super::Shown;
 use super::outcome::words;
 use crate::fields::Fields;
 use crate::parts::filter::{self, Filter};
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{json, notice, text, time};
 
 const KINDS: [(&str, &str); 2] = [("", "All events"), ("failed", "Only failures")];

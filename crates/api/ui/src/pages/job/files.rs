@@ -1,7 +1,7 @@
 //! The files of a job: a table with links to their content, and previews of screenshots.
 
 use fleet_core::Error;
-use fleet_protocol::views::size;
+use fleet_operations::views::size;
 use fleet_rest::{IMAGE_TYPES, PREFIX};
 use maud::{Markup, html};
 use serde_json::Value;
@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::Shown;
 use crate::address::Address;
 use crate::fields::Fields;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{notice, text, time};
 
 /// Most previews on a page. Each one loads the whole image.

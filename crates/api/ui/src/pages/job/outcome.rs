@@ -15,22 +15,37 @@ use crate::visit::Visit;
 pub(super) const RETRY: Action = Action {
     fixable: &["from"],
     then: Then::Open(address_of_new),
-    ..Action::new("job_retry", "job retry", ["Run again", "Run the job again", "This is the new job"])
+    ..Action::new(
+        "job_retry",
+        &fleet_operations::retries::RETRY,
+        ["Run again", "Run the job again", "This is the new job"],
+    )
 };
 const CANCEL: Action = Action {
     reversal: Reversal::Final("Running tasks are stopped. Their effects so far remain."),
-    ..Action::new("job_cancel", "job cancel", ["Cancel", "Cancel the job", "The job is being cancelled"])
+    ..Action::new(
+        "job_cancel",
+        &fleet_operations::jobs::CANCEL,
+        ["Cancel", "Cancel the job", "The job is being cancelled"],
+    )
 };
 const PAUSE: Action = Action {
     reversal: Reversal::Undo("job_resume"),
-    ..Action::new("job_pause", "job pause", ["Pause", "Pause the job", "The job pauses before its next step"])
+    ..Action::new(
+        "job_pause",
+        &fleet_operations::jobs::PAUSE,
+        ["Pause", "Pause the job", "The job pauses before its next step"],
+    )
 };
 const RESUME: Action = Action {
     reversal: Reversal::Undo("job_pause"),
-    ..Action::new("job_resume", "job resume", ["Resume", "Resume the job", "The job continues"])
+    ..Action::new("job_resume", &fleet_operations::jobs::RESUME, ["Resume", "Resume the job", "The job continues"])
 };
-const RECALL: Action =
-    Action::new("job_recall", "job recall", ["Recall", "Recall the job", "The job is being recalled"]);
+const RECALL: Action = Action::new(
+    "job_recall",
+    &fleet_operations::jobs::RECALL,
+    ["Recall", "Recall the job", "The job is being recalled"],
+);
 pub(crate) const ACTIONS: [Action; 5] = [RETRY, CANCEL, PAUSE, RESUME, RECALL];
 
 /// The page of the job that an operation has created.
@@ -173,7 +188,7 @@ fn failure(shown: &Shown<'_>) -> Markup {
     let buttons = html! {
         (retries(shown, task))
         @if let Some(child) = runs.last().and_then(|run| run.child) { a.button href=(visit.to("/jobs").below(child)) { "Open the child job" } }
-        @if visit.may("workflow deploy") { a.button href=(designer) { "Edit the workflow" } }
+        @if visit.may_json("workflow deploy") { a.button href=(designer) { "Edit the workflow" } }
     };
     notice::fault(html! { (text::name(name)) " failed: " (text::name(&cause)) }, reason, buttons)
 }

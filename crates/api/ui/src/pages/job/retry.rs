@@ -30,7 +30,7 @@ fn address(visit: &Visit, job: &Value) -> Address {
 /// A link to the form, with the start `from` and a `version` that may be empty.
 pub(super) fn link(visit: &Visit, job: &Value, label: &str, [from, version]: [&str; 2], look: Look) -> Markup {
     let address = address(visit, job).with("from", from).with("version", version);
-    html! { @if visit.may(RETRY.operation) { a class=(look.class()) href=(address) data-dialog { (label) } } }
+    html! { @if visit.may_json(RETRY.operation().name) { a class=(look.class()) href=(address) data-dialog { (label) } } }
 }
 
 /// A button that runs the job again from `from`. It opens the form if the job was run again before, or needs a choice.
@@ -38,7 +38,7 @@ pub(super) fn button(visit: &Visit, job: &Value, label: &str, from: &str, look: 
     html! {
         @if !job["resolution"].is_null() {
             (link(visit, job, label, [from, ""], look))
-        } @else if visit.may(RETRY.operation) {
+        } @else if visit.may_json(RETRY.operation().name) {
             form method="post" action=(address(visit, job)) {
                 (visit.token_field())
                 input type="hidden" name="from" value=(from);
@@ -81,7 +81,7 @@ fn options(job: &Value, filled: &Filled) -> Result<Value, Error> {
 }
 
 pub(in crate::pages) async fn page(visit: Visit) -> Result<Page, Error> {
-    let job = visit.read("job get", json!({ "job": visit.segment("job") })).await?;
+    let job = visit.read_json("job get", json!({ "job": visit.segment("job") })).await?;
     let from = Some(visit.query("from")).filter(|from| !from.is_empty()).unwrap_or(FAILED_TASK);
     let filled = [("from", from), ("version", visit.query("version"))];
     build(&visit, &job, &filled.map(|(name, text)| (name.to_owned(), text.to_owned())).into(), None).await
@@ -91,7 +91,7 @@ pub(in crate::pages) async fn page(visit: Visit) -> Result<Page, Error> {
 pub(in crate::pages) async fn post(visit: Visit, body: Body) -> Response {
     let read = async {
         let filled = form::posted(&fleet_http_server::read_body(body).await?);
-        Ok((visit.call("job get", json!({ "job": visit.segment("job") })).await?, filled))
+        Ok((visit.call_json("job get", json!({ "job": visit.segment("job") })).await?, filled))
     };
     let (job, filled) = match read.await {
         Ok(read) => read,
@@ -100,7 +100,7 @@ pub(in crate::pages) async fn post(visit: Visit, body: Body) -> Response {
     let run = async {
         let mut input = options(&job, &filled)?;
         input["job"] = job["jobId"].clone();
-        visit.call(RETRY.operation, input).await
+        visit.call_json(RETRY.operation().name, input).await
     };
     let refused = match if filled.contains_key("run") { Some(run.await) } else { None } {
         Some(Ok(new)) => {
@@ -113,11 +113,11 @@ pub(in crate::pages) async fn post(visit: Visit, body: Body) -> Response {
 }
 
 async fn build(visit: &Visit, job: &Value, filled: &Filled, refused: Option<Error>) -> Result<Page, Error> {
-    visit.check(RETRY.operation)?;
+    visit.check_json(RETRY.operation().name)?;
     let preview = async {
         let mut input = options(job, filled)?;
         input["jobs"] = json!([job["jobId"]]);
-        visit.call("job preview", input).await
+        visit.call_json("job preview", input).await
     };
     let (plan, unplanned) = match preview.await {
         Ok(mut previews) => (previews["plans"][0].take(), None),
@@ -174,7 +174,7 @@ fn starts(job: &Value, from: &str) -> Markup {
 
 async fn versions(visit: &Visit, job: &Value, selected: &str) -> Markup {
     let (namespace, name) = workflow_of(job).split_once('/').unwrap_or_default();
-    let deployed = visit.glance("workflow list", json!({ "namespace": namespace })).await;
+    let deployed = visit.glance_json("workflow list", json!({ "namespace": namespace })).await;
     let others =
         deployed.items("workflows").iter().filter(|one| one["name"] == name && one["workflow"] != job["workflow"]);
     html! {

@@ -10,7 +10,7 @@ use super::{Shown, files, logs};
 use crate::action::Look;
 use crate::fields::Fields;
 use crate::pages::jobs::duration_ms;
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::{json, state, text, time};
 
 pub(super) fn details(shown: &Shown<'_>) -> Markup {

@@ -7,7 +7,7 @@ use super::Shown;
 use crate::address::Address;
 use crate::fields::Fields;
 use crate::pages::jobs::{duration_ms, rows};
-use crate::parts::table::{Column, Table};
+use crate::parts::json_table::{Column, Table};
 use crate::parts::timeline::{self, Row, Span};
 use crate::parts::{notice, state, text};
 
@@ -112,7 +112,7 @@ pub(super) fn table(shown: &Shown<'_>) -> Markup {
 /// Stands in place of tasks that this site does not know.
 fn elsewhere(shown: &Shown<'_>) -> Markup {
     let (visit, site) = (shown.visit, shown.job.text("site"));
-    if visit.site()["name"] == site || shown.job["state"] == "transferring" {
+    if visit.site_json()["name"] == site || shown.job["state"] == "transferring" {
         return notice::empty("No tasks to show", "The job has not started here.", html! {});
     }
     let there = html! { a.button href=(visit.here().with("site", site)) { "Open the job at " (text::name(site)) } };

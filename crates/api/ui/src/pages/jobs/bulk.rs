@@ -23,7 +23,7 @@ macro_rules! change {
             fixable: &["jobs", "filter", "page"],
             prepare: |input| drop(input.insert("action".to_owned(), $verb.into())),
             then: Then::Show(progress),
-            ..Action::new(concat!("jobs_", $verb), "job change", $texts)
+            ..Action::new(concat!("jobs_", $verb), &fleet_operations::changes::CHANGE, $texts)
         }
     };
 }
@@ -73,7 +73,7 @@ pub(super) fn fitting(conditions: &Map<String, Value>) -> Vec<Action> {
 /// How many jobs the action `id` would change; nothing if it has no `conditions`.
 pub(crate) async fn matching(visit: &Visit, id: &str, conditions: Option<&Value>) -> Markup {
     let Some(filter) = conditions.and_then(|conditions| narrowed(id, conditions)) else { return html! {} };
-    let counted = visit.glance("job change", json!({ "action": "count", "filter": filter })).await;
+    let counted = visit.glance_json("job change", json!({ "action": "count", "filter": filter })).await;
     let at_least = if counted["next"].is_string() { "at least " } else { "" };
     html! { @if counted.is_object() { p { "This changes " strong { (at_least) (text::count(counted.number("matched"), "job")) } "." } } }
 }
@@ -86,7 +86,7 @@ pub(crate) async fn preview(visit: &Visit, input: Result<Map<String, Value>, Err
         if input.get("fromBeginning") != Some(&Value::Bool(true)) {
             input.insert("from".to_owned(), retry::FAILED_TASK.into());
         }
-        visit.call("job preview", input.into()).await
+        visit.call_json("job preview", input.into()).await
     };
     let previews = match read.await {
         Ok(previews) => previews,
@@ -115,7 +115,7 @@ pub(crate) async fn preview(visit: &Visit, input: Result<Map<String, Value>, Err
 pub(crate) fn controls(visit: &Visit, actions: &[Action], conditions: &Map<String, Value>) -> Markup {
     let filter = Value::Object(conditions.clone()).to_string();
     html! {
-        @if visit.may("job change") && !actions.is_empty() {
+        @if visit.may_json("job change") && !actions.is_empty() {
             div.selection {
                 form.buttons #jobs data-selection {
                     input type="hidden" name=(BACK) value=(visit.here());

@@ -2,24 +2,29 @@
 
 use std::cmp::Ordering;
 
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::{Value, json};
 
-use crate::fields::{Fields, plain};
+use super::Column;
+use crate::fields::plain;
 
-/// The rows with `wanted` in one of their `keys`. `order` is one of the keys, with `-` for the reverse order.
-pub(super) fn select<'a>(all: &'a [Value], keys: &[&str], wanted: &str, order: &str) -> Vec<&'a Value> {
+/// The rows with `wanted` in one of the `columns`. `order` is the key of a column, with `-` for the reverse order.
+pub(super) fn select<'a, Row>(all: &'a [Row], columns: &[Column<'_, Row>], wanted: &str, order: &str) -> Vec<&'a Row> {
     let wanted = wanted.trim().to_lowercase();
-    let has_text = |row: &Value, key: &str| plain(row.field(key)).to_lowercase().contains(&wanted);
-    let mut rows: Vec<_> =
-        all.iter().filter(|row| wanted.is_empty() || keys.iter().any(|key| has_text(row, key))).collect();
-    let key = order.trim_start_matches('-');
-    if !key.is_empty() && keys.contains(&key) {
+    let has_text =
+        |row: &Row| columns.iter().any(|column| plain(&(column.value)(row)).to_lowercase().contains(&wanted));
+    let mut rows: Vec<_> = all.iter().filter(|row| wanted.is_empty() || has_text(row)).collect();
+    if let Some(column) = with_values(columns).find(|column| column.key == order.trim_start_matches('-')) {
         rows.sort_by(|one, other| {
-            let ordering = compare(one.field(key), other.field(key));
+            let ordering = compare(&(column.value)(one), &(column.value)(other));
             if order.starts_with('-') { ordering.reverse() } else { ordering }
         });
     }
     rows
+}
+
+fn with_values<'a, 'b, Row>(columns: &'a [Column<'b, Row>]) -> impl Iterator<Item = &'a Column<'b, Row>> {
+    columns.iter().filter(|column| !column.key.is_empty())
 }
 
 fn compare(one: &Value, other: &Value) -> Ordering {
@@ -30,13 +35,26 @@ fn compare(one: &Value, other: &Value) -> Ordering {
     }
 }
 
-/// `rows` with the `columns`, given as label and key. The byte order mark tells spreadsheets the encoding.
-pub(super) fn csv(rows: &[&Value], columns: &[(&str, &str)]) -> String {
-    let columns: Vec<_> = columns.iter().filter(|(_, key)| !key.is_empty()).collect();
+/// The byte order mark tells spreadsheets the encoding.
+pub(super) fn csv<Row>(rows: &[&Row], columns: &[Column<'_, Row>]) -> String {
     let line = |cells: Vec<String>| cells.iter().map(|text| cell(text)).collect::<Vec<_>>().join(",") + "\r\n";
-    let head = line(columns.iter().map(|(label, _)| (*label).to_owned()).collect());
-    let lines = rows.iter().map(|row| line(columns.iter().map(|(_, key)| plain(row.field(key))).collect()));
+    let head = line(with_values(columns).map(|column| column.label.to_owned()).collect());
+    let lines = rows.iter().map(|row| line(with_values(columns).map(|column| plain(&(column.value)(row))).collect()));
     ["\u{feff}".to_owned(), head].into_iter().chain(lines).collect()
+}
+
+/// The objects of `rows`, with the values of those columns whose keys are neither a member nor a JSON pointer.
+pub(super) fn json<Row: Serialize>(rows: &[&Row], columns: &[Column<'_, Row>]) -> String {
+    let object = |row: &&Row| {
+        let mut object = json!(row);
+        if let Value::Object(members) = &mut object {
+            for column in with_values(columns).filter(|column| !column.key.starts_with('/')) {
+                members.entry(column.key).or_insert_with(|| (column.value)(row));
+            }
+        }
+        object
+    };
+    format!("{:#}", rows.iter().map(object).collect::<Value>())
 }
 
 /// The apostrophe keeps spreadsheets from running user text as a formula.
@@ -47,15 +65,18 @@ fn cell(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
+
+    fn member(label: &'static str, key: &'static str) -> Column<'static, Value> {
+        Column::new(label, key, move |row: &Value| row[key].clone())
+    }
 
     #[test]
     fn rows_are_searched_and_sorted_by_their_type() {
         let all = [json!({"a": "b", "n": 10}), json!({"a": "Ab", "n": 9}), json!({"a": "c"})];
-        let names = |wanted, order| -> Vec<&str> {
-            select(&all, &["a", "n"], wanted, order).into_iter().map(|row| row.text("a")).collect()
+        let columns = [member("A", "a"), member("N", "n")];
+        let names = |wanted, order| -> Vec<String> {
+            select(&all, &columns, wanted, order).into_iter().map(|row| plain(&row["a"])).collect()
         };
         assert_eq!(names("", "a"), ["Ab", "b", "c"]);
         assert_eq!(names("", "-n"), ["b", "Ab", "c"]);
@@ -65,6 +86,14 @@ mod tests {
     #[test]
     fn exported_text_is_never_a_formula() {
         let row = json!({"a": "=1+\"2\",\n3"});
-        assert_eq!(csv(&[&row], &[("A", "a"), ("Actions", "")]), "\u{feff}\"A\"\r\n\"'=1+\"\"2\"\",\n3\"\r\n");
+        let columns = [member("A", "a"), member("Actions", "")];
+        assert_eq!(csv(&[&row], &columns), "\u{feff}\"A\"\r\n\"'=1+\"\"2\"\",\n3\"\r\n");
+    }
+
+    #[test]
+    fn exported_objects_have_the_computed_columns() {
+        let columns = [member("A", "a"), Column::new("State", "state", |_| json!("paused")), member("Actions", "")];
+        let exported: Value = serde_json::from_str(&json(&[&json!({"a": 1, "b": 2})], &columns)).unwrap();
+        assert_eq!(exported, json!([{"a": 1, "b": 2, "state": "paused"}]));
     }
 }

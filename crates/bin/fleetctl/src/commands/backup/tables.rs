@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use fleet_core::time::age;
 use fleet_core::{Clock, SystemClock, Timestamp};
+use fleet_operations::views::{Archive, size};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{Archive, size};
 
 use crate::render;
 use crate::table::Column;

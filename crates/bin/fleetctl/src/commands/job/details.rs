@@ -1,8 +1,8 @@
 //! `job get` for people: the job, its failed attempts and its tasks.
 
 use fleet_core::{Clock, SystemClock};
+use fleet_operations::views;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views;
 use serde_json::Value;
 
 use super::listing::took;

@@ -11,8 +11,9 @@ use clap::Args;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::views;
+use fleet_protocol::pages;
 use fleet_protocol::pb::v1;
-use fleet_protocol::{pages, views};
 use tokio::time::Instant;
 
 use super::listing::Conditions;

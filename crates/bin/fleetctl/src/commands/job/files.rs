@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use fleet_core::text::{cut, is_direction_mark};
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::views::{self, JobFile, JobFiles};
 use fleet_protocol::download::Download;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, JobFile, JobFiles};
 use fleet_protocol::{FleetClient, pages};
 use serde::Serialize;
 

@@ -2,9 +2,9 @@
 
 use clap::Args;
 use fleet_core::{Clock, SystemClock, Timestamp};
+use fleet_operations::views::{self, Jobs};
 use fleet_protocol::pages;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, Jobs};
 
 use crate::commands::follow::{at, why};
 use crate::commands::selection::{self, Selection};

@@ -3,8 +3,8 @@
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_operations::views::{self, RetryPlans, SubmittedJob};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, RetryPlans, SubmittedJob};
 use fleet_protocol::{FleetClient, retries};
 
 use crate::error::Failure;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::Error;
+use fleet_operations::views::maintenance::{NamedNode, VerifiedNode};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::maintenance::{NamedNode, VerifiedNode};
 use serde_json::json;
 use tokio::time::Instant;
 

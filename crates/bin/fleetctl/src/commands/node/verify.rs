@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_operations::views;
+use fleet_operations::views::maintenance::{Finding, VerifiedNode};
 use fleet_protocol::pb::v1;
-use fleet_protocol::views;
-use fleet_protocol::views::maintenance::{Finding, VerifiedNode};
 use serde_json::{Value, json};
 
 use super::Target;

@@ -5,10 +5,10 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use fleet_core::ErrorKind;
+use fleet_operations::views::{self, LogArchives};
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::logs_client::LogsClient;
-use fleet_protocol::views::{self, LogArchives};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};

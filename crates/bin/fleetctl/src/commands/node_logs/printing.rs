@@ -1,8 +1,8 @@
 //! Prints the lines of nodes, and on standard error the nodes and sites whose lines may be missing.
 
 use fleet_core::Error;
+use fleet_operations::views;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views;
 
 use crate::render::{self, Format};
 

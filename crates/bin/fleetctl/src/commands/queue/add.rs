@@ -7,9 +7,9 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use fleet_core::limits::INPUT_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, JobId, SiteName};
+use fleet_operations::views::{self, AddedJobs};
 use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
-use fleet_protocol::views::{self, AddedJobs};
 use serde_json::Value;
 
 use super::items::{Item, Items};

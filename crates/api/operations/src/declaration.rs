@@ -1,0 +1,147 @@
+//! The declaration of an operation, with the types of its input and output.
+
+use std::ops::Deref;
+
+use fleet_core::Error;
+use fleet_protocol::methods::{Method, Remote};
+use futures_util::future::BoxFuture;
+
+use crate::calls::Calls;
+
+/// The beginnings of the names of operations that no command of `fleetctl` has.
+const WITHOUT_COMMAND: &[&str] = &["login", "logout", "lease", "job wait", "job change", "job preview", "announcement"];
+
+/// The HTTP method of an operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verb {
+    /// Reads.
+    Get,
+    /// Creates or controls.
+    Post,
+    /// Creates or replaces.
+    Put,
+    /// Changes what the body names.
+    Patch,
+    /// Deletes.
+    Delete,
+}
+
+/// What is known about an operation without its types.
+#[derive(Clone, Copy, Debug)]
+pub struct Declaration {
+    /// The name; also that of the command of `fleetctl` that does the same.
+    pub name: &'static str,
+    /// The main RPC. Its rules say who may call it.
+    pub method: Method,
+    /// The HTTP method.
+    pub verb: Verb,
+    /// The path below the prefix, with names in braces.
+    pub path: &'static str,
+    /// One sentence for the documentation.
+    pub summary: &'static str,
+    /// Whether it calls all sites unless one is selected.
+    pub is_at_all_sites: bool,
+}
+
+impl Declaration {
+    /// Whether another site can run it; see [`Calls::at_site`].
+    pub fn is_for_sites(&self) -> bool {
+        self.method.rules().remote == Remote::Allowed
+    }
+
+    /// Whether the caller of `calls` may run it.
+    ///
+    /// # Errors
+    /// `Unauthenticated` or `PermissionDenied`.
+    pub fn check(&self, calls: &Calls) -> Result<(), Error> {
+        calls.check(self.method)
+    }
+
+    /// The command that does the same, if there is one.
+    pub fn command(&self) -> Option<String> {
+        (!WITHOUT_COMMAND.iter().any(|start| self.name.starts_with(start))).then(|| format!("fleetctl {}", self.name))
+    }
+
+    /// The name as one word, for programs.
+    pub fn id(&self) -> String {
+        self.name.replace([' ', '-'], "_")
+    }
+
+    pub(crate) const fn at_all_sites(self) -> Self {
+        Self { is_at_all_sites: true, ..self }
+    }
+}
+
+/// An operation that takes an `Input` and returns an `Output`.
+pub struct Operation<Input, Output> {
+    /// Its name, RPC and route.
+    pub declaration: Declaration,
+    pub(crate) run: fn(Calls, Input) -> BoxFuture<'static, Result<Output, Error>>,
+}
+
+impl<Input, Output: 'static> Operation<Input, Output> {
+    /// Runs it for the caller of `calls`.
+    ///
+    /// # Errors
+    /// Those of a request to its path.
+    pub fn call(&self, calls: Calls, input: Input) -> BoxFuture<'static, Result<Output, Error>> {
+        match calls.admit(self.method) {
+            Ok(()) => (self.run)(calls, input),
+            Err(refusal) => Box::pin(async { Err(refusal) }),
+        }
+    }
+}
+
+impl<Input, Output> Clone for Operation<Input, Output> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<Input, Output> Copy for Operation<Input, Output> {}
+
+impl<Input, Output> Deref for Operation<Input, Output> {
+    type Target = Declaration;
+
+    fn deref(&self) -> &Declaration {
+        &self.declaration
+    }
+}
+
+/// Declares the operations of a noun: a constant for each, and `all` for the [table](crate::all). The comment is the summary.
+///
+/// ```text
+/// /// Change rules of a queue
+/// SET: Change => Queue = "queue set", FleetPutQueue, Patch "/queues/{queue}", set;
+/// ```
+macro_rules! operations {
+    ($(
+        #[doc = $summary:literal]
+        $constant:ident: $input:ty => $output:ty =
+            $name:literal, $method:ident, $verb:ident $path:literal, $run:expr $(, $adjust:ident)?;
+    )+) => {
+        $(
+            #[doc = $summary]
+            pub const $constant: $crate::Operation<$input, $output> = $crate::Operation {
+                declaration: $crate::Declaration {
+                    name: $name,
+                    method: fleet_protocol::methods::Method::$method,
+                    verb: $crate::Verb::$verb,
+                    path: $path,
+                    summary: $summary.trim_ascii_start(),
+                    is_at_all_sites: false,
+                }$(.$adjust())?,
+                run: |calls, input| {
+                    let run = $run;
+                    Box::pin(run(calls, input))
+                },
+            };
+        )+
+
+        pub(crate) fn all() -> Vec<$crate::AnyOperation> {
+            vec![$($constant.into()),+]
+        }
+    };
+}
+
+pub(crate) use operations;

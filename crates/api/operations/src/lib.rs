@@ -1,0 +1,59 @@
+//! Everything that a client can ask a fleet to do. Each operation is one constant with its name, input, output, RPC and route.
+//!
+//! ```text
+//! fleetctl, web UI ──────────── queues::SET ──┐
+//!                                             ├── Calls ── gRPC ── the services of a node
+//! REST, MCP, playbooks ── all(), by name ─────┘
+//! ```
+//!
+//! Code that knows its operation calls the [constant](Operation), so a renamed field is a compile error. The others use the
+//! [untyped table](all), which is derived from the constants. There is one module for each noun, and [`views`] has the outputs.
+//! The services decide who may call a method, so this crate has no access rules.
+
+#![expect(
+    missing_docs,
+    reason = "the comments of inputs and outputs enter the OpenAPI document, and a test checks those"
+)]
+
+pub mod alerts;
+pub mod approvals;
+pub mod audit;
+pub mod backups;
+pub mod changes;
+pub mod diagnostics;
+pub mod events;
+pub mod filter;
+pub mod incidents;
+pub mod jobs;
+pub mod keys;
+pub mod leases;
+pub mod maintenance;
+pub mod monitor;
+pub mod node_logs;
+pub mod nodes;
+pub mod policies;
+pub mod queues;
+pub mod retries;
+pub mod schedules;
+pub mod secrets;
+pub mod sites;
+pub mod status;
+pub mod tokens;
+pub mod triggers;
+pub mod users;
+pub mod workflows;
+
+mod calls;
+mod declaration;
+mod functions;
+pub mod input;
+pub mod support;
+mod table;
+mod untyped;
+pub mod views;
+
+pub use calls::{Calls, Transport};
+pub use declaration::{Declaration, Operation, Verb};
+pub use input::Nothing;
+pub use table::all;
+pub use untyped::{AnyOperation, parse, schema};
