@@ -339,9 +339,56 @@ fn equal_request_of_a_removed_item_needs_a_choice() {
         let (job, rest) = (job.ends("pay", status(500)), tasks(json!([2])));
         assert_eq!(job.questions(&rest), ["ask"]);
         assert_eq!(job.continued(&rest, None, &[("ask", Choice::Again)]).running(), ["/do/0/each/0/do/0/ask"]);
-        let kept = job.continued(&rest, None, &[("ask", Choice::Keep)]);
-        assert_eq!(kept.running()[0].ends_with("ask"), first["ask"]["call"] == "approval");
+        let kept = job.plan(&rest, None, &[("ask", Choice::Keep)]).unwrap().preview;
+        assert_eq!(
+            (kept.kept, kept.runs.is_empty()),
+            (vec![], !kept.questions.is_empty()),
+            "it runs or is asked about"
+        );
     }
+}
+
+#[test]
+fn item_never_takes_the_commit_of_a_removed_one() {
+    let tasks = |items: Value| json!([each(&items, &json!([call_with("pay", &json!("${ $x }")), call("commit")]))]);
+    let job = Job::start(&tasks(json!([1, 2]))).completes(&["pay", "commit"]).ends("pay", status(500));
+    let rest = tasks(json!([2]));
+    let stopped = job.continued(&rest, None, &[("*", Choice::Keep)]).completes(&["pay"]);
+    assert_eq!(stopped.replayed().error().and_then(|error| error.title.as_deref()), Some("Choice needed"));
+    assert_eq!(stopped.questions(&rest), ["commit"]);
+    assert_eq!(stopped.continued(&rest, None, &[("commit", Choice::Again)]).running(), ["/do/0/each/0/do/1/commit"]);
+}
+
+#[test]
+fn item_never_takes_the_key_of_a_removed_one() {
+    let tasks = |items: Value| json!([each(&items, &json!([call("commit")]))]);
+    let (job, rest) = (Job::start(&tasks(json!([1, 2]))).ends("commit", status(504)), tasks(json!([2])));
+    assert_eq!(job.questions(&rest), ["commit:unknown"]);
+    let next = job.continued(&rest, None, &[("commit:unknown", Choice::Again)]);
+    assert_eq!(next.replayed().inherited(&next.path("commit")), None);
+}
+
+#[test]
+fn results_follow_their_requests_in_a_loop_over_indexes() {
+    let tasks = |names: &[&str]| {
+        let pay = call_with("pay", &json!(format!("${{ {}[$x] }}", json!(names))));
+        json!([each(&(0..names.len()).collect(), &json!([pay]))])
+    };
+    let job = Job::start(&tasks(&["a", "b", "c"])).completes(&["pay", "pay"]).ends("pay", status(500));
+    let next = job.continued(&tasks(&["b", "c"]), None, &[("pay", Choice::Keep)]);
+    assert_eq!(next.running(), ["/do/0/each/1/do/0/pay"], "b is kept, and c is paid");
+}
+
+#[test]
+fn inserted_task_takes_no_result_of_its_namesake() {
+    let part = |name: &str, body: u8| json!({ name: { "do": [call_with("send", &json!(body))] } });
+    let job = Job::start(&json!([part("pay", 1), call("ship")])).completes(&["send"]).ends("ship", status(500));
+    let tasks = json!([part("audit", 2), part("pay", 1), call("ship")]);
+    let asked = job.plan(&tasks, None, &[("send", Choice::Keep)]).unwrap().preview.questions;
+    assert_eq!(asked.iter().map(|question| question.texts()[1].clone()).collect::<Vec<_>>(), [""], "keep is no answer");
+    let next = job.continued(&tasks, None, &[("send", Choice::Again)]);
+    assert_eq!(next.running(), ["/do/0/audit/do/0/send"]);
+    assert_eq!(next.completes(&["send"]).running(), ["/do/2/ship"], "the equal request is not repeated");
 }
 
 #[test]
@@ -365,8 +412,9 @@ fn changed_approval_is_asked_again() {
     let (path, at_ms, id) = (job.path("ask"), START_MS, "approval".to_owned());
     let job = job.with(Event::ChildBegun { path: path.clone(), at_ms, job: id.clone(), version: String::new() });
     let job = job.with(Event::ChildEnded { path, at_ms, job: id, outcome: Outcome::Ok(json!({})) });
-    let next = job.ends("pay", status(500)).continued(&tasks("Pay 5000?"), None, &[("ask", Choice::Keep)]);
-    assert_eq!(next.running(), ["/do/0/ask"]);
+    let (job, changed, keep) = (job.ends("pay", status(500)), tasks("Pay 5000?"), [("ask", Choice::Keep)]);
+    assert_eq!(job.continued(&changed, None, &keep).running(), ["/do/0/ask"]);
+    assert_eq!(job.plan(&changed, None, &keep).unwrap().preview.kept_later, []);
 }
 
 #[test]

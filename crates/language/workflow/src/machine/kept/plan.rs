@@ -64,7 +64,8 @@ impl Trial {
     fn run(history: &History, mut machine: Machine, steps: &[Recorded]) -> Self {
         let old = &history.machine;
         machine.state.origin = Some(old.state.origin.clone().unwrap_or_else(|| old.context.job_id.clone()));
-        machine.keep(&[], &[], &history.items, None);
+        let inserted = machine.inserted_since(old);
+        machine.keep(&[], &inserted, &history.items, None);
         if let Some(reserve) = &mut machine.state.reserve {
             steps.iter().for_each(|recorded| reserve.push(recorded.step.clone()));
         }
@@ -121,8 +122,19 @@ impl Machine {
             })
     }
 
-    pub(super) fn task_names(&self) -> BTreeSet<&str> {
-        self.workflow.tasks.iter().map(|task| task.name.as_str()).collect()
+    /// The names of its tasks, each with the number of tasks that have it.
+    pub(super) fn task_names(&self) -> BTreeMap<&str, usize> {
+        let mut names = BTreeMap::new();
+        self.workflow.tasks.iter().for_each(|task| *names.entry(task.name.as_str()).or_default() += 1);
+        names
+    }
+
+    /// The names of the tasks that the ended job with the interpreter `old` did not have, or that were inserted for it.
+    fn inserted_since(&self, old: &Self) -> Vec<String> {
+        let old_names = old.task_names();
+        let was_inserted = |name: &str| old.state.reserve.as_ref().is_some_and(|old| old.inserted.contains(name));
+        let is_new = |(name, count): &(&str, usize)| old_names.get(name) < Some(count) || was_inserted(name);
+        self.task_names().into_iter().filter(is_new).map(|(name, _)| name.to_owned()).collect()
     }
 }
 
@@ -201,11 +213,7 @@ impl History {
                 None => break trial,
             }
         };
-        let (old_names, new_names) = (self.machine.task_names(), trial.machine.task_names());
-        let was_inserted =
-            |name: &str| self.machine.state.reserve.as_ref().is_some_and(|old| old.inserted.contains(name));
-        let inserted = new_names.iter().filter(|name| !old_names.contains(*name) || was_inserted(name));
-        let inserted = inserted.map(|name| (*name).to_owned()).collect();
+        let inserted = machine.inserted_since(&self.machine);
         let (preview, mut unused) = Preview::of(&trial, &steps);
         let children = unfinished_children(&trial.machine, &mut unused);
         let first_number = (!self.repeats_task).then(|| self.machine.first_number());

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::history::Recorded;
 use super::plan::Trial;
 use super::request::RequestKind;
+use super::reserve::Reserve;
 use super::{Choice, Fate, KeptStep, are_concurrent};
 
 /// What a continuing job does first. Steps that nobody outside the job notices, such as timers, are not counted.
@@ -48,6 +49,8 @@ pub enum Subject {
     Approval,
     /// Steps in a loop that the operator wants to keep, but that belong to no item of the new job.
     Unmatched,
+    /// Steps that the operator wants to keep, but whose task has a new namesake.
+    Doubled,
     /// A child job that did not complete, and that the new job does not request.
     Child,
     /// A call that may have had its effect. Its request has changed, or its task has `onLost: fail`.
@@ -68,8 +71,9 @@ impl Subject {
     }
 
     /// The same, with the differences that the operator must know. `has_task`: the new workflow has the task of `step`.
-    fn exactly_of(step: &KeptStep, has_task: bool) -> Option<Self> {
+    fn exactly_of(step: &KeptStep, has_task: bool, reserve: &Reserve) -> Option<Self> {
         Some(match Self::of(step)? {
+            _ if step.is_to_keep() && reserve.doubled.contains(&step.request.task) => Self::Doubled,
             _ if step.is_to_keep() => Self::Unmatched,
             Self::Finished if !has_task => Self::Removed,
             Self::Finished if step.request.kind == RequestKind::Approval => Self::Approval,
@@ -81,11 +85,9 @@ impl Subject {
     /// The id of the question about the task or server `name`.
     pub fn id(self, name: &str) -> String {
         match self {
-            Self::Finished | Self::InLoop | Self::Removed | Self::Approval | Self::Unmatched | Self::Child => {
-                name.to_owned()
-            }
             Self::Unknown => format!("{name}:unknown"),
             Self::Session => format!("{name}:session"),
+            _ => name.to_owned(),
         }
     }
 }
@@ -103,7 +105,7 @@ impl Question {
         let [keep, again] = match self.subject {
             Subject::Finished => ["a changed request gets the old result and is not sent", "a changed request is sent"],
             Subject::InLoop => [
-                "a changed request for the same or a corrected item, and an equal one for any item, is not sent",
+                "a changed request for the same or a corrected item, and an equal one for a new item, is not sent",
                 "these requests are sent; choose this if you have removed items",
             ],
             Subject::Removed => [
@@ -111,7 +113,10 @@ impl Question {
                 "all requests of other tasks are sent, also an equal one",
             ],
             Subject::Approval => ["", "the approvers are asked again"],
-            Subject::Unmatched => ["", "all new items run from their start; remove or restore the finished ones first"],
+            Subject::Unmatched => {
+                ["", "the requests of these items are sent; remove or restore items that have finished first"]
+            }
+            Subject::Doubled => ["", "changed requests are sent; to keep a result, give the new task another name"],
             Subject::Child => ["a changed request continues the child job", "a changed request starts a new child job"],
             Subject::Unknown => ["the call counts as done, with the result null", "the call is sent"],
             Subject::Session => {
@@ -124,7 +129,10 @@ impl Question {
             }
             Subject::InLoop => format!("task `{name}` finished {times} for an item or request that has changed"),
             Subject::Removed => format!("task `{name}` finished {times}, and the new workflow has no such task"),
-            Subject::Unmatched => format!("it is unknown to which new items the results of task `{name}` belong"),
+            Subject::Unmatched => format!("it is unknown to which items the results of task `{name}` belong"),
+            Subject::Doubled => {
+                format!("a further task is named `{name}`, so it is unknown to which the results belong")
+            }
             Subject::Child => format!("the new job does not request the unfinished child job of task `{name}`"),
             Subject::Unknown => format!("it is unknown whether the call of task `{name}` had its effect"),
             Subject::Session => format!("the session of tool server `{name}` was open, and its state is lost"),
@@ -155,7 +163,7 @@ impl Preview {
                 *later > number && steps.get(*later).is_some_and(is_in_line)
             };
             machine.is_ended()
-                || !names.contains(step.request.task.as_str())
+                || !names.contains_key(step.request.task.as_str())
                 || stopped.iter().any(|claim| claim.request.task == step.request.task)
                 || reached.iter().any(is_after)
         };
@@ -170,8 +178,9 @@ impl Preview {
             let is_unmatched =
                 step.is_to_keep() && !is_claimed && stopped.iter().any(|claim| claim.request.task == task);
             let is_asked = is_open && step.is_undecided() || is_unmatched;
-            let is_repeated = step.choice == Some(Choice::Again);
-            match Subject::exactly_of(step, names.contains(task)).filter(|_| is_asked) {
+            // An approval with a choice has changed, and is asked again whatever the choice is.
+            let is_repeated = step.choice == Some(Choice::Again) || step.choice.is_some() && !step.is_to_keep();
+            match Subject::exactly_of(step, names.contains_key(task), reserve).filter(|_| is_asked) {
                 Some(subject) => *asked.entry((subject, task.to_owned())).or_default() += 1,
                 None if step.has_ended() && step.matters() && !is_open && !is_repeated => later.push(task),
                 // The error or timer of a removed loop item is no answer for a later item.

@@ -18,7 +18,7 @@ pub(super) enum Likeness {
     Moved,
     /// An equal request of the same task for a corrected item: a new one at the same position, in a loop of the same length.
     Equal,
-    /// An equal request of the same task for any item. Its result may belong to that item, such as a new number.
+    /// An equal request of the same task for a new item, in any place. Its result may belong to the old item, such as a new number.
     OtherItem,
     /// Another request of the same task for the same loop items.
     Corrected,
@@ -32,6 +32,11 @@ impl Likeness {
     /// All, the closest first.
     pub(super) const ALL: [Self; 7] =
         [Self::Identical, Self::Moved, Self::Equal, Self::OtherItem, Self::Corrected, Self::Renamed, Self::Replaced];
+
+    /// Whether the request itself differs.
+    fn is_changed(self) -> bool {
+        matches!(self, Self::Corrected | Self::Replaced)
+    }
 
     /// Whether `step` may answer a request that resembles it in this way.
     fn admits(self, step: &KeptStep) -> bool {
@@ -86,11 +91,15 @@ pub(in crate::machine) struct Reserve {
     to_keep: BTreeMap<String, usize>,
     /// The digests of all items in the loops of the ended job, also of those that it did not reach.
     pub(super) old_items: BTreeSet<String>,
+    /// The tasks and loop items of the finished steps, as keys of [`Likeness::Corrected`]. Used steps stay here.
+    finished: BTreeSet<Digest>,
     /// The tasks with a timeout among the steps.
     timed_out: BTreeSet<String>,
     pub(super) claims: BTreeMap<EffectPath, Claim>,
-    /// The tasks that the workflow of the ended job did not have.
+    /// The names of the tasks that the workflow of the ended job did not have.
     pub(super) inserted: BTreeSet<String>,
+    /// Those of them that another task has too. Nothing tells which of these tasks has made an old request.
+    pub(super) doubled: BTreeSet<String>,
     /// See [`Event::Kept`](crate::machine::event::Event::Kept).
     pub(super) first_number: Option<u64>,
     /// Whether the results at the beginning of the journal have been applied, so that requests look for steps.
@@ -104,6 +113,9 @@ impl Reserve {
     pub(super) fn push(&mut self, step: KeptStep) {
         if step.request.kind == RequestKind::Timeout {
             self.timed_out.insert(step.request.task.clone());
+        }
+        if step.has_ended() && step.matters() {
+            self.finished.insert(Likeness::Corrected.key(&step.request));
         }
         self.steps.push(Some(step));
         self.set_free(self.steps.len() - 1, true);
@@ -143,14 +155,27 @@ impl Reserve {
 
     /// The steps without a claim that resemble `request` in this way, in order.
     pub(super) fn find(&self, request: &Request, likeness: Likeness) -> impl Iterator<Item = usize> + use<'_> {
-        let key = likeness.key(request);
-        // An item of the ended job is no correction of another one.
-        let is_by_position = matches!(likeness, Likeness::Equal | Likeness::Replaced);
+        let keeps_items = match likeness {
+            // An item of the ended job is no correction of another one.
+            Likeness::Equal | Likeness::Replaced => true,
+            // If the item has finished this task with another request, the items are only numbers for data that has moved.
+            Likeness::OtherItem => !self.finished.contains(&Likeness::Corrected.key(request)),
+            Likeness::Identical | Likeness::Moved | Likeness::Corrected | Likeness::Renamed => false,
+        };
         let old: Vec<String> =
-            request.items.iter().filter(|item| is_by_position && self.old_items.contains(*item)).cloned().collect();
-        let fits = move |step: &KeptStep| old.iter().all(|item| step.request.items.contains(item));
-        let found = self.free.range((key, 0)..=(key, usize::MAX)).map(|(_, number)| *number);
-        found.filter(move |number| self.step(*number).is_some_and(&fits))
+            request.items.iter().filter(|item| keeps_items && self.old_items.contains(*item)).cloned().collect();
+        let is_possible = !(likeness.is_changed() && self.doubled.contains(&request.task));
+        let fits = move |step: &KeptStep| {
+            let is_harmless = likeness == Likeness::OtherItem && step.fate == Fate::Failed;
+            is_possible && (is_harmless || old.iter().all(|item| step.request.items.contains(item)))
+        };
+        self.resembling(request, likeness).filter(move |number| self.step(*number).is_some_and(&fits))
+    }
+
+    /// The same, whichever items and tasks they belong to.
+    fn resembling(&self, request: &Request, likeness: Likeness) -> impl Iterator<Item = usize> + use<'_> {
+        let key = likeness.key(request);
+        self.free.range((key, 0)..=(key, usize::MAX)).map(|(_, number)| *number)
     }
 
     /// Gives the step `number` to the request at `path`.
@@ -160,8 +185,7 @@ impl Reserve {
             claim.step = Some(number);
         }
         // The old request may still follow, and must not run again then.
-        let is_changed = matches!(likeness, Likeness::Corrected | Likeness::Replaced);
-        if let Some(step) = self.step(number).filter(|step| is_changed && step.has_ended()) {
+        if let Some(step) = self.step(number).filter(|step| likeness.is_changed() && step.has_ended()) {
             self.push(KeptStep { choice: Some(Choice::Again), ..step.clone() });
         }
     }
@@ -191,10 +215,19 @@ impl Reserve {
             Fate::Child { continued, .. } => continued.is_some() && step.request.content != claim.request.content,
             Fate::Ended { .. } | Fate::Failed | Fate::Unsent { .. } => false,
         });
-        let Request { task, kind, items, .. } = &claim.request;
-        // A new item may be a correction of one whose step is to be kept, but nothing tells of which.
-        let is_unmatched = self.to_keep.contains_key(task) && items.iter().any(|item| !self.old_items.contains(item));
-        is_stopped || !kind.is_harmless() && (self.undecided.contains_key(task) || is_unmatched && claim.step.is_none())
+        let Request { task, kind, .. } = &claim.request;
+        let is_unmatched = || claim.step.is_none() && self.may_be_kept(&claim.request);
+        is_stopped || !kind.is_harmless() && (self.undecided.contains_key(task) || is_unmatched())
+    }
+
+    /// Whether the operator may have meant to keep a step for `request`, although none certainly belongs to it.
+    fn may_be_kept(&self, request: &Request) -> bool {
+        let is_to_keep = |number| self.step(number).is_some_and(KeptStep::is_to_keep);
+        self.to_keep.contains_key(&request.task)
+            && (self.doubled.contains(&request.task)
+                // A new item may be a correction of any other one.
+                || request.items.iter().any(|item| !self.old_items.contains(item))
+                || self.resembling(request, Likeness::OtherItem).any(is_to_keep))
     }
 
     fn set_free(&mut self, number: usize, is_free: bool) {

@@ -39,6 +39,8 @@ impl Machine {
         let reserve = self.state.reserve.get_or_insert_default();
         steps.iter().for_each(|step| reserve.push(step.clone()));
         reserve.inserted.extend(inserted.iter().cloned());
+        let is_doubled = |name: &&String| self.workflow.tasks.iter().filter(|task| task.name == **name).count() > 1;
+        reserve.doubled.extend(inserted.iter().filter(is_doubled).cloned());
         reserve.old_items.extend(items.iter().cloned());
         reserve.first_number = reserve.first_number.or(first_number);
     }
