@@ -317,6 +317,33 @@ async fn retries_of_one_job_form_one_line() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn waiting_retry_is_overtaken_by_no_other() {
+    let cluster = Cluster::start("op-overtaken", 1, 4).await;
+    let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
+    let at = |name: &str| call(name, &format!("{url}/{name}"));
+    service.ledger().broken.insert("ship".to_owned());
+    deploy(&operator, &document("child", "1.0.0", &json!([at("pay"), at("ship")]))).await;
+    let child =
+        json!({ "part": { "run": { "workflow": { "namespace": "shop", "name": "child", "version": "1.0.0" } } } });
+    let first = dead_letter(&operator, "parent", &json!([child, at("mail")]), &json!({})).await;
+    let child = text(&operator.json(&["job", "list", "--parent", &first]).await["jobs"][0]["jobId"]);
+    service.ledger().broken.clear();
+    operator.must(&words("queue pause parent")).await;
+    let second = text(&operator.json(&["job", "retry", &first, "--from", "failed-task"]).await["jobId"]);
+    let refused = operator.run(&["job", "retry", &first, "--from", "part"]).await;
+    assert!(refused.code == Some(1) && refused.stderr.contains("already retried"), "{refused:#?}");
+
+    operator.must(&["job", "retry", &child, "--from", "failed-task"]).await;
+    retry_completes(&operator, &child).await;
+    operator.must(&words("queue resume parent")).await;
+    let failed = until_state(&operator, &second, &["dead_lettered"]).await;
+    assert!(text(&failed["error"]["detail"]).contains("continue this job again"), "{failed:#}");
+    operator.must(&["deadletter", "retry", &second]).await;
+    retry_completes(&operator, &second).await;
+    assert_eq!(["pay", "ship", "mail"].map(|label| service.count(label)), [1; 3]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn job_that_never_started_is_continued_once() {
     let cluster = Cluster::start("op-unstarted", 1, 4).await;
     let operator = Operator::at(cluster.nodes[0].endpoint());

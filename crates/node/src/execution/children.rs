@@ -253,6 +253,14 @@ fn result_of(reader: &StateReader, id: JobId) -> Result<ChildResult, Error> {
         Some(Ending::Error(content)) => return Ok(ChildResult::Error(content)),
         None => {}
     }
+    // A child job that was not accepted has left its draft.
+    if let Some(draft) = jobs::draft(reader, id).map_err(failed)? {
+        let detail = format!(
+            "the child job {} was retried or its workflow was changed while this job waited; continue this job again",
+            draft.plan.ended
+        );
+        return Ok(ChildResult::Nothing(ErrorObject::standard("runtime", 409, "workflow not continued", detail)));
+    }
     let Some(job) = jobs::job(reader, id).map_err(failed)? else {
         let detail = format!("job {id} ended long ago and its result was deleted");
         return Ok(ChildResult::Nothing(ErrorObject::standard("runtime", 500, "result forgotten", detail)));

@@ -39,12 +39,18 @@ struct Order {
 }
 
 impl Order {
-    /// The parent that continues the child job `id`, if it gets this order too. The child job then needs no retry of its own.
-    fn continued_parent(&self, reader: &StateReader, id: JobId) -> Result<Option<JobId>, Error> {
+    /// Whether the job `id` is left to its parent, which gets this order too and continues its child jobs.
+    fn leaves_to_parent(
+        &self,
+        reader: &StateReader,
+        id: JobId,
+        is_selected: impl FnOnce(JobId) -> Result<bool, Error>,
+    ) -> Result<bool, Error> {
         if self.action != v1::JobsAction::Retry || !self.retry.continues() {
-            return Ok(None);
+            return Ok(false);
         }
-        Ok(children::parent(reader, id).map_err(read_failed)?.filter(|parent| parent.awaits).map(|parent| parent.job))
+        let parent = children::parent(reader, id).map_err(read_failed)?.filter(|parent| parent.awaits);
+        parent.map_or(Ok(false), |parent| is_selected(parent.job))
     }
 }
 
@@ -102,9 +108,9 @@ impl FleetService {
             let ids = ids.collect::<Result<Vec<JobId>, Error>>()?;
             let mut own = Vec::with_capacity(ids.len());
             for id in &ids {
-                own.extend(
-                    order.continued_parent(&reader, *id)?.is_none_or(|parent| !ids.contains(&parent)).then_some(*id),
-                );
+                if !order.leaves_to_parent(&reader, *id, |parent| Ok(ids.contains(&parent)))? {
+                    own.push(*id);
+                }
             }
             drop(reader);
             return self.change_named(&own, &order).await;
@@ -113,9 +119,8 @@ impl FleetService {
         let page = self.jobs.search(&reader, &filter, &request.page, limit)?;
         let mut jobs: Vec<(JobId, u64)> = Vec::with_capacity(page.jobs.len());
         for (id, job, _) in page.jobs {
-            match order.continued_parent(&reader, id)? {
-                Some(parent) if self.jobs.is_selected(&reader, &filter, parent)? => {}
-                _ => jobs.push((id, job.number())),
+            if !order.leaves_to_parent(&reader, id, |parent| self.jobs.is_selected(&reader, &filter, parent))? {
+                jobs.push((id, job.number()));
             }
         }
         // Writes would keep the old pages of an open reader in the file.

@@ -85,11 +85,13 @@ impl FleetService {
         }
         // A later retry may have finished more work.
         let last = retries.last().copied().unwrap_or(id);
-        let ended = if order.continues() { last } else { id };
+        let last_state = state::job(&reader, last).map_err(read_failed)?.map(|job| job.state);
+        // While that retry runs, it does the work that the new job would do, so `check_retry` refuses.
+        let is_busy = order.start != Start::Beginning && last_state.is_some_and(|state| !state.is_ended());
+        let ended = if order.continues() || is_busy { last } else { id };
         let rows = self.jobs.rows(&reader, ended)?;
         // The new job also takes the place of that retry, or both could be continued.
-        let has_ended = state::job(&reader, last).map_err(read_failed)?.is_some_and(|job| job.state.is_ended());
-        let last = if has_ended { last } else { ended };
+        let last = if last_state.is_some_and(|state| state.is_ended()) { last } else { ended };
         drop(reader);
         self.check_retry(id, &rows, order)?;
         let new = self.new_job(&rows, new_job, order).await?;
