@@ -11,6 +11,9 @@ use std::time::Duration;
 use fleet_core::{Error, ErrorKind};
 use tokio::process::{Child, Command};
 
+/// Ports for nodes. They are below the range for outgoing connections, which could take a port before its node listens.
+const PORTS: std::ops::Range<u16> = 10_000..20_000;
+
 /// Location of a demo node.
 #[derive(Clone, Debug)]
 pub(super) struct Place {
@@ -121,16 +124,13 @@ fn arguments(place: &Place, seed: Option<&str>, slots: u32) -> Vec<OsString> {
 /// # Errors
 /// If there are too few free ports.
 pub(super) fn free_ports(count: usize) -> Result<Vec<u16>, Error> {
-    let failed = |source: std::io::Error| Error::new(ErrorKind::Unavailable, "find free ports").with_source(source);
-    let mut held = Vec::with_capacity(count);
-    while held.len() < count {
-        let tcp = TcpListener::bind(("127.0.0.1", 0)).map_err(failed)?;
-        let port = tcp.local_addr().map_err(failed)?.port();
-        if let Ok(udp) = std::net::UdpSocket::bind(("127.0.0.1", port)) {
-            held.push((tcp, udp, port));
-        }
+    let first = rand::random_range(PORTS);
+    let free: Vec<u16> =
+        (first..PORTS.end).chain(PORTS.start..first).filter(|port| is_free(*port)).take(count).collect();
+    match free.len() == count {
+        true => Ok(free),
+        false => Err(Error::new(ErrorKind::Unavailable, format!("find {count} free ports in {PORTS:?}"))),
     }
-    Ok(held.into_iter().map(|(_, _, port)| port).collect())
 }
 
 /// Whether `port` is free on loopback for TCP and UDP.
