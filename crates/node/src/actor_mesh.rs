@@ -1,7 +1,7 @@
 //! Links between the nodes of a site, for calls about their current state. Remote actors (ractor_cluster) use streams
 //! provided by the daemon.
 //!
-//! The messages are hints and queries: live state, log tails, cancel and drain hints. Nothing durable or large uses
+//! The only request asks for the status of a node, which is then more recent than gossip. Nothing durable or large uses
 //! these links, and nothing between sites. Without any link the fleet keeps working and only responds slower.
 //!
 //! Streams come only from [`Dialer`] or [`Links::accept`] and are authenticated by certificates. Every other connection
@@ -19,7 +19,7 @@ mod stream;
 mod tests;
 
 pub use handle::{Links, LinksConfig};
-pub use message::{JobLive, LinkResponse, LogTail, NodeStatus, OutputStream, Request};
+pub use message::{LinkResponse, NodeStatus, Request};
 pub use stream::LinkStream;
 
 use futures_util::future::BoxFuture;

@@ -85,11 +85,6 @@ impl LinkRequestHandler for NodeAnswerer {
         async move {
             match request {
                 Request::Status => Ok(LinkResponse::Status(Box::new(here.status().await?))),
-                // The leader sends stops and drains over the robot link, and outputs are in the journal.
-                Request::JobLive(_) | Request::LogTail { .. } | Request::CancelHint(_) | Request::DrainHint { .. } => {
-                    let message = format!("answer another node: {} does not support this request", here.name);
-                    Err(Error::new(ErrorKind::Unsupported, message))
-                }
             }
         }
         .boxed()

@@ -3,46 +3,17 @@
 
 use serde::{Deserialize, Serialize};
 
-use fleet_core::limits::{ACTOR_MESSAGE_BYTES_MAX, LOG_TAIL_BYTES_MAX};
-use fleet_core::{Error, ErrorKind, JobId, NodeId};
+use fleet_core::limits::ACTOR_MESSAGE_BYTES_MAX;
+use fleet_core::{Error, ErrorKind, NodeId};
 
 /// The only format so far.
 const FORMAT: u8 = 1;
 
-/// A request to another node.
+/// A request to another node. Releases know four more after `Status`, which they never send; a new one must skip their numbers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Request {
     /// The node's status.
     Status,
-    /// Live state of a job on its robot.
-    JobLive(JobId),
-    /// The last part of an effect's output.
-    LogTail {
-        /// The job.
-        job: JobId,
-        /// The effect path.
-        path: String,
-        /// The stream.
-        stream: OutputStream,
-        /// Most bytes to return; at most 64 KiB.
-        bytes_max: u32,
-    },
-    /// The job is being stopped; check its state now instead of at the next message.
-    CancelHint(JobId),
-    /// Accept no new jobs, or accept them again. Only a hint: the group's log is authoritative.
-    DrainHint {
-        /// Whether to drain.
-        is_draining: bool,
-    },
-}
-
-/// An output stream of a process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum OutputStream {
-    /// Standard output.
-    Stdout,
-    /// Standard error.
-    Stderr,
 }
 
 /// The response to a [`Request`].
@@ -50,12 +21,6 @@ pub enum OutputStream {
 pub enum LinkResponse {
     /// To [`Request::Status`].
     Status(Box<NodeStatus>),
-    /// To [`Request::JobLive`]; `None` if the job is not on this robot.
-    JobLive(Option<JobLive>),
-    /// To [`Request::LogTail`].
-    LogTail(LogTail),
-    /// The hint was processed.
-    Done,
 }
 
 /// The current status of a node.
@@ -79,30 +44,6 @@ pub struct NodeStatus {
     pub applied_index: u64,
 }
 
-/// The live state of a job.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct JobLive {
-    /// The job.
-    pub job: JobId,
-    /// JSON pointer of the running task.
-    pub task: String,
-    /// Paths of the running effects.
-    pub effects: Vec<String>,
-    /// How long the robot has held it, milliseconds.
-    pub held_ms: u64,
-}
-
-/// The last part of an output.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LogTail {
-    /// Position of `content` in the whole output, bytes.
-    pub offset: u64,
-    /// The bytes, at most 64 KiB.
-    pub content: Vec<u8>,
-    /// Whether the output is complete.
-    pub is_complete: bool,
-}
-
 /// An encoded response.
 #[derive(Debug, Serialize, Deserialize)]
 enum Reply {
@@ -118,14 +59,7 @@ impl Request {
 
     /// Decodes a request.
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, Error> {
-        let request = decode(bytes, "decode a request of another node")?;
-        match request {
-            Self::LogTail { job, path, stream, bytes_max } => {
-                let bytes_max = bytes_max.min(u32::try_from(LOG_TAIL_BYTES_MAX).unwrap_or(u32::MAX));
-                Ok(Self::LogTail { job, path, stream, bytes_max })
-            }
-            request => Ok(request),
-        }
+        decode(bytes, "decode a request of another node")
     }
 }
 
@@ -177,22 +111,10 @@ mod tests {
 
     use super::*;
 
-    fn job() -> JobId {
-        JobId::from_bytes([4; 16])
-    }
-
     #[test]
     fn requests_and_responses_round_trip() {
-        let tail = Request::LogTail { job: job(), path: "/do/0".into(), stream: OutputStream::Stderr, bytes_max: 10 };
-        for request in [
-            Request::Status,
-            Request::JobLive(job()),
-            tail,
-            Request::CancelHint(job()),
-            Request::DrainHint { is_draining: true },
-        ] {
-            assert_eq!(Request::decode(&request.encode().unwrap()).unwrap(), request);
-        }
+        assert_eq!(Request::Status.encode().unwrap(), [1, 0], "as in all releases");
+        assert_eq!(Request::decode(&[1, 0]).unwrap(), Request::Status);
         let status = LinkResponse::Status(Box::new(NodeStatus { name: "n".into(), ..NodeStatus::default() }));
         assert_eq!(decode_reply(&encode_reply(Ok(status.clone()))).unwrap(), status);
         let refused = decode_reply(&encode_reply(Err(Error::new(ErrorKind::NotFound, "no such job")))).unwrap_err();
@@ -201,19 +123,11 @@ mod tests {
 
     #[test]
     fn oversized_message_is_rejected() {
-        let tail = LogTail { offset: 0, content: vec![1; ACTOR_MESSAGE_BYTES_MAX], is_complete: true };
-        let bytes = encode_reply(Ok(LinkResponse::LogTail(tail)));
+        let status = NodeStatus { name: "n".repeat(ACTOR_MESSAGE_BYTES_MAX), ..NodeStatus::default() };
+        let bytes = encode_reply(Ok(LinkResponse::Status(Box::new(status))));
         assert!(bytes.len() < 1_000);
         assert_eq!(decode_reply(&bytes).unwrap_err().kind, ErrorKind::ResourceExhausted);
         assert_eq!(decode_reply(&vec![1; ACTOR_MESSAGE_BYTES_MAX + 1]).unwrap_err().kind, ErrorKind::ResourceExhausted);
-    }
-
-    #[test]
-    fn log_tail_request_is_bounded() {
-        let greedy =
-            Request::LogTail { job: job(), path: String::new(), stream: OutputStream::Stdout, bytes_max: u32::MAX };
-        let Request::LogTail { bytes_max, .. } = Request::decode(&greedy.encode().unwrap()).unwrap() else { panic!() };
-        assert_eq!(bytes_max as usize, LOG_TAIL_BYTES_MAX);
     }
 
     #[test]

@@ -12,7 +12,7 @@ use ractor_cluster::{NodeServer, NodeServerMessage};
 use tokio::io::AsyncReadExt as _;
 use tokio::sync::watch;
 
-use fleet_core::{Error, ErrorKind, JobId, NodeId, SiteName};
+use fleet_core::{Error, ErrorKind, NodeId, SiteName};
 use fleet_membership::{Member, MemberState, Metadata, MetadataVersion, View};
 
 use super::{Dialer, LinkRequestHandler, LinkResponse, LinkStream, Links, LinksConfig, NodeStatus, Request};
@@ -29,21 +29,14 @@ fn fresh_pair() -> (NodeId, NodeId) {
     (a.min(b), a.max(b))
 }
 
-/// Returns its name; never responds to job queries; rejects cancel hints.
-struct Named(&'static str);
+/// Returns its name, unless the pipes have another response for the next request.
+struct Named(&'static str, Arc<Pipes>);
 
 impl LinkRequestHandler for Named {
-    fn answer(&self, request: Request) -> BoxFuture<'static, Result<LinkResponse, Error>> {
-        let name = self.0.to_owned();
-        async move {
-            match request {
-                Request::Status => Ok(LinkResponse::Status(Box::new(NodeStatus { name, ..NodeStatus::default() }))),
-                Request::JobLive(_) => std::future::pending().await,
-                Request::CancelHint(job) => Err(Error::new(ErrorKind::NotFound, format!("no job {job} here"))),
-                _ => Ok(LinkResponse::Done),
-            }
-        }
-        .boxed()
+    fn answer(&self, Request::Status: Request) -> BoxFuture<'static, Result<LinkResponse, Error>> {
+        let status = NodeStatus { name: self.0.to_owned(), ..NodeStatus::default() };
+        let other = self.1.next_response.lock().unwrap().take();
+        other.unwrap_or_else(|| async { Ok(LinkResponse::Status(Box::new(status))) }.boxed())
     }
 }
 
@@ -54,6 +47,7 @@ struct Pipes {
     dials: AtomicUsize,
     failing: AtomicUsize,
     says_peer: Mutex<Option<NodeId>>,
+    next_response: Mutex<Option<BoxFuture<'static, Result<LinkResponse, Error>>>>,
 }
 
 struct PipeDialer {
@@ -114,7 +108,7 @@ async fn pair(pipes: Pipes, cookies: (&str, &str)) -> Pair {
         let slot = Arc::new(OnceLock::new());
         pipes.nodes.lock().unwrap().insert(own, Arc::clone(&slot));
         let dialer = Arc::new(PipeDialer { own, pipes: Arc::clone(&pipes) });
-        let links = Links::start(config, receiver, dialer, Arc::new(Named(name))).await.unwrap();
+        let links = Links::start(config, receiver, dialer, Arc::new(Named(name, Arc::clone(&pipes)))).await.unwrap();
         assert!(slot.set(links.clone()).is_ok());
         (links, sender)
     };
@@ -161,10 +155,10 @@ async fn nodes_share_the_link_dialled_by_the_lower_id() {
     pair.until_linked().await;
     assert_eq!(pair.pipes.dials.load(Ordering::SeqCst), 1);
     assert_eq!(name_of(&pair.low, pair.ids.0).await.as_deref(), Some("low"), "a call to itself needs no link");
-    let refused = pair.low.ask(pair.ids.1, Request::CancelHint(JobId::default()), PATIENCE).await.unwrap_err();
+    *pair.pipes.next_response.lock().unwrap() =
+        Some(async { Err(Error::new(ErrorKind::NotFound, "no robot")) }.boxed());
+    let refused = pair.low.ask(pair.ids.1, Request::Status, PATIENCE).await.unwrap_err();
     assert_eq!(refused.kind, ErrorKind::NotFound);
-    let done = pair.high.ask(pair.ids.0, Request::DrainHint { is_draining: true }, PATIENCE).await.unwrap();
-    assert_eq!(done, LinkResponse::Done);
     pair.stop().await;
 }
 
@@ -172,9 +166,10 @@ async fn nodes_share_the_link_dialled_by_the_lower_id() {
 async fn missing_response_times_out() {
     let pair = pair(Pipes::default(), ("secret", "secret")).await;
     pair.until_linked().await;
-    let question = Request::JobLive(JobId::default());
-    let late = pair.low.ask(pair.ids.1, question, Duration::from_millis(50)).await.unwrap_err();
+    *pair.pipes.next_response.lock().unwrap() = Some(std::future::pending().boxed());
+    let late = pair.low.ask(pair.ids.1, Request::Status, Duration::from_millis(50)).await.unwrap_err();
     assert_eq!(late.kind, ErrorKind::DeadlineExceeded);
+    until("the request has arrived", async || pair.pipes.next_response.lock().unwrap().is_none()).await;
     assert_eq!(name_of(&pair.low, pair.ids.1).await.as_deref(), Some("high"), "other calls are not blocked");
     pair.stop().await;
 }
