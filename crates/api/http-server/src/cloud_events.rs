@@ -8,7 +8,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use fleet_core::limits::{EVENT_BYTES_MAX, EVENTS_PER_BATCH_MAX};
-use fleet_workflow::cloud_event::CloudEvent;
+use fleet_journal::cloud_event::CloudEvent;
 use serde_json::{Map, Value};
 
 /// An event in one document.

@@ -12,9 +12,9 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use fleet_core::Error;
 use fleet_core::limits::HTTP_BODY_BYTES_MAX;
+use fleet_journal::cloud_event::CloudEvent;
 use fleet_operations::views;
 use fleet_protocol::pb::v1;
-use fleet_workflow::cloud_event::CloudEvent;
 use futures_util::future::BoxFuture;
 use serde_json::json;
 

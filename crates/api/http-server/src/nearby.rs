@@ -16,7 +16,7 @@ pub fn has_proxy(headers: &HeaderMap) -> bool {
 
 /// Whether a job has sent the request. Everybody who may submit a workflow can do that from the machine of a node.
 pub(crate) fn is_from_job(headers: &HeaderMap) -> bool {
-    headers.contains_key(fleet_workflow::hosts::JOB_HEADER)
+    headers.contains_key(fleet_core::names::JOB_HEADER)
 }
 
 /// Whether `host`, with or without a port, is a name or an address of this machine.

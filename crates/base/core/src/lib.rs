@@ -8,6 +8,7 @@ pub mod fence;
 pub mod id;
 pub mod invariant;
 pub mod limits;
+pub mod names;
 mod platform;
 pub mod session;
 pub mod text;

@@ -21,6 +21,8 @@ pub const INPUT_BYTES_MAX: usize = MIB;
 pub const OUTPUT_BYTES_MAX: usize = MIB;
 /// Largest result of one effect, bytes of JSON.
 pub const EFFECT_RESULT_BYTES_MAX: usize = MIB;
+/// Deepest nesting of arrays and objects in a value that a workflow receives or creates.
+pub const VALUE_DEPTH_MAX: u32 = 100;
 /// Largest event, bytes of JSON.
 pub const EVENT_BYTES_MAX: usize = 64 * KIB;
 /// Most events in one publish call. They share one log entry, except for contents stored as blobs.

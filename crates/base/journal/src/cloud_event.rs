@@ -3,10 +3,11 @@
 //! Other formats (HTTP headers, batches) are handled by the endpoints that accept them. Duplicates are detected by the
 //! storage.
 
+use fleet_core::limits::VALUE_DEPTH_MAX;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::expr::{VALUE_DEPTH_MAX, Val};
+use crate::depth;
 
 /// Maximum size of an event as JSON. The specification requires every intermediary to forward events up to this size.
 pub const EVENT_BYTES_MAX: usize = 64 * 1024;
@@ -108,7 +109,7 @@ impl CloudEvent {
 /// Checks a member of an event.
 fn check(name: &str, value: &Value) -> Result<(), String> {
     match (name, value) {
-        ("data", _) if Val::from(value).depth() >= VALUE_DEPTH_MAX => {
+        ("data", _) if depth(value) >= VALUE_DEPTH_MAX => {
             Err(format!("`data` is nested deeper than {} levels", VALUE_DEPTH_MAX - 1))
         }
         ("data", _) => Ok(()),
@@ -158,6 +159,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::lifecycle::{TaskMilestone, event_type};
 
     fn with(more: Value) -> Result<CloudEvent, String> {
         let mut members = json!({"specversion": "1.0", "id": "1", "source": "/shop", "type": "order.paid"});
@@ -180,9 +182,9 @@ mod tests {
     #[test]
     fn only_the_types_of_the_fleet_are_reserved() {
         let is_reserved = |name: &str| with(json!({"type": name})).expect("it is good").reservation().is_some();
-        let of_tasks = crate::machine::TaskMilestone::ALL.map(crate::machine::TaskMilestone::type_name);
+        let of_tasks = TaskMilestone::ALL.map(TaskMilestone::type_name);
         assert!(of_tasks.iter().all(|name| is_reserved(name)));
-        assert!(is_reserved(&crate::machine::event_type("workflow", "faulted")));
+        assert!(is_reserved(&event_type("workflow", "faulted")));
         assert!(
             ["fleet.alert.firing", "io.fleet.approval.granted.v1", "io.fleet.trigger.pay"].into_iter().all(is_reserved)
         );

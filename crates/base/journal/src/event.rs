@@ -1,15 +1,20 @@
 //! The events in a job's journal. They are sufficient to replay the job.
 
-use std::collections::BTreeMap;
-
-use fleet_core::text::cut;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::command::EffectPath;
-use super::kept::KeptStep;
 use crate::cloud_event::CloudEvent;
-use crate::expr::Val;
+use crate::error::ErrorObject;
+use crate::kept::KeptStep;
+
+/// The beginning of the JSON of [`Event::Retried`].
+const RETRIED: &[u8] = br#"{"event":"retried","#;
+
+/// The position of an effect or timer in a run: task pointer, loop indices, fork branch and retry number. It is the
+/// same on every replay; together with the job id it is the effect's key. It is percent-encoded ASCII, so it can be
+/// used in a header unchanged.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct EffectPath(pub String);
 
 /// An event in a job's history. Every event carries its wall time, the only time that the interpreter knows.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -137,7 +142,7 @@ pub enum Event {
         at_ms: u64,
     },
     /// The job failed, and its queue runs it again. The next attempt begins with [`Event::Started`].
-    /// [`effective`](super::retrying::effective) returns the records that still count.
+    /// The interpreter decides which earlier records still count.
     Retried {
         /// Position of the record with the failure, where the job continues. `None`: it starts from the beginning.
         failed: Option<u32>,
@@ -170,6 +175,73 @@ impl Event {
         let (stdout_tail, stderr_tail, session, files) = Default::default();
         Self::EffectEnded { path, started_ms: at_ms, at_ms, outcome, stdout_tail, stderr_tail, session, files }
     }
+
+    /// The time of the event, milliseconds since the epoch.
+    pub fn at_ms(&self) -> u64 {
+        match self {
+            Self::Started { at_ms }
+            | Self::EffectStarted { at_ms, .. }
+            | Self::EffectEnded { at_ms, .. }
+            | Self::EffectLost { at_ms, .. }
+            | Self::TimerFired { at_ms, .. }
+            | Self::EventEmitted { at_ms, .. }
+            | Self::EventReceived { at_ms, .. }
+            | Self::EventsRead { at_ms, .. }
+            | Self::ChildBegun { at_ms, .. }
+            | Self::ChildEnded { at_ms, .. }
+            | Self::ChildLeft { at_ms, .. }
+            | Self::Continued { at_ms, .. }
+            | Self::Retried { at_ms, .. }
+            | Self::Kept { at_ms, .. }
+            | Self::Overrun { at_ms } => *at_ms,
+        }
+    }
+
+    /// The path of the request that the event is about.
+    pub fn path(&self) -> Option<&EffectPath> {
+        match self {
+            Self::EffectStarted { path, .. }
+            | Self::EffectEnded { path, .. }
+            | Self::EffectLost { path, .. }
+            | Self::TimerFired { path, .. }
+            | Self::EventEmitted { path, .. }
+            | Self::EventReceived { path, .. }
+            | Self::EventsRead { path, .. }
+            | Self::ChildBegun { path, .. }
+            | Self::ChildEnded { path, .. }
+            | Self::ChildLeft { path, .. } => Some(path),
+            Self::Started { .. }
+            | Self::Overrun { .. }
+            | Self::Continued { .. }
+            | Self::Retried { .. }
+            | Self::Kept { .. } => None,
+        }
+    }
+
+    /// The same answer for the request at `new_path`, at the time `new_ms`.
+    #[must_use]
+    pub fn moved(mut self, new_path: &EffectPath, new_ms: u64) -> Self {
+        if let Self::EffectEnded { started_ms, .. } = &mut self {
+            *started_ms = new_ms.min(*started_ms);
+        }
+        if let Self::EffectEnded { path, at_ms, .. }
+        | Self::EffectLost { path, at_ms }
+        | Self::TimerFired { path, at_ms }
+        | Self::EventEmitted { path, at_ms, .. }
+        | Self::EventReceived { path, at_ms, .. }
+        | Self::EventsRead { path, at_ms, .. }
+        | Self::ChildBegun { path, at_ms, .. }
+        | Self::ChildEnded { path, at_ms, .. } = &mut self
+        {
+            (*path, *at_ms) = (new_path.clone(), new_ms);
+        }
+        self
+    }
+}
+
+/// Whether this JSON of an event is [`Event::Retried`]. It reads only the beginning.
+pub fn is_retried(event: &[u8]) -> bool {
+    event.starts_with(RETRIED)
 }
 
 /// What a tool server holds after a call.
@@ -212,136 +284,18 @@ pub enum Outcome {
     Err(ErrorObject),
 }
 
-/// An error as defined by the DSL: RFC 7807 with the DSL's types.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ErrorObject {
-    /// Type URI. [`ErrorObject::standard`] creates those of the DSL.
-    #[serde(rename = "type")]
-    pub type_uri: String,
-    /// HTTP-like status.
-    pub status: u16,
-    /// JSON pointer of the task that raised it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub instance: Option<String>,
-    /// Short summary.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub title: Option<String>,
-    /// Description of this occurrence.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub detail: Option<String>,
-    /// The HTTP response that caused it. Jobs pinned to a version before [`RESPONSES_SINCE`] ignore it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub response: Option<Box<ErrorResponse>>,
-}
-
-/// The interpreter version from which errors contain their HTTP response.
-pub const RESPONSES_SINCE: u32 = 6;
-
-/// An HTTP response with an error status.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct ErrorResponse {
-    /// Selected headers, by their names in lower case.
-    pub headers: BTreeMap<String, String>,
-    /// The body, if it is JSON and small.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub content: Option<Value>,
-    /// How long the server asks to wait before the next request, milliseconds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub retry_after_ms: Option<u64>,
-}
-
-impl ErrorResponse {
-    /// The response as a member of `$error`.
-    pub(super) fn to_value(&self) -> Val {
-        let headers = self.headers.iter().map(|(name, text)| (name.as_str(), Val::text(text.as_str())));
-        let mut members = vec![("headers", Val::from_members(headers))];
-        members.extend(self.content.as_ref().map(|content| ("content", Val::from(content))));
-        let wait = self.retry_after_ms.and_then(|wait| i64::try_from(wait).ok());
-        members.extend(wait.map(|wait| ("retryAfterMs", Val::Int(wait))));
-        Val::from_members(members)
-    }
-}
-
-/// Maximum length of one text of an error, such as its detail.
-pub const ERROR_TEXT_BYTES_MAX: usize = 16 * 1024;
-/// Maximum depth of the content of an error's response.
-const CONTENT_DEPTH_MAX: u32 = 32;
-
-impl ErrorObject {
-    /// Base of the type URIs that Fleet emits. Three other bases are in use and are treated as equal.
-    pub const TYPE_BASE: &'static str = "https://serverlessworkflow.io/spec/1.0.0/errors/";
-
-    /// Its title and detail, or its type if it has neither.
-    pub fn summary(&self) -> String {
-        let parts = [&self.title, &self.detail].into_iter().flatten().filter(|part| !part.is_empty());
-        let parts: Vec<&str> = parts.map(String::as_str).collect();
-        if parts.is_empty() { self.type_uri.clone() } else { parts.join(": ") }
-    }
-
-    /// An error of the DSL's standard type `slug` (such as `communication`).
-    pub fn standard(slug: &str, status: u16, title: impl Into<String>, detail: impl Into<String>) -> Self {
-        Self {
-            type_uri: format!("{}{slug}", Self::TYPE_BASE),
-            status,
-            instance: None,
-            title: Some(title.into()),
-            detail: Some(detail.into()),
-            response: None,
-        }
-    }
-
-    /// Whether it has the standard type `lost`.
-    pub fn is_lost(&self) -> bool {
-        self.type_uri.strip_prefix(Self::TYPE_BASE) == Some("lost")
-    }
-
-    /// The error of a job whose interpreter exceeded its time limit ([`Event::Overrun`]).
-    pub fn overrun() -> Self {
-        let error = Self::standard("runtime", 500, "Runtime Error", "the interpreter took too long");
-        Self { instance: Some("/".to_owned()), ..error }
-    }
-
-    /// Truncates the texts of the error to [`ERROR_TEXT_BYTES_MAX`], and removes larger or deeply nested content.
-    #[must_use]
-    pub fn bounded(mut self) -> Self {
-        let optional = [&mut self.instance, &mut self.title, &mut self.detail];
-        for text in optional.into_iter().flatten().chain([&mut self.type_uri]) {
-            text.truncate(cut(text, ERROR_TEXT_BYTES_MAX).len());
-        }
-        if let Some(response) = &mut self.response {
-            let fits = |content: &Value| {
-                Val::from(content).depth() <= CONTENT_DEPTH_MAX && content.to_string().len() <= ERROR_TEXT_BYTES_MAX
-            };
-            response.content.take_if(|content| !fits(content));
-        }
-        self
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn long_texts_are_truncated_between_characters() {
-        let detail = format!("x{}", "é".repeat(ERROR_TEXT_BYTES_MAX));
-        let error = ErrorObject::standard("runtime", 500, "title", detail.clone()).bounded();
-        let cut = error.detail.clone().expect("a detail");
-        assert_eq!(cut.len(), ERROR_TEXT_BYTES_MAX - 1, "a character of two bytes does not fit in the last one");
-        assert!(detail.starts_with(&cut));
-        assert_eq!(error.clone().bounded(), error);
-        assert_eq!(error.title.as_deref(), Some("title"));
-    }
-
-    #[test]
-    fn large_or_deep_content_is_removed() {
-        let nested = |depth: u32| (0..depth).fold(Value::Null, |inner, _| Value::Array(vec![inner]));
-        let large = Value::from("x".repeat(ERROR_TEXT_BYTES_MAX));
-        for (content, stays) in [(nested(8), true), (nested(CONTENT_DEPTH_MAX + 1), false), (large, false)] {
-            let response = Some(Box::new(ErrorResponse { content: Some(content), ..ErrorResponse::default() }));
-            let error = ErrorObject { response, ..ErrorObject::standard("runtime", 500, "t", "d") }.bounded();
-            assert_eq!(error.response.is_some_and(|response| response.content.is_some()), stays);
+    fn retried_is_recognized_by_its_first_bytes() {
+        for failed in [None, Some(7)] {
+            let event = serde_json::to_vec(&Event::Retried { failed, at_ms: 5 }).unwrap();
+            assert!(is_retried(&event));
         }
+        let text = serde_json::to_string(&Event::Retried { failed: Some(7), at_ms: 5 }).unwrap();
+        assert_eq!(text, r#"{"event":"retried","failed":7,"atMs":5}"#);
+        assert!(!is_retried(&serde_json::to_vec(&Event::Started { at_ms: 5 }).unwrap()));
     }
 }

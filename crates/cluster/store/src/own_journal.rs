@@ -205,7 +205,7 @@ fn heads(rows: &impl ReadableTable<&'static [u8], &'static [u8]>) -> Result<Vec<
 
 #[cfg(test)]
 mod tests {
-    use fleet_workflow::machine::event::Event;
+    use fleet_journal::event::Event;
 
     use super::*;
 

@@ -40,7 +40,7 @@ pub use draft::{Draft, DraftPlan};
 pub use event::{
     Awaited, Envelope, EventLog, EventOrigin, EventPlace, KeptEvent, Listening, OriginKind, Progress, Subscription,
 };
-pub use fleet_workflow::machine::TaskMilestone;
+pub use fleet_journal::lifecycle::TaskMilestone;
 pub use job::{Absence, Assignment, CommandId, Ending, Job, JobSpec, JobState, Settled, StopCause, WorkflowName};
 pub use journal::{JournalMark, JournalRecord};
 pub use known_site::{FoundingToken, RemovedSite, SiteRecord, Sweep};

@@ -5,8 +5,7 @@
 
 use std::net::Ipv4Addr;
 
-/// A header in every HTTP request of a node's jobs. Nodes give such requests no right for coming from their own machine.
-pub const JOB_HEADER: &str = "fleet-job-request";
+pub use fleet_core::names::JOB_HEADER;
 
 /// The longest host name that DNS allows, in bytes.
 const HOST_BYTES_MAX: usize = 253;

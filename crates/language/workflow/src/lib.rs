@@ -4,7 +4,6 @@
 //! or the events it is waiting for, and its caller waits.
 
 pub mod asyncapi;
-pub mod cloud_event;
 pub mod consumption;
 pub mod dsl;
 pub mod explain;
@@ -19,5 +18,6 @@ pub mod validate;
 
 pub use dsl::Workflow;
 pub use fleet_core::text;
+pub use fleet_journal::cloud_event;
 pub use problem::{Problem, Severity};
 pub use validate::{FILE_WORD, Parsed, SECRET_WORD, needs, parse, parse_definition, unsupported};

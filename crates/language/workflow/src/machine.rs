@@ -12,7 +12,6 @@ mod continuation;
 pub mod effect;
 mod engine;
 mod evaluation;
-pub mod event;
 mod fault;
 pub(crate) mod filter;
 mod foreign;
@@ -33,6 +32,12 @@ mod tasks;
 pub mod variables;
 mod waits;
 
+/// The events in a job's journal, and their errors.
+pub mod event {
+    pub use fleet_journal::error::{ERROR_TEXT_BYTES_MAX, ErrorObject, ErrorResponse, RESPONSES_SINCE};
+    pub use fleet_journal::event::{Event, JobFile, Outcome, ToolSession};
+}
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -41,7 +46,8 @@ use self::event::{ErrorObject, Event};
 use self::state::{Sequence, State};
 use crate::expr::Val;
 
-pub use self::lifecycle::{TaskMilestone, event_type, event_word};
+pub use fleet_journal::lifecycle::{TaskMilestone, event_type};
+
 pub use self::plan::{CompileError, CompiledWorkflow};
 pub use self::report::{TaskReport, TaskState};
 pub use self::snapshot::SnapshotError;

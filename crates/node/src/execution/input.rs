@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use fleet_core::limits::EVENT_RETENTION;
 use fleet_core::{NodeId, Timestamp};
+use fleet_journal::event::is_retried;
 use fleet_store::record::{JournalRecord, Payload};
 use fleet_workflow::machine::Listener;
 use fleet_workflow::machine::command::{Command, EffectPath};
@@ -92,7 +93,7 @@ pub fn replay(
     if !state.is_new() {
         state.announce();
     }
-    let is_new_attempt = job.journal.last().is_none_or(|last| retrying::is_retried(last.as_slice()));
+    let is_new_attempt = job.journal.last().is_none_or(|last| is_retried(last.as_slice()));
     let started = is_new_attempt.then_some(Event::Started { at_ms: now.0 });
     let lost = lost.into_iter().map(|path| Event::EffectLost { path, at_ms: now.0 });
     for applied in apply_events(&mut *machine, node, lost.chain(started).collect(), progress)? {
@@ -107,7 +108,7 @@ type NumberedEvents<'a> = Box<dyn Iterator<Item = Result<(u32, Event), serde_jso
 /// The events of `journal` that count for the current attempt, and the known earlier runs of each effect.
 fn counting_events(journal: &[Payload]) -> (NumberedEvents<'_>, BTreeMap<EffectPath, u32>) {
     let read = |record: &Payload| serde_json::from_slice::<Event>(record.as_slice());
-    if !journal.iter().any(|record| retrying::is_retried(record.as_slice())) {
+    if !journal.iter().any(|record| is_retried(record.as_slice())) {
         // Reads one record at a time, because the journal can be large.
         let events = (0_u32..).zip(journal).map(move |(position, record)| read(record).map(|event| (position, event)));
         return (Box::new(events), BTreeMap::new());

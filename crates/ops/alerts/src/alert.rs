@@ -1,8 +1,8 @@
 //! An alert, and everything that changes with it. Pure.
 
 use fleet_core::{Digest, Timestamp};
+use fleet_journal::cloud_event::ALERT_TYPES;
 use fleet_site_access::documents::Document;
-use fleet_workflow::cloud_event::ALERT_TYPES;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 

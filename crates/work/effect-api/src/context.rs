@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use fleet_core::{JobId, Timestamp};
-use fleet_workflow::machine::command::EffectPath;
-use fleet_workflow::machine::kept::EffectKey;
+use fleet_journal::event::EffectPath;
+use fleet_journal::kept::EffectKey;
 use tokio::sync::watch;
 
 use crate::Lease;

@@ -1,6 +1,6 @@
 //! The report of a run of an effect.
 
-use fleet_workflow::machine::event::{JobFile, Outcome, ToolSession};
+use fleet_journal::event::{JobFile, Outcome, ToolSession};
 
 /// How one run of an effect ended.
 #[derive(Clone, Debug, PartialEq)]

@@ -7,7 +7,7 @@ mod event;
 use std::time::Duration;
 
 use fleet_core::{JobId, Timestamp};
-use fleet_workflow::machine::event::ErrorObject;
+use fleet_journal::error::ErrorObject;
 use serde::{Deserialize, Serialize};
 
 use super::content::Content;

@@ -1,7 +1,7 @@
 //! Events that a site keeps for its jobs, and the jobs that wait for them.
 
 use fleet_core::{Digest, GroupId, Timestamp};
-use fleet_workflow::cloud_event::CloudEvent;
+use fleet_journal::cloud_event::CloudEvent;
 use serde::{Deserialize, Serialize};
 
 use super::content::Content;

@@ -1,8 +1,8 @@
 //! Records of a job's journal: events of the workflow language as JSON, and the parts that the state machine needs.
 
 use fleet_core::{JobId, NodeId, Timestamp};
-use fleet_workflow::machine::command::EffectPath;
-use fleet_workflow::machine::event::{ErrorObject, Event};
+use fleet_journal::error::ErrorObject;
+use fleet_journal::event::{EffectPath, Event};
 use serde::{Deserialize, Serialize};
 
 use super::approval::ApprovalRequest;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use fleet_core::{JobId, SiteName, Timestamp};
-use fleet_workflow::machine::event::ErrorObject;
-use fleet_workflow::machine::{event_type, event_word};
+use fleet_journal::error::ErrorObject;
+use fleet_journal::lifecycle::{event_type, event_word};
 use serde::{Deserialize, Serialize};
 
 use super::content::Content;
@@ -172,7 +172,7 @@ fn error_of(content: Option<&Content>) -> ErrorObject {
 
 #[cfg(test)]
 mod tests {
-    use fleet_workflow::cloud_event;
+    use fleet_journal::cloud_event;
     use serde_json::{Value, json};
 
     use super::*;

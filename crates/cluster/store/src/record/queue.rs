@@ -1,7 +1,8 @@
 //! Queues: the rules by which a site runs jobs, and the terms that each job gets from its queue.
 
 use fleet_core::{JobId, NodeId, Timestamp};
-use fleet_workflow::machine::event::{ErrorObject, Event};
+use fleet_journal::error::{ErrorObject, is_uncertain};
+use fleet_journal::event::Event;
 use serde::{Deserialize, Serialize};
 
 use super::content::Content;
@@ -181,7 +182,7 @@ pub fn title_of(error: &Content) -> String {
 
 /// Whether the call that ended with `error` may have had its effect.
 pub fn may_have_happened(error: &Content) -> bool {
-    inline_error(error).is_none_or(|error| fleet_workflow::machine::retrying::is_uncertain(&error))
+    inline_error(error).is_none_or(|error| is_uncertain(&error))
 }
 
 fn inline_error(error: &Content) -> Option<ErrorObject> {

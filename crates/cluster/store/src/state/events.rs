@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fleet_core::{JobId, Timestamp};
-use fleet_workflow::machine::TaskMilestone;
+use fleet_journal::lifecycle::TaskMilestone;
 
 use super::schedules;
 use super::sites::SITES_MAX;

@@ -1,7 +1,6 @@
 //! Queries about one job: specification, state, journal and result.
 
 use fleet_core::{Digest, JobId};
-use fleet_workflow::machine::retrying;
 
 use super::tables::{
     BLOB_USES, DEFINITION_USES, DEFINITIONS, DRAFTS, INBOX, JOB_ENDINGS, JOB_INPUTS, JOB_SPECS, JOBS, JOURNAL, SITE,
@@ -67,7 +66,7 @@ pub fn blob_uses(state: &impl StateRead, digest: Digest) -> Result<u64, Error> {
 pub fn is_retried(state: &impl StateRead, job: JobId, row: &Job) -> Result<bool, Error> {
     let Some(last) = row.journal_length.checked_sub(1) else { return Ok(false) };
     let event = journal(state, job, last, 1)?.pop().map(|record| record.event);
-    Ok(matches!(event, Some(Content::Inline(event)) if retrying::is_retried(event.as_slice())))
+    Ok(matches!(event, Some(Content::Inline(event)) if fleet_journal::event::is_retried(event.as_slice())))
 }
 
 /// The draft of the journal of `job`, which does not exist yet.

@@ -1,7 +1,7 @@
 //! Queries about the pause of the site.
 
+use fleet_core::names::PLAYBOOKS_NAMESPACE;
 use fleet_core::{JobId, Timestamp};
-use fleet_workflow::dsl::call::playbook::PLAYBOOKS_NAMESPACE;
 
 use super::{children, documents};
 use crate::record::pause::PAUSE_KEY;

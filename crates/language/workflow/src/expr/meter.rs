@@ -7,14 +7,14 @@
 use std::cell::{Cell, RefCell};
 use std::fmt;
 
+pub use fleet_core::limits::VALUE_DEPTH_MAX;
+
 /// Maximum steps of one evaluation.
 pub const STEPS_MAX: u64 = 500_000;
 /// Maximum steps of all evaluations for one event.
 pub const STEPS_PER_EVENT_MAX: u64 = 5_000_000;
 /// Maximum bytes that one evaluation may allocate for values, including freed ones.
 pub const ALLOCATED_BYTES_MAX: u64 = 256 * 1024 * 1024;
-/// Maximum nesting of arrays and objects in a value created by an expression.
-pub const VALUE_DEPTH_MAX: u32 = 100;
 /// Maximum estimated size of one value created by an expression.
 pub const VALUE_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// Maximum estimated size of the result of an expression.

@@ -6,11 +6,7 @@ use serde_json::Value;
 use super::effect::Effect;
 use super::event::ErrorObject;
 
-/// The position of an effect or timer in a run: task pointer, loop indices, fork branch and retry number. It is the
-/// same on every replay; together with the job id it is the effect's key. It is percent-encoded ASCII, so it can be
-/// used in a header unchanged.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct EffectPath(pub String);
+pub use fleet_journal::event::EffectPath;
 
 /// What to do with an effect whose robot was lost while running it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

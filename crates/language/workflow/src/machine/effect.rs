@@ -9,6 +9,7 @@ mod fields;
 pub(super) mod redacted;
 pub mod tool;
 
+pub use fleet_journal::kept::WorkflowRequest;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -228,21 +229,6 @@ impl ResourcePart {
         };
         part.map_err(|why| ErrorObject::standard("configuration", 400, title, format!("{uri}: {why}")))
     }
-}
-
-/// Another workflow that runs as a separate job (DSL reference, "Workflow Process").
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct WorkflowRequest {
-    /// Namespace.
-    pub namespace: String,
-    /// Name.
-    pub name: String,
-    /// Version; `None` for the highest one.
-    pub version: Option<String>,
-    /// Its input.
-    pub input: Value,
-    /// `false`: the task completes when the job has started; its result is its input.
-    pub awaits: bool,
 }
 
 /// A child process (DSL reference, "Run").

@@ -6,9 +6,9 @@
 use std::io;
 use std::sync::Arc;
 
+use super::TaskMilestone;
 use super::command::{Command, EffectPath};
-use super::event::{ErrorObject, Event, RESPONSES_SINCE};
-use super::lifecycle::TaskMilestone;
+use super::event::{ErrorObject, RESPONSES_SINCE};
 use super::plan::{Flow, Shape, TaskId};
 use super::report::{Report, TaskState};
 use super::state::{Activation, ActivationId, Extended, Purpose, Running};
@@ -31,29 +31,6 @@ pub(super) enum Step {
     SequenceEnded { owner: Option<ActivationId>, output: Val, exited: bool },
     /// The workflow has ended.
     EndWorkflow { output: Val },
-}
-
-impl Event {
-    /// The time of the event, milliseconds since the epoch.
-    pub fn at_ms(&self) -> u64 {
-        match self {
-            Self::Started { at_ms }
-            | Self::EffectStarted { at_ms, .. }
-            | Self::EffectEnded { at_ms, .. }
-            | Self::EffectLost { at_ms, .. }
-            | Self::TimerFired { at_ms, .. }
-            | Self::EventEmitted { at_ms, .. }
-            | Self::EventReceived { at_ms, .. }
-            | Self::EventsRead { at_ms, .. }
-            | Self::ChildBegun { at_ms, .. }
-            | Self::ChildEnded { at_ms, .. }
-            | Self::ChildLeft { at_ms, .. }
-            | Self::Continued { at_ms, .. }
-            | Self::Retried { at_ms, .. }
-            | Self::Kept { at_ms, .. }
-            | Self::Overrun { at_ms } => *at_ms,
-        }
-    }
 }
 
 impl Machine {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::event::ErrorObject;
+use super::event::{ErrorObject, ErrorResponse};
 use super::plan::{Delay, Shape};
 use super::state::{Activation, ActivationId, Running, TrialPhase, WORKFLOW};
 use super::tasks::Kind;
@@ -218,11 +218,21 @@ fn parse_length(value: &Val) -> Result<Length, ErrorObject> {
     Length::parse(text).map_err(fault::expression)
 }
 
+/// The response as a member of `$error`.
+fn describe_response(response: &ErrorResponse) -> Val {
+    let headers = response.headers.iter().map(|(name, text)| (name.as_str(), Val::text(text.as_str())));
+    let mut members = vec![("headers", Val::from_members(headers))];
+    members.extend(response.content.as_ref().map(|content| ("content", Val::from(content))));
+    let wait = response.retry_after_ms.and_then(|wait| i64::try_from(wait).ok());
+    members.extend(wait.map(|wait| ("retryAfterMs", Val::Int(wait))));
+    Val::from_members(members)
+}
+
 /// Converts an error to the value that expressions see.
 fn describe_error(error: &ErrorObject) -> Val {
     let mut members = vec![("type", Val::text(error.type_uri.as_str())), ("status", Val::Int(i64::from(error.status)))];
     let optional = [("instance", &error.instance), ("title", &error.title), ("detail", &error.detail)];
     members.extend(optional.into_iter().filter_map(|(key, text)| Some((key, Val::text(text.as_deref()?)))));
-    members.extend(error.response.as_ref().map(|response| ("response", response.to_value())));
+    members.extend(error.response.as_ref().map(|response| ("response", describe_response(response))));
     Val::from_members(members)
 }

@@ -5,20 +5,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fleet_journal::error::{is_type, is_uncertain};
+
 use super::Machine;
 use super::command::{Command, EffectPath};
 use super::event::{ErrorObject, Event, Outcome, ToolSession};
 use super::tasks::Kind;
-use super::tasks::r#try::canonical_type;
 
 /// The interpreter version from which jobs can have further attempts.
 const RETRIES_SINCE: u32 = 6;
 
 /// Types of errors that every attempt would repeat, or that are decisions: see [`ErrorObject::standard`].
 const FINAL_ERRORS: [&str; 4] = ["validation", "configuration", "authentication", "authorization"];
-
-/// The beginning of the JSON of [`Event::Retried`].
-const RETRIED: &[u8] = br#"{"event":"retried","#;
 
 /// Where another attempt can avoid the error of a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,11 +37,6 @@ pub struct Effective {
     pub earlier_runs: BTreeMap<EffectPath, u32>,
     /// The effects that may have happened in an earlier attempt, with the key that they still have.
     pub uncertain: BTreeSet<EffectPath>,
-}
-
-/// Whether this JSON of an event is [`Event::Retried`]. It reads only the beginning.
-pub fn is_retried(event: &[u8]) -> bool {
-    event.starts_with(RETRIED)
 }
 
 /// The events of a journal that count for the current attempt.
@@ -178,26 +171,6 @@ fn is_known(outcome: &Outcome) -> bool {
     }
 }
 
-/// Whether a call that ended with `error` may have had its effect. It had none if it was refused or never sent, and a
-/// process or tool that reports an error has ended in a known way.
-pub fn is_uncertain(error: &ErrorObject) -> bool {
-    if error.response.is_some() {
-        return matches!(error.status, 502 | 504);
-    }
-    let is_unanswered = is_type(error, "communication") && error.status >= 499 && !is_unsent(error);
-    is_type(error, "timeout") || error.is_lost() || is_unanswered
-}
-
-/// Whether a call ended with `error` before it reached its server.
-pub(super) fn is_unsent(error: &ErrorObject) -> bool {
-    error.response.is_none() && matches!(error.title.as_deref(), Some("connection failed" | "secret not available"))
-}
-
-/// Whether `error` has this type of the DSL.
-fn is_type(error: &ErrorObject, slug: &str) -> bool {
-    canonical_type(&error.type_uri).strip_prefix(ErrorObject::TYPE_BASE) == Some(slug)
-}
-
 /// Whether `error` is the failure in `event`, and not computed after it.
 pub(super) fn is_failure(event: &Event, error: &ErrorObject) -> bool {
     match event {
@@ -254,21 +227,5 @@ impl Machine {
                 report.last_event == last && report.error.as_ref() == Some(error)
             }
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn retried_is_recognized_by_its_first_bytes() {
-        for failed in [None, Some(7)] {
-            let event = serde_json::to_vec(&Event::Retried { failed, at_ms: 5 }).unwrap();
-            assert!(is_retried(&event));
-        }
-        let text = serde_json::to_string(&Event::Retried { failed: Some(7), at_ms: 5 }).unwrap();
-        assert_eq!(text, r#"{"event":"retried","failed":7,"atMs":5}"#);
-        assert!(!is_retried(&serde_json::to_vec(&Event::Started { at_ms: 5 }).unwrap()));
     }
 }

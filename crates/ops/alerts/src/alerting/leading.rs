@@ -3,9 +3,9 @@
 use fleet_core::error::chain;
 use fleet_core::limits::DOCUMENTS_MAX;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_journal::cloud_event::CloudEvent;
 use fleet_site_access::{documents, nodes};
 use fleet_store::record::NodeRecord;
-use fleet_workflow::cloud_event::CloudEvent;
 use metrics::gauge;
 
 use super::{Alerting, all};

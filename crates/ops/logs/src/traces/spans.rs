@@ -10,8 +10,8 @@ use std::fmt;
 
 use fleet_core::text::cut;
 use fleet_core::{Digest, JobId, Timestamp};
+use fleet_journal::event::{Event, Outcome};
 use fleet_store::record::{Job, JobState, WorkflowName};
-use fleet_workflow::machine::event::{Event, Outcome};
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 

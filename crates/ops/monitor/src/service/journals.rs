@@ -1,13 +1,13 @@
 //! Reads the journals of recent jobs for their durations. Nothing is recorded for this beforehand.
 
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
+use fleet_journal::event::Event;
 use fleet_protocol::pb::v1;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Content, Job, JobState, JournalMark};
 use fleet_store::state::jobs;
 use fleet_store::state::listing::{self, Filter, Listed};
-use fleet_workflow::machine::event::Event;
 
 use crate::history::DAY_MS;
 use crate::observer::{duration_ms, ended_jobs, workflow_of};

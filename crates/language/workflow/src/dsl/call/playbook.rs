@@ -7,12 +7,10 @@ use crate::dsl::fields::Fields;
 use crate::dsl::reader::{Place, Reader};
 use crate::dsl::value::object;
 
+pub use fleet_core::names::PLAYBOOKS_NAMESPACE;
+
 /// The interpreter version that introduced built-in functions.
 pub const FUNCTIONS_SINCE: u32 = 8;
-
-/// The namespace of playbooks. Only its workflows may call built-in functions, and only operators may write them. So an
-/// operator never runs another person's calls.
-pub const PLAYBOOKS_NAMESPACE: &str = "fleet";
 
 /// The prefix of built-in functions, and their server in a [`ToolCall`]. No other server can have this name.
 pub const FUNCTIONS_SERVER: &str = "fleet/";

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fleet_journal::error::{is_uncertain, is_unsent};
 use serde_json::Value;
 
 use super::request::{Request, RequestKind, item_digest};
@@ -11,7 +12,7 @@ use crate::machine::command::{Command, EffectPath};
 use crate::machine::effect::{Effect, WorkflowRequest};
 use crate::machine::event::{ErrorObject, Event, Outcome, ToolSession};
 use crate::machine::plan::TaskId;
-use crate::machine::retrying::{Effective, effective, is_failure, is_uncertain, is_unsent};
+use crate::machine::retrying::{Effective, effective, is_failure};
 
 /// The steps of an ended job, in the order of its journal.
 #[derive(Debug)]

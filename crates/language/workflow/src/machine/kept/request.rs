@@ -3,7 +3,6 @@
 //! A description leaves out what differs between two jobs that do the same: the job's id, deadlines and sessions.
 
 use fleet_core::Digest;
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::expr::Val;
@@ -16,49 +15,10 @@ use crate::machine::state::{Activation, Purpose, Running, Waiting};
 use crate::machine::tasks::Kind;
 use crate::machine::variables::iso8601;
 
+pub(super) use fleet_journal::kept::{Request, RequestKind};
+
 /// Hexadecimal digits of a digest that a description keeps.
 const DIGITS: usize = 32;
-
-/// A request. Stored in journals: the way in which its digests are computed must not change.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct Request {
-    /// The name of its task; empty for the workflow.
-    pub(super) task: String,
-    pub(super) kind: RequestKind,
-    /// Digest of what it asks for.
-    pub(super) content: String,
-    /// Digests of the current items of the loops around it, the innermost first.
-    pub(super) items: Vec<String>,
-    /// Digest of the indexes and lengths of these loops.
-    pub(super) position: String,
-    pub(super) path: EffectPath,
-}
-
-/// Only requests of one kind can take each other's results.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) enum RequestKind {
-    Call,
-    Emit,
-    Approval,
-    /// A child job of the workflow with this namespace and name, and whether the task waits for it.
-    Child(String, bool),
-    Listen,
-    Messages,
-    Read,
-    Log,
-    Wait,
-    Retry,
-    Timeout,
-}
-
-impl RequestKind {
-    /// Whether nobody outside the job notices a repetition.
-    pub(super) fn is_harmless(&self) -> bool {
-        matches!(self, Self::Read | Self::Log | Self::Wait | Self::Retry | Self::Timeout)
-    }
-}
 
 fn digest(mut value: Value) -> String {
     value.sort_all_objects();

@@ -9,10 +9,10 @@
 
 use std::collections::BTreeSet;
 
+use super::super::TaskMilestone;
 use super::super::command::EffectPath;
 use super::super::event::ErrorObject;
 use super::super::filter::{self, Filter, Keys};
-use super::super::lifecycle::TaskMilestone;
 use super::super::plan::{BlockId, Builder, Shape};
 use super::super::report::TaskState;
 use super::super::state::{Activation, ActivationId, Listening, Running, Sequence};

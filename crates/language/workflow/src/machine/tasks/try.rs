@@ -4,8 +4,10 @@
 //! caught and not retried is passed to `catch.do`. Without `catch.do`, the error is ignored and the output is the
 //! input; but if a retry policy has used up its attempts, the task fails. All attempts have the same input.
 
+use fleet_journal::error::canonical_type;
+
+use super::super::TaskMilestone;
 use super::super::event::ErrorObject;
-use super::super::lifecycle::TaskMilestone;
 use super::super::plan::{BlockId, Builder, optional};
 use super::super::state::{ActivationId, Purpose, Running, Sequence, Trial, TrialPhase};
 use super::super::variables::Stage;
@@ -26,14 +28,6 @@ pub(in super::super) struct Try {
     retry: Option<Retry>,
     handler: Option<BlockId>,
 }
-
-/// The bases of standard error types that are in use.
-const TYPE_BASES: [&str; 4] = [
-    ErrorObject::TYPE_BASE,
-    "https://serverlessworkflow.io/dsl/errors/types/",
-    "https://open-workflow-specification.org/spec/1.0.0/errors/",
-    "https://open-workflow-specification.org/dsl/errors/types/",
-];
 
 pub(super) fn compile<'a>(builder: &mut Builder<'a>, pointer: &str, definition: &'a Definition) -> Option<Try> {
     let block = builder.block(&definition.tasks);
@@ -57,12 +51,6 @@ pub(super) fn compile<'a>(builder: &mut Builder<'a>, pointer: &str, definition: 
             handler,
         })
     })
-}
-
-/// Replaces the base of a standard error type by [`ErrorObject::TYPE_BASE`].
-pub(in crate::machine) fn canonical_type(type_uri: &str) -> String {
-    let slug = TYPE_BASES.iter().find_map(|base| type_uri.strip_prefix(base));
-    slug.map_or_else(|| type_uri.to_owned(), |slug| format!("{}{slug}", ErrorObject::TYPE_BASE))
 }
 
 fn filter_matches(filter: &ErrorFilter, error: &ErrorObject) -> bool {
@@ -234,7 +222,7 @@ mod tests {
     #[test]
     fn all_bases_of_standard_error_types_are_equal() {
         let error = ErrorObject::standard("timeout", 408, "t", "d");
-        for base in super::TYPE_BASES {
+        for base in fleet_journal::error::TYPE_BASES {
             let filter = ErrorFilter { type_uri: Some(format!("{base}timeout")), ..ErrorFilter::default() };
             assert!(filter_matches(&filter, &error), "{base}");
         }

@@ -1,0 +1,165 @@
+//! The errors of tasks and jobs, and what an error tells about the effect that caused it.
+
+use std::collections::BTreeMap;
+
+use fleet_core::text::cut;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::depth;
+
+/// An error as defined by the DSL: RFC 7807 with the DSL's types.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ErrorObject {
+    /// Type URI. [`ErrorObject::standard`] creates those of the DSL.
+    #[serde(rename = "type")]
+    pub type_uri: String,
+    /// HTTP-like status.
+    pub status: u16,
+    /// JSON pointer of the task that raised it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub instance: Option<String>,
+    /// Short summary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    /// Description of this occurrence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
+    /// The HTTP response that caused it. Jobs pinned to a version before [`RESPONSES_SINCE`] ignore it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub response: Option<Box<ErrorResponse>>,
+}
+
+/// The interpreter version from which errors contain their HTTP response.
+pub const RESPONSES_SINCE: u32 = 6;
+
+/// An HTTP response with an error status.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ErrorResponse {
+    /// Selected headers, by their names in lower case.
+    pub headers: BTreeMap<String, String>,
+    /// The body, if it is JSON and small.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub content: Option<Value>,
+    /// How long the server asks to wait before the next request, milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retry_after_ms: Option<u64>,
+}
+
+/// The bases of standard error types that are in use.
+pub const TYPE_BASES: [&str; 4] = [
+    ErrorObject::TYPE_BASE,
+    "https://serverlessworkflow.io/dsl/errors/types/",
+    "https://open-workflow-specification.org/spec/1.0.0/errors/",
+    "https://open-workflow-specification.org/dsl/errors/types/",
+];
+
+/// Maximum length of one text of an error, such as its detail.
+pub const ERROR_TEXT_BYTES_MAX: usize = 16 * 1024;
+/// Maximum depth of the content of an error's response.
+const CONTENT_DEPTH_MAX: u32 = 32;
+
+impl ErrorObject {
+    /// Base of the type URIs that Fleet emits. Three other bases are in use and are treated as equal.
+    pub const TYPE_BASE: &'static str = "https://serverlessworkflow.io/spec/1.0.0/errors/";
+
+    /// Its title and detail, or its type if it has neither.
+    pub fn summary(&self) -> String {
+        let parts = [&self.title, &self.detail].into_iter().flatten().filter(|part| !part.is_empty());
+        let parts: Vec<&str> = parts.map(String::as_str).collect();
+        if parts.is_empty() { self.type_uri.clone() } else { parts.join(": ") }
+    }
+
+    /// An error of the DSL's standard type `slug` (such as `communication`).
+    pub fn standard(slug: &str, status: u16, title: impl Into<String>, detail: impl Into<String>) -> Self {
+        Self {
+            type_uri: format!("{}{slug}", Self::TYPE_BASE),
+            status,
+            instance: None,
+            title: Some(title.into()),
+            detail: Some(detail.into()),
+            response: None,
+        }
+    }
+
+    /// Whether it has the standard type `lost`.
+    pub fn is_lost(&self) -> bool {
+        self.type_uri.strip_prefix(Self::TYPE_BASE) == Some("lost")
+    }
+
+    /// The error of a job whose interpreter exceeded its time limit ([`Event::Overrun`](crate::event::Event::Overrun)).
+    pub fn overrun() -> Self {
+        let error = Self::standard("runtime", 500, "Runtime Error", "the interpreter took too long");
+        Self { instance: Some("/".to_owned()), ..error }
+    }
+
+    /// Truncates the texts of the error to [`ERROR_TEXT_BYTES_MAX`], and removes larger or deeply nested content.
+    #[must_use]
+    pub fn bounded(mut self) -> Self {
+        let optional = [&mut self.instance, &mut self.title, &mut self.detail];
+        for text in optional.into_iter().flatten().chain([&mut self.type_uri]) {
+            text.truncate(cut(text, ERROR_TEXT_BYTES_MAX).len());
+        }
+        if let Some(response) = &mut self.response {
+            let fits = |content: &Value| {
+                depth(content) <= CONTENT_DEPTH_MAX && content.to_string().len() <= ERROR_TEXT_BYTES_MAX
+            };
+            response.content.take_if(|content| !fits(content));
+        }
+        self
+    }
+}
+
+/// Replaces the base of a standard error type by [`ErrorObject::TYPE_BASE`].
+pub fn canonical_type(type_uri: &str) -> String {
+    let slug = TYPE_BASES.iter().find_map(|base| type_uri.strip_prefix(base));
+    slug.map_or_else(|| type_uri.to_owned(), |slug| format!("{}{slug}", ErrorObject::TYPE_BASE))
+}
+
+/// Whether a call that ended with `error` may have had its effect. It had none if it was refused or never sent, and a
+/// process or tool that reports an error has ended in a known way.
+pub fn is_uncertain(error: &ErrorObject) -> bool {
+    if error.response.is_some() {
+        return matches!(error.status, 502 | 504);
+    }
+    let is_unanswered = is_type(error, "communication") && error.status >= 499 && !is_unsent(error);
+    is_type(error, "timeout") || error.is_lost() || is_unanswered
+}
+
+/// Whether a call ended with `error` before it reached its server.
+pub fn is_unsent(error: &ErrorObject) -> bool {
+    error.response.is_none() && matches!(error.title.as_deref(), Some("connection failed" | "secret not available"))
+}
+
+/// Whether `error` has this type of the DSL.
+pub fn is_type(error: &ErrorObject, slug: &str) -> bool {
+    canonical_type(&error.type_uri).strip_prefix(ErrorObject::TYPE_BASE) == Some(slug)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_texts_are_truncated_between_characters() {
+        let detail = format!("x{}", "é".repeat(ERROR_TEXT_BYTES_MAX));
+        let error = ErrorObject::standard("runtime", 500, "title", detail.clone()).bounded();
+        let cut = error.detail.clone().expect("a detail");
+        assert_eq!(cut.len(), ERROR_TEXT_BYTES_MAX - 1, "a character of two bytes does not fit in the last one");
+        assert!(detail.starts_with(&cut));
+        assert_eq!(error.clone().bounded(), error);
+        assert_eq!(error.title.as_deref(), Some("title"));
+    }
+
+    #[test]
+    fn large_or_deep_content_is_removed() {
+        let nested = |depth: u32| (0..depth).fold(Value::Null, |inner, _| Value::Array(vec![inner]));
+        let large = Value::from("x".repeat(ERROR_TEXT_BYTES_MAX));
+        for (content, stays) in [(nested(8), true), (nested(CONTENT_DEPTH_MAX + 1), false), (large, false)] {
+            let response = Some(Box::new(ErrorResponse { content: Some(content), ..ErrorResponse::default() }));
+            let error = ErrorObject { response, ..ErrorObject::standard("runtime", 500, "t", "d") }.bounded();
+            assert_eq!(error.response.is_some_and(|response| response.content.is_some()), stays);
+        }
+    }
+}
