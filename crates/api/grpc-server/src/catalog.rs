@@ -96,8 +96,7 @@ impl CatalogService {
     async fn check_here(&self, request: v1::CheckFilesRequest) -> Result<v1::CheckFilesResponse, Error> {
         let mut files = Vec::with_capacity(request.files.len());
         for file in request.files {
-            let problems =
-                self.intake.problems(fleet_workflow::source::portable(file), fleet_schedule::problems).await?;
+            let problems = self.intake.problems(fleet_workflow::source::portable(file)).await?;
             files.push(v1::FileProblems { problems: problems.into_iter().map(problem).collect() });
         }
         Ok(v1::CheckFilesResponse { files })

@@ -3,6 +3,7 @@
 //! The shape of a file decides its format. Every problem has its position in the original file.
 
 mod casare;
+mod checking;
 mod demon;
 mod finding;
 mod jq;
@@ -13,6 +14,7 @@ use fleet_workflow::{Parsed, Problem, Severity};
 use serde_json::Value;
 
 pub use casare::node_types as casare_node_types;
+pub use checking::problems;
 
 /// The standard workflow for a file of another system.
 #[derive(Clone, Debug, PartialEq)]

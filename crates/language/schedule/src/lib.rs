@@ -4,7 +4,6 @@
 //! has a bounded cost, also for expressions that never match.
 
 mod calendar;
-mod checking;
 mod cron;
 mod recurrence;
 mod zone;
@@ -13,7 +12,6 @@ mod zoned;
 use fleet_core::{Error, ErrorKind, Timestamp};
 
 pub use calendar::Calendar;
-pub use checking::problems;
 pub use recurrence::Recurrence;
 pub use zone::{format, zone_name};
 

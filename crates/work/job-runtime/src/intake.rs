@@ -130,13 +130,13 @@ impl Intake {
         self.heavily(file.len(), move |intake| intake.definition(&file).map(|known| known.targets.clone())).await
     }
 
-    /// What `find` returns for a workflow file.
+    /// The problems of a workflow file.
     ///
     /// # Errors
     /// `InvalidInput` if the file is too large.
-    pub async fn problems(&self, file: Vec<u8>, find: fn(&[u8]) -> Vec<Problem>) -> Result<Vec<Problem>, Error> {
+    pub async fn problems(&self, file: Vec<u8>) -> Result<Vec<Problem>, Error> {
         check_file(&file)?;
-        self.heavily(file.len(), move |_| Ok(find(&file))).await
+        self.heavily(file.len(), move |_| Ok(fleet_import::problems(&file))).await
     }
 
     /// Runs `work` on a file of `bytes` here, or on a separate thread if the file is large.

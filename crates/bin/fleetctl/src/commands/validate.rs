@@ -13,7 +13,7 @@ pub(crate) fn run(flags: &ValidateFlags, format: Format) -> Result<(), Failure> 
     let mut all = Vec::new();
     for file in &flags.files {
         let bytes = read_workflow(file)?;
-        all.push((file.as_str(), fleet_schedule::problems(&bytes)));
+        all.push((file.as_str(), fleet_import::problems(&bytes)));
     }
     let valid = all.iter().all(|(_, problems)| is_valid(problems));
     if format == Format::Table {

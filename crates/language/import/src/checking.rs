@@ -1,13 +1,12 @@
 //! All problems of a workflow file, found without a fleet.
 
+use fleet_schedule::Recurrence;
 use fleet_workflow::dsl::schedule::Schedule;
 use fleet_workflow::{Problem, Severity, Workflow, source};
 
-use crate::Recurrence;
-
 /// The problems of `file`, which include those of its cron expression.
 pub fn problems(file: &[u8]) -> Vec<Problem> {
-    match fleet_import::parse(file) {
+    match crate::parse(file) {
         Ok(parsed) => {
             let schedule = schedule_problem(file, &parsed.workflow).into_iter().collect();
             [parsed.warnings, parsed.notes, schedule].concat()
