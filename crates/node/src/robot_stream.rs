@@ -9,15 +9,15 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
+use fleet_core::encoding::Format;
 use fleet_core::limits::SLOTS_MAX;
-use fleet_core::{Digest, ErrorKind, SessionId};
+use fleet_core::{Digest, SessionId};
 use fleet_replication::command::Records;
 use fleet_store::record::{Payload, StopCause};
 
 use crate::decisions::session::{HeartbeatResponse, HeldJob, LeaderTerm, LeaseHeartbeat};
 
-/// Version of the encoded messages.
-const WIRE_VERSION: u8 = 1;
+const FORMAT: Format = Format::extensible("a robot link message", 1);
 /// Capacity of a stream in one direction, in messages: two per slot of the largest robot.
 pub const STREAM_DEPTH: usize = 2 * SLOTS_MAX as usize;
 
@@ -204,28 +204,17 @@ pub fn duplex<Left, Right>() -> (Duplex<Left, Right>, Duplex<Right, Left>) {
 
 /// Encodes `message`.
 pub fn encode<M: Serialize>(message: &M) -> Result<Bytes, fleet_core::Error> {
-    let bytes = postcard::to_extend(message, vec![WIRE_VERSION]).map_err(|error| {
-        fleet_core::Error::new(ErrorKind::Internal, "encode a robot link message").with_source(error)
-    })?;
-    Ok(Bytes::from(bytes))
+    Ok(Bytes::from(FORMAT.encode(message)?))
 }
 
 /// Decodes `bytes`.
 pub fn decode<M: DeserializeOwned>(bytes: &[u8]) -> Result<M, fleet_core::Error> {
-    let invalid = || fleet_core::Error::new(ErrorKind::InvalidInput, "decode a robot link message");
-    match bytes.split_first() {
-        Some((&WIRE_VERSION, body)) => postcard::from_bytes(body).map_err(|error| invalid().with_source(error)),
-        Some((version, _)) => Err(fleet_core::Error::new(
-            ErrorKind::Unsupported,
-            format!("decode a robot link message of version {version}"),
-        )),
-        None => Err(invalid()),
-    }
+    Ok(FORMAT.decode(bytes)?)
 }
 
 #[cfg(test)]
 mod tests {
-    use fleet_core::{Fence, JobId, NodeId};
+    use fleet_core::{ErrorKind, Fence, JobId, NodeId};
     use fleet_replication::command::Next;
     use fleet_store::record::{Content, JournalRecord};
     use fleet_workflow::machine::event::Event;
@@ -250,5 +239,11 @@ mod tests {
         assert_eq!(decode::<WorkReport>(&bytes[..bytes.len() - 1]).unwrap_err().kind, ErrorKind::InvalidInput);
         assert_eq!(decode::<WorkReport>(&[9, 0]).unwrap_err().kind, ErrorKind::Unsupported);
         assert_eq!(decode::<WorkReport>(&[]).unwrap_err().kind, ErrorKind::InvalidInput);
+    }
+
+    #[test]
+    fn version_is_1_and_further_bytes_are_ignored() {
+        assert_eq!(encode(&300_u32).unwrap()[..], [1, 0xac, 0x02]);
+        assert_eq!(decode::<u32>(&[1, 0xac, 0x02, 7]).unwrap(), 300);
     }
 }

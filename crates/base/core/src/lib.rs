@@ -1,8 +1,10 @@
-//! Types that every crate of Fleet may use: identifiers, fences, sessions, time, error kinds, limits and invariants.
+//! What every crate of Fleet may use: identifiers, fences, sessions, time, error kinds, limits, invariants and the
+//! versioned encoding.
 //!
-//! Types of one domain belong into the crate of that domain. This crate has no I/O except reading the clock, no async
-//! runtime, and no codec except serde derives.
+//! Types of one domain belong into the crate of that domain. This crate has no I/O except reading the clock, and no async
+//! runtime.
 
+pub mod encoding;
 pub mod error;
 pub mod fence;
 pub mod id;

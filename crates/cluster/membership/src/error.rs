@@ -4,6 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 
 use fleet_core::ErrorKind;
+use fleet_core::encoding::CodecError;
 
 /// The cause of a failed [`crate::Persistence`] call, kept for the log.
 pub type PersistenceError = Box<dyn std::error::Error + Send + Sync>;
@@ -39,11 +40,8 @@ pub enum Error {
         source: PersistenceError,
     },
     /// The saved members have an unknown or invalid format.
-    #[error("decode the remembered members: {reason}")]
-    SavedMembership {
-        /// The problem.
-        reason: &'static str,
-    },
+    #[error(transparent)]
+    SavedMembership(CodecError),
     /// The metadata does not fit into a packet, even without its tags.
     #[error("encode the metadata of this node: {bytes} bytes exceed {bytes_max}")]
     MetadataTooLarge {
@@ -86,11 +84,9 @@ impl Error {
             Self::Bind { .. } | Self::MetadataTooLarge { .. } | Self::Keyring { .. } | Self::Config { .. } => {
                 ErrorKind::InvalidInput
             }
-            Self::Thread { .. }
-            | Self::Load { .. }
-            | Self::Save { .. }
-            | Self::SavedMembership { .. }
-            | Self::Crypto => ErrorKind::Internal,
+            Self::Thread { .. } | Self::Load { .. } | Self::Save { .. } | Self::SavedMembership(_) | Self::Crypto => {
+                ErrorKind::Internal
+            }
             Self::QueueFull => ErrorKind::ResourceExhausted,
             Self::Stopped => ErrorKind::Unavailable,
         }

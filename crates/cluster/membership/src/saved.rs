@@ -3,12 +3,13 @@
 use std::net::SocketAddr;
 
 use fleet_core::NodeId;
+use fleet_core::encoding::Format;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, PersistenceError};
 
 /// The only format so far.
-const FORMAT: u8 = 1;
+const FORMAT: Format = Format::extensible("the remembered members", 1);
 /// Most saved members; the fleet may have more.
 pub(crate) const MEMBERS_MAX: usize = 2_048;
 
@@ -37,18 +38,12 @@ pub struct SavedMembership {
 impl SavedMembership {
     /// The state as opaque bytes for a store.
     pub fn encode(&self) -> Result<Vec<u8>, Error> {
-        postcard::to_extend(self, vec![FORMAT]).map_err(|_| Error::SavedMembership { reason: "cannot be encoded" })
+        FORMAT.encode(self).map_err(Error::SavedMembership)
     }
 
     /// Decodes `bytes`.
     pub fn decode(bytes: &[u8]) -> Result<Self, Error> {
-        match bytes.split_first() {
-            Some((&FORMAT, body)) => {
-                postcard::from_bytes(body).map_err(|_| Error::SavedMembership { reason: "malformed" })
-            }
-            Some(_) => Err(Error::SavedMembership { reason: "unknown format" }),
-            None => Err(Error::SavedMembership { reason: "empty" }),
-        }
+        FORMAT.decode(bytes).map_err(Error::SavedMembership)
     }
 }
 
@@ -98,5 +93,12 @@ mod tests {
         bytes[0] = 9;
         assert!(SavedMembership::decode(&bytes).is_err());
         assert!(SavedMembership::decode(&[]).is_err());
+    }
+
+    #[test]
+    fn version_is_1_and_further_bytes_are_ignored() {
+        let saved = SavedMembership { incarnation: 300, members: Vec::new() };
+        assert_eq!(saved.encode().unwrap(), [1, 0xac, 0x02, 0]);
+        assert_eq!(SavedMembership::decode(&[1, 0xac, 0x02, 0, 7]).unwrap(), saved);
     }
 }

@@ -23,7 +23,7 @@ pub use action::{
     Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Submission, TEAMS_VERSION,
     TOOLS_VERSION, TokenGrant, TrustEntry,
 };
-pub use batch::{Batch, BatchError};
+pub use batch::Batch;
 pub use document::{DocumentChange, DocumentCommand};
 pub use draft::DraftCommand;
 pub use import::{ImportedContents, ImportedJob};

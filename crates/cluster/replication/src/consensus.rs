@@ -6,6 +6,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use fleet_core::NodeId;
+use fleet_core::encoding::{CodecError, Format};
 use openraft::{EmptyNode, StoredMembership};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -14,7 +15,7 @@ use crate::command::Outcome;
 use crate::snapshot::SnapshotData;
 
 /// Version of all encodings in this module.
-const FORMAT: u8 = 1;
+const VERSION: u8 = 1;
 
 openraft::declare_raft_types!(
     /// The types that openraft uses.
@@ -91,15 +92,6 @@ pub(crate) struct AppliedTo {
     pub(crate) membership: StoredMembership<VoterId, EmptyNode>,
 }
 
-/// Bytes that cannot be decoded, or a value that cannot be encoded.
-#[derive(Debug, thiserror::Error)]
-#[error("{action} a {what}: {problem}")]
-pub struct CodecError {
-    action: &'static str,
-    what: &'static str,
-    problem: String,
-}
-
 /// Stored data cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StoredError {
@@ -113,23 +105,10 @@ pub(crate) enum StoredError {
 
 /// `value` as bytes, after a version byte.
 pub(crate) fn encode<T: Serialize>(what: &'static str, value: &T) -> Result<Vec<u8>, CodecError> {
-    postcard::to_extend(value, vec![FORMAT]).map_err(|error| CodecError {
-        action: "encode",
-        what,
-        problem: error.to_string(),
-    })
+    Format::exact(what, VERSION).encode(value)
 }
 
 /// The value in `bytes`.
 pub(crate) fn decode<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, CodecError> {
-    let fail = |problem: String| CodecError { action: "decode", what, problem };
-    match bytes.split_first() {
-        Some((&FORMAT, body)) => match postcard::take_from_bytes(body) {
-            Ok((value, [])) => Ok(value),
-            Ok((_, rest)) => Err(fail(format!("{} bytes too many", rest.len()))),
-            Err(error) => Err(fail(error.to_string())),
-        },
-        Some((version, _)) => Err(fail(format!("format {version} is not known"))),
-        None => Err(fail("no bytes".to_owned())),
-    }
+    Format::exact(what, VERSION).decode(bytes)
 }

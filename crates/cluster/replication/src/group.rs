@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use fleet_core::encoding::CodecError;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, Clock, Digest, GroupId, NodeId};
 use fleet_store::state::jobs;
@@ -19,7 +20,7 @@ use crate::autopilot::{self, Change};
 use crate::blob_keeper::BlobKeeper;
 use crate::blobs;
 use crate::command::{BASELINE_VERSION, COMMAND_VERSION, Command, Outcome};
-use crate::consensus::{CodecError, Raft, VoterId, applied_index};
+use crate::consensus::{Raft, VoterId, applied_index};
 use crate::election::Elections;
 use crate::error::Error;
 use crate::leadership::Leadership;

@@ -36,7 +36,7 @@ mod upkeep;
 pub mod watchdog;
 mod wire;
 
-pub use consensus::{CodecError, EntryData, EntryOutcome, LogId, TypeConfig, VoterId};
+pub use consensus::{EntryData, EntryOutcome, LogId, TypeConfig, VoterId};
 pub use error::Error;
 pub use group::{Group, GroupConfig};
 pub use log_storage::LogStorage;

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fleet_core::NodeId;
+use fleet_core::encoding::CodecError;
 use fleet_core::limits::CHUNK_BYTES;
 use openraft::error::{Fatal, NetworkError, RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory};
@@ -18,7 +19,7 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotRespon
 use openraft::storage::Snapshot;
 use openraft::{AnyError, EmptyNode, OptionalSend, Vote};
 
-use crate::consensus::{self, CodecError, TypeConfig, VoterId};
+use crate::consensus::{self, TypeConfig, VoterId};
 use crate::member::Member;
 use crate::snapshot::{Meta, SnapshotData};
 use crate::wire::{Envelope, Refusal, Request, Response};

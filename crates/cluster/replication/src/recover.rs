@@ -10,6 +10,7 @@
 use std::collections::BTreeSet;
 
 use fleet_core::GroupId;
+use fleet_core::encoding::CodecError;
 use fleet_store::{LogFact, Refounding, StateTransaction, Store};
 use openraft::{EmptyNode, EntryPayload, Membership, StoredMembership, Vote};
 
@@ -61,8 +62,7 @@ pub async fn recover(
     let to =
         AppliedTo { last: Some(last), membership: StoredMembership::<VoterId, EmptyNode>::new(Some(last), voters) };
     let kept_index = last_kept(store, group, last.index)?;
-    let encode =
-        |what, result: Result<Vec<u8>, consensus::CodecError>| result.map_err(|error| Error::consensus(what, &error));
+    let encode = |what, result: Result<Vec<u8>, CodecError>| result.map_err(|error| Error::consensus(what, &error));
     let refounding = Refounding {
         applied: encode(operation, consensus::encode("applied log id", &to))?,
         vote: encode(operation, consensus::encode("vote", &Vote::new(term + 1, own)))?,

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use fleet_core::encoding::CodecError;
 use fleet_core::{BootInstant, NodeId};
 use fleet_store::{StateChunk, Store};
 use openraft::Vote;
@@ -11,7 +12,7 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use openraft::storage::Snapshot;
 use tokio::sync::{Mutex, watch};
 
-use crate::consensus::{self, CodecError, Raft, TypeConfig, VoterId};
+use crate::consensus::{self, Raft, TypeConfig, VoterId};
 use crate::contact::Reign;
 use crate::member::Member;
 use crate::snapshot::{Meta, SnapshotData};

@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::encoding::Format;
 use fleet_core::{Digest, Error, ErrorKind, SiteName};
 use fleet_node::ports::{SiteServer, SiteTopic, Sites};
 use fleet_protocol::SiteFacts;
@@ -27,7 +28,8 @@ use crate::vouching::AuthoritySignatures;
 
 /// Version of the format, the first byte of a message. Messages of the site directory, which use the same topic, have other
 /// versions.
-pub const FORMAT: u8 = 2;
+pub const VERSION: u8 = 2;
+const FORMAT: Format = Format::extensible("a message about an authority", VERSION);
 /// The interval of the check whether the certificate is due for renewal.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
 
@@ -165,15 +167,22 @@ fn facts_of(certificate: &Payload) -> Result<SiteFacts, Error> {
 }
 
 fn encode(message: &impl Serialize) -> Result<Payload, Error> {
-    postcard::to_extend(message, vec![FORMAT])
-        .map(Payload::from)
-        .map_err(|source| Error::new(ErrorKind::Internal, "encode a request about an authority").with_source(source))
+    Ok(Payload::from(FORMAT.encode(message)?))
 }
 
 fn decode<T: DeserializeOwned>(message: &Payload) -> Result<T, Error> {
     let refused = || Error::new(ErrorKind::InvalidInput, "read another site's message about an authority");
-    match message.as_slice().split_first() {
-        Some((&FORMAT, rest)) => postcard::from_bytes(rest).map_err(|source| refused().with_source(source)),
-        _ => Err(refused()),
+    FORMAT.decode(message.as_slice()).map_err(|source| refused().with_source(source))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn version_is_2_and_further_bytes_are_ignored() {
+        assert_eq!(encode(&300_u32).unwrap().as_slice(), [2, 0xac, 0x02]);
+        assert_eq!(decode::<u32>(&Payload::from(vec![2, 0xac, 0x02, 7])).unwrap(), 300);
+        assert_eq!(decode::<u32>(&Payload::from(vec![1, 0])).unwrap_err().kind, ErrorKind::InvalidInput);
     }
 }

@@ -5,14 +5,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use fleet_core::{Error, ErrorKind, GroupId, SiteName, Timestamp};
+use fleet_core::encoding::Format;
+use fleet_core::{Error, GroupId, SiteName, Timestamp};
 use fleet_node::ports::{KnownSite, KnownSites};
 use fleet_node::site_link::SiteReport;
 use fleet_store::Store;
 use serde::{Deserialize, Serialize};
 
-/// Version of the row's format.
-const FORMAT: u8 = 1;
+const FORMAT: Format = Format::extensible("the last contact with other sites", 1);
 /// Name of the row.
 const ROW: &str = "sites";
 /// Largest number of stored sites.
@@ -53,8 +53,7 @@ impl Heard {
 
     /// Writes the sites to the store, without waiting.
     pub(super) fn save(&self, store: &Store) -> Result<(), Error> {
-        let failed = || Error::new(ErrorKind::Internal, "store the last contact with other sites");
-        let row = postcard::to_extend(&self.0, vec![FORMAT]).map_err(|source| failed().with_source(source))?;
+        let row = FORMAT.encode(&self.0)?;
         // A crash loses at most the last half minute.
         drop(store.put_meta(ROW, row));
         Ok(())
@@ -84,10 +83,9 @@ impl Heard {
 }
 
 fn decode(row: Option<&[u8]>) -> Result<Heard, String> {
-    match row.and_then(<[u8]>::split_first) {
-        None => Ok(Heard::default()),
-        Some((&FORMAT, body)) => postcard::from_bytes(body).map(Heard).map_err(|error| error.to_string()),
-        Some((format, _)) => Err(format!("unknown format {format}")),
+    match row {
+        None | Some([]) => Ok(Heard::default()),
+        Some(row) => FORMAT.decode(row).map(Heard).map_err(|error| error.to_string()),
     }
 }
 
@@ -166,5 +164,11 @@ mod tests {
         assert!(decode(Some(&[9, 1])).is_err());
         assert!(decode(Some(&[FORMAT, 200])).is_err());
         assert_eq!(decode(Some(&[])), Ok(Heard::default()));
+    }
+
+    #[test]
+    fn version_is_1_and_further_bytes_are_ignored() {
+        assert_eq!(FORMAT.encode(&Heard::default().0).unwrap(), [1, 0]);
+        assert_eq!(decode(Some(&[1, 0, 7])), Ok(Heard::default()));
     }
 }

@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::encoding::Format;
 use fleet_core::{Clock, Digest, Error, ErrorKind, SiteName, SystemClock, Timestamp, limits};
 use fleet_node::ports::{SiteServer, SiteTopic, Sites};
 use fleet_replication::command::{Action, SiteNote};
@@ -20,8 +21,7 @@ use futures_util::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// Version of the messages' format, their first byte.
-const FORMAT: u8 = 1;
+const FORMAT: Format = Format::extensible("a site directory", 1);
 /// Sites per command: a log entry has a size limit.
 const NOTES_AT_ONCE: usize = 8;
 /// The largest accepted difference of a time stamp ahead of this node's clock.
@@ -182,20 +182,11 @@ fn digest<'a>(told: impl Iterator<Item = (&'a SiteName, &'a SiteRecord)>) -> Dig
 }
 
 fn encode(message: &impl Serialize) -> Result<Payload, Error> {
-    postcard::to_extend(message, vec![FORMAT])
-        .map(Payload::from)
-        .map_err(|source| Error::new(ErrorKind::Internal, "encode the site directory").with_source(source))
+    Ok(Payload::from(FORMAT.encode(message)?))
 }
 
 fn decode<T: DeserializeOwned>(message: &Payload) -> Result<T, Error> {
-    let refused = |what: &str| Error::new(ErrorKind::InvalidInput, format!("read another site's directory: {what}"));
-    match message.as_slice().split_first() {
-        Some((&FORMAT, rest)) => {
-            postcard::from_bytes(rest).map_err(|source| refused("it is malformed").with_source(source))
-        }
-        Some((format, _)) => Err(Error::new(ErrorKind::Unsupported, format!("unknown site directory format {format}"))),
-        None => Err(refused("it is empty")),
-    }
+    Ok(FORMAT.decode(message.as_slice())?)
 }
 
 /// This site's entry for other sites, from the applied `state`.
@@ -323,5 +314,11 @@ mod tests {
         assert_ne!(seen, digest([(&plant, &other)].into_iter()));
         assert_ne!(seen, digest([(&shop, &one)].into_iter()));
         assert_ne!(seen, digest([(&plant, &one), (&shop, &one)].into_iter()));
+    }
+
+    #[test]
+    fn version_is_1_and_further_bytes_are_ignored() {
+        assert_eq!(encode(&300_u32).unwrap().as_slice(), [1, 0xac, 0x02]);
+        assert_eq!(decode::<u32>(&Payload::from(vec![1, 0xac, 0x02, 7])).unwrap(), 300);
     }
 }

@@ -3,13 +3,11 @@
 //! A released record never changes its shape. postcard is not self-describing, so even an additional field needs a new
 //! version and a `migrate` that reads the old ones.
 
+use fleet_core::encoding::{Format, Problem};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::Error;
-
-/// Most records fit into this number of bytes.
-const TYPICAL_BYTES: usize = 128;
 
 /// A value that can be stored.
 pub trait Record: Serialize + DeserializeOwned {
@@ -32,24 +30,17 @@ impl Record for () {
 
 /// `record` as stored bytes.
 pub fn encode<R: Record>(record: &R) -> Result<Vec<u8>, Error> {
-    let mut bytes = Vec::with_capacity(TYPICAL_BYTES);
-    bytes.push(R::VERSION);
-    postcard::to_extend(record, bytes).map_err(|error| Error::corrupt(R::NAME, error.to_string()))
+    Format::exact(R::NAME, R::VERSION)
+        .encode(record)
+        .map_err(|error| Error::corrupt(R::NAME, error.problem.to_string()))
 }
 
 /// The record in `bytes`, in any version that this program knows.
 pub fn decode<R: Record>(bytes: &[u8]) -> Result<R, Error> {
-    let Some((&version, body)) = bytes.split_first() else {
-        return Err(Error::corrupt(R::NAME, "no version byte"));
-    };
-    if version != R::VERSION {
-        return R::migrate(version, body);
-    }
-    match postcard::take_from_bytes(body) {
-        Ok((record, [])) => Ok(record),
-        Ok((_, rest)) => Err(Error::corrupt(R::NAME, format!("{} bytes too many", rest.len()))),
-        Err(error) => Err(Error::corrupt(R::NAME, error.to_string())),
-    }
+    Format::exact(R::NAME, R::VERSION).decode(bytes).or_else(|error| match error.problem {
+        Problem::UnknownVersion(version) => R::migrate(version, &bytes[1..]),
+        problem => Err(Error::corrupt(R::NAME, problem.to_string())),
+    })
 }
 
 #[cfg(test)]
@@ -81,6 +72,7 @@ mod tests {
     #[test]
     fn records_survive_a_round_trip() {
         let record = Grown { name: "a".to_owned(), count: 7 };
+        assert_eq!(encode(&record).unwrap(), [2, 1, b'a', 7]);
         assert_eq!(decode::<Grown>(&encode(&record).unwrap()).unwrap(), record);
     }
 

@@ -1,14 +1,14 @@
 //! Messages between nodes about the catalog: a version byte, then postcard. New variants are appended.
 
-use fleet_core::{Error, ErrorKind};
+use fleet_core::Error;
+use fleet_core::encoding::Format;
 use fleet_store::record::Payload;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::row::Row;
 
-/// Version of the messages.
-const VERSION: u8 = 2;
+const FORMAT: Format = Format::exact("a message about the catalog", 2);
 /// Bytes of an entry id: hash of the key and short digest.
 const ID_BYTES: usize = 16;
 
@@ -68,10 +68,7 @@ pub(super) enum Answer {
 
 /// Encodes `message`.
 pub(super) fn encode(message: &impl Serialize) -> Result<Payload, Error> {
-    let bytes = postcard::to_extend(message, vec![VERSION]);
-    bytes
-        .map(Payload::from)
-        .map_err(|source| Error::new(ErrorKind::Internal, "encode a message about the catalog").with_source(source))
+    Ok(Payload::from(FORMAT.encode(message)?))
 }
 
 /// Decodes `bytes`.
@@ -79,19 +76,7 @@ pub(super) fn encode(message: &impl Serialize) -> Result<Payload, Error> {
 /// # Errors
 /// `Unsupported` for another version, `InvalidInput` for malformed bytes.
 pub(super) fn decode<M: DeserializeOwned>(bytes: &Payload) -> Result<M, Error> {
-    let invalid = || Error::new(ErrorKind::InvalidInput, "decode a message about the catalog");
-    match bytes.as_slice().split_first() {
-        Some((&VERSION, body)) => match postcard::take_from_bytes(body) {
-            Ok((message, [])) => Ok(message),
-            Ok(_) => Err(invalid()),
-            Err(source) => Err(invalid().with_source(source)),
-        },
-        Some((version, _)) => {
-            let message = format!("decode a message about the catalog of version {version}");
-            Err(Error::new(ErrorKind::Unsupported, message))
-        }
-        None => Err(invalid()),
-    }
+    Ok(FORMAT.decode(bytes.as_slice())?)
 }
 
 /// Encodes entry ids.
@@ -116,4 +101,17 @@ pub(super) fn pack_sums(sums: &[u64]) -> Payload {
 /// Decodes sums.
 pub(super) fn unpack_sums(packed: &Payload) -> Vec<u64> {
     packed.as_slice().chunks_exact(8).filter_map(|chunk| chunk.try_into().ok()).map(u64::from_be_bytes).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_core::ErrorKind;
+
+    use super::*;
+
+    #[test]
+    fn version_is_2_and_further_bytes_are_refused() {
+        assert_eq!(encode(&300_u32).unwrap().as_slice(), [2, 0xac, 0x02]);
+        assert_eq!(decode::<u32>(&Payload::from(vec![2, 0xac, 0x02, 7])).unwrap_err().kind, ErrorKind::InvalidInput);
+    }
 }

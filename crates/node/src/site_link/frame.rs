@@ -8,6 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use fleet_core::encoding::Format;
 use fleet_core::text::cut;
 use fleet_core::{Error, ErrorKind, GroupId, NodeId, SiteName, Timestamp};
 use fleet_store::record::Payload;
@@ -15,7 +16,7 @@ use fleet_store::record::Payload;
 use crate::ports::{RobotOffer, SiteTopic};
 
 /// The only version of the frames so far.
-const WIRE_VERSION: u8 = 1;
+const FORMAT: Format = Format::extensible("a frame between sites", 1);
 /// Largest frame, bytes.
 pub const FRAME_BYTES_MAX: usize = 16 * 1024;
 /// Most message bytes per frame: a few frames fill a slow link for less than a second.
@@ -180,7 +181,7 @@ impl Frame {
     /// `Internal` if it is longer than [`FRAME_BYTES_MAX`].
     pub fn encode(&self) -> Result<Bytes, Error> {
         let failed = || Error::new(ErrorKind::Internal, "encode a frame for another site");
-        let bytes = postcard::to_extend(self, vec![WIRE_VERSION]).map_err(|source| failed().with_source(source))?;
+        let bytes = FORMAT.encode(self)?;
         if bytes.len() > FRAME_BYTES_MAX {
             return Err(failed().with_source(format!("{} bytes, at most {FRAME_BYTES_MAX}", bytes.len())));
         }
@@ -196,12 +197,17 @@ impl Frame {
         if bytes.len() > FRAME_BYTES_MAX {
             return Err(invalid().with_source(format!("{} bytes, at most {FRAME_BYTES_MAX}", bytes.len())));
         }
-        match bytes.split_first() {
-            Some((&WIRE_VERSION, body)) => postcard::from_bytes(body).map_err(|source| invalid().with_source(source)),
-            Some((version, _)) => {
-                Err(Error::new(ErrorKind::Unsupported, format!("decode a frame of another site of version {version}")))
-            }
-            None => Err(invalid()),
-        }
+        Ok(FORMAT.decode(bytes)?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn version_is_1_and_further_bytes_are_ignored() {
+        assert_eq!(FORMAT.encode(&300_u32).unwrap(), [1, 0xac, 0x02]);
+        assert_eq!(FORMAT.decode::<u32>(&[1, 0xac, 0x02, 7]).unwrap(), 300);
     }
 }

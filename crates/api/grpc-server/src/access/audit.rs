@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use fleet_core::encoding::Format;
 use fleet_core::error::chain;
 use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, SystemClock, Timestamp};
 use fleet_protocol::pb::{peer, v1};
@@ -29,8 +30,8 @@ use crate::page::page_items;
 
 pub(crate) use copies::verify;
 
-/// The version of batches between nodes, their first byte.
-const FORMAT: u8 = 1;
+/// The format of batches between nodes.
+const FORMAT: Format = Format::extensible("entries of the audit log", 1);
 /// Entries that wait for the leader.
 const WAITING_MAX: usize = 4_096;
 /// Entries per batch: much less than a log entry holds.
@@ -185,8 +186,7 @@ async fn send(site: &Site, (start, number): (u64, u64), entries: &[AuditEntry]) 
     }
     let no_leader = || Error::new(ErrorKind::Unavailable, format!("site {} has no leader", site.name()));
     let leader = site.other_leader().ok_or_else(no_leader)?;
-    let entries = postcard::to_extend(entries, vec![FORMAT])
-        .map_err(|source| Error::new(ErrorKind::Internal, "encode entries of the audit log").with_source(source))?;
+    let entries = FORMAT.encode(entries)?;
     let mut request = tonic::Request::new(peer::AuditBatch { batch: number, entries, start });
     request.set_timeout(STORED_WITHIN);
     let sent = site.peers().client(leader, Purpose::Forward)?.keep_audit(request).await;
@@ -222,8 +222,7 @@ pub(crate) async fn keep(
 /// # Errors
 /// `InvalidInput` if it is malformed or too large.
 pub(crate) fn entries_of(batch: &[u8]) -> Result<Vec<AuditEntry>, Error> {
-    let entries = batch.strip_prefix(&[FORMAT]).and_then(|rest| postcard::from_bytes::<Vec<AuditEntry>>(rest).ok());
-    let entries = entries.filter(|entries| entries.len() <= BATCH_MAX);
+    let entries = FORMAT.decode::<Vec<AuditEntry>>(batch).ok().filter(|entries| entries.len() <= BATCH_MAX);
     entries.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "read entries of the audit log: they are malformed"))
 }
 
@@ -257,4 +256,16 @@ pub(crate) async fn list(site: &Site, request: v1::ListAuditRequest) -> Result<v
     let rows = access::audit(&state, after, limit).map_err(read_failed)?;
     let entries = rows.iter().map(|(number, row)| view(*number, name(row.node), &row.entry, row.hash)).collect();
     Ok(v1::ListAuditResponse { entries })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn batch_has_version_1_and_others_are_invalid() {
+        assert!(entries_of(&[1, 0]).unwrap().is_empty());
+        assert!(entries_of(&[1, 0, 7]).unwrap().is_empty());
+        assert_eq!(entries_of(&[2, 0]).unwrap_err().kind, ErrorKind::InvalidInput);
+    }
 }

@@ -4,10 +4,11 @@
 //! If a fixture no longer matches, the format has changed: raise the version, keep the fixture and add a migration. See
 //! `docs/reference/compatibility.md`.
 
+use fleet_core::encoding::Problem;
 use fleet_core::{Digest, Fence, GroupId, SiteName, Timestamp};
 use fleet_replication::command::{
-    ACCESS_VERSION, Action, BASELINE_VERSION, Batch, BatchError, CONTINUE_VERSION, Command, Next, Publication, Records,
-    Redeeming, ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Taken, TokenGrant, TrustEntry,
+    ACCESS_VERSION, Action, BASELINE_VERSION, Batch, CONTINUE_VERSION, Command, Next, Publication, Records, Redeeming,
+    ReleaseCause, SiteFounding, SiteNote, SiteRemoval, SiteRenewal, Taken, TokenGrant, TrustEntry,
 };
 use fleet_store::codec::{self, Record};
 use fleet_store::record::journal::journal_full;
@@ -288,12 +289,12 @@ pub(crate) fn check_commands(fixture: &str, actions: Vec<(&'static str, Action)>
 fn damaged_batches_are_refused_with_their_reason() {
     let command = Command { id: CommandId(1), at: Timestamp(1), action: Action::FireTimers };
     let mut bytes = Batch { commands: vec![command] }.encode().unwrap();
-    assert!(matches!(Batch::decode(&[]), Err(BatchError::Empty)));
-    assert!(matches!(Batch::decode(&bytes[..3]), Err(BatchError::Damaged(_))));
+    assert!(matches!(Batch::decode(&[]).unwrap_err().problem, Problem::Empty));
+    assert!(matches!(Batch::decode(&bytes[..3]).unwrap_err().problem, Problem::Damaged(_)));
     bytes.push(0);
-    assert!(matches!(Batch::decode(&bytes), Err(BatchError::Trailing(1))));
+    assert!(matches!(Batch::decode(&bytes).unwrap_err().problem, Problem::Trailing(1)));
     bytes[0] = 2;
-    assert!(matches!(Batch::decode(&bytes), Err(BatchError::UnknownFormat(2))));
+    assert!(matches!(Batch::decode(&bytes).unwrap_err().problem, Problem::UnknownVersion(2)));
 }
 
 fn check<R: Record + PartialEq + std::fmt::Debug>(name: &str, record: &R) {

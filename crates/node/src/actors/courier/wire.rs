@@ -1,13 +1,13 @@
 //! Messages between couriers: a version byte, then postcard.
 
+use fleet_core::encoding::Format;
 use fleet_core::{Digest, Error, ErrorKind, GroupId, JobId, Timestamp};
 use fleet_replication::command::{Report, Submission};
 use fleet_store::record::{Content, JobPrincipal, Payload, Serial, Verdict};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// The format written.
-const FORMAT: u8 = 1;
+const FORMAT: Format = Format::exact("a courier message", 1);
 
 /// A request of a courier.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -130,10 +130,7 @@ pub(super) struct BatchReply {
 
 /// Encodes `message`.
 pub(super) fn encode(message: &impl Serialize) -> Result<Payload, Error> {
-    let bytes = postcard::to_extend(message, vec![FORMAT]);
-    bytes
-        .map(Payload::from)
-        .map_err(|source| Error::new(ErrorKind::Internal, "encode a courier message").with_source(source))
+    Ok(Payload::from(FORMAT.encode(message)?))
 }
 
 /// Decodes `bytes`.
@@ -141,19 +138,10 @@ pub(super) fn encode(message: &impl Serialize) -> Result<Payload, Error> {
 /// # Errors
 /// `Unsupported` for an unknown format, `InvalidInput` for malformed bytes.
 pub(super) fn decode<T: DeserializeOwned>(bytes: &Payload) -> Result<T, Error> {
-    let malformed = || Error::new(ErrorKind::InvalidInput, "decode a courier message: it is malformed");
-    match bytes.as_slice().split_first() {
-        Some((&FORMAT, body)) => match postcard::take_from_bytes(body) {
-            Ok((message, [])) => Ok(message),
-            Ok(_) => Err(malformed()),
-            Err(source) => Err(malformed().with_source(source)),
-        },
-        Some((format, _)) => {
-            let message = format!("decode a courier message: unknown format {format}");
-            Err(Error::new(ErrorKind::Unsupported, message).with_next_step("Update the software of this site."))
-        }
-        None => Err(malformed()),
-    }
+    FORMAT.decode(bytes.as_slice()).map_err(Error::from).map_err(|error| match error.kind {
+        ErrorKind::Unsupported => error.with_next_step("Update the software of this site."),
+        _ => error,
+    })
 }
 
 #[cfg(test)]
@@ -179,5 +167,11 @@ mod tests {
         for bad in [vec![], kept[..5].to_vec(), [kept.as_slice(), &[0]].concat()] {
             assert_eq!(decode::<CourierResponse>(&Payload::from(bad)).unwrap_err().kind, ErrorKind::InvalidInput);
         }
+    }
+
+    #[test]
+    fn version_is_1_and_further_bytes_are_refused() {
+        assert_eq!(encode(&300_u32).unwrap().as_slice(), [1, 0xac, 0x02]);
+        assert_eq!(decode::<u32>(&Payload::from(vec![1, 0xac, 0x02, 7])).unwrap_err().kind, ErrorKind::InvalidInput);
     }
 }

@@ -48,8 +48,8 @@ struct RegistryTopic {
 impl SiteServer for RegistryTopic {
     fn answer(&self, from: SiteName, message: Payload) -> BoxFuture<'static, Result<Payload, Error>> {
         match message.as_slice().first() {
-            Some(&authorities::FORMAT) => self.authorities.answer(from, message),
-            Some(&unknown_groups::FORMAT) => self.strangers.answer(from, message),
+            Some(&authorities::VERSION) => self.authorities.answer(from, message),
+            Some(&unknown_groups::VERSION) => self.strangers.answer(from, message),
             _ => self.notes.answer(from, message),
         }
     }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::encoding::Format;
 use fleet_core::{Error, ErrorKind, GroupId, SiteName};
 use fleet_node::ports::{SiteServer, SiteTopic, Sites};
 use fleet_site_access::{Site, read_failed};
@@ -18,7 +19,8 @@ use super::removed_sites::expel;
 
 /// Version of the messages' format, their first byte; other messages to the registry use other values. Request and
 /// response are lists of groups.
-pub(crate) const FORMAT: u8 = 3;
+pub(crate) const VERSION: u8 = 3;
+const FORMAT: Format = Format::extensible("a list of groups", VERSION);
 /// Interval of requests while there are unknown groups.
 const ASK_EVERY: Duration = Duration::from_secs(60);
 /// Most groups in one request.
@@ -104,17 +106,23 @@ fn strangers(state: &StateReader) -> Result<Vec<PeerSite>, Error> {
 }
 
 fn encode(groups: impl Iterator<Item = GroupId>) -> Result<Payload, Error> {
-    let bytes = postcard::to_extend(&groups.collect::<Vec<_>>(), vec![FORMAT]);
-    bytes.map(Payload::from).map_err(|source| {
-        Error::new(ErrorKind::Internal, "request the removed groups of the fleet").with_source(source)
-    })
+    Ok(Payload::from(FORMAT.encode(&groups.collect::<Vec<_>>())?))
 }
 
 fn decode(message: &Payload) -> Result<Vec<GroupId>, Error> {
     let refused = || Error::new(ErrorKind::InvalidInput, "read the removed groups of the fleet");
-    let groups: Vec<GroupId> = match message.as_slice().split_first() {
-        Some((&FORMAT, rest)) => postcard::from_bytes(rest).map_err(|source| refused().with_source(source))?,
-        _ => return Err(refused()),
-    };
+    let groups: Vec<GroupId> = FORMAT.decode(message.as_slice()).map_err(|source| refused().with_source(source))?;
     if groups.len() > ASKED_MAX { Err(refused()) } else { Ok(groups) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn version_is_3_and_further_bytes_are_ignored() {
+        assert_eq!(encode(std::iter::empty()).unwrap().as_slice(), [3, 0]);
+        assert!(decode(&Payload::from(vec![3, 0, 7])).unwrap().is_empty());
+        assert_eq!(decode(&Payload::from(vec![1, 0])).unwrap_err().kind, ErrorKind::InvalidInput);
+    }
 }
