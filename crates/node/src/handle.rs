@@ -231,7 +231,7 @@ impl Node {
         self.check_leading("submit a job")?;
         let route = self.route(&request)?;
         let submission = self.store_contents(request).await?;
-        self.submit_by_route(submission, route).await
+        self.dispatch(submission, route).await
     }
 
     /// Stores the input and the definition of a job. Returns its submission.
@@ -242,7 +242,7 @@ impl Node {
         Ok(Submission { job, spec, priority, input, definition: Some(definition) })
     }
 
-    async fn submit_locally(&self, submission: Submission) -> Result<JobId, Error> {
+    async fn hand_to_scheduler(&self, submission: Submission) -> Result<JobId, Error> {
         let operation = "submit a job";
         self.check_leading(operation)?;
         // The scheduler proposes the job, because it may assign a free robot in the same commit.

@@ -12,7 +12,7 @@ const OPERATION: &str = "submit a job";
 
 impl Node {
     /// Submits a job with terms to this site. Returns when a majority has stored it.
-    pub async fn submit_with_terms(&self, request: JobRequest, terms: Terms) -> Result<JobId, Error> {
+    pub async fn enqueue_with_terms(&self, request: JobRequest, terms: Terms) -> Result<JobId, Error> {
         self.check_leading(OPERATION)?;
         // Without a requested site, the job stays here.
         if request.site.is_some()

@@ -19,9 +19,9 @@ impl Node {
         self.shared.courier_server.clone()
     }
 
-    /// Submits a job to this site or to the site of `route`.
-    pub(super) async fn submit_by_route(&self, submission: Submission, route: Option<Route>) -> Result<JobId, Error> {
-        let Some(Route { to, because }) = route else { return self.submit_locally(submission).await };
+    /// Passes a submission to this site's scheduler, or proposes it for the site of `route`.
+    pub(super) async fn dispatch(&self, submission: Submission, route: Option<Route>) -> Result<JobId, Error> {
+        let Some(Route { to, because }) = route else { return self.hand_to_scheduler(submission).await };
         let job = submission.job;
         let submit = Moving::SubmitTo { submission: Box::new(submission), to, because };
         self.propose("submit a job for another site", submit.into()).await.map(|_| job)
@@ -50,7 +50,7 @@ impl Node {
         let unknown = || Error::JobUnknown(job.to_string());
         let spec = JobSpec { retry_of: Some(job), principal, ..spec.ok_or_else(unknown)? };
         let input = input.ok_or_else(unknown)?;
-        self.submit_by_route(Submission { job: new_job, spec, priority, input, definition: None }, route).await
+        self.dispatch(Submission { job: new_job, spec, priority, input, definition: None }, route).await
     }
 
     /// The other site that the job is sent to, if any.

@@ -28,7 +28,7 @@ async fn create_queue(fleet: &Fleet, rules: QueueRules) {
 /// Adds a job with one effect to the queue.
 async fn add(fleet: &Fleet, terms: Terms) -> JobId {
     let terms = Terms { queue: QUEUE.to_owned(), ..terms };
-    fleet.node(1).submit_with_terms(Fleet::request("call"), terms).await.unwrap()
+    fleet.node(1).enqueue_with_terms(Fleet::request("call"), terms).await.unwrap()
 }
 
 #[tokio::test(start_paused = true)]
@@ -90,7 +90,7 @@ async fn parked_job_leaves_its_place_to_others() {
     let fleet = Fleet::start(1, &[1]).await;
     create_queue(&fleet, QueueRules { running_max: Some(1), ..QueueRules::default() }).await;
     let terms = Terms { queue: QUEUE.to_owned(), ..Terms::default() };
-    let parked = fleet.node(1).submit_with_terms(Fleet::request("wait:30000 call"), terms).await.unwrap();
+    let parked = fleet.node(1).enqueue_with_terms(Fleet::request("wait:30000 call"), terms).await.unwrap();
     fleet.log.reaches(parked, JobState::Waiting).await;
     let other = add(&fleet, Terms::default()).await;
     let run = fleet.effects.next().await;
@@ -175,7 +175,7 @@ async fn job_of_a_queue_never_moves_to_another_site() {
         request
     };
     let terms = Terms { queue: QUEUE.to_owned(), ..Terms::default() };
-    let stays = fleet.node(1).submit_with_terms(request(), terms.clone()).await.unwrap();
+    let stays = fleet.node(1).enqueue_with_terms(request(), terms.clone()).await.unwrap();
     let moves = fleet.node(1).submit(request()).await.unwrap();
     assert_eq!(fleet.log.job(moves).state, JobState::Transferring, "only the other site has a suitable robot");
     // Longer than the interval at which the leader looks for jobs to move.
@@ -184,6 +184,6 @@ async fn job_of_a_queue_never_moves_to_another_site() {
     assert_eq!(fleet.node(1).explain(stays).await.as_deref(), Some("no robot has the tag `gpu`"));
 
     let elsewhere = JobRequest { site: Some(there), ..request() };
-    let error = fleet.node(1).submit_with_terms(elsewhere, terms).await.unwrap_err();
+    let error = fleet.node(1).enqueue_with_terms(elsewhere, terms).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::InvalidInput, "{error}");
 }

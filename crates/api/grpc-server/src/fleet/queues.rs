@@ -295,7 +295,7 @@ async fn add(node: Node, site: Site, taken: Result<(JobRequest, Terms), Error>) 
 /// Proposes a job. Returns its id, or that of the earlier job of its workflow with its reference, and whether it is that one.
 async fn accept(node: &Node, site: &Site, job: JobRequest, terms: Terms) -> Result<(JobId, bool), Error> {
     let WorkflowName { namespace, name, .. } = job.spec.workflow.clone();
-    let (earlier, queue, reference) = match node.submit_with_terms(job, terms).await {
+    let (earlier, queue, reference) = match node.enqueue_with_terms(job, terms).await {
         Ok(job) => return Ok((job, false)),
         Err(fleet_node::Error::Refused { refusal: Refusal::ReferenceTaken { job, queue, reference }, .. }) => {
             (job, queue, reference)

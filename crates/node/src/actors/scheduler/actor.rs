@@ -190,7 +190,7 @@ impl SchedulerState {
                 // The caller may have timed out.
                 let _ = reply.send(self.observe());
             }
-            SchedulerMessage::Submit { submission, reply } => self.submit(myself, submission, reply),
+            SchedulerMessage::Submit { submission, reply } => self.propose_submission(myself, submission, reply),
             SchedulerMessage::Explain(job, reply) => {
                 let _ = reply.send(self.explain(job)?);
             }
@@ -415,7 +415,7 @@ impl SchedulerState {
     }
 
     /// Proposes a submitted job. If a robot is free, the same commit assigns it.
-    fn submit(
+    fn propose_submission(
         &mut self,
         myself: &ActorRef<SchedulerMessage>,
         submission: Box<Submission>,
