@@ -8,7 +8,7 @@ use fleet_node::decisions::session::HeldJob;
 use fleet_node::execution::{EffectStart, ExecutionState};
 use fleet_replication::command::{Action, ApprovalCommand};
 use fleet_store::record::{Approval, ApprovalRequest, Content, Ending, EscalationLevel, JournalMark, JournalRecord};
-use fleet_store::state::children::{Standing, awaited};
+use fleet_store::state::children::{ChildState, awaited};
 use fleet_store::state::tables::APPROVALS;
 use fleet_store::state::{approvals, jobs};
 use fleet_store::{Error, StateReader, StateTransaction};
@@ -49,7 +49,7 @@ pub(crate) fn results(
 ) -> Option<Vec<Event>> {
     let job = jobs::job(state, held_job.job).expect("the state can be read")?;
     job.assignment.filter(|assignment| assignment.fence == held_job.fence)?;
-    let ended = awaited(state, held_job.job, Standing::Ended, usize::MAX).expect("the state can be read");
+    let ended = awaited(state, held_job.job, ChildState::Ended, usize::MAX).expect("the state can be read");
     let mut results = Vec::new();
     for (path, job) in course.children() {
         let Some(approval) = ended.iter().find(|approval| approval.to_string() == *job) else { continue };

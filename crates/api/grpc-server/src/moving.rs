@@ -69,7 +69,7 @@ fn goes(wish: Option<MoveWish>) -> &'static str {
 #[cfg(test)]
 mod tests {
     use fleet_core::GroupId;
-    use fleet_store::record::{Mirror, PeerSite, Serial, Standing};
+    use fleet_store::record::{Mirror, PeerSite, ReportedState, Serial};
 
     use super::*;
 
@@ -80,7 +80,7 @@ mod tests {
             number: 1,
             priority: 10,
             created_at: Timestamp(0),
-            standing: Standing { state, ..Standing::queued() },
+            standing: ReportedState { state, ..ReportedState::queued() },
             heard: None,
             ended_here: None,
         });

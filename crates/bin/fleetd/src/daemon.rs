@@ -36,7 +36,7 @@ use tokio::task::{JoinHandle, JoinSet};
 
 use crate::config::Settings;
 use health::facts::NodeFacts;
-use health::process_status::{HttpRoutes, Standing};
+use health::process_status::{HttpRoutes, ProcessStatus};
 use identity::enrollment::Enrolled;
 use identity::founding_data::Foundation;
 use start::parts::{Outside, Parts};
@@ -59,7 +59,7 @@ async fn run(
     process: Process,
     beginning: Beginning,
     peer: Handle,
-    standing: Standing,
+    standing: ProcessStatus,
     stop: watch::Receiver<bool>,
     is_restart: bool,
 ) -> Result<End, Error> {
@@ -86,7 +86,7 @@ struct Around {
     process: Process,
     directory: DataDir,
     peer: Handle,
-    standing: Standing,
+    standing: ProcessStatus,
     store: Store,
     /// Whether the node ran in this process before.
     is_restart: bool,

@@ -3,7 +3,7 @@
 //! The courier of `fleet-node` decides when they are sent and how they are combined.
 
 use fleet_core::{GroupId, JobId};
-use fleet_store::record::{JobState, PeerSite, Serial, Standing};
+use fleet_store::record::{JobState, PeerSite, ReportedState, Serial};
 use fleet_store::state::{jobs, members, moves};
 use fleet_store::{Error, StateRead};
 
@@ -53,7 +53,7 @@ pub fn report(
     };
     // The source already shows where the job is, so no reason is needed before it ends.
     let reason = row.reason.as_ref().map(ToString::to_string).unwrap_or_default();
-    let standing = Standing {
+    let standing = ReportedState {
         state: row.state,
         reason,
         node,

@@ -45,7 +45,7 @@ pub use job::{Absence, Assignment, CommandId, Ending, Job, JobSpec, JobState, Se
 pub use journal::{JournalMark, JournalRecord};
 pub use known_site::{FoundingToken, RemovedSite, SiteRecord, Sweep};
 pub use lifecycle::{About, Audience, Milestone};
-pub use moving::{Arrival, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSite, Serial, Standing, Verdict};
+pub use moving::{Arrival, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSite, ReportedState, Serial, Verdict};
 pub use node::{NodeCertificate, NodeProfile, NodeRecord, NodeStanding};
 pub use pause::Pause;
 pub use policy::{Policy, PolicyKey, Share};

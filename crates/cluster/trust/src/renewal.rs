@@ -25,7 +25,7 @@ pub const RETRY_MAX: Duration = Duration::from_secs(3_600);
 
 /// The permitted uses of a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum CertificateUse {
     /// All uses.
     Valid,
     /// Only renewal.
@@ -35,13 +35,13 @@ pub enum Standing {
 }
 
 /// The permitted uses at `now` of a node's certificate that ends at `not_after`.
-pub fn standing(not_after: Timestamp, now: Timestamp) -> Standing {
+pub fn permitted_use(not_after: Timestamp, now: Timestamp) -> CertificateUse {
     if now <= not_after {
-        Standing::Valid
+        CertificateUse::Valid
     } else if now <= not_after.saturating_add(EXPIRED_MAX) {
-        Standing::RenewalOnly
+        CertificateUse::RenewalOnly
     } else {
-        Standing::Dead
+        CertificateUse::Dead
     }
 }
 
@@ -84,13 +84,13 @@ mod tests {
     fn certificate_is_valid_then_renewable_then_useless() {
         let end = Timestamp(1_000 * DAY_MS);
         for (now, expected) in [
-            (0, Standing::Valid),
-            (end.0, Standing::Valid),
-            (end.0 + 1, Standing::RenewalOnly),
-            (end.0 + 365 * DAY_MS, Standing::RenewalOnly),
-            (end.0 + 365 * DAY_MS + 1, Standing::Dead),
+            (0, CertificateUse::Valid),
+            (end.0, CertificateUse::Valid),
+            (end.0 + 1, CertificateUse::RenewalOnly),
+            (end.0 + 365 * DAY_MS, CertificateUse::RenewalOnly),
+            (end.0 + 365 * DAY_MS + 1, CertificateUse::Dead),
         ] {
-            assert_eq!(standing(end, Timestamp(now)), expected, "{now}");
+            assert_eq!(permitted_use(end, Timestamp(now)), expected, "{now}");
         }
     }
 

@@ -19,7 +19,7 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
 use rustls_pki_types::{CertificateDer, UnixTime};
 
-use crate::renewal::{Standing, standing};
+use crate::renewal::{CertificateUse, permitted_use};
 
 /// The clients that must have a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,7 +98,7 @@ impl ClientVerifier {
         let now = self.trust.validity.now();
         let is_ours = *issuer == self.trust.issuer_of(&self.trust.own_site);
         let may_renew = is_ours && self.demand == Demand::Node;
-        let is_expired = standing(facts.not_after, now) == Standing::RenewalOnly;
+        let is_expired = permitted_use(facts.not_after, now) == CertificateUse::RenewalOnly;
         unix_time(if (may_renew && is_expired) || is_void { facts.not_after } else { now })
     }
 

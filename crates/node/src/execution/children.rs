@@ -13,7 +13,7 @@ use fleet_core::{Error, ErrorKind, JobId};
 use fleet_replication::command::{CONTINUE_VERSION, Next};
 use fleet_store::StateReader;
 use fleet_store::record::{ApprovalRequest, ChildJob, Content, Ending, EscalationLevel, JobState};
-use fleet_store::state::children::{self, Standing};
+use fleet_store::state::children::{self, ChildState};
 use fleet_store::state::jobs;
 use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::effect::WorkflowRequest;
@@ -217,7 +217,7 @@ fn ended_of(
     job: JobId,
     awaited: &BTreeMap<EffectPath, String>,
 ) -> Result<(Vec<EndedRow>, bool), Error> {
-    let ended = children::awaited(reader, job, Standing::Ended, usize::MAX).map_err(failed)?;
+    let ended = children::awaited(reader, job, ChildState::Ended, usize::MAX).map_err(failed)?;
     let ended: BTreeSet<String> = ended.iter().map(ToString::to_string).collect();
     let mut found = awaited.iter().filter(|(_, job)| ended.contains(*job)).peekable();
     let (mut rows, mut bytes) = (Vec::new(), 0);

@@ -4,7 +4,7 @@
 //! arrive late, several times and in any order.
 
 use fleet_core::{GroupId, JobId, Timestamp};
-use fleet_store::record::{Ending, PeerSite, Serial, Standing, Verdict};
+use fleet_store::record::{Ending, PeerSite, ReportedState, Serial, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::{Action, Submission};
@@ -149,7 +149,7 @@ pub struct Report {
     /// Its generation at the reporting site.
     pub generation: u32,
     /// Its state.
-    pub standing: Standing,
+    pub standing: ReportedState,
     /// Its result, if it ended with output or an error.
     pub ending: Option<Ending>,
 }

@@ -8,7 +8,7 @@
 use fleet_core::limits::CHILDREN_PER_ENTRY_MAX;
 use fleet_core::{Digest, JobId};
 use fleet_store::record::{ChildJob, Content, JobPrincipal, JobState, JournalMark, JournalRecord, Parent, Reason};
-use fleet_store::state::children::{self, Standing};
+use fleet_store::state::children::{self, ChildState};
 use fleet_store::state::jobs;
 use fleet_store::state::tables::{CHILDREN, LEFT_ALONE, PARENTS};
 use fleet_store::{Error, StateRead};
@@ -84,14 +84,14 @@ fn adopt(scope: &mut Scope<'_, '_>, parent: &Transition, child: &ChildJob) -> Re
 
 /// The job `parent` waits for the job or approval `child`.
 pub(super) fn link(scope: &mut Scope<'_, '_>, parent: JobId, child: JobId, has_ended: bool) -> Result<(), Error> {
-    let standing = if has_ended { Standing::Ended } else { Standing::UnderWay };
-    scope.transaction.put(&CHILDREN, &(parent, standing as u8, child), &())
+    let child_state = if has_ended { ChildState::Ended } else { ChildState::UnderWay };
+    scope.transaction.put(&CHILDREN, &(parent, child_state as u8, child), &())
 }
 
 /// The job `parent` no longer waits for `child`. A running job must stop, and an open approval is withdrawn.
 fn leave(scope: &mut Scope<'_, '_>, parent: JobId, child: JobId) -> Result<(), Halt> {
-    scope.transaction.remove(&CHILDREN, &(parent, Standing::Ended as u8, child))?;
-    if scope.transaction.take(&CHILDREN, &(parent, Standing::UnderWay as u8, child))?.is_none() {
+    scope.transaction.remove(&CHILDREN, &(parent, ChildState::Ended as u8, child))?;
+    if scope.transaction.take(&CHILDREN, &(parent, ChildState::UnderWay as u8, child))?.is_none() {
         return Ok(());
     }
     if approvals::withdraw(scope, child)? {
@@ -102,12 +102,12 @@ fn leave(scope: &mut Scope<'_, '_>, parent: JobId, child: JobId) -> Result<(), H
 
 /// Whether a child of `job` has ended and the job does not know it.
 pub(super) fn has_news(scope: &Scope<'_, '_>, job: JobId) -> Result<bool, Error> {
-    Ok(!children::awaited(scope.transaction, job, Standing::Ended, 1)?.is_empty())
+    Ok(!children::awaited(scope.transaction, job, ChildState::Ended, 1)?.is_empty())
 }
 
 /// The reason of a parked job that waits for a child; `None` if it does not.
 pub(super) fn reason(scope: &Scope<'_, '_>, job: JobId) -> Result<Option<Reason>, Error> {
-    let awaited = children::awaited(scope.transaction, job, Standing::UnderWay, 1)?;
+    let awaited = children::awaited(scope.transaction, job, ChildState::UnderWay, 1)?;
     let Some(child) = awaited.first().copied() else { return Ok(None) };
     Ok(Some(approvals::reason(scope, child)?.unwrap_or(Reason::ChildAwaited { job: child })))
 }
@@ -120,7 +120,7 @@ pub(super) fn cancelled(scope: &Scope<'_, '_>, job: JobId) -> Result<Reason, Err
     let Some(parent) = children::parent(scope.transaction, job)?.filter(|parent| parent.awaits) else {
         return Ok(Reason::CancelledByOperator);
     };
-    let is_awaited = scope.transaction.get(&CHILDREN, &(parent.job, Standing::UnderWay as u8, job))?.is_some();
+    let is_awaited = scope.transaction.get(&CHILDREN, &(parent.job, ChildState::UnderWay as u8, job))?.is_some();
     Ok(if is_awaited { Reason::CancelledByOperator } else { Reason::LeftByParent { job: parent.job } })
 }
 
@@ -137,10 +137,10 @@ pub(super) fn ended(scope: &mut Scope<'_, '_>, id: JobId) -> Result<(), Error> {
 
 /// The job or approval `id` has ended. The job `parent` continues if it waits for it.
 pub(super) fn report_end(scope: &mut Scope<'_, '_>, parent: JobId, id: JobId) -> Result<(), Error> {
-    if scope.transaction.take(&CHILDREN, &(parent, Standing::UnderWay as u8, id))?.is_none() {
+    if scope.transaction.take(&CHILDREN, &(parent, ChildState::UnderWay as u8, id))?.is_none() {
         return Ok(());
     }
-    scope.transaction.put(&CHILDREN, &(parent, Standing::Ended as u8, id), &())?;
+    scope.transaction.put(&CHILDREN, &(parent, ChildState::Ended as u8, id), &())?;
     scope.emit(Event::ChildEnded { parent });
     if jobs::job(scope.transaction, parent)?.is_none_or(|parent| parent.state != JobState::Waiting) {
         return Ok(());

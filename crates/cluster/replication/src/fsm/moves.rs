@@ -9,7 +9,8 @@
 use fleet_core::limits::OUTBOX_JOBS_MAX;
 use fleet_core::{GroupId, JobId};
 use fleet_store::record::{
-    Ending, Job, JobState, Mirror, Move, MoveWish, Outgoing, Peer, PeerSite, Reason, Serial, Standing, Verdict, moving,
+    Ending, Job, JobState, Mirror, Move, MoveWish, Outgoing, Peer, PeerSite, Reason, ReportedState, Serial, Verdict,
+    moving,
 };
 use fleet_store::state::tables::{MOVES, OUTBOX, PEERS, WISHES};
 use fleet_store::state::{children, index, moves, queues, sites, tables};
@@ -156,7 +157,8 @@ fn hand_over(scope: &mut Scope<'_, '_>, transition: Transition, mut row: Move) -
     let id = transition.id;
     let Job { number, priority, created_at, .. } = transition.job;
     transition.remove(scope)?;
-    let mirror = Mirror { number, priority, created_at, standing: Standing::queued(), heard: None, ended_here: None };
+    let mirror =
+        Mirror { number, priority, created_at, standing: ReportedState::queued(), heard: None, ended_here: None };
     scope.transaction.put(&tables::MIRRORS_BY_STATE, &index::mirror_key(&mirror), &id)?;
     if row.wish == Some(MoveWish::Cancel) {
         scope.transaction.put(&WISHES, &(row.to.group, row.number), &Outgoing { job: id })?;

@@ -8,7 +8,7 @@ use fleet_store::record::{
     Approval, ApprovalRequest, ApprovalVerdict, Content, Ending, EscalationLevel, JobState, JournalMark, JournalRecord,
     Reason, StopCause,
 };
-use fleet_store::state::children::{self, Standing};
+use fleet_store::state::children::{self, ChildState};
 use fleet_store::state::listing::Found;
 use fleet_store::state::tables::{APPROVAL_TIMES, APPROVALS, BLOB_USES, CHILDREN, EVENTS, JOB_ENDINGS, OPEN_APPROVALS};
 use fleet_store::state::{approvals, jobs};
@@ -49,7 +49,7 @@ pub(crate) fn check_approvals(reader: &impl StateRead) {
         let verdict = row.decision.as_ref().map(|decision| decision.verdict);
         let has_result = !matches!(verdict, None | Some(ApprovalVerdict::Withdrawn));
         assert_eq!(reader.get(&JOB_ENDINGS, &id).unwrap().is_some(), has_result, "{row:?}");
-        let is_awaited = reader.get(&CHILDREN, &(row.job, Standing::UnderWay as u8, id)).unwrap().is_some();
+        let is_awaited = reader.get(&CHILDREN, &(row.job, ChildState::UnderWay as u8, id)).unwrap().is_some();
         assert_eq!(is_awaited, verdict.is_none(), "{row:?}");
     }
 }
@@ -184,7 +184,7 @@ fn job_learns_a_decision_that_came_before_it_parked() {
     let id = request.approval;
     site.must(records(job, fence, 0, vec![asks(&request)], Next::Continue));
     site.must(decide(id, true, false));
-    assert_eq!(children::awaited(&site.reader(), job, Standing::Ended, 9).unwrap(), [id]);
+    assert_eq!(children::awaited(&site.reader(), job, ChildState::Ended, 9).unwrap(), [id]);
     site.must(records(job, fence, 1, Vec::new(), PARKED));
     assert_eq!(site.state(job), JobState::Queued, "it has not journaled the decision");
     let fence = site.assign(job, 1, 1);

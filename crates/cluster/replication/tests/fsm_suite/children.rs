@@ -6,7 +6,7 @@ use fleet_core::{Digest, Fence, GroupId, JobId, Timestamp};
 use fleet_replication::command::{Action, Moving, Next, Outcome, Records, Refusal, Submission};
 use fleet_store::StateRead;
 use fleet_store::record::{ChildJob, Content, JobState, JournalMark, JournalRecord, PeerSite, Reason, StopCause};
-use fleet_store::state::children::{self, Standing};
+use fleet_store::state::children::{self, ChildState};
 use fleet_store::state::tables::{CHILDREN, JOURNAL, LEFT_ALONE, PARENTS};
 use fleet_store::state::{jobs, queue};
 
@@ -70,7 +70,7 @@ fn record_starts_its_child_exactly_once() {
     let reader = site.reader();
     let parent = children::parent(&reader, first.job).unwrap().unwrap();
     assert_eq!((parent.job, parent.depth, parent.awaits), (job, 1, true));
-    assert_eq!(children::awaited(&reader, job, Standing::UnderWay, 9).unwrap(), [first.job]);
+    assert_eq!(children::awaited(&reader, job, ChildState::UnderWay, 9).unwrap(), [first.job]);
     let kept = reader.get(&JOURNAL, &(job, 0)).unwrap().unwrap();
     assert_eq!(kept.mark, JournalMark::Plain, "the child's definition is stored once");
     drop(reader);

@@ -3,8 +3,8 @@
 use fleet_core::{GroupId, SiteName, Timestamp};
 use fleet_replication::command::{Action, Arriving, Moving, Report};
 use fleet_store::record::{
-    Arrival, Content, Ending, Job, JobState, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSite, Reason, Serial,
-    Standing, Verdict,
+    Arrival, Content, Ending, Job, JobState, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSite, Reason,
+    ReportedState, Serial, Verdict,
 };
 
 use crate::fsm_suite::encoding::{check_commands, check_in};
@@ -27,8 +27,8 @@ fn peer() -> PeerSite {
     PeerSite { group: group(), site: site() }
 }
 
-fn standing() -> Standing {
-    Standing {
+fn standing() -> ReportedState {
+    ReportedState {
         state: JobState::Completed,
         reason: "so".to_owned(),
         node: "press-7".to_owned(),

@@ -4,7 +4,7 @@ use fleet_core::{Fence, JobId, Timestamp};
 use fleet_replication::command::{Action, Next, Outcome, ReleaseCause};
 use fleet_store::record::queue::{retried, title_of};
 use fleet_store::record::{Content, Ending, JobState, Reason, Retries, RetryStart, StopCause, Terms};
-use fleet_store::state::children::{self, Standing};
+use fleet_store::state::children::{self, ChildState};
 use fleet_store::state::{jobs, queue, queues};
 
 use crate::fsm_suite::children::{begins, child, records};
@@ -187,7 +187,7 @@ fn children_continue_unless_the_job_starts_from_the_beginning() {
         site.must(records(job, fence, 0, vec![begins(&first), begins(&second)], fault(Some(0))));
         assert_eq!(site.state(job), JobState::Queued);
         assert_eq!(site.state(first.job), expected, "{from:?}");
-        let awaited = children::awaited(&site.reader(), job, Standing::UnderWay, 9).unwrap().len();
+        let awaited = children::awaited(&site.reader(), job, ChildState::UnderWay, 9).unwrap().len();
         assert_eq!(awaited, if expected == JobState::Queued { 2 } else { 0 });
         let failed = Some(0).filter(|_| from == RetryStart::FailedTask);
         let journal = jobs::journal(&site.reader(), job, 2, 9).unwrap();

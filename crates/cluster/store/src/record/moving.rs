@@ -103,7 +103,7 @@ pub struct Mirror {
     /// Time of the submission.
     pub created_at: Timestamp,
     /// Its last reported state.
-    pub standing: Standing,
+    pub standing: ReportedState,
     /// Serial of the last report.
     pub heard: Option<Serial>,
     /// Time at which this group learned of its end, by its own clock.
@@ -112,7 +112,7 @@ pub struct Mirror {
 
 /// The state of a job, as reported to another site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Standing {
+pub struct ReportedState {
     /// Its state.
     pub state: JobState,
     /// Reason for its state, as text; may be empty.
@@ -127,7 +127,7 @@ pub struct Standing {
     pub ended_at: Option<Timestamp>,
 }
 
-impl Standing {
+impl ReportedState {
     /// The state of a job that was accepted and not reported yet.
     pub fn queued() -> Self {
         let (reason, node) = (String::new(), String::new());

@@ -2,7 +2,7 @@
 
 use fleet_core::JobId;
 
-use super::children::{Standing, awaited};
+use super::children::{ChildState, awaited};
 use super::listing::{Found, bounds};
 use super::tables::{APPROVALS, APPROVALS_OF_JOB, OPEN_APPROVALS};
 use crate::record::Approval;
@@ -36,7 +36,7 @@ pub fn of_job(state: &impl StateRead, job: JobId) -> Result<Vec<(JobId, Approval
 /// The number of open approvals of a job; at most 1,000.
 pub fn open_of_job(state: &impl StateRead, job: JobId) -> Result<u32, Error> {
     let mut count = 0;
-    for child in awaited(state, job, Standing::UnderWay, OF_JOB_MAX)? {
+    for child in awaited(state, job, ChildState::UnderWay, OF_JOB_MAX)? {
         count += u32::from(approval(state, child)?.is_some());
     }
     Ok(count)

@@ -11,7 +11,7 @@ use fleet_monitor::machine::Machine;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-use super::process_status::Standing;
+use super::process_status::ProcessStatus;
 use crate::daemon::Process;
 
 /// The time between the first two measurements. The use of processors is their difference.
@@ -28,7 +28,7 @@ pub(crate) struct Probes {
 impl Probes {
     /// # Errors
     /// `Conflict` if the second port is in use.
-    pub(crate) async fn start(process: &Process, standing: &Standing) -> Result<Self, Error> {
+    pub(crate) async fn start(process: &Process, standing: &ProcessStatus) -> Result<Self, Error> {
         let settings = process.settings.borrow().clone();
         standing.machine().measure(&settings.data_dir, settings.health.thresholds);
         let mut measuring = JoinSet::new();

@@ -26,7 +26,7 @@ use super::facts::{NodeFacts, set_role_gauges};
 
 /// The process status. A cheap handle.
 #[derive(Clone)]
-pub(crate) struct Standing {
+pub(crate) struct ProcessStatus {
     now: Arc<watch::Sender<Now>>,
     machine: Machine,
 }
@@ -50,7 +50,7 @@ pub(crate) struct HttpRoutes {
     pub(crate) keys: KeyVerifier,
 }
 
-impl Standing {
+impl ProcessStatus {
     /// The status of a process whose node is starting.
     pub(crate) fn starting() -> Self {
         let now = Arc::new(watch::Sender::new(Now::Down("the node is starting".to_owned())));
@@ -73,7 +73,7 @@ impl Standing {
     }
 }
 
-impl Standing {
+impl ProcessStatus {
     fn door(&self, operation: &str) -> Result<Events, Error> {
         match &*self.now.borrow() {
             Now::Up(_, door, _) => Ok(door.clone()),
@@ -116,7 +116,7 @@ impl Standing {
     }
 }
 
-impl FactsSource for Standing {
+impl FactsSource for ProcessStatus {
     fn facts(&self) -> HealthFacts {
         let facts = match &*self.now.borrow() {
             Now::Up(facts, ..) => facts.facts(),
@@ -142,7 +142,7 @@ impl FactsSource for Standing {
     }
 }
 
-impl EventDoor for Standing {
+impl EventDoor for ProcessStatus {
     fn publish(&self, events: Vec<CloudEvent>, sender: Publisher) -> BoxFuture<'_, Result<u64, Error>> {
         let door = self.door("publish an event");
         async move { door?.publish(&events, sender.0).await }.boxed()
@@ -154,7 +154,7 @@ impl EventDoor for Standing {
     }
 }
 
-impl HookDoor for Standing {
+impl HookDoor for ProcessStatus {
     fn call(&self, call: HookCall) -> BoxFuture<'_, Result<HookResponse, HookRefusal>> {
         let door = self.door("start a job");
         async move { door?.hooks().call(call).await }.boxed()

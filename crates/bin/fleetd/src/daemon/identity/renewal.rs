@@ -18,7 +18,7 @@ use fleet_store::record::NodeStanding;
 use fleet_store::state::members;
 use fleet_trust::authority::SigningRequest;
 use fleet_trust::node_key::NodeKey;
-use fleet_trust::renewal::{Standing, next_try_in, standing};
+use fleet_trust::renewal::{CertificateUse, next_try_in, permitted_use};
 use rustls_pki_types::CertificateDer;
 
 use super::peer_calls::{ask_in_turn, candidates};
@@ -92,7 +92,7 @@ async fn renew(parts: &Parts, data_dir: &Path, not_after: Timestamp) -> Result<S
         Ok(chain) => (chain, Signer::Leader),
         Err(error) => {
             let has_leader = parts.site.group().status().borrow().leader.is_some();
-            if has_leader || standing(not_after, parts.trust.now()) != Standing::RenewalOnly {
+            if has_leader || permitted_use(not_after, parts.trust.now()) != CertificateUse::RenewalOnly {
                 return Err(error);
             }
             tracing::debug!(%error, "no other node renews this node's expired certificate");

@@ -8,7 +8,7 @@ use fleet_http_server::FactsSource;
 use fleet_membership::Membership;
 
 use super::{Around, Operations, Parts};
-use crate::daemon::health::process_status::Standing;
+use crate::daemon::health::process_status::ProcessStatus;
 use crate::daemon::start::process::Process;
 
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
@@ -29,7 +29,7 @@ pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations)
 
 struct ThisNode {
     process: Process,
-    standing: Standing,
+    standing: ProcessStatus,
     membership: Membership,
 }
 

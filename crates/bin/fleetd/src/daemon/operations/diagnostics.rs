@@ -15,7 +15,7 @@ use futures_util::future::{OptionFuture, join};
 use super::{Around, Operations, Parts};
 use crate::config::HostFacts;
 use crate::daemon::Process;
-use crate::daemon::health::process_status::Standing;
+use crate::daemon::health::process_status::ProcessStatus;
 use crate::platform;
 
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
@@ -43,7 +43,7 @@ fn service(process: &Process, parts: &Parts) -> DiagnosticsService {
 
 struct ThisNode {
     process: Process,
-    standing: Standing,
+    standing: ProcessStatus,
     membership: Membership,
 }
 

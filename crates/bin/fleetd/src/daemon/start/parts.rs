@@ -47,7 +47,7 @@ use tokio::task::JoinSet;
 use tonic::service::Routes;
 
 use crate::config::Settings;
-use crate::daemon::health::process_status::{HttpRoutes, Standing};
+use crate::daemon::health::process_status::{HttpRoutes, ProcessStatus};
 use crate::daemon::identity::enrollment::Enrolled;
 use crate::daemon::tasks::seeds;
 use crate::daemon::{Around, clock};
@@ -93,7 +93,7 @@ pub(crate) struct Parts {
     pub(crate) home: Arc<dyn Home>,
     pub(crate) reserve_bytes: u64,
     /// The status of the process, as `/health` reports it.
-    pub(crate) standing: Standing,
+    pub(crate) standing: ProcessStatus,
     /// Set to true to restart the node.
     pub(crate) restart: watch::Sender<bool>,
 }

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use crate::config::Settings;
 use crate::daemon::health::probes::Probes;
-use crate::daemon::health::process_status::Standing;
+use crate::daemon::health::process_status::ProcessStatus;
 use crate::daemon::identity::removal::expelled;
 use crate::daemon::{Beginning, End, Process, run};
 
@@ -44,7 +44,7 @@ pub async fn keep(
     stop: watch::Receiver<bool>,
 ) -> Result<(), Error> {
     let (settings, metrics) = (process.settings.borrow().clone(), process.metrics.clone());
-    let standing = Standing::starting();
+    let standing = ProcessStatus::starting();
     let listener = bind_http(&settings).await?;
     let probes = Probes::start(&process, &standing).await?;
     let facts = Arc::new(standing.clone());
@@ -81,7 +81,7 @@ pub async fn keep(
 /// Restarts `run` as needed. `free_bytes` reads the free disk space; below `reserve_bytes` the disk counts as full.
 async fn keep_running<Run, Running>(
     mut stop: watch::Receiver<bool>,
-    standing: &Standing,
+    standing: &ProcessStatus,
     (free_bytes, reserve_bytes): (impl Fn() -> Option<u64>, u64),
     run: Run,
 ) -> Result<(), Error>
@@ -166,7 +166,7 @@ mod tests {
     async fn kept(ends: Vec<Result<End, Error>>) -> (Result<(), Error>, usize) {
         let (_stop, stopped) = watch::channel(false);
         let (ends, runs) = (Mutex::new(ends), Mutex::new(0));
-        let result = keep_running(stopped, &Standing::starting(), (|| None, RESERVE_BYTES), || {
+        let result = keep_running(stopped, &ProcessStatus::starting(), (|| None, RESERVE_BYTES), || {
             *runs.lock().expect("not poisoned") += 1;
             let end = ends.lock().expect("not poisoned").pop();
             async move { end.expect("no run follows the last one") }
@@ -195,7 +195,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn health_reports_the_failure_and_stop_works_during_retries() {
         let (stop, stopped) = watch::channel(false);
-        let standing = Standing::starting();
+        let standing = ProcessStatus::starting();
         let runs = Mutex::new(0);
         let keeping = keep_running(stopped, &standing, (|| Some(0), RESERVE_BYTES), || {
             let mut runs = runs.lock().expect("not poisoned");
@@ -227,7 +227,7 @@ mod tests {
             let end = if is_first { Ok(End::Restart) } else { failed() };
             async move { if Instant::now() < freed_at { end } else { Ok(End::Stopped) } }
         };
-        keep_running(stopped, &Standing::starting(), (free_bytes, RESERVE_BYTES), run)
+        keep_running(stopped, &ProcessStatus::starting(), (free_bytes, RESERVE_BYTES), run)
             .await
             .expect("a stop was requested");
         let late = began.elapsed() - Duration::from_secs(100);
@@ -249,7 +249,7 @@ mod tests {
             let end = if *runs <= 5 { Ok(End::Restart) } else { Ok(End::Stopped) };
             async move { end }
         };
-        keep_running(stopped, &Standing::starting(), (free_bytes, RESERVE_BYTES), run)
+        keep_running(stopped, &ProcessStatus::starting(), (free_bytes, RESERVE_BYTES), run)
             .await
             .expect("a stop was requested");
         assert!(began.elapsed() >= (1..=5).map(pause_after).sum::<Duration>(), "{:?}", began.elapsed());

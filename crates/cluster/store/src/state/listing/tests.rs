@@ -8,7 +8,7 @@ use crate::record::{
     Approval, ApprovalRequest, Content, Ending, Parent, Reason, Resolution, ResolutionKind, ScheduledBy, Terms,
     WorkflowName,
 };
-use crate::state::children::Standing;
+use crate::state::children::ChildState;
 use crate::state::index::state_key;
 use crate::state::tables::{
     APPROVALS, APPROVALS_OF_JOB, CHILDREN, JOB_ENDINGS, JOB_SPECS, JOBS_BY_QUEUE, JOBS_BY_STATE, OPEN_APPROVALS,
@@ -228,7 +228,7 @@ fn put_approval(state: &mut StateTransaction<'_>, number: u64) -> Result<(), Err
     let row = Approval { job, request, number: 1, opened_at, level: 0, due: None, remind_at: None, decision: None };
     state.put(&APPROVALS, &approval, &row)?;
     state.put(&OPEN_APPROVALS, &1, &approval)?;
-    state.put(&CHILDREN, &(job, Standing::UnderWay as u8, approval), &())?;
+    state.put(&CHILDREN, &(job, ChildState::UnderWay as u8, approval), &())?;
     state.put(&APPROVALS_OF_JOB, &(job, approval), &())
 }
 
