@@ -162,7 +162,7 @@ mod tests {
     #[test]
     fn row_of_a_later_version_is_not_changed() {
         assert!(decode(Some(&[9, 1])).is_err());
-        assert!(decode(Some(&[FORMAT, 200])).is_err());
+        assert!(decode(Some(&[1, 200])).is_err());
         assert_eq!(decode(Some(&[])), Ok(Heard::default()));
     }
 
