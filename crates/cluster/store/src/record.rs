@@ -40,12 +40,12 @@ pub use draft::{Draft, DraftPlan};
 pub use event::{
     Awaited, Envelope, EventLog, EventOrigin, EventPlace, KeptEvent, Listening, OriginKind, Progress, Subscription,
 };
-pub use fleet_workflow::machine::TaskMilestone;
+pub use fleet_journal::lifecycle::TaskMilestone;
 pub use job::{Absence, Assignment, CommandId, Ending, Job, JobSpec, JobState, Settled, StopCause, WorkflowName};
 pub use journal::{JournalMark, JournalRecord};
 pub use known_site::{FoundingToken, RemovedSite, SiteRecord, Sweep};
 pub use lifecycle::{About, Audience, Milestone};
-pub use moving::{Arrival, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSite, Serial, Standing, Verdict};
+pub use moving::{Arrival, Mirror, Move, MoveWish, Origin, Outgoing, Peer, PeerSite, ReportedState, Serial, Verdict};
 pub use node::{NodeCertificate, NodeProfile, NodeRecord, NodeStanding};
 pub use pause::Pause;
 pub use policy::{Policy, PolicyKey, Share};
