@@ -3,11 +3,12 @@
 
 use serde::{Deserialize, Serialize};
 
+use fleet_core::encoding::{Format, Problem};
 use fleet_core::limits::ACTOR_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, NodeId};
 
 /// The only format so far.
-const FORMAT: u8 = 1;
+const FORMAT: Format = Format::extensible("a message of another node", 1);
 
 /// A request to another node. Releases know four more after `Status`, which they never send; a new one must skip their numbers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,8 +83,7 @@ pub(super) fn decode_reply(bytes: &[u8]) -> Result<LinkResponse, Error> {
 }
 
 fn encode<T: Serialize>(value: &T, operation: &str) -> Result<Vec<u8>, Error> {
-    let bytes = postcard::to_extend(value, vec![FORMAT])
-        .map_err(|error| Error::new(ErrorKind::Internal, operation).with_source(error))?;
+    let bytes = FORMAT.encode(value)?;
     if bytes.len() > ACTOR_MESSAGE_BYTES_MAX {
         let message = format!("{operation}: {} bytes exceed {ACTOR_MESSAGE_BYTES_MAX}", bytes.len());
         return Err(Error::new(ErrorKind::ResourceExhausted, message));
@@ -96,13 +96,13 @@ fn decode<T: for<'de> Deserialize<'de>>(bytes: &[u8], operation: &str) -> Result
         let message = format!("{operation}: {} bytes exceed {ACTOR_MESSAGE_BYTES_MAX}", bytes.len());
         return Err(Error::new(ErrorKind::ResourceExhausted, message));
     }
-    match bytes.split_first() {
-        Some((&FORMAT, body)) => postcard::from_bytes(body).map_err(|error| {
+    FORMAT.decode(bytes).map_err(|error| match error.problem {
+        // A later release may know more variants.
+        Problem::Damaged(_) => {
             Error::new(ErrorKind::Unsupported, format!("{operation}: unknown kind")).with_source(error)
-        }),
-        Some((format, _)) => Err(Error::new(ErrorKind::Unsupported, format!("{operation}: unknown format {format}"))),
-        None => Err(Error::new(ErrorKind::InvalidInput, format!("{operation}: it is empty"))),
-    }
+        }
+        _ => error.into(),
+    })
 }
 
 #[cfg(test)]
@@ -133,7 +133,7 @@ mod tests {
     #[test]
     fn unknown_formats_and_kinds_are_unsupported() {
         assert_eq!(Request::decode(&[9, 0]).unwrap_err().kind, ErrorKind::Unsupported);
-        assert_eq!(Request::decode(&[FORMAT, 99]).unwrap_err().kind, ErrorKind::Unsupported);
+        assert_eq!(Request::decode(&[1, 99]).unwrap_err().kind, ErrorKind::Unsupported);
         assert_eq!(Request::decode(&[]).unwrap_err().kind, ErrorKind::InvalidInput);
     }
 
@@ -142,7 +142,7 @@ mod tests {
         fn random_bytes_never_panic(mut bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
             let _read_or_not = (Request::decode(&bytes), decode_reply(&bytes));
             if let Some(first) = bytes.first_mut() {
-                *first = FORMAT;
+                *first = 1;
             }
             let _read_or_not = (Request::decode(&bytes), decode_reply(&bytes));
         }
