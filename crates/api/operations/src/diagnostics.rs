@@ -23,7 +23,7 @@ operations! {
     /// Go through a checklist for a deployment
     CHECKLIST: Named => Checklist = "checklist", FleetRunDoctor, Get "/checklists/{name}", checklist;
     /// Collect the state of a site, without secrets and job data
-    SUPPORT_BUNDLE: Nothing => SupportBundle = "support-bundle", DiagnosticsGetNodeDiagnostics, Get "/support-bundle", bundle;
+    SUPPORT_BUNDLE: Nothing => SupportBundle = "support-bundle", DiagnosticsGetNodeDiagnostics, Get "/support-bundle", |calls, _| support::support_bundle(calls);
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -69,8 +69,4 @@ pub struct Named {
 
 async fn checklist(calls: Calls, named: Named) -> Result<Checklist, Error> {
     Ok(Checklist::new(&named.name, &support::checklist(calls, &named.name).await?))
-}
-
-async fn bundle(calls: Calls, _: Nothing) -> Result<SupportBundle, Error> {
-    support::support_bundle(calls, None).await
 }

@@ -1,20 +1,26 @@
 //! Parts of outputs that have several tables. Pure.
 
-use fleet_protocol::pb::v1;
+use fleet_operations::views::Check;
 
 use crate::render;
 use crate::table::Column;
 
-/// `12.5 %`; empty if the share is not known.
-pub(crate) fn percent(share: Option<f64>) -> String {
-    share.map(|share| format!("{share:.1} %")).unwrap_or_default()
+/// A time in RFC 3339 for a table: month, day, hour and minute in UTC. Empty if it is not set.
+pub(crate) fn minute(time: Option<&str>) -> String {
+    time.and_then(|time| time.get(5..16)).unwrap_or_default().replace('T', " ")
 }
 
 /// A table of checks with their next steps; empty without checks.
-pub(crate) fn findings<'a>(checks: impl IntoIterator<Item = &'a v1::Check>) -> String {
+pub(crate) fn findings<'a>(checks: impl IntoIterator<Item = &'a Check>) -> String {
     let rows = checks.into_iter().map(|check| {
-        let finding = format!("{}\n{}", render::one_line(&check.detail), check.next_step);
-        vec![check.result.clone(), check.node.clone(), check.name.clone(), finding.trim_end().to_owned()]
+        let finding =
+            format!("{}\n{}", render::one_line(&check.detail), check.next_step.as_deref().unwrap_or_default());
+        vec![
+            check.result.clone(),
+            check.node.clone().unwrap_or_default(),
+            check.name.clone(),
+            finding.trim_end().to_owned(),
+        ]
     });
     let rows: Vec<_> = rows.collect();
     if rows.is_empty() {

@@ -11,30 +11,33 @@ use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use futures_util::future::{join, join_all};
 use serde_json::{Value, json};
 
-use super::{ASKED_AT_ONCE_MAX, Diagnosed, at, diagnose_nodes, read};
+use super::{ASKED_AT_ONCE_MAX, Diagnosed, diagnose_nodes, read};
 use crate::calls::Calls;
+use crate::input::Text;
+use crate::node_logs::{Conditions, LOGS};
+use crate::{Declaration, alerts, diagnostics, nodes, sites, status};
 
 /// The directory in the archive.
 const ROOT: &str = "fleet-support";
 /// The latest lines of each log that a bundle has.
 const LOG_LINES: u32 = 2_000;
 /// The operations about the whole site, each with its file.
-const PARTS: &[(&str, &str)] = &[
-    ("status.json", "status"),
-    ("doctor.json", "doctor"),
-    ("nodes.json", "node list"),
-    ("sites.json", "site list"),
-    ("config-diff.json", "config diff"),
-    ("alerts.json", "alert list"),
+const PARTS: &[(&str, Declaration)] = &[
+    ("status.json", status::STATUS.declaration),
+    ("doctor.json", status::DOCTOR.declaration),
+    ("nodes.json", nodes::LIST.declaration),
+    ("sites.json", sites::LIST.declaration),
+    ("config-diff.json", diagnostics::DIFF.declaration),
+    ("alerts.json", alerts::LIST.declaration),
 ];
 
-/// Collects the bundle of `site`, or of the called node's site.
+/// Collects the bundle of the site of `calls`.
 ///
 /// # Errors
 /// If the nodes cannot be listed. All later errors are part of the bundle.
-pub async fn support_bundle(calls: Calls, site: Option<&str>) -> Result<SupportBundle, Error> {
-    let calls = &at(calls, site)?;
-    let parts: Vec<_> = PARTS.iter().map(|(_, operation)| read(calls, operation, json!({}))).collect();
+pub async fn support_bundle(calls: Calls) -> Result<SupportBundle, Error> {
+    let calls = &calls;
+    let parts: Vec<_> = PARTS.iter().map(|(_, operation)| read(calls, operation.name, json!({}))).collect();
     let (nodes, parts) = join(diagnose_nodes(calls), join_all(parts)).await;
     let (nodes, mut bundle) = (nodes?, SupportBundle::default());
     for ((name, _), part) in PARTS.iter().zip(parts) {
@@ -81,14 +84,18 @@ pub fn bundle_archive(bundle: &SupportBundle) -> Result<Vec<u8>, Error> {
 /// The latest lines of a node's log, one JSON object each. `None` if the node does not respond.
 async fn log_of(calls: &Calls, (node, diagnostics): &Diagnosed) -> Option<Result<String, Error>> {
     diagnostics.as_ref().ok()?;
-    let found = read(calls, "logs", json!({ "site": node.site, "node": node.name, "limit": LOG_LINES })).await;
-    Some(found.and_then(|found| {
-        let lines = found["lines"].as_array().filter(|lines| !lines.is_empty()).ok_or_else(|| {
-            let problem = found["sources"][0]["problem"].as_str();
-            Error::new(ErrorKind::NotFound, problem.unwrap_or("the log files are empty or turned off"))
-        })?;
-        Ok(lines.iter().map(|line| format!("{line}\n")).collect())
-    }))
+    let reading = async {
+        // Checked first, so that the audit log has no refusal for a part that the caller did not name.
+        LOGS.check(calls)?;
+        let conditions = Conditions { node: Text(node.name.clone()), limit: LOG_LINES, ..Conditions::default() };
+        let found = LOGS.call(calls.clone().at_site(&node.site)?, conditions).await?;
+        if found.lines.is_empty() {
+            let problem = found.sources.first().and_then(|source| source.problem.as_deref());
+            return Err(Error::new(ErrorKind::NotFound, problem.unwrap_or("the log files are empty or turned off")));
+        }
+        Ok(found.lines.iter().map(|line| format!("{}\n", json!(line))).collect())
+    };
+    Some(reading.await)
 }
 
 fn add(bundle: &mut SupportBundle, name: &str, content: Result<String, Error>) {

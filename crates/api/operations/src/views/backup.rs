@@ -24,6 +24,11 @@ pub struct Backup {
     pub verified_at: Option<String>,
     pub error: Option<String>,
     pub warnings: Vec<String>,
+    /// The name of its archive.
+    #[serde(skip)]
+    pub name: String,
+    #[serde(skip)]
+    pub verified_ms: u64,
 }
 
 impl From<&v1::BackupRecord> for Backup {
@@ -43,6 +48,8 @@ impl From<&v1::BackupRecord> for Backup {
             verified_at: time(record.verified_ms),
             error: text(&record.error),
             warnings: record.warnings.clone(),
+            name: record.name.clone(),
+            verified_ms: record.verified_ms,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The configuration of nodes, checklists and support bundles.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 
 use super::{Check, all, document, text};
@@ -55,6 +55,13 @@ pub struct ConfigChanges {
     /// The errors in its files.
     pub problems: Vec<String>,
     pub changes: Vec<ConfigChange>,
+}
+
+impl ConfigChanges {
+    /// Whether the files differ from the running settings, or have errors.
+    pub fn has_changed_files(&self) -> bool {
+        !self.changes.is_empty() || !self.problems.is_empty()
+    }
 }
 
 impl From<&v1::ConfigChanges> for ConfigChanges {
@@ -148,7 +155,7 @@ impl Checklist {
 }
 
 /// The state of a site for support, without secrets and job data.
-#[derive(Clone, Debug, Default, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 pub struct SupportBundle {
     /// The files.
     pub files: Vec<BundleFile>,
@@ -157,7 +164,7 @@ pub struct SupportBundle {
 }
 
 /// A file of a support bundle.
-#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct BundleFile {
     /// Its path in the archive.
     pub name: String,
@@ -166,7 +173,7 @@ pub struct BundleFile {
 }
 
 /// A part that a support bundle lacks.
-#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct MissingPart {
     /// The path of the file or directory.
     pub name: String,

@@ -61,6 +61,17 @@ pub struct ReportPeriod {
     pub availability_percent: Option<f64>,
 }
 
+impl ReportPeriod {
+    /// Whether the site has recorded anything in it.
+    pub fn has_data(&self) -> bool {
+        self.recorded_minutes + self.completed + self.failed > 0
+    }
+
+    pub fn recorded_ms(&self) -> u64 {
+        self.recorded_minutes.saturating_mul(60_000)
+    }
+}
+
 impl From<&v1::ReportPeriod> for ReportPeriod {
     fn from(period: &v1::ReportPeriod) -> Self {
         Self {
@@ -106,6 +117,13 @@ pub struct DiskForecast {
     pub days_until_full: Option<u64>,
 }
 
+impl DiskForecast {
+    /// Why `days_until_full` is not set.
+    pub fn why_no_forecast(&self) -> &'static str {
+        if self.growth_bytes_per_day.is_some() { "not growing" } else { "needs 6 h of history" }
+    }
+}
+
 impl From<&v1::DiskForecast> for DiskForecast {
     fn from(disk: &v1::DiskForecast) -> Self {
         let v1::DiskForecast { node, used_bytes, free_bytes, growth_bytes_per_day, days_until_full } = disk.clone();
@@ -123,6 +141,11 @@ impl From<&v1::SecurityReport> for SecurityReport {
     fn from(report: &v1::SecurityReport) -> Self {
         Self { findings: all(&report.findings) }
     }
+}
+
+/// `12.5 %`; empty if the share is not known.
+pub fn percent(share: Option<f64>) -> String {
+    share.map(|share| format!("{share:.1} %")).unwrap_or_default()
 }
 
 /// A change of a size, such as `+1.2 GiB`.

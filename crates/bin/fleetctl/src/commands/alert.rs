@@ -3,21 +3,18 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use fleet_core::ErrorKind;
-use fleet_operations::views::{AlertRules, Alerts, Silence, TestedReceivers};
-use fleet_protocol::client::Repeat;
-use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::alerts_client::AlertsClient;
-use uuid::Uuid;
+use fleet_core::{ErrorKind, Timestamp};
+use fleet_operations::input::Moment;
+use fleet_operations::views::alert::{AlertRule, Alerts, Silence};
+use fleet_operations::{Nothing, alerts};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration, parse_moment};
 use crate::render;
+use crate::sections::minute;
 use crate::session::Session;
 use crate::table::Column;
 
-/// Digits in the id of a silence.
-const SILENCE_ID_DIGITS: usize = 12;
 /// The only alert without a rule.
 const NO_LEADER: &str = "NoLeader";
 
@@ -94,58 +91,44 @@ enum Command {
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let client = session.client_at(flags.site.as_deref())?;
+    let site = flags.site.as_deref();
     match flags.command {
         Command::List => {
-            let request = v1::ListAlertsRequest::default();
-            let response = session.call(client.ask(Repeat::Safe, AlertsClient::list_alerts, request)).await?;
-            render::data(session.format, &Alerts::from(&response), || overview(&response))?;
-            if !response.is_current {
+            let found = session.run(alerts::LIST, site, alerts::Listing { local: false }).await?;
+            render::data(session.format, &found, || overview(&found))?;
+            if !found.current {
                 render::say("No leader has responded. This is the last state that the called node knows.");
             }
         }
         Command::Rules => {
-            let request = v1::ListAlertRulesRequest {};
-            let response = session.call(client.ask(Repeat::Safe, AlertsClient::list_alert_rules, request)).await?;
-            let rows = response
-                .rules
-                .iter()
-                .cloned()
-                .map(|rule| vec![rule.name, rule.expr, render::duration(rule.for_ms), rule.severity, rule.source]);
-            render::data(session.format, &AlertRules::from(&response), || render::columns(&RULE_COLUMNS, rows))?;
+            let found = session.run(alerts::RULES, site, Nothing {}).await?;
+            let row =
+                |rule: AlertRule| vec![rule.name, rule.expr, render::duration(rule.for_ms), rule.severity, rule.source];
+            render::data(session.format, &found, || {
+                render::columns(&RULE_COLUMNS, found.rules.iter().cloned().map(row))
+            })?;
         }
         Command::Silence { matchers, duration, until, comment } => {
-            let request = v1::SilenceAlertsRequest {
-                silence_id: fleet_core::text::cut(&Uuid::new_v4().simple().to_string(), SILENCE_ID_DIGITS).to_owned(),
-                matchers,
-                until_ms: until.unwrap_or_default(),
-                duration_ms: duration.map_or(0, |duration| milliseconds(duration).max(1)),
-                comment: comment.unwrap_or_default(),
-                by: String::new(),
-            };
-            let silence = session.call(client.ask(Repeat::Safe, AlertsClient::silence_alerts, request)).await?;
-            render::data(session.format, &Silence::from(&silence), || silences(std::slice::from_ref(&silence)))?;
-            let request = v1::ListAlertRulesRequest {};
+            let duration_ms = duration.map(|duration| milliseconds(duration).max(1));
+            let new = alerts::NewSilence { matchers, duration_ms, until: until.map(Timestamp).map(Moment), comment };
+            let silence = session.run(alerts::SILENCE, site, new).await?;
+            render::data(session.format, &silence, || silences(std::slice::from_ref(&silence)))?;
             // The silence exists, so the command succeeds even if this call fails.
-            if let Ok(known) = session.call(client.ask(Repeat::Safe, AlertsClient::list_alert_rules, request)).await {
+            if let Ok(known) = session.run(alerts::RULES, site, Nothing {}).await {
                 warn_of_unknown_names(&silence.matchers, &known.rules);
             }
         }
         Command::Unsilence { silence } => {
-            let request = v1::UnsilenceAlertsRequest { silence_id: silence };
-            let silence = session.call(client.ask(Repeat::Safe, AlertsClient::unsilence_alerts, request)).await?;
-            render::data(session.format, &Silence::from(&silence), || "The silence has ended.".to_owned())?;
+            let silence = session.run(alerts::UNSILENCE, site, alerts::WhichSilence { silence }).await?;
+            render::data(session.format, &silence, || "The silence has ended.".to_owned())?;
         }
         Command::Test { receiver } => {
-            let request = v1::TestAlertReceiversRequest { receiver: receiver.unwrap_or_default() };
-            let call = client.ask(Repeat::OnlyIfRefused, AlertsClient::test_alert_receivers, request);
-            let response = session.call(call).await?;
-            let rows = response.receivers.iter().cloned().map(|one| {
-                vec![one.name, one.r#type, if one.error.is_empty() { "accepted".to_owned() } else { one.error }]
-            });
-            let table = || render::table(&["RECEIVER", "TYPE", "RESULT"], rows);
-            render::data(session.format, &TestedReceivers::from(&response), table)?;
-            if response.receivers.iter().any(|receiver| !receiver.error.is_empty()) {
+            let tested = session.run(alerts::TEST, site, alerts::Test { receiver }).await?;
+            let rows = tested.receivers.iter().cloned();
+            let rows =
+                rows.map(|one| vec![one.name, one.type_name, one.error.unwrap_or_else(|| "accepted".to_owned())]);
+            render::data(session.format, &tested, || render::table(&["RECEIVER", "TYPE", "RESULT"], rows))?;
+            if tested.receivers.iter().any(|receiver| receiver.error.is_some()) {
                 render::say("Check `alerts.receivers` in the node's fleetd.yaml.");
                 return Err(Failure::Printed(ErrorKind::Internal));
             }
@@ -155,36 +138,33 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
 }
 
 /// A misspelled name would silence nothing. It is no error, because its rule may be added later.
-fn warn_of_unknown_names(matchers: &[String], rules: &[v1::AlertRule]) {
+fn warn_of_unknown_names(matchers: &[String], rules: &[AlertRule]) {
     let is_known = |name: &str| name == NO_LEADER || rules.iter().any(|rule| rule.name == name);
     for name in matchers.iter().filter(|matcher| !matcher.contains(['=', '!']) && !is_known(matcher)) {
         render::say(&format!("warning: no rule is named `{name}`. `fleetctl alert rules` lists the names."));
     }
 }
 
-fn overview(response: &v1::ListAlertsResponse) -> String {
-    let alerts = response.alerts.iter().cloned().map(|alert| {
-        let node = alert.labels.get("node").cloned().unwrap_or_default();
-        vec![alert.name, alert.state, alert.severity, node, render::minute(alert.since_ms), alert.summary]
+fn overview(found: &Alerts) -> String {
+    let alerts = found.alerts.iter().cloned().map(|alert| {
+        let (node, since) = (alert.node.unwrap_or_default(), minute(alert.since.as_deref()));
+        vec![alert.name, alert.state, alert.severity, node, since, alert.summary]
     });
-    let receivers = response.receivers.iter().cloned();
-    let receivers = receivers.map(|one| vec![one.name, one.r#type, one.waiting.to_string(), one.error]);
+    let receivers = found.receivers.iter().cloned();
+    let receivers =
+        receivers.map(|one| vec![one.name, one.type_name, one.waiting.to_string(), one.error.unwrap_or_default()]);
     let parts = [
-        Some(if response.alerts.is_empty() {
-            "No alerts.".to_owned()
-        } else {
-            render::columns(&ALERT_COLUMNS, alerts)
-        }),
-        (!response.silences.is_empty()).then(|| silences(&response.silences)),
-        (!response.receivers.is_empty()).then(|| render::table(&["RECEIVER", "TYPE", "WAITING", "ERROR"], receivers)),
+        Some(if found.alerts.is_empty() { "No alerts.".to_owned() } else { render::columns(&ALERT_COLUMNS, alerts) }),
+        (!found.silences.is_empty()).then(|| silences(&found.silences)),
+        (!found.receivers.is_empty()).then(|| render::table(&["RECEIVER", "TYPE", "WAITING", "ERROR"], receivers)),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join("\n\n")
 }
 
-fn silences(silences: &[v1::AlertSilence]) -> String {
+fn silences(silences: &[Silence]) -> String {
     let rows = silences.iter().cloned().map(|silence| {
-        let until = render::minute(silence.until_ms);
-        vec![silence.silence_id, silence.matchers.join(" "), until, silence.by, silence.comment]
+        let [by, comment] = [silence.by, silence.comment].map(Option::unwrap_or_default);
+        vec![silence.silence_id, silence.matchers.join(" "), minute(silence.until.as_deref()), by, comment]
     });
     render::columns(&SILENCE_COLUMNS, rows)
 }

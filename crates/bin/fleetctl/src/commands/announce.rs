@@ -2,15 +2,14 @@
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use fleet_operations::views::{Announcement, NotifiedReceivers};
-use fleet_protocol::client::Repeat;
-use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::alerts_client::AlertsClient;
-use uuid::Uuid;
+use fleet_core::Timestamp;
+use fleet_operations::input::Moment;
+use fleet_operations::{Nothing, alerts};
 
 use crate::error::Failure;
 use crate::input::parse_moment;
 use crate::render;
+use crate::sections::minute;
 use crate::session::Session;
 
 const EXAMPLES: &str = "Examples:
@@ -49,35 +48,27 @@ pub(crate) struct NotifyFlags {
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let client = session.client_at(flags.site.as_deref())?;
-    let current = if flags.text.is_none() && !flags.clear {
-        session.call(client.ask(Repeat::Safe, AlertsClient::get_announcement, v1::GetAnnouncementRequest {})).await?
-    } else {
-        let (text, until_ms) = (flags.text.unwrap_or_default(), flags.until.unwrap_or_default());
-        let request = v1::AnnounceRequest { request_id: Uuid::new_v4().to_string(), text, until_ms, by: String::new() };
-        session.call(client.ask(Repeat::Safe, AlertsClient::announce, request)).await?
+    let (site, until) = (flags.site.as_deref(), flags.until.map(Timestamp).map(Moment));
+    let current = match flags.text {
+        Some(text) => session.run(alerts::ANNOUNCE, site, alerts::NewAnnouncement { text, until }).await?,
+        None if flags.clear => session.run(alerts::ANNOUNCEMENT_CLEAR, site, Nothing {}).await?,
+        None => session.run(alerts::ANNOUNCEMENT_GET, site, Nothing {}).await?,
     };
-    let table = || match current.clone() {
-        v1::Announcement { text, .. } if text.is_empty() => "There is no announcement.".to_owned(),
-        v1::Announcement { text, until_ms, by } => {
-            render::list(&[("text", text), ("until", format!("{} UTC", render::minute(until_ms))), ("by", by)])
-        }
-    };
-    Ok(render::data(session.format, &Announcement::from(&current), table)?)
+    Ok(render::data(session.format, &current, || {
+        let Some(text) = current.text.clone() else { return "There is no announcement.".to_owned() };
+        let until = format!("{} UTC", minute(current.until.as_deref()));
+        render::list(&[("text", text), ("until", until), ("by", current.by.clone().unwrap_or_default())])
+    })?)
 }
 
-pub(crate) async fn notify(
-    session: &Session,
-    NotifyFlags { text, severity, site }: NotifyFlags,
-) -> Result<(), Failure> {
-    let client = session.client_at(site.as_deref())?;
-    let request = v1::NotifyRequest { request_id: Uuid::new_v4().to_string(), text, severity };
-    let response = session.call(client.ask(Repeat::Safe, AlertsClient::notify, request)).await?;
-    let table = || match response.receivers.join(", ") {
+pub(crate) async fn notify(session: &Session, flags: NotifyFlags) -> Result<(), Failure> {
+    let message = alerts::Message { text: flags.text, severity: Some(flags.severity) };
+    let notified = session.run(alerts::NOTIFY, flags.site.as_deref(), message).await?;
+    let table = || match notified.receivers.join(", ") {
         names if names.is_empty() => {
             "No receiver takes this message.\nSee `alerts.receivers` in fleetd.yaml.".to_owned()
         }
         names => format!("The message goes to {}.", render::one_line(&names)),
     };
-    Ok(render::data(session.format, &NotifiedReceivers::from(&response), table)?)
+    Ok(render::data(session.format, &notified, table)?)
 }

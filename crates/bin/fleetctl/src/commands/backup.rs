@@ -9,7 +9,8 @@ use clap::{Args, Subcommand};
 use fleet_archives::{Passphrase, Place, Storage};
 use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::{Archive, Archives, BackupReport, Backups, CreatedBackups, Restore};
+use fleet_operations::views::{Archive, Archives, BackupReport, CreatedBackups, Restore};
+use fleet_operations::{Nothing, backups};
 use fleet_protocol::FleetClient;
 use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
@@ -101,11 +102,9 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Create(flags) => return create(session, &flags).await,
         Command::List { place: Some(place), site } => list_archives(session, &place, site.as_deref()).await?,
         Command::List { place: None, site } => {
-            let client = session.client_at(site.as_deref())?;
-            let listing = client.ask(Repeat::Safe, BackupClient::list_backups, v1::ListBackupsRequest {});
-            let response = session.call(listing).await?;
-            render::data(session.format, &Backups::from(&response), || tables::backups(&response.backups))?;
-            tables::say_state(&response);
+            let found = session.run(backups::LIST, site.as_deref(), Nothing {}).await?;
+            render::data(session.format, &found, || tables::backups(&found.backups))?;
+            tables::say_state(&found);
         }
         Command::Verify(flags) | Command::Drill(flags) => {
             let (client, request) = prepare(session, &flags).await?;
@@ -166,8 +165,9 @@ async fn create(session: &Session, flags: &CreateFlags) -> Result<(), Failure> {
             }
         }
     }
-    render::data(session.format, &CreatedBackups::from(records.as_slice()), || tables::created(&records))?;
-    tables::say_warnings(&records);
+    let created = CreatedBackups::from(records.as_slice());
+    render::data(session.format, &created, || tables::created(&created.backups))?;
+    tables::say_warnings(&created.backups);
     failure.map_or(Ok(()), |error| {
         let mut incomplete = Error::new(error.kind, "some sites have no new backup");
         incomplete.next_step = error.next_step;
@@ -204,7 +204,8 @@ async fn prepare(session: &Session, flags: &OpenFlags) -> Result<(FleetClient, v
 
 async fn report(session: &Session, client: &FleetClient, task: v1::BackupTask, label: &str) -> Result<(), Error> {
     let report = progress::during(label, transfer::completed(client, task)).await?.report.unwrap_or_default();
-    render::data(session.format, &BackupReport::from(&report), || tables::report(&report))
+    let report = BackupReport::from(&report);
+    render::data(session.format, &report, || tables::report(&report))
 }
 
 async fn sites(session: &Session) -> Result<Vec<v1::Site>, Error> {

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use fleet_core::ErrorKind;
-use fleet_operations::views::Checklist;
+use fleet_operations::diagnostics;
 
 use crate::error::Failure;
 use crate::render;
@@ -18,15 +18,15 @@ pub(crate) struct Flags {
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let checks = session.call(Box::pin(fleet_operations::support::checklist(session.calls(), &flags.name))).await?;
-    render::data(session.format, &Checklist::new(&flags.name, &checks), || {
-        let rows = checks.iter().map(|check| {
-            let finding = format!("{}\n{}", check.detail, check.next_step);
-            vec![check.result.clone(), check.name.clone(), finding.trim_end().to_owned()]
+    let list = session.run(diagnostics::CHECKLIST, None, diagnostics::Named { name: flags.name }).await?;
+    render::data(session.format, &list, || {
+        let rows = list.checks.iter().cloned().map(|check| {
+            let finding = format!("{}\n{}", check.detail, check.next_step.unwrap_or_default());
+            vec![check.result, check.name, finding.trim_end().to_owned()]
         });
         render::wrapped(&["RESULT", "ITEM", "FINDING AND ACTION"], rows)
     })?;
-    if checks.iter().any(|check| check.result == "fail") {
+    if list.checks.iter().any(|check| check.result == "fail") {
         return Err(Failure::Printed(ErrorKind::FailedPrecondition));
     }
     Ok(())

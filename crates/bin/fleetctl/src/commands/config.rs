@@ -5,10 +5,10 @@ use std::process::Stdio;
 
 use clap::Subcommand;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::{self, Config, ConfigDiff, ReloadedConfig};
-use fleet_protocol::client::Repeat;
-use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::diagnostics_client::DiagnosticsClient;
+use fleet_operations::input::Text;
+use fleet_operations::views::diagnostics::{Config, ConfigChanges, ConfigDiff, ConfigVariant};
+use fleet_operations::{diagnostics, views};
+use serde_json::Value;
 
 use crate::error::Failure;
 use crate::render::{self, Format};
@@ -60,23 +60,19 @@ pub(crate) enum Command {
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::Show { key, node, site } => {
-            let client = session.client_at(site.as_deref())?;
-            let request = v1::GetConfigRequest { node: node.unwrap_or_default() };
-            let config = session.call(client.ask(Repeat::Safe, DiagnosticsClient::get_config, request)).await?;
-            Ok(show(session.format, config, key.as_deref())?)
+            let shown = diagnostics::Shown { node: Text(node.unwrap_or_default()) };
+            Ok(show(session.format, session.run(diagnostics::SHOW, site.as_deref(), shown).await?, key.as_deref())?)
         }
         Command::Diff { nodes, site } => {
-            let (client, request) = (session.client_at(site.as_deref())?, v1::GetConfigDiffRequest { nodes });
-            let diff = session.call(client.ask(Repeat::Safe, DiagnosticsClient::get_config_diff, request)).await?;
+            let diff = session.run(diagnostics::DIFF, site.as_deref(), diagnostics::Compared { node: nodes }).await?;
             let text = || format!("{}\n\n{}", differences(&diff).trim_end(), changes(&diff.nodes, "needs a reload"));
-            Ok(render::data(session.format, &ConfigDiff::from(&diff), text)?)
+            Ok(render::data(session.format, &diff, text)?)
         }
         Command::Reload { node, site } => {
-            let client = session.client_at(site.as_deref())?;
-            let request = v1::ReloadConfigRequest { node: node.unwrap_or_default() };
-            let response = session.call(client.ask(Repeat::Safe, DiagnosticsClient::reload_config, request)).await?;
-            render::data(session.format, &ReloadedConfig::from(&response), || changes(&response.nodes, "applied"))?;
-            if response.nodes.iter().all(|node| node.problems.is_empty() && node.error.is_empty()) {
+            let which = diagnostics::Reloaded { node: Text(node.unwrap_or_default()) };
+            let reloaded = session.run(diagnostics::RELOAD, site.as_deref(), which).await?;
+            render::data(session.format, &reloaded, || changes(&reloaded.nodes, "applied"))?;
+            if reloaded.nodes.iter().all(|node| node.problems.is_empty() && node.error.is_none()) {
                 return Ok(());
             }
             render::say("Nodes with errors keep their settings. Correct the errors, then reload again.");
@@ -101,7 +97,7 @@ pub(crate) fn lint(file: Option<&Path>, format: Format) -> Result<(), Failure> {
     if output.status.success() { Ok(()) } else { Err(Failure::Printed(ErrorKind::InvalidInput)) }
 }
 
-fn show(format: Format, mut config: v1::NodeConfig, key: Option<&str>) -> Result<(), Error> {
+fn show(format: Format, mut config: Config, key: Option<&str>) -> Result<(), Error> {
     if let Some(key) = key {
         config.settings.retain(|entry| entry.key == key || entry.key.starts_with(&format!("{key}.")));
         if config.settings.is_empty() {
@@ -109,7 +105,7 @@ fn show(format: Format, mut config: v1::NodeConfig, key: Option<&str>) -> Result
                 .with_next_step("Run `fleetctl config show` for all keys."));
         }
     }
-    render::data(format, &Config::from(&config), || {
+    render::data(format, &config, || {
         let rows = config.settings.iter().map(|entry| {
             let change = if entry.reloadable { "reload" } else { "restart" };
             vec![entry.key.clone(), plain(&entry.value), change.to_owned(), entry.origin.clone()]
@@ -118,20 +114,20 @@ fn show(format: Format, mut config: v1::NodeConfig, key: Option<&str>) -> Result
     })?;
     if format == Format::Table {
         config.warnings.iter().for_each(|warning| render::say(&format!("warning: {}", render::one_line(warning))));
-        if config.pending.is_some_and(|pending| !pending.changes.is_empty() || !pending.problems.is_empty()) {
+        if config.pending.has_changed_files() {
             render::say("The files of this node have changed. Run `fleetctl config diff`.");
         }
     }
     Ok(())
 }
 
-fn differences(diff: &v1::ConfigDiff) -> String {
+fn differences(diff: &ConfigDiff) -> String {
     if diff.differences.is_empty() {
         return "The responding nodes have the same settings, except for their names and addresses.".to_owned();
     }
     let rows = diff.differences.iter().flat_map(|difference| {
         let note = if difference.must_be_equal { "must be equal" } else { "" };
-        let row = move |variant: &v1::ConfigVariant| {
+        let row = move |variant: &ConfigVariant| {
             vec![difference.key.clone(), plain(&variant.value), variant.nodes.join(", "), note.to_owned()]
         };
         difference.variants.iter().map(row)
@@ -140,13 +136,13 @@ fn differences(diff: &v1::ConfigDiff) -> String {
 }
 
 /// The changes in the files of `nodes`. `reloadable` is the state of those that need no restart.
-fn changes(nodes: &[v1::ConfigChanges], reloadable: &str) -> String {
+fn changes(nodes: &[ConfigChanges], reloadable: &str) -> String {
     let mut rows = Vec::new();
     for node in nodes {
         let mut add = |state: &str, detail: String| rows.push(vec![node.node.clone(), state.to_owned(), detail]);
-        if !node.error.is_empty() {
-            add("no response", node.error.clone());
-        } else if node.problems.is_empty() && node.changes.is_empty() {
+        if let Some(error) = &node.error {
+            add("no response", error.clone());
+        } else if !node.has_changed_files() {
             add("unchanged", "it runs with the settings in its files".to_owned());
         }
         node.problems.iter().for_each(|problem| add("invalid file", problem.clone()));
@@ -159,6 +155,6 @@ fn changes(nodes: &[v1::ConfigChanges], reloadable: &str) -> String {
 }
 
 /// A JSON value; a text has no quotes.
-fn plain(json: &str) -> String {
-    serde_json::from_str(json).unwrap_or_else(|_| json.to_owned())
+fn plain(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }

@@ -2,14 +2,12 @@
 
 use clap::Args;
 use fleet_core::ErrorKind;
-use fleet_operations::views::{self, Health};
-use fleet_protocol::client::Repeat;
-use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::monitor_client::MonitorClient;
+use fleet_operations::views::report::percent;
+use fleet_operations::{monitor, views};
 
 use crate::error::Failure;
 use crate::render;
-use crate::sections::{findings, paragraphs, percent};
+use crate::sections::{findings, paragraphs};
 use crate::session::Session;
 
 const EXAMPLES: &str = "\
@@ -30,19 +28,18 @@ pub(crate) struct Flags {
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let (client, request) = (session.client_at(flags.site.as_deref())?, v1::GetHealthRequest { all: flags.all });
-    let response = session.call(client.ask(Repeat::Safe, MonitorClient::get_health, request)).await?;
-    render::data(session.format, &Health::from(&response), || {
-        let rows = response.nodes.iter().map(|node| {
-            let free = node.disk_percent.map(|_| views::size(node.disk_free_bytes)).unwrap_or_default();
+    let health = session.run(monitor::HEALTH, flags.site.as_deref(), monitor::Nodes { all: flags.all }).await?;
+    render::data(session.format, &health, || {
+        let rows = health.nodes.iter().map(|node| {
+            let free = node.disk_free_bytes.map(views::size).unwrap_or_default();
             let [cpu, memory, disk] = [node.cpu_percent, node.memory_percent, node.disk_percent].map(percent);
             vec![node.node.clone(), node.status.clone(), cpu, memory, disk, free]
         });
-        let checks = response.nodes.iter().flat_map(|node| &node.checks);
+        let checks = health.nodes.iter().flat_map(|node| &node.checks);
         let nodes = render::table(&["NODE", "HEALTH", "CPU", "MEMORY", "DISK", "DISK FREE"], rows);
         paragraphs([nodes, findings(checks.filter(|check| !flags.all || check.result != "ok"))])
     })?;
-    if response.nodes.iter().any(|node| matches!(node.status.as_str(), "unhealthy" | "down")) {
+    if health.nodes.iter().any(|node| matches!(node.status.as_str(), "unhealthy" | "down")) {
         return Err(Failure::Printed(ErrorKind::FailedPrecondition));
     }
     Ok(())

@@ -2,14 +2,13 @@
 
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
-use fleet_operations::views::{Incident, Incidents};
-use fleet_protocol::client::Repeat;
-use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::alerts_client::AlertsClient;
-use uuid::Uuid;
+use fleet_operations::incidents;
+use fleet_operations::input::Text;
+use fleet_operations::views::Incident;
 
 use crate::error::Failure;
 use crate::render;
+use crate::sections::minute;
 use crate::session::Session;
 use crate::table::Column;
 
@@ -103,56 +102,50 @@ struct Step {
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let client = session.client_at(flags.site.as_deref())?;
-    let (request_id, by) = (Uuid::new_v4().to_string(), String::new());
-    let (step, Step { incident, text, owner, severity }) = match flags.command {
+    let site = flags.site.as_deref();
+    let (operation, Step { incident, text, owner, severity }) = match flags.command {
         Command::Open { title, severity, owner, description } => {
-            let (owner, description) = (owner.unwrap_or_default(), description.unwrap_or_default());
-            let request = v1::OpenIncidentRequest { title, severity, owner, description, request_id, by };
-            return show(session, &session.call(client.ask(Repeat::Safe, AlertsClient::open_incident, request)).await?);
+            let new = incidents::New { title, severity: Some(severity), owner, description };
+            return show(session, &session.run(incidents::OPEN, site, new).await?);
         }
         Command::List { all } => {
-            let request = v1::ListIncidentsRequest { incident: String::new(), all };
-            let response = session.call(client.ask(Repeat::Safe, AlertsClient::list_incidents, request)).await?;
-            return Ok(render::data(session.format, &Incidents::from(&response), || table(&response.incidents))?);
+            let found = session.run(incidents::LIST, site, incidents::Listing { all }).await?;
+            return Ok(render::data(session.format, &found, || table(&found.incidents))?);
         }
         Command::Show { incident } => {
-            let request = v1::ListIncidentsRequest { incident, all: true };
-            let response = session.call(client.ask(Repeat::Safe, AlertsClient::list_incidents, request)).await?;
-            return response.incidents.iter().try_for_each(|incident| show(session, incident));
+            let which = incidents::Which { incident: Text(incident) };
+            return show(session, &session.run(incidents::SHOW, site, which).await?);
         }
-        Command::Ack(step) => ("ack", step),
-        Command::Note(step) => ("note", step),
-        Command::Mitigate(step) => ("mitigate", step),
-        Command::Resolve(step) => ("resolve", step),
-        Command::Review(step) => ("review", step),
+        Command::Ack(step) => (incidents::ACK, step),
+        Command::Note(step) => (incidents::NOTE, step),
+        Command::Mitigate(step) => (incidents::MITIGATE, step),
+        Command::Resolve(step) => (incidents::RESOLVE, step),
+        Command::Review(step) => (incidents::REVIEW, step),
     };
-    let [text, owner, severity] = [text, owner, severity].map(Option::unwrap_or_default);
-    let request = v1::ChangeIncidentRequest { incident, step: step.to_owned(), text, owner, severity, request_id, by };
-    show(session, &session.call(client.ask(Repeat::Safe, AlertsClient::change_incident, request)).await?)
+    show(session, &session.run(operation, site, incidents::Change { incident, text, owner, severity }).await?)
 }
 
-fn table(incidents: &[v1::Incident]) -> String {
+fn table(incidents: &[Incident]) -> String {
     let rows = incidents.iter().cloned().map(|one| {
-        let (opened, due) = (render::minute(one.opened_ms), render::minute(one.respond_by_ms));
-        vec![one.incident_id, one.severity, one.state, one.owner, opened, due, one.title]
+        let (opened, due) = (minute(one.opened_at.as_deref()), minute(one.respond_by.as_deref()));
+        vec![one.incident_id, one.severity, one.state, one.owner.unwrap_or_default(), opened, due, one.title]
     });
     if incidents.is_empty() { "No incidents.".to_owned() } else { render::columns(&COLUMNS, rows) }
 }
 
-fn show(session: &Session, incident: &v1::Incident) -> Result<(), Failure> {
-    let due = (incident.respond_by_ms > 0).then(|| format!("{} UTC", render::minute(incident.respond_by_ms)));
+fn show(session: &Session, incident: &Incident) -> Result<(), Failure> {
+    let due = incident.respond_by.as_deref().map(|time| format!("{} UTC", minute(Some(time))));
     let mut facts = vec![
         ("incident", format!("{}: {}", incident.incident_id, incident.title)),
         ("severity", format!("{} ({})", incident.severity, incident.severity_name)),
         ("state", incident.state.clone()),
-        ("owner", incident.owner.clone()),
+        ("owner", incident.owner.clone().unwrap_or_default()),
         ("respond by", due.unwrap_or_default()),
-        ("next step", incident.next_step.clone()),
+        ("next step", incident.next_step.clone().unwrap_or_default()),
     ];
     facts.retain(|(_, value)| !value.is_empty());
-    let entries =
-        incident.timeline.iter().cloned().map(|one| vec![render::minute(one.at_ms), one.kind, one.by, one.text]);
+    let entries = incident.timeline.iter().cloned();
+    let entries = entries.map(|one| vec![minute(one.at.as_deref()), one.kind, one.by, one.text.unwrap_or_default()]);
     let text = || format!("{}\n\n{}", render::list(&facts), render::wrapped(&["UTC", "ENTRY", "BY", "TEXT"], entries));
-    Ok(render::data(session.format, &Incident::from(incident), text)?)
+    Ok(render::data(session.format, incident, text)?)
 }

@@ -3,15 +3,13 @@
 use std::time::Duration;
 
 use clap::Args;
-use fleet_operations::views::{self, Performance};
-use fleet_protocol::client::Repeat;
-use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::monitor_client::MonitorClient;
+use fleet_operations::monitor;
+use fleet_operations::views::monitor::{PerformanceRow, SlowStep};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};
 use crate::render;
-use crate::sections::{paragraphs, table_if_any};
+use crate::sections::{minute, paragraphs, table_if_any};
 use crate::session::Session;
 use crate::table::Column;
 
@@ -61,15 +59,14 @@ pub(crate) struct Flags {
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let client = session.client_at(flags.site.as_deref())?;
-    let request = v1::GetPerformanceRequest {
+    let selection = monitor::Selection {
         workflow: flags.workflow.unwrap_or_default(),
         within_ms: Some(milliseconds(flags.since)),
         slower_than_ms: Some(milliseconds(flags.slower_than)),
         limit: flags.limit,
     };
-    let report = session.call(client.ask(Repeat::Safe, MonitorClient::get_performance, request)).await?;
-    Ok(render::data(session.format, &Performance::from(&report), || {
+    let report = session.run(monitor::PERF, flags.site.as_deref(), selection).await?;
+    Ok(render::data(session.format, &report, || {
         let [since, slow] = [flags.since, flags.slower_than].map(|time| render::duration(milliseconds(time)));
         let partial = if report.partial { "; older ones were not read" } else { "" };
         let summary = render::list(&[
@@ -86,15 +83,13 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
     })?)
 }
 
-fn row(row: &v1::PerformanceRow) -> Vec<String> {
-    let all = row.durations.unwrap_or_default();
-    let task = if row.task.is_empty() { "(whole job)" } else { &row.task };
-    let [average, p95, max] = [all.average_ms, all.p95_ms, all.max_ms].map(render::duration);
-    vec![row.workflow.clone(), task.to_owned(), all.count.to_string(), average, p95, max]
+fn row(row: &PerformanceRow) -> Vec<String> {
+    let task = row.task.as_deref().unwrap_or("(whole job)");
+    let [average, p95, max] = [row.average_ms, row.p95_ms, row.max_ms].map(render::duration);
+    vec![row.workflow.clone(), task.to_owned(), row.count.to_string(), average, p95, max]
 }
 
-fn step(step: &v1::SlowStep) -> Vec<String> {
-    let job = views::job_id(&step.job_id).unwrap_or_default();
-    let (took, started) = (render::duration(step.duration_ms), render::minute(step.started_ms));
-    vec![step.task.clone(), took, step.workflow.clone(), job, started]
+fn step(step: &SlowStep) -> Vec<String> {
+    let (took, started) = (render::duration(step.duration_ms), minute(step.started_at.as_deref()));
+    vec![step.task.clone(), took, step.workflow.clone(), step.job_id.clone().unwrap_or_default(), started]
 }

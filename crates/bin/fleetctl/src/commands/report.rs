@@ -1,14 +1,12 @@
 //! `report`: shows the history of a site, its capacity, or findings about its security.
 
 use clap::{Args, ValueEnum};
-use fleet_operations::views::{self, Report, SecurityReport};
-use fleet_protocol::client::Repeat;
-use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::monitor_client::MonitorClient;
+use fleet_operations::views::report::{DiskForecast, Report, ReportPeriod, percent};
+use fleet_operations::{Nothing, monitor, views};
 
 use crate::error::Failure;
 use crate::render;
-use crate::sections::{findings, paragraphs, percent, table_if_any};
+use crate::sections::{findings, minute, paragraphs, table_if_any};
 use crate::session::Session;
 use crate::table::Column;
 
@@ -65,42 +63,38 @@ enum Kind {
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let client = session.client_at(flags.site.as_deref())?;
+    let site = flags.site.as_deref();
     let kind = match flags.kind {
         Kind::Daily => "daily",
         Kind::Weekly => "weekly",
         Kind::Monthly => "monthly",
         Kind::Capacity => "capacity",
         Kind::Security => {
-            let request = v1::GetSecurityReportRequest {};
-            let report =
-                session.call(client.ask(Repeat::AtLeader, MonitorClient::get_security_report, request)).await?;
-            return Ok(render::data(session.format, &SecurityReport::from(&report), || findings(&report.findings))?);
+            let report = session.run(monitor::SECURITY, site, Nothing {}).await?;
+            return Ok(render::data(session.format, &report, || findings(&report.findings))?);
         }
     };
-    let request = v1::GetReportRequest { kind: kind.to_owned() };
-    let report = session.call(client.ask(Repeat::Safe, MonitorClient::get_report, request)).await?;
-    Ok(render::data(session.format, &Report::from(&report), || text(&report))?)
+    let report = session.run(monitor::REPORT, site, monitor::Kind { kind: kind.to_owned() }).await?;
+    Ok(render::data(session.format, &report, || text(&report))?)
 }
 
-fn text(report: &v1::SiteReport) -> String {
-    let has_data = |period: &&v1::ReportPeriod| period.recorded_minutes + period.completed + period.failed > 0;
+fn text(report: &Report) -> String {
     let failures = report.failures.iter().map(|row| vec![row.workflow.clone(), row.failed.to_string()]);
     paragraphs([
         summary(report),
-        table_if_any(&PERIODS, report.periods.iter().filter(has_data).map(period)),
+        table_if_any(&PERIODS, report.periods.iter().filter(|period| period.has_data()).map(period)),
         table_if_any(&FAILURES, failures.filter(|_| report.kind != "capacity")),
         table_if_any(&DISKS, report.disks.iter().map(disk)),
         findings(&report.findings),
     ])
 }
 
-fn summary(report: &v1::SiteReport) -> String {
-    let total = report.total.unwrap_or_default();
-    let [from, to, data_from] = [total.from_ms, report.to_ms, report.data_from_ms].map(render::minute);
-    let data = format!("{} recorded since {data_from}", recorded(&total));
-    let durations = total.durations.map(|all| {
-        let [average, p95, max] = [all.average_ms, all.p95_ms, all.max_ms].map(render::duration);
+fn summary(report: &Report) -> String {
+    let total = &report.total;
+    let [from, to, data_from] = [&total.from, &report.to, &report.data_from].map(|time| minute(time.as_deref()));
+    let data = format!("{} recorded since {data_from}", render::duration(total.recorded_ms()));
+    let durations = total.average_ms.map(|_| {
+        let [average, p95, max] = [total.average_ms, total.p95_ms, total.max_ms].map(duration);
         format!("{average} on average, p95 {p95}, longest {max}")
     });
     let slots =
@@ -121,31 +115,30 @@ fn summary(report: &v1::SiteReport) -> String {
     render::list(&rows)
 }
 
-fn recorded(period: &v1::ReportPeriod) -> String {
-    render::duration(period.recorded_minutes.saturating_mul(60_000))
+fn duration(ms: Option<u64>) -> String {
+    ms.map(render::duration).unwrap_or_default()
 }
 
-fn period(period: &v1::ReportPeriod) -> Vec<String> {
+fn period(period: &ReportPeriod) -> Vec<String> {
     vec![
-        render::minute(period.from_ms),
+        minute(period.from.as_deref()),
         period.completed.to_string(),
         period.failed.to_string(),
-        period.durations.map(|durations| render::duration(durations.average_ms)).unwrap_or_default(),
-        period.durations.map(|durations| render::duration(durations.p95_ms)).unwrap_or_default(),
+        duration(period.average_ms),
+        duration(period.p95_ms),
         percent(period.slots_percent),
         period.queue_max.to_string(),
         percent(period.availability_percent),
-        recorded(period),
+        render::duration(period.recorded_ms()),
     ]
 }
 
-fn disk(disk: &v1::DiskForecast) -> Vec<String> {
-    let otherwise = if disk.growth_bytes_per_day.is_some() { "not growing" } else { "needs 6 h of history" };
+fn disk(disk: &DiskForecast) -> Vec<String> {
     vec![
         disk.node.clone(),
         views::size(disk.used_bytes),
         views::size(disk.free_bytes),
         disk.growth_bytes_per_day.map(views::growth).unwrap_or_default(),
-        disk.days_until_full.map_or_else(|| otherwise.to_owned(), |days| days.to_string()),
+        disk.days_until_full.map_or_else(|| disk.why_no_forecast().to_owned(), |days| days.to_string()),
     ]
 }

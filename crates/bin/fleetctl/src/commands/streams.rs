@@ -2,14 +2,12 @@
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::{self, StreamConsumer, Streams};
-use fleet_protocol::client::Repeat;
-use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::monitor_client::MonitorClient;
+use fleet_operations::views::monitor::{EventStream, StreamConsumer};
+use fleet_operations::{monitor, views};
 
 use crate::error::Failure;
 use crate::render;
-use crate::sections::{paragraphs, table_if_any};
+use crate::sections::{minute, paragraphs, table_if_any};
 use crate::session::Session;
 use crate::table::Column;
 
@@ -77,11 +75,9 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
         Command::List => String::new(),
         Command::Info { stream } | Command::Count { stream } | Command::Consumer { stream, .. } => stream.clone(),
     };
-    let client = session.client_at(flags.site.as_deref())?;
-    let found =
-        session.call(client.ask(Repeat::Safe, MonitorClient::list_streams, v1::ListStreamsRequest { name })).await?;
+    let found = session.run(monitor::STREAMS, flags.site.as_deref(), monitor::Stream { name }).await?;
     Ok(match command {
-        Command::List | Command::Info { .. } => render::data(session.format, &Streams::from(&found), || {
+        Command::List | Command::Info { .. } => render::data(session.format, &found, || {
             let streams = render::columns(&STREAMS, found.streams.iter().map(stream));
             paragraphs([streams, table_if_any(&CONSUMERS, found.consumers.iter().map(consumer))])
         }),
@@ -94,25 +90,25 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
                 Error::new(ErrorKind::NotFound, format!("stream `{stream}` has no consumer `{name}`"))
                     .with_next_step("`fleetctl streams` lists all consumers.")
             })?;
-            render::data(session.format, &StreamConsumer::from(one), || render::columns(&CONSUMERS, [consumer(one)]))
+            render::data(session.format, one, || render::columns(&CONSUMERS, [consumer(one)]))
         }
     }?)
 }
 
-fn stream(stream: &v1::EventStream) -> Vec<String> {
+fn stream(stream: &EventStream) -> Vec<String> {
     vec![
         stream.name.clone(),
         stream.messages.to_string(),
         stream.bytes.map(views::size).unwrap_or_default(),
         stream.first.to_string(),
         stream.last.to_string(),
-        render::minute(stream.last_ms),
+        minute(stream.last_at.as_deref()),
         stream.consumers.to_string(),
     ]
 }
 
-fn consumer(consumer: &v1::StreamConsumer) -> Vec<String> {
-    let v1::StreamConsumer { name, kind, state, types, position, pending } = consumer.clone();
+fn consumer(consumer: &StreamConsumer) -> Vec<String> {
+    let StreamConsumer { name, kind, state, types, position, pending } = consumer.clone();
     let types = if types.is_empty() { "all".to_owned() } else { types.join(", ") };
     vec![name, kind, state, position.to_string(), pending.to_string(), types]
 }

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use fleet_operations::views;
+use fleet_operations::{Nothing, diagnostics, support, views};
 use serde_json::json;
 
 use crate::error::{Failure, invalid};
@@ -28,10 +28,8 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
         let error = invalid(format!("{} exists and is no .tar.gz file", flags.file.display()));
         return Err(error.with_next_step("Choose another name with --file.").into());
     }
-    let bundle = session
-        .call(Box::pin(fleet_operations::support::support_bundle(session.calls(), flags.site.as_deref())))
-        .await?;
-    let (archive, file) = (fleet_operations::support::bundle_archive(&bundle)?, flags.file.display().to_string());
+    let bundle = session.run(diagnostics::SUPPORT_BUNDLE, flags.site.as_deref(), Nothing {}).await?;
+    let (archive, file) = (support::bundle_archive(&bundle)?, flags.file.display().to_string());
     save(&flags.file, &archive).map_err(|source| invalid(format!("write {file}")).with_source(source))?;
     let names: Vec<&str> = bundle.files.iter().map(|file| file.name.as_str()).collect();
     let view = json!({ "file": file, "bytes": archive.len(), "files": names, "missing": bundle.missing });

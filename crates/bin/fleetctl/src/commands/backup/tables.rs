@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use fleet_core::time::age;
 use fleet_core::{Clock, SystemClock, Timestamp};
-use fleet_operations::views::{Archive, size};
-use fleet_protocol::pb::v1;
+use fleet_operations::views::{Archive, Backup, BackupReport, Backups, size};
 
 use crate::render;
+use crate::sections::minute;
 use crate::table::Column;
 
 const BACKUPS: [Column; 7] = [
@@ -20,10 +20,10 @@ const BACKUPS: [Column; 7] = [
     Column::text("ARCHIVE OR ERROR"),
 ];
 
-pub(super) fn backups(records: &[v1::BackupRecord]) -> String {
-    let row = |record: &v1::BackupRecord| {
+pub(super) fn backups(records: &[Backup]) -> String {
+    let row = |record: &Backup| {
         vec![
-            render::minute(record.started_ms),
+            minute(record.started_at.as_deref()),
             record.state.clone(),
             record.origin.clone(),
             size(record.bytes),
@@ -36,21 +36,21 @@ pub(super) fn backups(records: &[v1::BackupRecord]) -> String {
 }
 
 /// Prints what an operator must know besides the list.
-pub(super) fn say_state(response: &v1::ListBackupsResponse) {
-    say_warnings(response.backups.iter().find(|record| record.state == "completed"));
-    if let Some(restore) = &response.restore {
-        let time = render::minute(restore.backup_ms);
+pub(super) fn say_state(found: &Backups) {
+    say_warnings(found.backups.iter().find(|record| record.state == "completed"));
+    if let Some(restore) = &found.restore {
+        let time = minute(restore.backup_at.as_deref());
         render::say(&format!("The site was restored from the backup of {time} UTC, and starts no jobs."));
         render::say("Release it with `fleetctl backup release`.");
-    } else if response.next_ms > 0 {
-        render::say(&format!("The next backup is due at {} UTC.", render::minute(response.next_ms)));
-    } else if response.backups.is_empty() {
+    } else if found.next_at.is_some() {
+        render::say(&format!("The next backup is due at {} UTC.", minute(found.next_at.as_deref())));
+    } else if found.backups.is_empty() {
         render::say("Create a backup with `fleetctl backup create --to DIR`.");
     }
 }
 
 /// Prints the warnings of `records`.
-pub(super) fn say_warnings<'a>(records: impl IntoIterator<Item = &'a v1::BackupRecord>) {
+pub(super) fn say_warnings<'a>(records: impl IntoIterator<Item = &'a Backup>) {
     for record in records {
         for warning in &record.warnings {
             render::say(&render::one_line(&format!("warning: {}: {warning}", record.name)));
@@ -58,11 +58,11 @@ pub(super) fn say_warnings<'a>(records: impl IntoIterator<Item = &'a v1::BackupR
     }
 }
 
-pub(super) fn created(records: &[v1::BackupRecord]) -> String {
-    let line = |record: &v1::BackupRecord| {
+pub(super) fn created(records: &[Backup]) -> String {
+    let line = |record: &Backup| {
         let (site, outcome) = (&record.site, outcome(record));
         let kind = if record.encrypted { "encrypted" } else { "not encrypted" };
-        render::one_line(&match record.error.is_empty() {
+        render::one_line(&match record.error.is_none() {
             true => format!("Site {site}: {outcome} ({}, {kind}, jobs: {})", size(record.bytes), record.jobs),
             false => format!("Site {site} failed: {outcome}"),
         })
@@ -75,11 +75,11 @@ pub(super) fn archives(archives: &[Archive]) -> String {
     render::columns(&columns, archives.iter().map(|archive| vec![archive.name.clone(), size(archive.bytes)]))
 }
 
-pub(super) fn report(report: &v1::BackupReport) -> String {
+pub(super) fn report(report: &BackupReport) -> String {
     let mut lines = vec![
         ("archive", report.place.clone()),
         ("site", report.site.clone()),
-        ("created", format!("{} UTC", render::minute(report.created_ms))),
+        ("created", format!("{} UTC", minute(report.created_at.as_deref()))),
         (
             "encrypted",
             if report.encrypted { "yes" } else { "no: it may be forged, and restores a new fleet" }.to_owned(),
@@ -100,8 +100,8 @@ pub(super) fn report(report: &v1::BackupReport) -> String {
     render::list(&lines)
 }
 
-fn outcome(record: &v1::BackupRecord) -> String {
-    if record.error.is_empty() { &record.place } else { &record.error }.clone()
+fn outcome(record: &Backup) -> String {
+    record.error.clone().or_else(|| record.place.clone()).unwrap_or_default()
 }
 
 fn ago(at_ms: u64) -> String {

@@ -5,10 +5,8 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use fleet_core::ErrorKind;
-use fleet_operations::views::{self, LogArchives};
-use fleet_protocol::client::Repeat;
-use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::logs_client::LogsClient;
+use fleet_operations::input::Text;
+use fleet_operations::{node_logs, views};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};
@@ -31,25 +29,22 @@ pub(super) struct Flags {
 }
 
 pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let client = session.client_at(flags.site.as_deref())?;
-    let request =
-        v1::ArchiveLogsRequest { node: flags.node.unwrap_or_default(), older_than_ms: milliseconds(flags.older_than) };
-    let response = session.call(client.ask(Repeat::Safe, LogsClient::archive_logs, request)).await?;
-    render::data(session.format, &LogArchives::from(&response), || {
-        let rows = response.archives.iter().map(|archive| {
-            let result = match (archive.problem.as_str(), archive.file.as_str()) {
-                ("", "") => "no file is old enough".to_owned(),
-                ("", file) => file.to_owned(),
-                (problem, _) => format!("failed: {problem}"),
+    let (node, older_than_ms) = (Text(flags.node.unwrap_or_default()), Some(milliseconds(flags.older_than)));
+    let new = session.run(node_logs::ARCHIVE, flags.site.as_deref(), node_logs::Old { node, older_than_ms }).await?;
+    render::data(session.format, &new, || {
+        let rows = new.archives.iter().map(|archive| {
+            let result = match &archive.problem {
+                Some(problem) => format!("failed: {problem}"),
+                None => archive.file.as_deref().unwrap_or("no file is old enough").to_owned(),
             };
             vec![archive.node.clone(), archive.files.to_string(), views::size(archive.bytes), result]
         });
         render::wrapped(&["NODE", "FILES", "SIZE", "ARCHIVE"], rows)
     })?;
-    if response.archives.iter().any(|archive| archive.has_more) {
+    if new.archives.iter().any(|archive| archive.has_more) {
         render::say("More old files remain. Run the command again.");
     }
-    if response.archives.iter().any(|archive| !archive.problem.is_empty()) {
+    if new.archives.iter().any(|archive| archive.problem.is_some()) {
         return Err(Failure::Printed(ErrorKind::FailedPrecondition));
     }
     Ok(())
