@@ -1,16 +1,19 @@
 //! The page of alerts, with silences, receivers and rules; and the notices that other pages show.
 
 use fleet_core::Error;
+use fleet_operations::views::alert::{Alert, AlertRule, Announcement, Receiver, Silence, TestedReceivers};
+use fleet_operations::{Nothing, alerts};
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::{Map, json};
 
-use super::{count_in, extended};
-use crate::action::{Action, Look, Then};
-use crate::fields::{Fields, plain};
+use super::milliseconds_or_nothing;
+use crate::action::{Action, Look, Show};
+use crate::fields::milliseconds;
 use crate::page::Page;
-use crate::parts::json_table::{Column, Table};
+use crate::parts::form::Filled;
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, text, time};
-use crate::visit::Visit;
+use crate::visit::{SITE, Visit};
 
 /// Firing alerts that the overview shows.
 const SHOWN_MAX: usize = 3;
@@ -19,31 +22,19 @@ const SILENCE: Action = Action {
     fixable: &["matchers"],
     fields: &["matchers", "durationMs", "comment"],
     keywords: || json!({ "durationMs": { "title": "Length", "description": "The default is one hour." } }),
-    ..Action::new(
-        "alert_silence",
-        &fleet_operations::alerts::SILENCE,
-        ["Silence", "Silence the alerts", "The alerts are silenced"],
-    )
+    ..Action::new("alert_silence", &alerts::SILENCE, ["Silence", "Silence the alerts", "The alerts are silenced"])
 };
-const UNSILENCE: Action = Action::new(
-    "alert_unsilence",
-    &fleet_operations::alerts::UNSILENCE,
-    ["End", "End the silence", "The silence has ended"],
-);
-const TEST: Action = Action {
-    then: Then::Show(|_, tested, _| {
-        let result = |one: &Value| html! { (one["error"].as_str().unwrap_or("accepted the test")) };
-        parts::facts(tested.items("receivers").iter().map(|one| (one.text("name"), result(one))))
-    }),
-    ..Action::new("alert_test", &fleet_operations::alerts::TEST, ["Send a test", "Send a test", "The test is sent"])
-};
+const UNSILENCE: Action =
+    Action::new("alert_unsilence", &alerts::UNSILENCE, ["End", "End the silence", "The silence has ended"]);
+const TEST: Action =
+    Action::new("alert_test", &Show(alerts::TEST, tested), ["Send a test", "Send a test", "The test is sent"]);
 const ANNOUNCE: Action = Action {
     fields: &["text", "until"],
-    ..Action::new("announce", &fleet_operations::alerts::ANNOUNCE, ["Announce", "Announce", "The text is announced"])
+    ..Action::new("announce", &alerts::ANNOUNCE, ["Announce", "Announce", "The text is announced"])
 };
 const CLEAR: Action = Action::new(
     "announcement_clear",
-    &fleet_operations::alerts::ANNOUNCEMENT_CLEAR,
+    &alerts::ANNOUNCEMENT_CLEAR,
     ["Remove the announcement", "Remove the announcement", "The announcement is removed"],
 );
 
@@ -51,47 +42,48 @@ pub(super) const ACTIONS: &[Action] = &[SILENCE, UNSILENCE, TEST, ANNOUNCE, CLEA
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let (found, rules, announcement) = tokio::join!(
-        Box::pin(visit.read_json("alert list", json!({ "local": visit.trouble().is_some() }))),
-        Box::pin(visit.glance_json("alert rules", json!({}))),
-        Box::pin(visit.glance_json("announcement get", json!({}))),
+        Box::pin(visit.read(alerts::LIST, alerts::Listing { local: visit.trouble().is_some() })),
+        Box::pin(visit.glance(alerts::RULES, Nothing {})),
+        Box::pin(visit.glance(alerts::ANNOUNCEMENT_GET, Nothing {})),
     );
     let found = found?;
-    let title = match count_in(found.items("alerts"), &["firing"]) {
+    let title = match found.alerts.iter().filter(|alert| alert.state == "firing").count() {
         0 => "No alert is firing".to_owned(),
         count => format!("{} firing", text::count(count, "alert")),
     };
     let buttons = html! {
-        @if announcement["text"].is_string() { (CLEAR.button(&visit, &[], Look::Plain)) }
+        @if announcement.is_some_and(|announcement| announcement.text.is_some()) { (CLEAR.button(&visit, &[], Look::Plain)) }
         (ANNOUNCE.button(&visit, &[], Look::Plain))
         (SILENCE.labelled(&visit, "New silence", &[], Look::Plain))
     };
     let content = html! {
         (parts::heading(&title, html! {}, buttons))
-        @if !found.flag("current") {
+        @if !found.current {
             (notice::warning(html! { "No leader has responded" }, html! { "This is the last state that this node knows." }, html! {}))
         }
-        section.sheet { (alerts(&visit, found.items("alerts"))) }
-        @if !found.items("silences").is_empty() { (parts::sheet("Silences", silences(&visit, found.items("silences")))) }
-        (parts::sheet("Receivers", receivers(&visit, found.items("receivers"))))
-        @if rules.is_object() { (parts::sheet("Rules", rule_table(&visit, rules.items("rules")))) }
+        section.sheet { (alerts(&visit, &found.alerts)) }
+        @if !found.silences.is_empty() { (parts::sheet("Silences", silences(&visit, &found.silences))) }
+        (parts::sheet("Receivers", receivers(&visit, &found.receivers)))
+        @if let Some(found) = &rules { (parts::sheet("Rules", rule_table(&visit, &found.rules))) }
     };
     Ok(Page::new("Alerts", content).live(&["alert"]))
 }
 
-fn alerts(visit: &Visit, alerts: &[Value]) -> Markup {
-    let silence = |alert: &Value| {
-        let node = format!("node={}", alert.text("node"));
-        let mut fixed = vec![("matchers", alert.text("name"))];
-        fixed.extend(alert["node"].is_string().then_some(("matchers", node.as_str())));
-        html! { @if alert["state"] != "silenced" { (SILENCE.asking_button(visit, &fixed, Look::Small)) } }
+fn alerts(visit: &Visit, alerts: &[Alert]) -> Markup {
+    let silence = |alert: &Alert| {
+        let node = alert.node.as_ref().map(|node| format!("node={node}"));
+        let fixed: Vec<_> =
+            [&alert.name].into_iter().chain(&node).map(|matcher| ("matchers", matcher.as_str())).collect();
+        html! { @if alert.state != "silenced" { (SILENCE.asking_button(visit, &fixed, Look::Small)) } }
     };
     let columns = vec![
-        Column::new("Alert", "name").narrow(),
-        Column::state("State", "state"),
-        Column::new("Severity", "severity").narrow().wide(),
-        Column::new("Summary", "summary").cell(|alert| html! { span.whole { (alert.text("summary")) } }),
-        Column::new("Node", "node").hidden(),
-        Column::time("Since", "since", visit).wide(),
+        Column::new("Alert", "name", |row: &Alert| json!(row.name)).narrow(),
+        Column::state("State", "state", |row: &Alert| json!(row.state)),
+        Column::new("Severity", "severity", |row: &Alert| json!(row.severity)).narrow().wide(),
+        Column::new("Summary", "summary", |row: &Alert| json!(row.summary))
+            .cell(|alert| html! { span.whole { (alert.summary) } }),
+        Column::new("Node", "node", |row: &Alert| json!(row.node)).hidden(),
+        Column::time("Since", "since", visit, |row: &Alert| json!(row.since)).wide(),
         Column::buttons(silence),
     ];
     let none =
@@ -99,24 +91,23 @@ fn alerts(visit: &Visit, alerts: &[Value]) -> Markup {
     Table::new(visit, "alerts", columns).empty(none).render(alerts)
 }
 
-fn silences(visit: &Visit, silences: &[Value]) -> Markup {
-    let rows = extended(silences, |silence| json!({ "covers": plain(&silence["matchers"]) }));
+fn silences(visit: &Visit, silences: &[Silence]) -> Markup {
     let columns = vec![
-        Column::new("Matchers", "covers"),
-        Column::new("Comment", "comment").wide(),
-        Column::new("By", "by").narrow().wide(),
-        Column::time("Ends", "until", visit),
-        Column::buttons(|silence| UNSILENCE.button(visit, &[("silence", silence.text("silenceId"))], Look::Small)),
+        Column::new("Matchers", "covers", |row: &Silence| json!(row.matchers.join(", "))),
+        Column::new("Comment", "comment", |row: &Silence| json!(row.comment)).wide(),
+        Column::new("By", "by", |row: &Silence| json!(row.by)).narrow().wide(),
+        Column::time("Ends", "until", visit, |row: &Silence| json!(row.until)),
+        Column::buttons(|row: &Silence| UNSILENCE.button(visit, &[("silence", &row.silence_id)], Look::Small)),
     ];
-    Table::new(visit, "silences", columns).render(&rows)
+    Table::new(visit, "silences", columns).render(silences)
 }
 
-fn receivers(visit: &Visit, receivers: &[Value]) -> Markup {
+fn receivers(visit: &Visit, receivers: &[Receiver]) -> Markup {
     let columns = vec![
-        Column::new("Receiver", "name"),
-        Column::new("Type", "type").narrow().wide(),
-        Column::new("Last error", "error"),
-        Column::number("Waiting", "waiting"),
+        Column::new("Receiver", "name", |row: &Receiver| json!(row.name)),
+        Column::new("Type", "type", |row: &Receiver| json!(row.type_name)).narrow().wide(),
+        Column::new("Last error", "error", |row: &Receiver| json!(row.error)),
+        Column::number("Waiting", "waiting", |row: &Receiver| json!(row.waiting)),
     ];
     let next_step = "Add a webhook, Slack, email or PagerDuty to `alerts.receivers` in fleetd.yaml.";
     let table =
@@ -127,26 +118,35 @@ fn receivers(visit: &Visit, receivers: &[Value]) -> Markup {
     }
 }
 
-fn rule_table(visit: &Visit, rules: &[Value]) -> Markup {
+fn tested(_: &Visit, tested: &TestedReceivers, _: &Filled) -> Markup {
+    let result = |one: &Receiver| html! { (one.error.as_deref().unwrap_or("accepted the test")) };
+    parts::facts(tested.receivers.iter().map(|one| (one.name.as_str(), result(one))))
+}
+
+fn rule_table(visit: &Visit, rules: &[AlertRule]) -> Markup {
     let columns = vec![
-        Column::new("Rule", "name").narrow(),
-        Column::new("Condition", "expr").cell(|rule| html! { code { (text::name(rule.text("expr"))) } }),
-        Column::duration("For", "forMs").cell(|rule| super::duration(rule, "forMs")).wide(),
-        Column::new("Severity", "severity").narrow().wide(),
-        Column::new("Source", "source").narrow().wide(),
+        Column::new("Rule", "name", |row: &AlertRule| json!(row.name)).narrow(),
+        Column::new("Condition", "expr", |row: &AlertRule| json!(row.expr))
+            .cell(|rule| html! { code { (text::name(&rule.expr)) } }),
+        Column::duration("For", "forMs", |row: &AlertRule| json!(row.for_ms))
+            .cell(|rule| milliseconds_or_nothing(rule.for_ms))
+            .wide(),
+        Column::new("Severity", "severity", |row: &AlertRule| json!(row.severity)).narrow().wide(),
+        Column::new("Source", "source", |row: &AlertRule| json!(row.source)).narrow().wide(),
     ];
     Table::new(visit, "rules", columns).render(rules)
 }
 
 /// The most severe alerts that fire, for the overview.
 pub(crate) async fn firing(visit: &Visit) -> Markup {
-    let found = visit.glance_json("alert list", json!({ "local": true })).await;
-    let firing: Vec<&Value> = found.items("alerts").iter().filter(|alert| alert["state"] == "firing").collect();
+    let found = visit.glance(alerts::LIST, alerts::Listing { local: true }).await;
+    let firing: Vec<&Alert> =
+        found.iter().flat_map(|found| &found.alerts).filter(|alert| alert.state == "firing").collect();
     html! {
         @for alert in firing.iter().take(SHOWN_MAX) {
-            @let show = if alert["severity"] == "critical" { notice::fault } else { notice::warning };
-            @let title = html! { a href=(visit.to("/alerts")) { (alert.text("name")) } ": " (alert.text("summary")) };
-            (show(title, text::message(alert.text("description")), html! {}))
+            @let show = if alert.severity == "critical" { notice::fault } else { notice::warning };
+            @let title = html! { a href=(visit.to("/alerts")) { (alert.name) } ": " (alert.summary) };
+            (show(title, text::message(alert.description.as_deref().unwrap_or_default()), html! {}))
         }
         @if firing.len() > SHOWN_MAX { p { a href=(visit.to("/alerts")) { "All " (firing.len()) " alerts" } } }
     }
@@ -154,14 +154,15 @@ pub(crate) async fn firing(visit: &Visit) -> Markup {
 
 /// The announcement of the site of this node, for every page.
 pub(crate) async fn banner(visit: &Visit) -> Markup {
-    let own = json!({ "site": visit.status_json().field("/site/name") });
-    let announcement = visit.glance_json("announcement get", own).await;
+    let own = visit.status().and_then(|status| status.site.as_ref()).map(|site| &site.name);
+    let reading = visit.submit(alerts::ANNOUNCEMENT_GET, Map::from_iter([(SITE.to_owned(), json!(own))]));
+    let found = if visit.may(&alerts::ANNOUNCEMENT_GET) { visit.in_time(reading).await.ok() } else { None };
+    let Some(Announcement { text: Some(text), until, by }) = found else { return html! {} };
+    let ends = time::relative(until.as_deref().and_then(milliseconds), visit.now_ms());
     html! {
-        @if let Some(text) = announcement["text"].as_str() {
-            div.notice.running #announcement {
-                strong { (text) }
-                span.quiet { "Announced by " (announcement.text("by")) ", ends " (time::relative(announcement.time("until"), visit.now_ms())) }
-            }
+        div.notice.running #announcement {
+            strong { (text) }
+            span.quiet { "Announced by " (by.unwrap_or_default()) ", ends " (ends) }
         }
     }
 }

@@ -1,39 +1,39 @@
 //! The settings of a node, and the differences among the nodes of a site.
 
 use fleet_core::Error;
+use fleet_operations::diagnostics::{self, Compared, Shown};
+use fleet_operations::input::Text;
+use fleet_operations::views::diagnostics::{Config, ConfigChanges, ConfigDiff, ConfigEntry};
 use maud::{Markup, html};
+use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{answer, extended};
-use crate::action::{Action, Look, Then};
-use crate::fields::{Fields, plain};
+use super::answer;
+use crate::action::{Action, Look, Show};
+use crate::fields::plain;
 use crate::page::Page;
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
-const RELOAD: Action = Action {
-    then: Then::Show(|_, output, _| changes(output.items("nodes"), "applied")),
-    ..Action::new(
-        "config_reload",
-        &fleet_operations::diagnostics::RELOAD,
-        ["Reload", "Reload the configuration", "The files were read again"],
-    )
-};
+const RELOAD: Action = Action::new(
+    "config_reload",
+    &Show(diagnostics::RELOAD, |_, reloaded, _| changes(&reloaded.nodes, "applied")),
+    ["Reload", "Reload the configuration", "The files were read again"],
+);
 pub(super) const ACTIONS: &[Action] = &[RELOAD];
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     // Not `read`, which gives up early without a leader. These operations need none.
-    let shown = visit.call_json("config show", json!({ "node": visit.query("node") }));
-    let (config, diff) = tokio::try_join!(shown, visit.call_json("config diff", json!({})))?;
-    let (nodes, name) = (diff.items("nodes"), config.text("node"));
-    let is_changed = |node: &&Value| !node.items("changes").is_empty() || !node.items("problems").is_empty();
-    let unequal = diff.items("differences").iter().filter(|difference| difference.flag("mustBeEqual")).count();
-    let changed = nodes.iter().filter(is_changed).count();
+    let shown = visit.call(diagnostics::SHOW, Shown { node: Text(visit.query("node").to_owned()) });
+    let (config, diff) = tokio::try_join!(shown, visit.call(diagnostics::DIFF, Compared { node: Vec::new() }))?;
+    let (nodes, name) = (&diff.nodes, &config.pending.node);
+    let unequal = diff.differences.iter().filter(|difference| difference.must_be_equal).count();
+    let changed = nodes.iter().filter(|node| node.has_changed_files()).count();
     let title = answer(nodes.len(), "node", &[(changed, "with changed files")]);
-    let tabs = nodes.iter().filter(|node| node["error"].is_null()).map(|node| {
-        (node.text("node"), visit.to("/configuration").with("node", node.text("node")), node["node"] == name)
-    });
+    let tabs = nodes.iter().filter(|node| node.error.is_none());
+    let tabs =
+        tabs.map(|node| (node.node.as_str(), visit.to("/configuration").with("node", &node.node), node.node == *name));
     let content = html! {
         (parts::heading(&format!("Configuration of {title}"), html! {}, RELOAD.button(&visit, &[], Look::Main)))
         @if unequal > 0 {
@@ -43,15 +43,15 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
                 html! {},
             ))
         }
-        @if changed > 0 || nodes.iter().any(|node| node["error"].is_string()) {
+        @if changed > 0 || nodes.iter().any(|node| node.error.is_some()) {
             (parts::sheet("Running settings and files", changes(nodes, "needs a reload")))
         }
-        @if !diff.items("differences").is_empty() { (parts::sheet("Differences among nodes", differences(&visit, &diff))) }
+        @if !diff.differences.is_empty() { (parts::sheet("Differences among nodes", differences(&visit, &diff))) }
         (parts::tabs("Nodes", tabs))
         (parts::sheet(&format!("Settings of {}", text::short(name, 63)), settings(&visit, &config)))
-        @if !config.items("warnings").is_empty() {
+        @if !config.warnings.is_empty() {
             (parts::sheet("Ignored keys and variables", html! {
-                ul.list { @for warning in config.items("warnings") { li { div { (text::message(&plain(warning))) } } } }
+                ul.list { @for warning in &config.warnings { li { div { (text::message(warning)) } } } }
             }))
         }
     };
@@ -63,43 +63,48 @@ fn shown(value: &Value) -> String {
     Some(plain(value)).filter(|text| !text.is_empty()).unwrap_or_else(|| "–".to_owned())
 }
 
-fn settings(visit: &Visit, config: &Value) -> Markup {
-    let rows = extended(
-        config.items("settings"),
-        |entry| json!({ "value": shown(&entry["value"]), "change": if entry.flag("reloadable") { "reload" } else { "restart" } }),
-    );
+fn settings(visit: &Visit, config: &Config) -> Markup {
+    let row = |entry: &ConfigEntry| ConfigEntry { value: shown(&entry.value).into(), ..entry.clone() };
+    let rows: Vec<_> = config.settings.iter().map(row).collect();
+    let change = |row: &ConfigEntry| json!(if row.reloadable { "reload" } else { "restart" });
     let columns = vec![
-        Column::new("Key", "key"),
-        Column::new("Value", "value"),
-        Column::new("Origin", "origin").wide(),
-        Column::new("Change by", "change").narrow().wide(),
+        Column::new("Key", "key", |row: &ConfigEntry| json!(row.key)),
+        Column::new("Value", "value", |row: &ConfigEntry| json!(row.value)),
+        Column::new("Origin", "origin", |row: &ConfigEntry| json!(row.origin)).wide(),
+        Column::new("Change by", "change", change).narrow().wide(),
     ];
     Table::new(visit, "settings", columns).render(&rows)
 }
 
-fn differences(visit: &Visit, diff: &Value) -> Markup {
-    let rows = diff.items("differences").iter().flat_map(|difference| {
-        let note = if difference.flag("mustBeEqual") { "must be equal" } else { "" };
-        extended(
-            difference.items("variants"),
-            |variant| json!({ "key": difference["key"], "value": shown(&variant["value"]), "note": note }),
-        )
+/// A value of a setting that differs among nodes.
+#[derive(Serialize)]
+struct Variant<'a> {
+    value: String,
+    nodes: &'a [String],
+    key: &'a str,
+    note: &'a str,
+}
+
+fn differences(visit: &Visit, diff: &ConfigDiff) -> Markup {
+    let rows = diff.differences.iter().flat_map(|difference| {
+        let (key, note) = (&difference.key, if difference.must_be_equal { "must be equal" } else { "" });
+        difference.variants.iter().map(move |one| Variant { value: shown(&one.value), nodes: &one.nodes, key, note })
     });
     let columns = vec![
-        Column::new("Key", "key"),
-        Column::new("Value", "value"),
-        Column::new("Nodes", "nodes"),
-        Column::new("Note", "note").wide(),
+        Column::new("Key", "key", |row: &Variant<'_>| json!(row.key)),
+        Column::new("Value", "value", |row: &Variant<'_>| json!(row.value)),
+        Column::new("Nodes", "nodes", |row: &Variant<'_>| json!(row.nodes)),
+        Column::new("Note", "note", |row: &Variant<'_>| json!(row.note)).wide(),
     ];
     Table::new(visit, "differences", columns).without_search().render(&rows.collect::<Vec<_>>())
 }
 
 /// The changes in the files of `nodes`. `reloadable` is the state of those that need no restart.
-fn changes(nodes: &[Value], reloadable: &str) -> Markup {
-    let row = |node: &Value, detail: &str, (tone, state): (&str, &str)| {
+fn changes(nodes: &[ConfigChanges], reloadable: &str) -> Markup {
+    let row = |node: &ConfigChanges, detail: &str, (tone, state): (&str, &str)| {
         html! {
             li {
-                div { strong { (text::name(node.text("node"))) } div { (text::message(detail)) } }
+                div { strong { (text::name(&node.node)) } div { (text::message(detail)) } }
                 span class={ "state " (tone) } { (state) }
             }
         }
@@ -108,15 +113,15 @@ fn changes(nodes: &[Value], reloadable: &str) -> Markup {
     html! {
         ul.list {
             @for node in nodes {
-                @if node["error"].is_string() {
-                    (row(node, node.text("error"), ("faulted", "no response")))
-                } @else if node.items("changes").is_empty() && node.items("problems").is_empty() {
+                @if let Some(error) = &node.error {
+                    (row(node, error, ("faulted", "no response")))
+                } @else if !node.has_changed_files() {
                     (row(node, "It runs with the settings in its files.", ("completed", "unchanged")))
                 }
-                @for problem in node.items("problems") { (row(node, &plain(problem), ("faulted", "invalid file"))) }
-                @for change in node.items("changes") {
-                    @let detail = format!("`{}`: {} → {}", change.text("key"), shown(&change["from"]), shown(&change["to"]));
-                    (row(node, &detail, if change.flag("reloadable") { (tone, reloadable) } else { ("waiting", "needs a restart") }))
+                @for problem in &node.problems { (row(node, problem, ("faulted", "invalid file"))) }
+                @for change in &node.changes {
+                    @let detail = format!("`{}`: {} → {}", change.key, shown(&change.from), shown(&change.to));
+                    (row(node, &detail, if change.reloadable { (tone, reloadable) } else { ("waiting", "needs a restart") }))
                 }
             }
         }

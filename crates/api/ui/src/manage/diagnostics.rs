@@ -1,15 +1,13 @@
 //! The checklists of the site of this node, and its support bundle.
 
-use fleet_core::{Error, ErrorKind};
-use fleet_operations::support::CHECKLISTS;
-use fleet_operations::support::bundle_archive;
-use fleet_operations::views::SupportBundle;
+use fleet_core::Error;
+use fleet_operations::Nothing;
+use fleet_operations::diagnostics::{CHECKLIST, Named, SUPPORT_BUNDLE};
+use fleet_operations::support::{CHECKLISTS, bundle_archive};
 use maud::html;
-use serde_json::json;
 
 use super::only_here;
 use super::sites::health;
-use crate::fields::Fields;
 use crate::page::Page;
 use crate::parts;
 use crate::visit::Visit;
@@ -23,20 +21,21 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         return Ok(page);
     }
     if visit.query("export") == BUNDLE {
-        let bundle: SupportBundle = serde_json::from_value(visit.call_json("support-bundle", json!({})).await?)
-            .map_err(|source| Error::new(ErrorKind::Internal, "read the support bundle").with_source(source))?;
-        let archive = bundle_archive(&bundle)?;
+        let archive = bundle_archive(&visit.call(SUPPORT_BUNDLE, Nothing {}).await?)?;
         visit.offer(BUNDLE, "application/gzip", || archive);
         return Ok(Page::new("Diagnostics", html! {}));
     }
     let current = Some(visit.query("list")).filter(|name| !name.is_empty()).unwrap_or("production");
     let checks = match current {
         DOCTOR => health::checks(&visit).await,
-        name => health::list(&visit, visit.call_json("checklist", json!({ "name": name })).await?.items("checks")),
+        name => {
+            let checks = visit.call(CHECKLIST, Named { name: name.to_owned() }).await?.checks;
+            health::list(&visit, &checks.iter().map(|check| serde_json::json!(check)).collect::<Vec<_>>()) // MERGE
+        }
     };
     let tab = |name: &'static str| (name, visit.to("/diagnostics").with("list", name), name == current);
     let download = html! {
-        @if visit.may_json("support-bundle") {
+        @if visit.may(&SUPPORT_BUNDLE) {
             a.button.main href=(visit.to("/diagnostics").with("export", BUNDLE)) download { "Download support bundle" }
         }
     };

@@ -1,49 +1,44 @@
 //! The list of incidents, and the page of one.
 
 use fleet_core::Error;
+use fleet_operations::incidents;
+use fleet_operations::input::Text;
+use fleet_operations::views::incident::{Incident, IncidentEntry};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use super::count_in;
-use crate::action::{Action, Look, Then};
-use crate::fields::Fields;
+use crate::action::{Action, Look, Open, Runs};
+use crate::address::Address;
+use crate::fields::milliseconds;
 use crate::page::Page;
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
 const OPEN: Action = Action {
     fields: &["title", "severity", "owner", "description"],
     keywords,
-    then: Then::Open(|visit, incident| visit.to("/incidents").below(incident.text("incidentId"))),
     ..Action::new(
         "incident_open",
-        &fleet_operations::incidents::OPEN,
+        &Open(incidents::OPEN, address),
         ["Open an incident", "Open the incident", "The incident is open"],
     )
 };
-const ACK: Action = Action::new(
-    "incident_ack",
-    &fleet_operations::incidents::ACK,
-    ["Acknowledge", "Acknowledge the incident", "It is acknowledged"],
-);
+const ACK: Action =
+    Action::new("incident_ack", &incidents::ACK, ["Acknowledge", "Acknowledge the incident", "It is acknowledged"]);
 const NOTE: Action = Action {
     more_fields: &["owner", "severity"],
-    ..step("incident_note", &fleet_operations::incidents::NOTE, ["Add a note", "Add the note", "The note is added"])
+    ..step("incident_note", &incidents::NOTE, ["Add a note", "Add the note", "The note is added"])
 };
-const MITIGATE: Action = step(
-    "incident_mitigate",
-    &fleet_operations::incidents::MITIGATE,
-    ["Mitigate", "Mark as mitigated", "It is mitigated"],
-);
+const MITIGATE: Action =
+    step("incident_mitigate", &incidents::MITIGATE, ["Mitigate", "Mark as mitigated", "It is mitigated"]);
 const RESOLVE: Action =
-    step("incident_resolve", &fleet_operations::incidents::RESOLVE, ["Resolve", "Mark as resolved", "It is resolved"]);
-const REVIEW: Action =
-    step("incident_review", &fleet_operations::incidents::REVIEW, ["Review", "Record the review", "It is reviewed"]);
+    step("incident_resolve", &incidents::RESOLVE, ["Resolve", "Mark as resolved", "It is resolved"]);
+const REVIEW: Action = step("incident_review", &incidents::REVIEW, ["Review", "Record the review", "It is reviewed"]);
 
 pub(super) const ACTIONS: &[Action] = &[OPEN, ACK, NOTE, MITIGATE, RESOLVE, REVIEW];
 
-const fn step(id: &'static str, operation: &'static dyn crate::action::Runs, texts: [&'static str; 3]) -> Action {
+const fn step(id: &'static str, operation: &'static dyn Runs, texts: [&'static str; 3]) -> Action {
     Action { fields: &["text"], keywords, ..Action::new(id, operation, texts) }
 }
 
@@ -58,39 +53,43 @@ fn keywords() -> Value {
     })
 }
 
+fn address(visit: &Visit, incident: &Incident) -> Address {
+    visit.to("/incidents").below(&incident.incident_id)
+}
+
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read_json("incident list", json!({ "all": true })).await?;
-    let incidents = found.items("incidents");
+    let incidents = visit.read(incidents::LIST, incidents::Listing { all: true }).await?.incidents;
     let columns = vec![
-        Column::new("Incident", "incidentId").narrow(),
-        Column::new("Title", "title"),
-        Column::state("State", "state"),
-        Column::new("Severity", "severity").narrow(),
-        Column::new("Owner", "owner").narrow().wide(),
-        Column::time("Respond by", "respondBy", &visit).wide(),
-        Column::time("Opened", "openedAt", &visit).wide(),
+        Column::new("Incident", "incidentId", |row: &Incident| json!(row.incident_id)).narrow(),
+        Column::new("Title", "title", |row: &Incident| json!(row.title)),
+        Column::state("State", "state", |row: &Incident| json!(row.state)),
+        Column::new("Severity", "severity", |row: &Incident| json!(row.severity)).narrow(),
+        Column::new("Owner", "owner", |row: &Incident| json!(row.owner)).narrow().wide(),
+        Column::time("Respond by", "respondBy", &visit, |row: &Incident| json!(row.respond_by)).wide(),
+        Column::time("Opened", "openedAt", &visit, |row: &Incident| json!(row.opened_at)).wide(),
     ];
-    let table = Table::new(&visit, "incidents", columns)
-        .link(|incident| visit.to("/incidents").below(incident.text("incidentId")))
-        .empty(notice::empty(
+    let table =
+        Table::new(&visit, "incidents", columns).link(|incident| address(&visit, incident)).empty(notice::empty(
             "Nothing has happened yet",
             "A critical alert opens an incident. You can open one too.",
             html! {},
         ));
-    let title = match count_in(incidents, &["open", "acknowledged", "mitigated"]) {
+    let is_unresolved = |incident: &&Incident| matches!(incident.state.as_str(), "open" | "acknowledged" | "mitigated");
+    let title = match incidents.iter().filter(is_unresolved).count() {
         0 => "No unresolved incidents".to_owned(),
         count => text::count(count, "unresolved incident"),
     };
     let content = html! {
         (parts::heading(&title, html! {}, OPEN.button(&visit, &[], Look::Main)))
-        section.sheet { (table.render(incidents)) }
+        section.sheet { (table.render(&incidents)) }
     };
     Ok(Page::new("Incidents", content).live(&["alert"]))
 }
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
-    let incident = visit.read_json("incident show", json!({ "incident": visit.segment("incident") })).await?;
-    let (id, state) = (incident.text("incidentId"), incident.text("state"));
+    let which = incidents::Which { incident: Text(visit.segment("incident").to_owned()) };
+    let incident = visit.read(incidents::SHOW, which).await?;
+    let (id, state) = (incident.incident_id.as_str(), incident.state.as_str());
     let actions: &[Action] = match state {
         "open" => &[ACK, RESOLVE, NOTE],
         "acknowledged" => &[MITIGATE, RESOLVE, NOTE],
@@ -104,34 +103,35 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         }
     };
     let content = html! {
-        (parts::heading(&format!("{id}: {}", incident.text("title")), state::badge(state), buttons))
+        (parts::heading(&format!("{id}: {}", incident.title), state::badge(state), buttons))
         div.columns {
-            (parts::sheet("Timeline", timeline(&visit, incident.items("timeline"))))
+            (parts::sheet("Timeline", timeline(&visit, &incident.timeline)))
             (parts::sheet("Response", response(&visit, &incident)))
         }
     };
     Ok(Page::new(format!("Incident {id}"), content).live(&["alert"]))
 }
 
-fn timeline(visit: &Visit, entries: &[Value]) -> Markup {
+fn timeline(visit: &Visit, entries: &[IncidentEntry]) -> Markup {
     let columns = vec![
-        Column::new("Entry", "kind").narrow(),
-        Column::new("Text", "text").cell(|entry| html! { span.whole { (entry.text("text")) } }),
-        Column::new("By", "by").narrow().wide(),
-        Column::time("When", "at", visit),
+        Column::new("Entry", "kind", |row: &IncidentEntry| json!(row.kind)).narrow(),
+        Column::new("Text", "text", |row: &IncidentEntry| json!(row.text))
+            .cell(|entry| html! { span.whole { (entry.text.as_deref().unwrap_or_default()) } }),
+        Column::new("By", "by", |row: &IncidentEntry| json!(row.by)).narrow().wide(),
+        Column::time("When", "at", visit, |row: &IncidentEntry| json!(row.at)),
     ];
     Table::new(visit, "timeline", columns).render(entries)
 }
 
-fn response(visit: &Visit, incident: &Value) -> Markup {
-    let (firing, escalations) = (incident.number("alertsFiring"), incident.number("escalations"));
+fn response(visit: &Visit, incident: &Incident) -> Markup {
+    let (firing, escalations) = (incident.alerts_firing, incident.escalations);
     parts::facts([
-        ("Severity", html! { (incident.text("severity")) ", " (incident.text("severityName")) }),
-        ("Owner", text::name(incident["owner"].as_str().unwrap_or("nobody"))),
-        ("Opened", time::exact(incident.time("openedAt"))),
-        ("Respond by", time::relative(incident.time("respondBy"), visit.now_ms())),
+        ("Severity", html! { (incident.severity) ", " (incident.severity_name) }),
+        ("Owner", text::name(incident.owner.as_deref().unwrap_or("nobody"))),
+        ("Opened", time::exact(incident.opened_at.as_deref().and_then(milliseconds))),
+        ("Respond by", time::relative(incident.respond_by.as_deref().and_then(milliseconds), visit.now_ms())),
         ("Escalated", html! { @if escalations > 0 { (text::count(escalations, "time")) } }),
         ("Alerts", html! { @if firing > 0 { a href=(visit.to("/alerts")) { (firing) " firing" } } }),
-        ("Next step", text::message(incident.text("nextStep"))),
+        ("Next step", text::message(incident.next_step.as_deref().unwrap_or_default())),
     ])
 }

@@ -5,26 +5,29 @@ mod reports;
 mod streams;
 
 use fleet_core::Error;
-use fleet_operations::views::size;
+use fleet_operations::monitor::{HEALTH, Nodes, PERF, REPORT, SECURITY, STREAMS};
+use fleet_operations::views::monitor::NodeHealth;
+use fleet_operations::views::report::percent;
+use fleet_operations::views::{Check, size};
+use fleet_operations::{Declaration, Nothing, Operation};
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{answer, only_here};
 use crate::address::Address;
-use crate::fields::Fields;
 use crate::page::Page;
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, state, text};
 use crate::visit::Visit;
 
 /// The value of the parameter `tab`, the label, and the operation. The first tab is the default.
-const TABS: [(&str, &str, &str); 6] = [
-    ("", "Health", "health"),
-    ("report", "Report", "report"),
-    ("capacity", "Capacity", "report"),
-    ("performance", "Performance", "perf"),
-    ("streams", "Streams", "streams"),
-    ("security", "Security", "report security"),
+const TABS: [(&str, &str, Declaration); 6] = [
+    ("", "Health", HEALTH.declaration),
+    ("report", "Report", REPORT.declaration),
+    ("capacity", "Capacity", REPORT.declaration),
+    ("performance", "Performance", PERF.declaration),
+    ("streams", "Streams", STREAMS.declaration),
+    ("security", "Security", SECURITY.declaration),
 ];
 
 /// The content of a tab.
@@ -47,7 +50,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         },
         _ => Box::pin(health(&visit)).await?,
     };
-    let tabs = TABS.into_iter().filter(|(.., operation)| visit.may_json(operation));
+    let tabs = TABS.into_iter().filter(|(.., operation)| visit.may(operation));
     let content = html! {
         (parts::heading(&title, html! { span.quiet { (details) } }, html! {}))
         (parts::tabs("Monitoring", tabs.map(|(tab, label, _)| (label, address(&visit, tab), tab == current))))
@@ -64,70 +67,70 @@ fn address(visit: &Visit, tab: &str) -> Address {
 }
 
 /// Runs an operation that needs no leader. `read` would give up early without one.
-async fn read(visit: &Visit, operation: &str, input: Value) -> Result<Value, Error> {
-    if visit.site_json().text("state") == "leaderless" {
-        visit.call_json(operation, input).await
+async fn read<Input, Output: 'static>(
+    visit: &Visit,
+    operation: Operation<Input, Output>,
+    input: Input,
+) -> Result<Output, Error> {
+    if visit.site().is_some_and(|site| site.state == "leaderless") {
+        visit.call(operation, input).await
     } else {
-        visit.read_json(operation, input).await
+        visit.read(operation, input).await
     }
 }
 
 async fn health(visit: &Visit) -> Result<Tab, Error> {
-    let found = read(visit, "health", json!({ "all": true })).await?;
-    let nodes = found.items("nodes");
+    let nodes = read(visit, HEALTH, Nodes { all: true }).await?.nodes;
     let columns = vec![
-        Column::new("Node", "node"),
-        Column::state("Health", "status"),
-        share("CPU", "cpuPercent").wide(),
-        share("Memory", "memoryPercent"),
-        share("Disk", "diskPercent"),
-        bytes("Disk free", "diskFreeBytes").wide(),
+        Column::new("Node", "node", |row: &NodeHealth| json!(row.node)),
+        Column::state("Health", "status", |row: &NodeHealth| json!(row.status)),
+        share("CPU", "cpuPercent", |row: &NodeHealth| row.cpu_percent).wide(),
+        share("Memory", "memoryPercent", |row: &NodeHealth| row.memory_percent),
+        share("Disk", "diskPercent", |row: &NodeHealth| row.disk_percent),
+        bytes("Disk free", "diskFreeBytes", |row: &NodeHealth| row.disk_free_bytes).wide(),
     ];
-    let table = Table::new(visit, "nodes", columns).link(|node| visit.to("/nodes").below(node.text("node")));
-    let problems = nodes.iter().flat_map(|node| node.items("checks")).filter(|check| check["result"] != "ok");
+    let table = Table::new(visit, "nodes", columns).link(|node| visit.to("/nodes").below(&node.node));
+    let problems = nodes.iter().flat_map(|node| &node.checks).filter(|check| check.result != "ok");
     let notable = ["degraded", "unhealthy", "down"]
-        .map(|status| (nodes.iter().filter(|node| node["status"] == status).count(), status));
-    let is_well = nodes.iter().all(|node| node["status"] == "healthy");
+        .map(|status| (nodes.iter().filter(|node| node.status == status).count(), status));
+    let is_well = nodes.iter().all(|node| node.status == "healthy");
     Ok(Tab {
         title: answer(nodes.len(), "node", &notable) + if is_well { ", healthy" } else { "" },
         details: "CPU is the average of the last five minutes".to_owned(),
-        content: html! { (findings("Problems", problems)) section.sheet { (table.render(nodes)) } },
+        content: html! { (findings("Problems", problems)) section.sheet { (table.render(&nodes)) } },
     })
 }
 
 async fn security(visit: &Visit) -> Result<Tab, Error> {
-    let found = visit.read_json("report security", json!({})).await?;
-    let warnings = found.items("findings").iter().filter(|finding| finding["result"] != "ok").count();
-    let content = findings("Findings", found.items("findings"));
+    let found = visit.read(SECURITY, Nothing {}).await?;
+    let warnings = found.findings.iter().filter(|finding| finding.result != "ok").count();
+    let content = findings("Findings", &found.findings);
     Ok(Tab { title: answer(warnings, "security warning", &[]), details: String::new(), content })
 }
 
 /// A card with checks; nothing if there are none.
-fn findings<'a>(title: &str, checks: impl IntoIterator<Item = &'a Value>) -> Markup {
+fn findings<'a>(title: &str, checks: impl IntoIterator<Item = &'a Check>) -> Markup {
     let items = html! {
         @for check in checks {
             li {
                 div {
-                    strong { (text::name(&text::capital(check.text("name")))) } " " span.quiet { (text::name(check.text("node"))) }
-                    div { (text::message(check.text("detail"))) }
-                    div.quiet { (text::message(check.text("nextStep"))) }
+                    strong { (text::name(&text::capital(&check.name))) } " "
+                    span.quiet { (text::name(check.node.as_deref().unwrap_or_default())) }
+                    div { (text::message(&check.detail)) }
+                    div.quiet { (text::message(check.next_step.as_deref().unwrap_or_default())) }
                 }
-                (state::badge(check.text("result")))
+                (state::badge(&check.result))
             }
         }
     };
     html! { @if !items.0.is_empty() { (parts::sheet(title, html! { ul.list { (items) } })) } }
 }
 
-/// `12.5 %`; empty if the share is not known.
-fn percent(share: &Value) -> String {
-    share.as_f64().map(|share| format!("{share:.1} %")).unwrap_or_default()
+fn share<'a, Row: 'a>(label: &'a str, key: &'a str, value: fn(&Row) -> Option<f64>) -> Column<'a, Row> {
+    Column::number(label, key, move |row: &Row| json!(value(row))).cell(move |row| html! { (percent(value(row))) })
 }
 
-fn share<'a>(label: &'a str, key: &'a str) -> Column<'a> {
-    Column::number(label, key).cell(move |row| html! { (percent(&row[key])) })
-}
-
-fn bytes<'a>(label: &'a str, key: &'a str) -> Column<'a> {
-    Column::number(label, key).cell(move |row| html! { (row[key].as_u64().map(size).unwrap_or_default()) })
+fn bytes<'a, Row: 'a>(label: &'a str, key: &'a str, value: fn(&Row) -> Option<u64>) -> Column<'a, Row> {
+    Column::number(label, key, move |row: &Row| json!(value(row)))
+        .cell(move |row| html! { (value(row).map(size).unwrap_or_default()) })
 }

@@ -1,16 +1,18 @@
 //! The logs of all nodes, the newest line first. A second tab has the output of jobs.
 
 use fleet_core::Error;
+use fleet_operations::input::Text;
+use fleet_operations::node_logs::{self, Conditions, LOGS};
+use fleet_operations::views::{LogArchives, NodeLogLine, NodeLogSource};
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::logs;
-use crate::action::{Action, Look, Then};
-use crate::fields::Fields;
+use crate::action::{Action, Look, Show};
 use crate::page::Page;
 use crate::parts::filter::{self, Filter};
 use crate::parts::form::Filled;
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text};
 use crate::visit::Visit;
 
@@ -33,10 +35,9 @@ const PERIODS: [(&str, &str); 5] = [
 
 const ARCHIVE: Action = Action {
     fields: &["olderThanMs", "node"],
-    then: Then::Show(archives),
     ..Action::new(
         "logs_archive",
-        &fleet_operations::node_logs::ARCHIVE,
+        &Show(node_logs::ARCHIVE, archives),
         ["Archive", "Archive old log files", "Archives of the nodes"],
     )
 };
@@ -44,21 +45,16 @@ pub(super) const ACTIONS: &[Action] = &[ARCHIVE];
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let filters_output = ["find", "workflow", "state"].iter().any(|name| !visit.query(name).is_empty());
-    if visit.query("tab") == "output" || filters_output || !visit.may_json("logs") {
+    if visit.query("tab") == "output" || filters_output || !visit.may(&LOGS) {
         return logs::page(visit).await;
     }
     let [node, job, level, since, grep] =
-        ["node", "job", "level", "since", "grep"].map(|name| visit.query(name).trim());
-    let input = json!({ "node": node, "job": job, "level": level, "since": since, "grep": grep, "limit": LINES_READ });
+        ["node", "job", "level", "since", "grep"].map(|name| Text(visit.query(name).trim().to_owned()));
     // The search has its own time limit, and works without a leader.
-    let (found, error) = match visit.call_json("logs", input).await {
-        Ok(found) => (found, None),
-        Err(error) => (Value::Null, Some(error)),
-    };
-    let (sources, rows): (_, Vec<Value>) =
-        (found.items("sources"), found.items("lines").iter().rev().cloned().collect());
-    let nodes: Vec<&str> = sources.iter().filter_map(|source| source["node"].as_str()).collect();
-    let responded = sources.iter().filter(|source| source["problem"].is_null()).count();
+    let found = visit.call(LOGS, Conditions { node, job, level, since, grep, limit: LINES_READ }).await;
+    let sources = found.as_ref().map_or(&[][..], |found| &found.sources);
+    let nodes: Vec<&str> = sources.iter().filter_map(|source| source.node.as_deref()).collect();
+    let responded = sources.iter().filter(|source| source.problem.is_none()).count();
     let filters = [
         Filter::Text("grep", "Text or pattern"),
         Filter::Suggesting("node", "Node", &nodes),
@@ -73,12 +69,13 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         (tabs(&visit, false))
         @for source in sources { (trouble(source)) }
         (filter::bar(&visit, &filters))
-        @if let Some(error) = &error { (notice::error(error, html! {})) }
-        @else {
-            section.sheet {
+        @match &found {
+            Err(error) => (notice::error(error, html! {})),
+            Ok(found) => section.sheet {
+                @let rows = found.lines.iter().rev().cloned().collect::<Vec<_>>();
                 (Table::new(&visit, "lines", columns(&visit)).without_search().empty(empty).render(&rows))
-                @if found.flag("hasMore") { p.hint { "These are the latest " (text::count(rows.len(), "line")) ". Filters find older ones." } }
-            }
+                @if found.has_more { p.hint { "These are the latest " (text::count(rows.len(), "line")) ". Filters find older ones." } }
+            },
         }
     };
     Ok(Page::new("Logs", content).following(None, REFRESH_MS))
@@ -90,62 +87,62 @@ pub(super) fn tabs(visit: &Visit, is_output: bool) -> Markup {
         ("Nodes", visit.to("/logs"), !is_output),
         ("Output of jobs", visit.to("/logs").with("tab", "output"), is_output),
     ];
-    html! { @if visit.may_json("logs") { (parts::tabs("Logs", tabs)) } }
+    html! { @if visit.may(&LOGS) { (parts::tabs("Logs", tabs)) } }
 }
 
-fn columns(visit: &Visit) -> Vec<Column<'_>> {
+fn columns(visit: &Visit) -> Vec<Column<'_, NodeLogLine>> {
     vec![
-        Column::time("When", "at", visit),
-        Column::state("Level", "level").cell(|line| match line.text("level") {
+        Column::time("When", "at", visit, |row: &NodeLogLine| json!(row.at)),
+        Column::state("Level", "level", |row: &NodeLogLine| json!(row.level)).cell(|line| match line.level.as_str() {
             "error" => html! { span.state.faulted { "error" } },
             level => state::badge(level),
         }),
-        Column::new("Node", "node").narrow().wide(),
-        Column::new("Message", "message").cell(move |line| {
+        Column::new("Node", "node", |row: &NodeLogLine| json!(row.node)).narrow().wide(),
+        Column::new("Message", "message", |row: &NodeLogLine| json!(row.message)).cell(move |line| {
             html! {
-                span.line title=(line.text("target")) { (text::short(line.text("message"), CHARACTERS_MAX)) }
-                @if let Some(job) = line["job"].as_str() {
-                    " " a href=(visit.to("/jobs").below(job).with("site", line.text("site"))) { "Open the job" }
+                span.line title=(line.target) { (text::short(&line.message, CHARACTERS_MAX)) }
+                @if let Some(job) = &line.job {
+                    " " a href=(visit.to("/jobs").below(job).with("site", &line.site)) { "Open the job" }
                 }
             }
         }),
-        Column::new("Site", "site").narrow().wide(),
-        Column::new("Module", "target").hidden(),
+        Column::new("Site", "site", |row: &NodeLogLine| json!(row.site)).narrow().wide(),
+        Column::new("Module", "target", |row: &NodeLogLine| json!(row.target)).hidden(),
     ]
 }
 
 /// The reasons why lines of a node or a site may be missing.
-fn trouble(source: &Value) -> Markup {
+fn trouble(source: &NodeLogSource) -> Markup {
     let name = html! {
-        @if let Some(node) = source["node"].as_str() { "Node " (text::name(node)) " of site " } @else { "Site " }
-        (text::name(source.text("site")))
+        @if let Some(node) = &source.node { "Node " (text::name(node)) " of site " } @else { "Site " }
+        (text::name(&source.site))
     };
     let reason = |reason: &str| text::message(&text::capital(reason));
     html! {
-        @if let Some(problem) = source["problem"].as_str() {
+        @if let Some(problem) = &source.problem {
             (notice::warning(html! { (name) " did not respond" }, reason(problem), html! {}))
         }
-        @for warning in source.items("warnings").iter().filter_map(Value::as_str) {
+        @for warning in &source.warnings {
             (notice::warning(html! { (name) " may lack log lines" }, reason(warning), html! {}))
         }
     }
 }
 
-fn archives(_: &Visit, result: &Value, _: &Filled) -> Markup {
+fn archives(_: &Visit, result: &LogArchives, _: &Filled) -> Markup {
     html! {
         ul.list {
-            @for archive in result.items("archives") {
+            @for archive in &result.archives {
                 li {
                     div {
-                        strong { (text::name(archive.text("node"))) } ": "
-                        @match (archive["problem"].as_str(), archive["file"].as_str()) {
+                        strong { (text::name(&archive.node)) } ": "
+                        @match (&archive.problem, &archive.file) {
                             (Some(problem), _) => (text::message(problem)),
-                            (None, Some(file)) => { (text::count(archive.number("files"), "file")) " in " span.line { (file) } }
+                            (None, Some(file)) => { (text::count(archive.files, "file")) " in " span.line { (file) } }
                             (None, None) => "no file is old enough",
                         }
-                        @if archive.flag("hasMore") { ". More old files remain for another archive." }
+                        @if archive.has_more { ". More old files remain for another archive." }
                     }
-                    (state::badge(if archive["problem"].is_string() { "failed" } else { "ok" }))
+                    (state::badge(if archive.problem.is_some() { "failed" } else { "ok" }))
                 }
             }
         }

@@ -1,14 +1,15 @@
 //! The tab with durations of recent jobs and their slow steps.
 
 use fleet_core::Error;
+use fleet_operations::monitor::{PERF, Selection};
+use fleet_operations::views::monitor::{PerformanceRow, SlowStep};
 use maud::html;
 use serde_json::json;
 
 use super::{Tab, read};
-use crate::fields::Fields;
 use crate::manage::workflow_link;
 use crate::parts::filter::{self, Filter};
-use crate::parts::json_table::{Column, PAGE_ROWS, Table};
+use crate::parts::table::{Column, PAGE_ROWS, Table};
 use crate::parts::{self, text, time};
 use crate::visit::Visit;
 
@@ -18,32 +19,36 @@ const SLOW: [(&str, &str); 4] =
 
 pub(super) async fn tab(visit: &Visit) -> Result<Tab, Error> {
     let [within_ms, slower_than_ms] = ["within", "slow"].map(|name| time::read_duration(visit.query(name)));
-    let input = json!({ "workflow": visit.query("workflow"), "withinMs": within_ms, "slowerThanMs": slower_than_ms, "limit": PAGE_ROWS });
-    let found = read(visit, "perf", input).await?;
-    let workflow = || Column::new("Workflow", "workflow").cell(|row| workflow_link(visit, row.text("workflow")));
-    let durations = || {
-        [
-            Column::number("Runs", "count").wide(),
-            Column::duration("Average", "averageMs"),
-            Column::duration("P95", "p95Ms"),
-            Column::duration("Longest", "maxMs").wide(),
-        ]
+    let (workflow, limit) = (visit.query("workflow").to_owned(), PAGE_ROWS as u32);
+    let found = read(visit, PERF, Selection { workflow, within_ms, slower_than_ms, limit }).await?;
+    let workflow = || {
+        Column::new("Workflow", "workflow", |row: &PerformanceRow| json!(row.workflow))
+            .cell(|row| workflow_link(visit, &row.workflow))
     };
-    let table = |name, columns, empty: &str| {
+    let durations = |name, mut columns: Vec<_>, empty: &str| {
+        columns.extend([
+            Column::number("Runs", "count", |row: &PerformanceRow| json!(row.count)).wide(),
+            Column::duration("Average", "averageMs", |row: &PerformanceRow| json!(row.average_ms)),
+            Column::duration("P95", "p95Ms", |row: &PerformanceRow| json!(row.p95_ms)),
+            Column::duration("Longest", "maxMs", |row: &PerformanceRow| json!(row.max_ms)).wide(),
+        ]);
         Table::new(visit, name, columns).without_search().empty(html! { p.quiet { (empty) } })
     };
-    let workflows =
-        table("workflows", [workflow()].into_iter().chain(durations()).collect(), "No job has ended in this time.");
-    let tasks = [Column::new("Task", "task"), workflow().wide()].into_iter().chain(durations()).collect();
-    let tasks = table("tasks", tasks, "These jobs ran no call or process.");
+    let workflows = durations("workflows", vec![workflow()], "No job has ended in this time.");
+    let task = Column::new("Task", "task", |row: &PerformanceRow| json!(row.task));
+    let tasks = durations("tasks", vec![task, workflow().wide()], "These jobs ran no call or process.");
     let steps = vec![
-        Column::new("Task", "task"),
-        workflow().wide(),
-        Column::duration("Took", "durationMs"),
-        Column::time("Started", "startedAt", visit).wide(),
+        Column::new("Task", "task", |row: &SlowStep| json!(row.task)),
+        Column::new("Workflow", "workflow", |row: &SlowStep| json!(row.workflow))
+            .cell(|row| workflow_link(visit, &row.workflow))
+            .wide(),
+        Column::duration("Took", "durationMs", |row: &SlowStep| json!(row.duration_ms)),
+        Column::time("Started", "startedAt", visit, |row: &SlowStep| json!(row.started_at)).wide(),
     ];
-    let steps = table("steps", steps, &format!("No step took {} or longer.", time::took(found.number("slowerThanMs"))))
-        .link(|step| visit.to("/jobs").below(step.text("jobId")));
+    let steps = Table::new(visit, "steps", steps)
+        .without_search()
+        .empty(html! { p.quiet { "No step took " (time::took(found.slower_than_ms)) " or longer." } })
+        .link(|step| visit.to("/jobs").below(step.job_id.as_deref().unwrap_or_default()));
     let filters = [
         Filter::Text("workflow", "Workflow"),
         Filter::Choice("within", "Time", &WITHIN),
@@ -51,15 +56,14 @@ pub(super) async fn tab(visit: &Visit) -> Result<Tab, Error> {
     ];
     let content = html! {
         (filter::bar(visit, &filters))
-        (parts::sheet("Workflows", workflows.render(found.items("workflows"))))
-        (parts::sheet("Tasks", tasks.render(found.items("tasks"))))
-        (parts::sheet("Slow steps", steps.render(found.items("slowSteps"))))
+        (parts::sheet("Workflows", workflows.render(&found.workflows)))
+        (parts::sheet("Tasks", tasks.render(&found.tasks)))
+        (parts::sheet("Slow steps", steps.render(&found.slow_steps)))
     };
-    let rate = found["processingRate"].as_f64().unwrap_or_default();
-    let latest = if found.flag("partial") { "the latest " } else { "" };
+    let latest = if found.partial { "the latest " } else { "" };
     Ok(Tab {
-        title: format!("{rate:.1} jobs per minute, {} queued", text::number(found.number("queueDepth"))),
-        details: format!("Durations of {latest}{}", text::count(found.number("jobs"), "ended job")),
+        title: format!("{:.1} jobs per minute, {} queued", found.processing_rate, text::number(found.queue_depth)),
+        details: format!("Durations of {latest}{}", text::count(found.jobs, "ended job")),
         content,
     })
 }

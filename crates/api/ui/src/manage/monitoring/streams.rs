@@ -1,52 +1,56 @@
 //! The tab with the stored events by type, and their consumers.
 
 use fleet_core::Error;
+use fleet_operations::monitor::{STREAMS, Stream};
+use fleet_operations::views::monitor::{EventStream, StreamConsumer};
 use fleet_operations::views::size;
 use maud::html;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{Tab, read};
-use crate::fields::{Fields, plain};
 use crate::manage::answer;
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, text};
 use crate::visit::Visit;
 
 pub(super) async fn tab(visit: &Visit) -> Result<Tab, Error> {
-    let found = read(visit, "streams", json!({})).await?;
+    let found = read(visit, STREAMS, Stream { name: String::new() }).await?;
     let streams = vec![
-        Column::new("Stream", "name"),
-        Column::number("Events", "messages"),
-        Column::number("First", "first").wide(),
-        Column::number("Last", "last").wide(),
-        Column::time("Latest", "lastAt", visit).wide(),
-        Column::number("Consumers", "consumers"),
+        Column::new("Stream", "name", |row: &EventStream| json!(row.name)),
+        Column::number("Events", "messages", |row: &EventStream| json!(row.messages)),
+        Column::number("First", "first", |row: &EventStream| json!(row.first)).wide(),
+        Column::number("Last", "last", |row: &EventStream| json!(row.last)).wide(),
+        Column::time("Latest", "lastAt", visit, |row: &EventStream| json!(row.last_at)).wide(),
+        Column::number("Consumers", "consumers", |row: &EventStream| json!(row.consumers)),
     ];
     let consumers = vec![
-        Column::new("Consumer", "name"),
-        Column::new("Kind", "kind").narrow().wide(),
-        Column::state("State", "state"),
-        Column::new("Types", "types").wide().cell(|consumer| match consumer.items("types") {
-            [] => html! { "all" },
-            _ => text::name(&plain(&consumer["types"])),
+        Column::new("Consumer", "name", |row: &StreamConsumer| json!(row.name)),
+        Column::new("Kind", "kind", |row: &StreamConsumer| json!(row.kind)).narrow().wide(),
+        Column::state("State", "state", |row: &StreamConsumer| json!(row.state)),
+        Column::new("Types", "types", |row: &StreamConsumer| json!(row.types)).wide().cell(|consumer| {
+            match consumer.types.as_slice() {
+                [] => html! { "all" },
+                types => text::name(&types.join(", ")),
+            }
         }),
-        Column::number("Position", "position").wide(),
-        Column::number("Pending", "pending"),
+        Column::number("Position", "position", |row: &StreamConsumer| json!(row.position)).wide(),
+        Column::number("Pending", "pending", |row: &StreamConsumer| json!(row.pending)),
     ];
-    let page_of = |consumer: &Value| {
-        visit.to(if consumer["kind"] == "job" { "/jobs" } else { "/schedules" }).below(consumer.text("name"))
+    let page_of = |consumer: &StreamConsumer| {
+        visit.to(if consumer.kind == "job" { "/jobs" } else { "/schedules" }).below(&consumer.name)
     };
     let consumers = Table::new(visit, "consumers", consumers)
         .link(page_of)
         .empty(html! { p.quiet { "No schedule or job waits for events." } });
     let content = html! {
-        (parts::sheet("Streams", Table::new(visit, "streams", streams).render(found.items("streams"))))
-        (parts::sheet("Consumers", consumers.render(found.items("consumers"))))
+        (parts::sheet("Streams", Table::new(visit, "streams", streams).render(&found.streams)))
+        (parts::sheet("Consumers", consumers.render(&found.consumers)))
     };
-    let events = text::count(found.number("/streams/0/messages"), "stored event");
+    let all = found.streams.first();
+    let events = text::count(all.map_or(0, |all| all.messages), "stored event");
     Ok(Tab {
-        title: format!("{events}, {}", answer(found.items("consumers").len(), "consumer", &[]).to_lowercase()),
-        details: size(found.number("/streams/0/bytes")),
+        title: format!("{events}, {}", answer(found.consumers.len(), "consumer", &[]).to_lowercase()),
+        details: size(all.and_then(|all| all.bytes).unwrap_or_default()),
         content,
     })
 }
