@@ -5,11 +5,6 @@ use fleet_operations::views::Check;
 use crate::render;
 use crate::table::Column;
 
-/// A time in RFC 3339 for a table: month, day, hour and minute in UTC. Empty if it is not set.
-pub(crate) fn minute(time: Option<&str>) -> String {
-    time.and_then(|time| time.get(5..16)).unwrap_or_default().replace('T', " ")
-}
-
 /// A table of checks with their next steps; empty without checks.
 pub(crate) fn findings<'a>(checks: impl IntoIterator<Item = &'a Check>) -> String {
     let rows = checks.into_iter().map(|check| {
