@@ -13,10 +13,9 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use jiff::Timestamp;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::job::{ACTIVE, PENDING, Statuses};
-use super::request::text;
 
 const STATUSES: Statuses = Statuses(&[
     ("pending", PENDING),
@@ -62,9 +61,9 @@ fn now() -> Timestamp {
     i64::try_from(SystemClock.now().0).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok()).unwrap_or_default()
 }
 
-/// The id of the workflow of a native object. It has no `/`, because clients put it into paths without encoding it.
-fn workflow_id(object: &Value) -> String {
-    text(&object["workflow"]).replace('/', ":")
+/// The id of a native workflow. It has no `/`, because clients put it into paths without encoding it.
+fn workflow_id(workflow: &str) -> String {
+    workflow.replace('/', ":")
 }
 
 /// The native name for such an id.

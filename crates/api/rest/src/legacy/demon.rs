@@ -10,10 +10,11 @@ use axum::Json;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use fleet_core::{Error, ErrorKind};
-use serde_json::{Value, json};
+use fleet_operations::views::{Approval, Job};
+use serde_json::json;
 
 use super::job::{ACTIVE, PENDING, Statuses, WorkflowName};
-use super::request::{Reply, Request};
+use super::request::{List, Reply, Request};
 
 const VERSION_HEADER: &str = "x-demon-api-version";
 const VERSION: &str = "v1";
@@ -47,24 +48,25 @@ pub(super) fn finish(reply: Reply) -> Response {
 }
 
 /// Whether the job belongs to the tenant or app of the request.
-fn is_in_namespace(request: &Request, job: &Value) -> bool {
-    let namespace = WorkflowName::of(job).namespace;
+fn is_in_namespace(request: &Request, job: &Job) -> bool {
+    let namespace = WorkflowName::parse(&job.workflow).namespace;
     request.selects(&json!({ "tenant": namespace, "app": namespace }), &["tenant", "app"])
 }
 
 /// The job in the path, if it belongs to the tenant, app and ritual of the request.
-async fn named_job(request: &Request) -> Result<Value, Error> {
+async fn named_job(request: &Request) -> Result<Job, Error> {
     let missing = || Error::new(ErrorKind::NotFound, "Run not found");
     let job = request.job(request.required("job")?).await.map_err(|error| match error.kind {
         // Every text is a valid id in the original.
         ErrorKind::NotFound | ErrorKind::InvalidInput => missing(),
         _ => error,
     })?;
-    let is_ritual = request.optional("ritual")?.is_none_or(|ritual| ritual == WorkflowName::of(&job).name);
+    let is_ritual = request.optional("ritual")?.is_none_or(|ritual| ritual == WorkflowName::parse(&job.workflow).name);
     if is_ritual && is_in_namespace(request, &job) { Ok(job) } else { Err(missing()) }
 }
 
 /// The open and decided approvals of the job, oldest first.
-async fn approvals_of(request: &Request, job: &Value) -> Result<Vec<Value>, Error> {
-    request.find("approval", json!({ "job": job["jobId"] }), usize::MAX, &|approval| Some(approval.clone())).await
+async fn approvals_of(request: &Request, job: &Job) -> Result<Vec<Approval>, Error> {
+    let list = List(fleet_operations::approvals::LIST, |page| (page.approvals, page.next));
+    request.find(list, json!({ "job": job.job_id }), usize::MAX, Some).await
 }

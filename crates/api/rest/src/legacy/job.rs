@@ -1,9 +1,9 @@
 //! Facts about a native job that both source systems need. Pure.
 
 use fleet_core::Error;
-use serde_json::Value;
+use fleet_operations::views::Job;
 
-use super::request::{invalid, text, time_ms};
+use super::request::{invalid, time_ms};
 
 /// The states of a job that has not started.
 pub(super) const PENDING: &[&str] = &["queued", "transferring"];
@@ -14,8 +14,7 @@ pub(super) const ACTIVE: &[&str] = &["assigned", "running", "waiting", "awaiting
 pub(super) struct Statuses(pub(super) &'static [(&'static str, &'static [&'static str])]);
 
 impl Statuses {
-    pub(super) fn of<'a>(&self, job: &'a Value) -> &'a str {
-        let state = text(&job["state"]);
+    pub(super) fn of<'a>(&self, state: &'a str) -> &'a str {
         self.0.iter().find(|(_, states)| states.contains(&state)).map_or(state, |(status, _)| status)
     }
 
@@ -42,24 +41,23 @@ impl<'a> WorkflowName<'a> {
         let (name, version) = rest.split_once(':').unwrap_or((rest, ""));
         Self { namespace, name, version }
     }
-
-    /// The workflow of a native object.
-    pub(super) fn of(object: &'a Value) -> Self {
-        Self::parse(text(&object["workflow"]))
-    }
 }
 
-pub(super) fn has_ended(job: &Value) -> bool {
-    !job["endedAt"].is_null()
+pub(super) fn has_ended(job: &Job) -> bool {
+    job.ended_at.is_some()
 }
 
-/// The run time of an ended job or task.
-pub(super) fn duration_ms(job: &Value) -> Option<i64> {
-    Some(time_ms(&job["endedAt"])? - time_ms(&job["startedAt"])?)
+/// The run time of an ended job.
+pub(super) fn duration_ms(job: &Job) -> Option<i64> {
+    between_ms(job.started_at.as_deref(), job.ended_at.as_deref())
+}
+
+pub(super) fn between_ms(start: Option<&str>, end: Option<&str>) -> Option<i64> {
+    Some(time_ms(end)? - time_ms(start)?)
 }
 
 /// Why the job has ended without an output.
-pub(super) fn error_message(job: &Value) -> Option<&str> {
-    let message = [&job["error"]["detail"], &job["error"]["title"], &job["reason"]].into_iter().find_map(Value::as_str);
-    message.filter(|_| has_ended(job) && job["state"] != "completed")
+pub(super) fn error_message(job: &Job) -> Option<&str> {
+    let message = job.error["detail"].as_str().or(job.error["title"].as_str()).or(job.reason.as_deref());
+    message.filter(|_| has_ended(job) && job.state != "completed")
 }

@@ -6,16 +6,25 @@ use axum::Json;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::Job;
+use fleet_operations::views::{Job, Jobs};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
-use serde_json::{Map, Value, json};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
 
-use fleet_operations::Calls;
 use fleet_operations::input::Parameter;
+use fleet_operations::{Calls, Operation, jobs};
 
 /// Most entries that one request reads from a native list.
 const SCANNED_MAX: usize = 20_000;
+
+pub(super) const JOBS: List<jobs::Page, Jobs, Job> = List(jobs::LIST, |page| (page.jobs, page.next));
+
+/// A native list, and a function that splits a page into its entries and the name of the next page.
+pub(super) struct List<Input, Page, Entry>(pub(super) Operation<Input, Page>, pub(super) Split<Page, Entry>);
+
+type Split<Page, Entry> = fn(Page) -> (Vec<Entry>, Option<String>);
 
 /// The result of a handler.
 pub(super) type Reply = Result<Response, Error>;
@@ -88,68 +97,68 @@ impl Request {
         names.iter().all(|name| self.input[name].is_null() || self.input[name] == entry[name])
     }
 
-    /// Runs the native operation `name`. Members of `input` that are `null` are omitted.
-    pub(super) async fn run(&self, name: &str, input: Value) -> Result<Value, Error> {
-        let failed = || Error::new(ErrorKind::Internal, format!("run the operation `{name}`"));
-        let operation = fleet_operations::all().iter().find(|operation| operation.name == name).ok_or_else(failed)?;
-        let Value::Object(mut input) = input else { return Err(failed()) };
+    /// Runs a native operation, which checks its `input`. Members that are `null` are omitted.
+    pub(super) async fn run<Output>(
+        &self,
+        operation: Operation<impl DeserializeOwned, Output>,
+        input: Value,
+    ) -> Result<Output, Error> {
+        let Value::Object(mut input) = input else { return Err(Error::new(ErrorKind::Internal, "input is no object")) };
         input.retain(|_, value| !value.is_null());
-        let output = operation.run(self.calls.clone(), input).await?;
-        serde_json::from_str(&output).map_err(|source| failed().with_source(source))
+        operation.call_with_json(self.calls.clone(), input).await
     }
 
-    /// Passes the entries of the native operation `{object} list` to `visit`, until it returns false.
-    /// Returns false if the list was too long for that.
-    pub(super) async fn scan(
+    /// Passes the entries of a list to `visit`, until it returns false. Returns false if the list was too long for that.
+    pub(super) async fn scan<Input: DeserializeOwned, Page, Entry>(
         &self,
-        object: &str,
+        List(operation, split): List<Input, Page, Entry>,
         mut filter: Value,
-        visit: &mut (dyn FnMut(&Value) -> bool + Send),
+        mut visit: impl FnMut(Entry) -> bool,
     ) -> Result<bool, Error> {
         const PAGE_ENTRIES: usize = 250;
         filter["limit"] = PAGE_ENTRIES.into();
         for _ in 0..SCANNED_MAX / PAGE_ENTRIES {
-            let page = self.run(&format!("{object} list"), filter.clone()).await?;
-            if !items(&page[format!("{object}s")]).iter().all(&mut *visit) || page["next"].is_null() {
+            let (entries, next) = split(self.run(operation, filter.clone()).await?);
+            if !entries.into_iter().all(&mut visit) || next.is_none() {
                 return Ok(true);
             }
-            filter["page"] = page["next"].clone();
+            filter["page"] = next.into();
         }
         Ok(false)
     }
 
-    /// The first `limit` results of `select` for the entries of such a list.
-    pub(super) async fn find(
+    /// The first `limit` results of `select` for the entries of a list.
+    pub(super) async fn find<Input: DeserializeOwned, Page, Entry, Found>(
         &self,
-        object: &str,
+        list: List<Input, Page, Entry>,
         filter: Value,
         limit: usize,
-        select: &(dyn Fn(&Value) -> Option<Value> + Sync),
-    ) -> Result<Vec<Value>, Error> {
+        select: impl Fn(Entry) -> Option<Found>,
+    ) -> Result<Vec<Found>, Error> {
         let mut found = Vec::new();
-        let mut visit = |entry: &Value| {
+        let visit = |entry| {
             found.extend(select(entry));
             found.len() < limit
         };
-        self.scan(object, filter, &mut visit).await?;
+        self.scan(list, filter, visit).await?;
         Ok(found)
     }
 
-    /// The native job with its `priority`, and without its tasks.
-    pub(super) async fn job(&self, id: &str) -> Result<Value, Error> {
+    pub(super) async fn job(&self, id: &str) -> Result<Job, Error> {
+        Ok(Job::from(&self.job_message(id).await?))
+    }
+
+    pub(super) async fn job_message(&self, id: &str) -> Result<v1::Job, Error> {
         let message = v1::GetJobRequest { job: id.to_owned(), ..Default::default() };
-        let job = Box::pin(self.calls.fleet(FleetClient::get_job, message)).await?;
-        let mut view = json!(Job::with_tasks(&job, &[]));
-        view["priority"] = job.priority.into();
-        Ok(view)
+        Box::pin(self.calls.fleet(FleetClient::get_job, message)).await
     }
 }
 
-pub(super) fn ok(body: Value) -> Reply {
+pub(super) fn ok(body: impl Serialize) -> Reply {
     reply(StatusCode::OK, body)
 }
 
-pub(super) fn reply(status: StatusCode, body: Value) -> Reply {
+pub(super) fn reply(status: StatusCode, body: impl Serialize) -> Reply {
     Ok((status, Json(body)).into_response())
 }
 
@@ -157,17 +166,7 @@ pub(super) fn invalid(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidInput, message)
 }
 
-/// A string in a native response; empty for `null`.
-pub(super) fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
-/// A list in a native response; empty for `null`.
-pub(super) fn items(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
-}
-
 /// A time in RFC 3339 as milliseconds since 1970.
-pub(super) fn time_ms(value: &Value) -> Option<i64> {
-    text(value).parse().ok().map(jiff::Timestamp::as_millisecond)
+pub(super) fn time_ms(time: Option<&str>) -> Option<i64> {
+    time?.parse().ok().map(jiff::Timestamp::as_millisecond)
 }

@@ -1,11 +1,13 @@
 //! The numbers and lists of the dashboard.
 
 use fleet_core::Error;
+use fleet_operations::views::{Job, Task};
+use fleet_operations::{jobs, nodes, status};
 use serde_json::{Value, json};
 
 use super::{STATUSES, native_workflow, now, robots, workflow_id};
-use crate::legacy::job::{ACTIVE, PENDING, WorkflowName, duration_ms, error_message};
-use crate::legacy::request::{Reply, Request, items, ok};
+use crate::legacy::job::{ACTIVE, PENDING, WorkflowName, between_ms, duration_ms, error_message};
+use crate::legacy::request::{JOBS, Reply, Request, ok};
 
 /// Totals of the jobs that were submitted since midnight in UTC.
 #[derive(Clone, Copy, Default)]
@@ -18,21 +20,21 @@ struct Today {
 
 impl Today {
     /// The totals of one robot or all. `None` if there are too many jobs to read.
-    async fn read(request: &Request, robot: Option<&Value>) -> Result<Option<Self>, Error> {
+    async fn read(request: &Request, robot: Option<&str>) -> Result<Option<Self>, Error> {
         let mut today = Self::default();
-        let mut visit = |job: &Value| {
-            if robot.is_none_or(|robot| job["node"] == *robot) {
-                today.add(job);
+        let visit = |job: Job| {
+            if robot.is_none_or(|robot| job.node.as_deref() == Some(robot)) {
+                today.add(&job);
             }
             true
         };
         let midnight = now().strftime("%Y-%m-%dT00:00:00Z").to_string();
-        Ok(request.scan("job", json!({ "since": midnight }), &mut visit).await?.then_some(today))
+        Ok(request.scan(JOBS, json!({ "since": midnight }), visit).await?.then_some(today))
     }
 
-    fn add(&mut self, job: &Value) {
+    fn add(&mut self, job: &Job) {
         self.jobs += 1;
-        match STATUSES.of(job) {
+        match STATUSES.of(&job.state) {
             "completed" => {
                 self.completed += 1;
                 self.completed_ms += duration_ms(job).unwrap_or(0);
@@ -48,10 +50,10 @@ impl Today {
 }
 
 pub(in crate::legacy) async fn fleet(request: Request) -> Reply {
-    let (status, nodes) = (request.run("status", json!({})).await?, request.run("node list", json!({})).await?);
-    let (nodes, today) = (items(&nodes["nodes"]), Today::read(&request, None).await?);
+    let (status, nodes) = (request.run(status::STATUS, json!({})).await?, request.run(nodes::LIST, json!({})).await?);
+    let (nodes, today) = (nodes.nodes, Today::read(&request, None).await?);
     let robots = |wanted: &str| nodes.iter().filter(|node| robots::status(node) == wanted).count();
-    let jobs = |states: &[&str]| states.iter().filter_map(|state| status["jobs"][state].as_u64()).sum::<u64>();
+    let jobs = |states: &[&str]| states.iter().filter_map(|state| status.jobs.get(*state)).sum::<u64>();
     ok(json!({
         "total_robots": nodes.len(),
         "active_robots": robots("busy"),
@@ -65,12 +67,12 @@ pub(in crate::legacy) async fn fleet(request: Request) -> Reply {
 }
 
 pub(in crate::legacy) async fn robots(request: Request) -> Reply {
-    ok(robots::selected(&request).await?.iter().map(robot_summary).collect())
+    ok(robots::selected(&request).await?.iter().map(robot_summary).collect::<Value>())
 }
 
 pub(in crate::legacy) async fn robot(request: Request) -> Reply {
     let mut robot = robot_summary(&robots::named(&request).await?);
-    let today = Today::read(&request, Some(&robot["robot_id"])).await?;
+    let today = Today::read(&request, robot["robot_id"].as_str()).await?;
     robot["memory_percent"] = Value::Null;
     robot["jobs_completed_today"] = today.map(|today| today.completed).into();
     robot["jobs_failed_today"] = today.map(|today| today.failed).into();
@@ -93,32 +95,34 @@ fn robot_summary(robot: &Value) -> Value {
 pub(in crate::legacy) async fn jobs(request: Request) -> Reply {
     let workflow = request.optional("workflow_id")?.map(native_workflow);
     let filter = json!({ "state": STATUSES.states(request.optional("status")?)?, "workflow": workflow });
-    let select = |job: &Value| Some(job_summary(job)).filter(|job| request.selects(job, &["robot_id"]));
-    ok(request.find("job", filter, request.limit(50)?, &select).await?.into())
+    let select = |job: Job| Some(job_summary(&job)).filter(|job| request.selects(job, &["robot_id"]));
+    ok(request.find(JOBS, filter, request.limit(50)?, select).await?)
 }
 
 pub(in crate::legacy) async fn job(request: Request) -> Reply {
-    let job = request.run("job get", json!({ "job": request.input["job"] })).await?;
-    let step =
-        |task: &Value| json!({ "node_id": task["name"], "status": task["state"], "duration_ms": duration_ms(task) });
+    let job = request.run(jobs::GET, json!({ "job": request.input["job"] })).await?;
+    let step = |task: &Task| {
+        let duration_ms = between_ms(task.started_at.as_deref(), task.ended_at.as_deref());
+        json!({ "node_id": task.name, "status": task.state, "duration_ms": duration_ms })
+    };
     let mut details = job_summary(&job);
-    details["claimed_at"] = job["startedAt"].clone();
+    details["claimed_at"] = json!(job.started_at);
     details["error_message"] = error_message(&job).into();
-    details["error_type"] = job["error"]["type"].clone();
-    details["retry_count"] = job["failures"].clone();
-    details["node_executions"] = items(&job["tasks"]).iter().map(step).collect();
+    details["error_type"] = job.error["type"].clone();
+    details["retry_count"] = job.failures.into();
+    details["node_executions"] = job.tasks.iter().map(step).collect();
     ok(details)
 }
 
-fn job_summary(job: &Value) -> Value {
+fn job_summary(job: &Job) -> Value {
     json!({
-        "job_id": job["jobId"],
-        "workflow_id": workflow_id(job),
-        "workflow_name": WorkflowName::of(job).name,
-        "robot_id": job["node"],
-        "status": STATUSES.of(job),
-        "created_at": job["createdAt"],
-        "completed_at": job["endedAt"],
+        "job_id": job.job_id,
+        "workflow_id": workflow_id(&job.workflow),
+        "workflow_name": WorkflowName::parse(&job.workflow).name,
+        "robot_id": job.node,
+        "status": STATUSES.of(&job.state),
+        "created_at": job.created_at,
+        "completed_at": job.ended_at,
         "duration_ms": duration_ms(job),
     })
 }

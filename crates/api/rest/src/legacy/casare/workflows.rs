@@ -1,12 +1,14 @@
 //! Workflows. A submission deploys a graph or a Serverless Workflow document, and then starts or schedules it.
 
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::views::{PutSchedule, Workflow};
+use fleet_operations::{jobs, schedules, workflows};
 use fleet_protocol::methods::Method;
 use serde_json::{Value, json};
 
 use super::{native_workflow, now, workflow_id};
 use crate::legacy::job::WorkflowName;
-use crate::legacy::request::{Reply, Request, invalid, items, ok, text};
+use crate::legacy::request::{Reply, Request, invalid, ok};
 
 /// The step after the deployment.
 enum Start<'a> {
@@ -28,7 +30,7 @@ fn submission(input: &Value) -> Result<(String, Start<'_>), Error> {
         Value::String(file) => file.clone(),
         _ => return Err(invalid("send the workflow in `workflow_json` or `workflow_data`")),
     };
-    let start = match text(trigger) {
+    let start = match trigger.as_str().unwrap_or_default() {
         _ if trigger.is_null() => default,
         "manual" => default,
         "schedule" | "scheduled" => {
@@ -49,26 +51,30 @@ pub(in crate::legacy) async fn submit(request: Request) -> Reply {
         Start::Now => request.calls.admit(Method::FleetSubmit)?,
         Start::Cron(cron) => {
             request.calls.admit(Method::FleetPutSchedule)?;
-            request.run("schedule preview", json!({ "cron": cron, "count": 1 })).await?;
+            request.run(schedules::PREVIEW, json!({ "cron": cron, "count": 1 })).await?;
         }
     }
-    let deployed = request.run("workflow deploy", json!({ "files": [file] })).await?;
-    let deployed = &deployed["workflows"][0];
-    let mut input = json!({ "workflow": deployed["workflow"], "priority": priority });
+    let deployed = request.run(workflows::DEPLOY, json!({ "files": [file] })).await?;
+    let deployed = deployed.workflows.first().map_or("", |deployed| &deployed.workflow);
+    let mut input = json!({ "workflow": deployed, "priority": priority });
     let (job, schedule, message) = match start {
-        Start::Never => (Value::Null, None, "The workflow is deployed."),
-        Start::Now => (request.run("submit", input).await?, None, "The workflow is deployed and its job is queued."),
+        Start::Never => (None, None, "The workflow is deployed."),
+        Start::Now => (
+            Some(request.run(jobs::SUBMIT, input).await?.job_id),
+            None,
+            "The workflow is deployed and its job is queued.",
+        ),
         Start::Cron(cron) => {
-            let WorkflowName { namespace, name, .. } = WorkflowName::of(deployed);
+            let WorkflowName { namespace, name, .. } = WorkflowName::parse(deployed);
             let name = format!("{namespace}:{name}");
             input["cron"] = cron.into();
             put_schedule(&request, &name, input).await?;
-            (Value::Null, Some(name), "The workflow is deployed and scheduled.")
+            (None, Some(name), "The workflow is deployed and scheduled.")
         }
     };
     ok(json!({
         "workflow_id": workflow_id(deployed),
-        "job_id": job["jobId"],
+        "job_id": job,
         "schedule_id": schedule,
         "status": "success",
         "message": message,
@@ -77,26 +83,26 @@ pub(in crate::legacy) async fn submit(request: Request) -> Reply {
 }
 
 /// A new version of a workflow takes over the schedule of the previous one.
-async fn put_schedule(request: &Request, name: &str, mut settings: Value) -> Result<Value, Error> {
+async fn put_schedule(request: &Request, name: &str, mut settings: Value) -> Result<PutSchedule, Error> {
     let mut new = settings.clone();
     new["name"] = name.into();
     settings["schedule"] = name.into();
-    match request.run("schedule create", new).await {
-        Err(error) if error.kind == ErrorKind::Conflict => request.run("schedule set", settings).await,
+    match request.run(schedules::CREATE, new).await {
+        Err(error) if error.kind == ErrorKind::Conflict => request.run(schedules::SET, settings).await,
         created => created,
     }
 }
 
 pub(in crate::legacy) async fn list(request: Request) -> Reply {
-    ok(items(&request.run("workflow list", json!({})).await?["workflows"]).iter().map(view).collect())
+    ok(request.run(workflows::LIST, json!({})).await?.workflows.iter().map(view).collect::<Value>())
 }
 
 pub(in crate::legacy) async fn get(request: Request) -> Reply {
-    ok(view(&request.run("workflow get", selected(&request)?).await?))
+    ok(view(&request.run(workflows::GET, selected(&request)?).await?))
 }
 
 pub(in crate::legacy) async fn delete(request: Request) -> Reply {
-    request.run("workflow delete", selected(&request)?).await?;
+    request.run(workflows::DELETE, selected(&request)?).await?;
     ok(json!({ "status": "success", "message": "The workflow is deleted." }))
 }
 
@@ -110,16 +116,17 @@ fn selected(request: &Request) -> Result<Value, Error> {
     Ok(json!({ "namespace": namespace, "name": name, "version": version }))
 }
 
-fn view(workflow: &Value) -> Value {
+fn view(workflow: &Workflow) -> Value {
     // A file in YAML stays text.
-    let definition = serde_json::from_str(text(&workflow["file"])).unwrap_or_else(|_| workflow["file"].clone());
+    let file = workflow.file.as_deref();
+    let definition = serde_json::from_str(file.unwrap_or_default()).unwrap_or_else(|_| json!(file));
     json!({
-        "workflow_id": workflow_id(workflow),
-        "workflow_name": workflow["name"],
+        "workflow_id": workflow_id(&workflow.workflow),
+        "workflow_name": workflow.name,
         "workflow_json": definition,
-        "version": workflow["version"],
+        "version": workflow.version,
         "description": definition["document"]["summary"],
-        "created_at": workflow["deployedAt"],
-        "updated_at": workflow["deployedAt"],
+        "created_at": workflow.deployed_at,
+        "updated_at": workflow.deployed_at,
     })
 }

@@ -2,44 +2,51 @@
 
 use axum::http::StatusCode;
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::views::{Approval, DecidedApproval};
+use fleet_operations::{Operation, approvals, users};
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::timeline::{decision, gate};
 use super::{approvals_of, named_job};
-use crate::legacy::request::{Reply, Request, invalid, ok, reply, text};
+use crate::legacy::request::{Reply, Request, invalid, ok, reply};
 
 pub(in crate::legacy) async fn grant(request: Request) -> Reply {
-    decide(&request, "approval grant", json!({ "note": request.input["note"], "data": request.input["data"] })).await
+    decide(&request, approvals::GRANT, json!({ "note": request.input["note"], "data": request.input["data"] })).await
 }
 
 pub(in crate::legacy) async fn deny(request: Request) -> Reply {
-    decide(&request, "approval deny", json!({ "note": request.input["reason"] })).await
+    decide(&request, approvals::DENY, json!({ "note": request.input["reason"] })).await
 }
 
 pub(in crate::legacy) async fn overrule(request: Request) -> Reply {
     let input = json!({ "note": request.input["note"], "data": request.input["data"], "override": true });
-    decide(&request, "approval grant", input).await
+    decide(&request, approvals::GRANT, input).await
 }
 
-async fn decide(request: &Request, operation: &str, mut input: Value) -> Reply {
+async fn decide(
+    request: &Request,
+    operation: Operation<impl DeserializeOwned, DecidedApproval>,
+    mut input: Value,
+) -> Reply {
     if !request.headers.contains_key("x-requested-with") {
         return Err(invalid("the header `X-Requested-With` is required"));
     }
     let (approver, job) = (approver(request).await?, named_job(request).await?);
     let id = approval_id(&approvals_of(request, &job).await?, request.required("gate")?)?;
-    input["approval"] = id.clone();
+    input["approval"] = json!(id);
     match request.run(operation, input).await {
-        Ok(result) if result["changed"] == false => ok(json!({ "status": "noop" })),
+        Ok(result) if !result.changed => ok(json!({ "status": "noop" })),
         Ok(result) => {
-            let mut event = decision(&job, &result["approval"]).unwrap_or_default();
+            let mut event = decision(&job, &result.approval).unwrap_or_default();
             event["approver"] = approver.into();
             ok(event)
         }
         Err(error) if matches!(error.kind, ErrorKind::Conflict | ErrorKind::FailedPrecondition) => {
-            let approval = request.run("approval get", json!({ "approval": id })).await?;
-            let state = match text(&approval["state"]) {
+            let approval = request.run(approvals::GET, json!({ "approval": id })).await?;
+            let state = match approval.state.as_str() {
                 "open" => return Err(error),
-                "expired" if operation == "approval deny" => return ok(json!({ "status": "noop" })),
+                "expired" if operation.name == approvals::DENY.name => return ok(json!({ "status": "noop" })),
                 "expired" => "denied",
                 state => state,
             };
@@ -51,10 +58,10 @@ async fn decide(request: &Request, operation: &str, mut input: Value) -> Reply {
 
 /// The name of the caller. Callers whose credential has no name may give one.
 async fn approver(request: &Request) -> Result<String, Error> {
-    let caller = request.run("whoami", json!({})).await?;
-    let name = text(&caller["name"]);
+    let caller = request.run(users::WHOAMI, json!({})).await?;
+    let name = caller.name.as_str();
     match request.optional("approver")? {
-        Some(given) if matches!(text(&caller["kind"]), "certificate" | "development") => Ok(given.to_owned()),
+        Some(given) if matches!(caller.kind.as_str(), "certificate" | "development") => Ok(given.to_owned()),
         Some(given) if !given.eq_ignore_ascii_case(name) => {
             let error = Error::new(ErrorKind::PermissionDenied, format!("`{name}` may not decide as `{given}`"));
             Err(error.with_next_step("Omit `approver`, or use the credential of the approver."))
@@ -64,14 +71,14 @@ async fn approver(request: &Request) -> Result<String, Error> {
 }
 
 /// The open approval with this name or id, else the latest one.
-fn approval_id(approvals: &[Value], name: &str) -> Result<Value, Error> {
-    let mut named = approvals.iter().filter(|approval| gate(approval) == name || approval["approvalId"] == name);
-    let mut open = named.clone().filter(|approval| approval["state"] == "open");
+fn approval_id(approvals: &[Approval], name: &str) -> Result<String, Error> {
+    let mut named = approvals.iter().filter(|one| gate(one) == name || one.approval_id.as_deref() == Some(name));
+    let mut open = named.clone().filter(|approval| approval.state == "open");
     let found = open.next().or_else(|| named.next_back());
     if open.next().is_some() {
         let error = invalid(format!("the run has several open gates called `{name}`"));
         return Err(error.with_next_step("Use an id from `fleetctl approval list` as the gate."));
     }
     let missing = || Error::new(ErrorKind::NotFound, format!("the run has no gate `{name}`"));
-    found.map(|approval| approval["approvalId"].clone()).ok_or_else(missing)
+    found.and_then(|approval| approval.approval_id.clone()).ok_or_else(missing)
 }

@@ -2,37 +2,39 @@
 
 use axum::http::StatusCode;
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::jobs;
+use fleet_operations::views::Job;
 use serde_json::{Value, json};
 
 use super::{STATUSES, named_job};
 use crate::legacy::job::{WorkflowName, duration_ms, error_message, has_ended};
-use crate::legacy::request::{Reply, Request, ok, reply, text};
+use crate::legacy::request::{JOBS, Reply, Request, ok, reply};
 
 pub(in crate::legacy) async fn start(request: Request) -> Reply {
     let (app, ritual) = (request.required("app")?, request.required("ritual")?);
     let version = request.optional("version")?.map(|version| format!(":{version}")).unwrap_or_default();
     let input = json!({ "workflow": format!("{app}/{ritual}{version}"), "input": request.input["parameters"] });
-    let submitted = request.run("submit", input).await?;
-    let id = text(&submitted["jobId"]);
+    let id = request.run(jobs::SUBMIT, input).await?.job_id;
     // The job exists now. After an error, the client would start a second one.
-    let job = request.job(id).await.unwrap_or_default();
+    let job = request.job(&id).await.ok();
     let path = format!("/api/v1/rituals/{ritual}/runs/{id}");
     let links = json!({ "run": format!("{path}?app={app}"), "envelope": format!("{path}/envelope?app={app}") });
-    let status = if job.is_null() { "Pending" } else { STATUSES.of(&job) };
-    reply(StatusCode::ACCEPTED, json!({ "runId": id, "status": status, "createdAt": job["createdAt"], "links": links }))
+    let (status, created) =
+        job.as_ref().map_or(("Pending", None), |job| (STATUSES.of(&job.state), job.created_at.as_ref()));
+    reply(StatusCode::ACCEPTED, json!({ "runId": id, "status": status, "createdAt": created, "links": links }))
 }
 
 pub(in crate::legacy) async fn list(request: Request) -> Reply {
     let workflow = format!("{}/{}", request.required("app")?, request.required("ritual")?);
     let filter = json!({ "workflow": workflow, "state": STATUSES.states(request.optional("status")?)? });
-    let runs = request.find("job", filter, request.limit(50)?, &|job| Some(summary(job))).await?;
+    let runs = request.find(JOBS, filter, request.limit(50)?, |job| Some(summary(&job))).await?;
     ok(json!({ "runs": runs }))
 }
 
 pub(in crate::legacy) async fn get(request: Request) -> Reply {
     let job = named_job(&request).await?;
     let mut run = summary(&job);
-    run["parameters"] = job["input"].clone();
+    run["parameters"] = job.input.clone();
     run["resultEnvelope"] = envelope(&job).into();
     run["error"] = error_message(&job).into();
     ok(run)
@@ -41,7 +43,7 @@ pub(in crate::legacy) async fn get(request: Request) -> Reply {
 pub(in crate::legacy) async fn result(request: Request) -> Reply {
     let job = named_job(&request).await?;
     let envelope = envelope(&job).ok_or_else(|| Error::new(ErrorKind::NotFound, "Result envelope not available"))?;
-    ok(json!({ "runId": job["jobId"], "envelope": envelope }))
+    ok(json!({ "runId": job.job_id, "envelope": envelope }))
 }
 
 pub(in crate::legacy) async fn cancel(request: Request) -> Reply {
@@ -49,33 +51,33 @@ pub(in crate::legacy) async fn cancel(request: Request) -> Reply {
     if has_ended(&job) {
         return reply(StatusCode::CONFLICT, json!({ "canceled": false, "reason": "The run has already ended." }));
     }
-    request.run("job cancel", json!({ "job": job["jobId"] })).await?;
-    ok(json!({ "canceled": true, "runId": job["jobId"] }))
+    request.run(jobs::CANCEL, json!({ "job": job.job_id })).await?;
+    ok(json!({ "canceled": true, "runId": job.job_id }))
 }
 
 /// The result of a completed or failed job.
-pub(super) fn envelope(job: &Value) -> Option<Value> {
-    let result = match STATUSES.of(job) {
-        "Completed" => json!({ "success": true, "data": job["output"] }),
+pub(super) fn envelope(job: &Job) -> Option<Value> {
+    let result = match STATUSES.of(&job.state) {
+        "Completed" => json!({ "success": true, "data": job.output }),
         "Failed" => {
-            json!({ "success": false, "error": { "code": job["error"]["type"], "message": error_message(job) } })
+            json!({ "success": false, "error": { "code": job.error["type"], "message": error_message(job) } })
         }
         _ => return None,
     };
     Some(json!({ "result": result, "diagnostics": [], "metrics": { "duration": { "total_ms": duration_ms(job) } } }))
 }
 
-fn summary(job: &Value) -> Value {
-    let workflow = WorkflowName::of(job);
-    let updated = ["endedAt", "startedAt", "createdAt"].into_iter().find_map(|time| job[time].as_str());
+fn summary(job: &Job) -> Value {
+    let workflow = WorkflowName::parse(&job.workflow);
+    let updated = [&job.ended_at, &job.started_at, &job.created_at].into_iter().flatten().next();
     json!({
-        "runId": job["jobId"],
+        "runId": job.job_id,
         "app": workflow.namespace,
         "ritual": workflow.name,
         "version": workflow.version,
-        "status": STATUSES.of(job),
-        "createdAt": job["createdAt"],
+        "status": STATUSES.of(&job.state),
+        "createdAt": job.created_at,
         "updatedAt": updated,
-        "completedAt": job["endedAt"],
+        "completedAt": job.ended_at,
     })
 }

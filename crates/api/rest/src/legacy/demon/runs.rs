@@ -1,29 +1,32 @@
 //! Runs in the operator API.
 
-use serde_json::{Value, json};
+use fleet_operations::jobs;
+use fleet_operations::views::Job;
+use serde_json::json;
 
 use super::timeline::{Timeline, end};
 use super::{STATUSES, approvals_of, is_in_namespace, named_job};
 use crate::legacy::job::WorkflowName;
-use crate::legacy::request::{Reply, Request, items, ok, text};
+use crate::legacy::request::{JOBS, Reply, Request, ok};
 
 pub(in crate::legacy) async fn list(request: Request) -> Reply {
     let ritual = request.optional("ritual")?.unwrap_or_default().to_lowercase();
     let run = request.optional("runId")?.unwrap_or_default().to_lowercase();
-    let select = |job: &Value| {
-        let (id, name) = (text(&job["jobId"]), WorkflowName::of(job).name);
-        let fits = is_in_namespace(&request, job) && id.contains(&run) && name.to_lowercase().contains(&ritual);
-        fits.then(|| json!({ "runId": id, "ritualId": name, "startTs": job["createdAt"], "status": STATUSES.of(job) }))
+    let select = |job: Job| {
+        let (id, name) = (job.job_id.as_deref().unwrap_or_default(), WorkflowName::parse(&job.workflow).name);
+        let fits = is_in_namespace(&request, &job) && id.contains(&run) && name.to_lowercase().contains(&ritual);
+        let status = STATUSES.of(&job.state);
+        fits.then(|| json!({ "runId": id, "ritualId": name, "startTs": job.created_at, "status": status }))
     };
     let filter = json!({ "state": STATUSES.states(request.optional("status")?)? });
-    ok(request.find("job", filter, request.limit(50)?, &select).await?.into())
+    ok(request.find(JOBS, filter, request.limit(50)?, select).await?)
 }
 
 pub(in crate::legacy) async fn get(request: Request) -> Reply {
     let job = named_job(&request).await?;
-    let job = request.run("job get", json!({ "job": job["jobId"] })).await?;
+    let job = request.run(jobs::GET, json!({ "job": job.job_id })).await?;
     let approvals = approvals_of(&request, &job).await?;
-    let mut events = Timeline::default().advance(&job, items(&job["tasks"]), &approvals);
+    let mut events = Timeline::default().advance(&job, &job.tasks, &approvals);
     events.extend(end(&job));
-    ok(json!({ "runId": job["jobId"], "ritualId": WorkflowName::of(&job).name, "events": events }))
+    ok(json!({ "runId": job.job_id, "ritualId": WorkflowName::parse(&job.workflow).name, "events": events }))
 }

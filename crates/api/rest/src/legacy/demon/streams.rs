@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use super::rituals::envelope;
 use super::timeline::{Timeline, end};
 use super::{STATUSES, approvals_of, named_job};
-use crate::legacy::request::{Reply, Request, text};
+use crate::legacy::request::{Reply, Request};
 
 /// The id of the last event. Browsers connect again with it, and stop after an empty response.
 const ENDED: &str = "ended";
@@ -31,7 +31,7 @@ pub(in crate::legacy) async fn events(request: Request) -> Reply {
     }
     request.calls.admit(Method::FleetListApprovals)?;
     let notice =
-        |name: &str| Event::default().event(name).data(json!({ "type": name, "runId": job["jobId"] }).to_string());
+        |name: &str| Event::default().event(name).data(json!({ "type": name, "runId": job.job_id }).to_string());
     let (init, heartbeat) = (notice("init"), notice("heartbeat"));
     let changes = watch(&request, &job, true).await?;
     let appended = stream::unfold(Follower { request, job, changes, timeline: Timeline::default() }, Follower::next);
@@ -41,7 +41,7 @@ pub(in crate::legacy) async fn events(request: Request) -> Reply {
 /// Turns the changes of a job into events.
 struct Follower {
     request: Request,
-    job: Value,
+    job: Job,
     changes: BoxStream<'static, v1::JobChange>,
     timeline: Timeline,
 }
@@ -50,14 +50,14 @@ impl Follower {
     async fn next(mut self) -> Option<(Vec<Event>, Self)> {
         let change = self.changes.next().await?;
         let approvals = approvals_of(&self.request, &self.job).await.ok()?;
-        let tasks: Vec<Value> = change.tasks.iter().map(|task| json!(Task::from(task))).collect();
+        let tasks: Vec<Task> = change.tasks.iter().map(Task::from).collect();
         let append = |event: Value| {
             let data = json!({ "type": "event", "runId": event["runId"], "event": event });
             Event::default().event("append").data(data.to_string())
         };
         let mut events: Vec<Event> =
             self.timeline.advance(&self.job, &tasks, &approvals).into_iter().map(append).collect();
-        events.extend(change.job.and_then(|job| end(&json!(Job::from(&job)))).map(|event| append(event).id(ENDED)));
+        events.extend(change.job.and_then(|job| end(&Job::from(&job))).map(|event| append(event).id(ENDED)));
         Some((events, self))
     }
 }
@@ -66,17 +66,17 @@ impl Follower {
 pub(in crate::legacy) async fn statuses(request: Request) -> Reply {
     let changes = watch(&request, &named_job(&request).await?, false).await?;
     let events = changes.map(|change| {
-        let Some(job) = change.job.map(|job| json!(Job::from(&job))) else { return Vec::new() };
-        let status = json!({ "type": "status", "runId": job["jobId"], "status": STATUSES.of(&job) });
+        let Some(job) = change.job.map(|job| Job::from(&job)) else { return Vec::new() };
+        let status = json!({ "type": "status", "runId": job.job_id, "status": STATUSES.of(&job.state) });
         let result =
-            envelope(&job).map(|result| json!({ "type": "envelope", "runId": job["jobId"], "envelope": result }));
+            envelope(&job).map(|result| json!({ "type": "envelope", "runId": job.job_id, "envelope": result }));
         [status].into_iter().chain(result).map(|data| Event::default().data(data.to_string())).collect()
     });
     respond(events.boxed(), KeepAlive::new())
 }
 
-async fn watch(request: &Request, job: &Value, tasks: bool) -> Result<BoxStream<'static, v1::JobChange>, Error> {
-    let message = v1::WatchJobRequest { job: text(&job["jobId"]).to_owned(), tasks };
+async fn watch(request: &Request, job: &Job, tasks: bool) -> Result<BoxStream<'static, v1::JobChange>, Error> {
+    let message = v1::WatchJobRequest { job: job.job_id.clone().unwrap_or_default(), tasks };
     let changes = request.calls.fleet(FleetClient::watch_job, message).await?;
     Ok(changes
         .take_until(request.calls.refused(Method::FleetWatchJob))

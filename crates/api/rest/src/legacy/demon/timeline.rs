@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use fleet_operations::views::{Approval, Job, Task};
 use serde_json::{Value, json};
 
 use crate::legacy::job::{WorkflowName, error_message, has_ended};
-use crate::legacy::request::{text, time_ms};
+use crate::legacy::request::time_ms;
 
 /// Returns each event before the end of a run once.
 #[derive(Default)]
@@ -17,29 +18,25 @@ pub(super) struct Timeline {
 
 impl Timeline {
     /// The new events, oldest first.
-    pub(super) fn advance(&mut self, job: &Value, tasks: &[Value], approvals: &[Value]) -> Vec<Value> {
+    pub(super) fn advance(&mut self, job: &Job, tasks: &[Task], approvals: &[Approval]) -> Vec<Value> {
         let mut events = Vec::new();
-        if self.is_new("started", &job["jobId"]) {
-            events.push(event(job, "ritual.started", &job["createdAt"], json!({})));
+        if self.is_new("started", job.job_id.as_deref()) {
+            events.push(event(job, "ritual.started", job.created_at.as_deref(), json!({})));
         }
         for approval in approvals {
-            if self.is_new("requested", &approval["approvalId"]) {
-                let details = json!({ "gateId": gate(approval), "requester": null, "reason": approval["title"] });
-                events.push(event(job, "approval.requested", &approval["openedAt"], details));
+            if self.is_new("requested", approval.approval_id.as_deref()) {
+                let details = json!({ "gateId": gate(approval), "requester": null, "reason": approval.title });
+                events.push(event(job, "approval.requested", approval.opened_at.as_deref(), details));
             }
-            events.extend(decision(job, approval).filter(|_| self.is_new("decided", &approval["approvalId"])));
+            events.extend(decision(job, approval).filter(|_| self.is_new("decided", approval.approval_id.as_deref())));
         }
-        for task in tasks.iter().filter(|task| !task["startedAt"].is_null()) {
-            if self.is_new("task", &task["task"]) {
-                events.push(event(
-                    job,
-                    "ritual.state.transitioned",
-                    &task["startedAt"],
-                    json!({ "toState": task["name"] }),
-                ));
+        for task in tasks.iter().filter(|task| task.started_at.is_some()) {
+            if self.is_new("task", Some(&task.task)) {
+                let details = json!({ "toState": task.name });
+                events.push(event(job, "ritual.state.transitioned", task.started_at.as_deref(), details));
             }
         }
-        events.sort_by_cached_key(|event| time_ms(&event["ts"]));
+        events.sort_by_cached_key(|event| time_ms(event["ts"].as_str()));
         for event in events.iter_mut().filter(|event| event.get("toState").is_some()) {
             event["fromState"] = std::mem::replace(&mut self.state, event["toState"].clone());
             // The event schemas and the operator API of Demon use different names.
@@ -49,29 +46,28 @@ impl Timeline {
         events
     }
 
-    fn is_new(&mut self, kind: &'static str, id: &Value) -> bool {
-        self.reported.insert((kind, text(id).to_owned()))
+    fn is_new(&mut self, kind: &'static str, id: Option<&str>) -> bool {
+        self.reported.insert((kind, id.unwrap_or_default().to_owned()))
     }
 }
 
 /// The last event, if the job has ended.
-pub(super) fn end(job: &Value) -> Option<Value> {
-    let (name, details) = match text(&job["state"]) {
+pub(super) fn end(job: &Job) -> Option<Value> {
+    let (name, details) = match job.state.as_str() {
         _ if !has_ended(job) => return None,
-        "completed" => ("ritual.completed", json!({ "outputs": job["output"] })),
+        "completed" => ("ritual.completed", json!({ "outputs": job.output })),
         "cancelled" => ("ritual.canceled", json!({})),
         _ => ("ritual.failed", json!({ "error": error_message(job) })),
     };
-    Some(event(job, name, &job["endedAt"], details))
+    Some(event(job, name, job.ended_at.as_deref(), details))
 }
 
 /// The event about the decision, if there is one.
-pub(super) fn decision(job: &Value, approval: &Value) -> Option<Value> {
-    let (by, note) = (&approval["decidedBy"], &approval["note"]);
-    let (name, mut details) = match text(&approval["state"]) {
-        "granted" if approval["override"] == true => {
-            let level = approval["level"].as_u64().map(|level| level + 1);
-            ("approval.override", json!({ "approver": by, "overrideLevel": level, "note": note }))
+pub(super) fn decision(job: &Job, approval: &Approval) -> Option<Value> {
+    let (by, note) = (&approval.decided_by, &approval.note);
+    let (name, mut details) = match approval.state.as_str() {
+        "granted" if approval.overridden => {
+            ("approval.override", json!({ "approver": by, "overrideLevel": approval.level + 1, "note": note }))
         }
         "granted" => ("approval.granted", json!({ "approver": by, "note": note })),
         "denied" => ("approval.denied", json!({ "approver": by, "reason": note })),
@@ -79,20 +75,20 @@ pub(super) fn decision(job: &Value, approval: &Value) -> Option<Value> {
         _ => return None,
     };
     details["gateId"] = gate(approval).into();
-    Some(event(job, name, &approval["decidedAt"], details))
+    Some(event(job, name, approval.decided_at.as_deref(), details))
 }
 
 /// The id of the gate: the name of the task.
-pub(super) fn gate(approval: &Value) -> &str {
-    text(&approval["task"]).rsplit('/').next().unwrap_or_default()
+pub(super) fn gate(approval: &Approval) -> &str {
+    approval.task.rsplit('/').next().unwrap_or_default()
 }
 
-fn event(job: &Value, name: &str, at: &Value, mut event: Value) -> Value {
-    let workflow = WorkflowName::of(job);
+fn event(job: &Job, name: &str, at: Option<&str>, mut event: Value) -> Value {
+    let workflow = WorkflowName::parse(&job.workflow);
     event["event"] = format!("{name}:v1").into();
-    event["ts"] = at.clone();
+    event["ts"] = at.into();
     event["tenantId"] = workflow.namespace.into();
-    event["runId"] = job["jobId"].clone();
+    event["runId"] = json!(job.job_id);
     event["ritualId"] = workflow.name.into();
     event
 }
