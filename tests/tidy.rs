@@ -49,6 +49,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("alerts", OPERATIONS_USE),
     ("archives", &["core"]),
     ("backup", BACKUP_USES),
+    ("checks", &["core", "protocol", "store", "membership", "node", "trust", "site-access", "sites"]),
     ("diagnostics", OPERATIONS_USE),
     ("logs", OPERATIONS_USE),
     ("maintenance", OPERATIONS_USE),
@@ -82,7 +83,7 @@ const SERVICES_USE: &[&str] = &[
     "sites",
 ];
 
-/// The areas of operations know the site, but neither each other nor the services for jobs.
+/// The areas of operations know the site and the checks, but neither each other nor the services for jobs.
 const OPERATIONS_USE: &[&str] = &[
     "core",
     "protocol",
@@ -95,6 +96,7 @@ const OPERATIONS_USE: &[&str] = &[
     "trust",
     "http-server",
     "site-access",
+    "checks",
 ];
 
 /// A backup also has the files of jobs, and its verification runs a workflow.
@@ -135,6 +137,7 @@ const FLEETD_USES: &[&str] = &[
     "alerts",
     "archives",
     "backup",
+    "checks",
     "diagnostics",
     "logs",
     "maintenance",
@@ -156,6 +159,7 @@ const GRPC_USERS: &[&str] = &[
     "fleetctl",
     "alerts",
     "backup",
+    "checks",
     "diagnostics",
     "logs",
     "maintenance",

@@ -1,11 +1,11 @@
 //! Converts the crates' own types to messages of the protocol.
 
 use fleet_core::{Error, NodeId, SiteName, limits};
-use fleet_http_server::{CheckReport, HealthDocument};
 use fleet_membership::{Member, MemberState, Metadata, View};
 use fleet_node::ports::KnownSite;
 use fleet_protocol::pb::{peer, v1};
 use fleet_replication::Status;
+use fleet_site_access::nodes::name_of;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::{Keyring, NodeProfile, NodeRecord, NodeStanding, SiteRecord};
@@ -81,24 +81,6 @@ fn node_state(record: &NodeRecord, member: Option<&Member>) -> &'static str {
         (NodeStanding::Draining { .. }, MemberState::Alive) => MemberState::Draining.as_str(),
         _ => state.as_str(),
     }
-}
-
-/// The checks of `/health` of `node`.
-pub(super) fn health_checks(node: &str, document: HealthDocument) -> Vec<v1::Check> {
-    let check = |(name, check): (&'static str, CheckReport)| v1::Check {
-        name: name.to_owned(),
-        node: node.to_owned(),
-        result: check.status.to_owned(),
-        detail: check.detail,
-        next_step: check.next_step.to_owned(),
-    };
-    document.checks.into_iter().map(check).collect()
-}
-
-/// The name of `node`, or its id if it is not among `nodes`.
-pub(super) fn name_of(nodes: &[NodeRecord], node: NodeId) -> String {
-    let record = nodes.iter().find(|record| record.id == node);
-    record.map_or_else(|| node.to_string(), |record| record.profile.name.clone())
 }
 
 /// This node's site.

@@ -26,8 +26,8 @@ use fleet_node::Node;
 use fleet_node::actor_mesh::Links;
 use fleet_node::catalog::SiteCatalogSync;
 use fleet_node::ports::Sites;
+use fleet_protocol::check::{Check, messages};
 use fleet_protocol::pb::v1;
-use fleet_protocol::tls::CertificateCell;
 use fleet_replication::command::Action;
 use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::{Site, not_found, read_failed};
@@ -38,6 +38,7 @@ use fleet_store::state::{jobs as state, sites};
 use fleet_trust::identity::Identity;
 use fleet_trust::principal::Requester;
 use fleet_trust::sender::Sender;
+use futures_util::future::BoxFuture;
 use tokio::sync::watch as tokio_watch;
 
 use super::access::provider::Provider;
@@ -46,7 +47,10 @@ use super::elsewhere::OtherSites;
 use super::files::{Files, LocalFiles};
 use super::jobs::Jobs;
 use super::output::ProcessOutput;
-use super::{Events, convert, doctor, live, removal};
+use super::{Events, convert, live, removal};
+
+/// Runs the checks of `doctor`. The argument is true if another node collects the results, and wants only this node's.
+pub type RunDoctor = Arc<dyn Fn(bool) -> BoxFuture<'static, Vec<Check>> + Send + Sync>;
 
 /// The service. Each request gets a clone.
 #[derive(Clone)]
@@ -72,7 +76,6 @@ pub(crate) struct Shared {
     node: Node,
     identity: Identity,
     membership: Membership,
-    certificate: CertificateCell,
     root: Digest,
     keeper: TrustKeeper,
     pub(crate) intake: Intake,
@@ -80,7 +83,6 @@ pub(crate) struct Shared {
     output: ProcessOutput,
     files: Files,
     links: Option<Links>,
-    links_wanted: bool,
     reserve_bytes: u64,
     events: Events,
     health: Arc<dyn FactsSource>,
@@ -90,7 +92,7 @@ pub(crate) struct Shared {
     restart: tokio_watch::Sender<bool>,
     log_ins: LogIns,
     provider: Option<Arc<Provider>>,
-    further_checks: doctor::FurtherChecks,
+    doctor: RunDoctor,
 }
 
 /// The parts of the service.
@@ -103,8 +105,6 @@ pub struct FleetServiceParts {
     pub identity: Identity,
     /// The site's membership.
     pub membership: Membership,
-    /// The node's certificate.
-    pub certificate: CertificateCell,
     /// SHA-256 of the fleet's root certificate.
     pub root: Digest,
     /// Compiles definitions.
@@ -115,8 +115,6 @@ pub struct FleetServiceParts {
     pub files: JobFiles,
     /// Links to other nodes' actors, if they could be started.
     pub links: Option<Links>,
-    /// Whether links are enabled.
-    pub links_wanted: bool,
     /// Free space below which new work is refused, bytes.
     pub reserve_bytes: u64,
     /// The facts for `/health`.
@@ -129,8 +127,8 @@ pub struct FleetServiceParts {
     pub restart: tokio_watch::Sender<bool>,
     /// The OpenID provider, if the settings name one.
     pub provider: Option<Arc<Provider>>,
-    /// The checks of other crates for `doctor`.
-    pub further_checks: doctor::FurtherChecks,
+    /// The checks of `doctor`.
+    pub doctor: RunDoctor,
 }
 
 impl FleetService {
@@ -141,20 +139,18 @@ impl FleetService {
             node,
             identity,
             membership,
-            certificate,
             root,
             interpreter,
             logs,
             files,
             links,
-            links_wanted,
             reserve_bytes,
             health,
             other_sites,
             catalogs,
             restart,
             provider,
-            further_checks,
+            doctor,
         } = parts;
         let jobs = Jobs::new(site.clone(), interpreter.clone());
         let intake = Intake::new(identity.site.clone(), interpreter);
@@ -166,7 +162,6 @@ impl FleetService {
             node,
             identity,
             membership,
-            certificate,
             root,
             keeper,
             intake,
@@ -174,7 +169,6 @@ impl FleetService {
             output,
             files,
             links,
-            links_wanted,
             reserve_bytes,
             events,
             health,
@@ -184,7 +178,7 @@ impl FleetService {
             restart,
             log_ins: LogIns::default(),
             provider,
-            further_checks,
+            doctor,
         };
         Self { shared: Arc::new(shared), requester: Requester::Unknown, sender: Sender::default() }
     }
@@ -258,23 +252,9 @@ impl FleetService {
     }
 
     async fn checks(&self, local_only: bool) -> Vec<v1::Check> {
-        let own = doctor::OwnParts {
-            name: &self.identity.name,
-            is_dev: self.identity.dev,
-            site: &self.site,
-            certificate: &self.certificate,
-            links: self.links.as_ref(),
-            links_wanted: self.links_wanted,
-            membership: &self.membership,
-            other_sites: &self.other_sites,
-            catalogs: &self.catalogs,
-            own_address: &self.identity.advertise,
-        };
-        let view = self.membership.current_view();
-        let others = async { if local_only { Vec::new() } else { doctor::ask_others(&self.site, &view).await } };
-        let (own, further, others) = tokio::join!(doctor::run(own), (self.further_checks)(local_only), others);
-        let pause = pause::check(&self.site, &self.identity.name).filter(|_| !local_only);
-        [own, further, others, Vec::from_iter(pause)].concat()
+        let mut checks = (self.doctor)(local_only).await;
+        checks.extend(pause::check(&self.site, &self.identity.name).filter(|_| !local_only));
+        messages(checks)
     }
 
     async fn drain_here(self, request: v1::DrainNodeRequest) -> Result<v1::Node, Error> {
@@ -343,12 +323,11 @@ impl FleetService {
         let health = self.health.facts().document();
         let voters = voters::check(&known, &self.identity.name);
         let status = match health.status {
-            HealthStatus::Healthy if voters.result != "ok" => HealthStatus::Degraded,
+            HealthStatus::Healthy if !voters.is_ok() => HealthStatus::Degraded,
             status => status,
         };
-        let mut checks = convert::health_checks(&self.identity.name, health);
-        checks.push(voters);
-        checks.extend(pause::check(&self.site, &self.identity.name));
+        let pause = pause::check(&self.site, &self.identity.name);
+        let checks = messages(health.checks_at(&self.identity.name).chain([voters]).chain(pause));
         let mut nodes = std::collections::HashMap::new();
         for node in known {
             *nodes.entry(node.state).or_default() += 1;

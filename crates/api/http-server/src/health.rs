@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use fleet_core::Timestamp;
-use serde::Serialize;
+use fleet_protocol::check::{Check, Verdict};
+use serde::{Serialize, Serializer};
 use serde_json::{Map, Value};
 
 /// The next step for problems of the node itself.
@@ -28,73 +29,38 @@ pub struct HealthFacts {
     /// Robots of the site that are alive, as known here.
     pub robots_online: u32,
     /// Additional checks.
-    pub checks: Vec<NamedCheck>,
+    pub checks: Vec<Check>,
     /// The checks of the machine. They never make the node unhealthy: a restart would not free its disk.
-    pub resources: Vec<ResourceCheck>,
+    pub resources: Vec<HealthCheck>,
     /// The reason why the store is not open, if known.
     pub failure: Option<String>,
     /// Wall time of these facts.
     pub now: Timestamp,
 }
 
-/// One named check.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NamedCheck {
-    /// The name of the check.
-    pub name: &'static str,
-    /// Its result.
-    pub check: HealthCheck,
-}
-
-/// The result of a check.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+/// A check in the document of `/health`.
+#[derive(Clone, Debug)]
 pub struct HealthCheck {
-    /// `ok`, `warn` or `fail`.
-    pub status: &'static str,
-    /// The finding.
-    pub detail: String,
-}
-
-/// The check of a resource of the machine.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ResourceCheck {
-    /// The name of the check.
-    pub name: &'static str,
-    /// Its result.
-    pub check: HealthCheck,
-    /// What to do about a problem.
-    pub next_step: &'static str,
+    /// The check.
+    pub check: Check,
     /// Its measurements by key.
     pub figures: Vec<(&'static str, Value)>,
 }
 
-/// A check in the document of `/health`.
-#[derive(Clone, Debug, Serialize)]
-pub struct CheckReport {
-    /// `ok`, `warn` or `fail`.
-    pub status: &'static str,
-    /// The finding.
-    pub detail: String,
-    /// What to do; empty without a problem.
-    #[serde(skip)]
-    pub next_step: &'static str,
-    /// Further keys, which existing probes of machines parse.
-    #[serde(flatten)]
-    figures: Map<String, Value>,
-}
-
-impl CheckReport {
-    fn of(check: HealthCheck, next_step: &'static str, figures: &[(&'static str, Value)]) -> Self {
-        let HealthCheck { status, detail } = check;
-        let level = match status {
-            "ok" => HealthStatus::Healthy,
-            "warn" => HealthStatus::Degraded,
-            _ => HealthStatus::Unhealthy,
+/// `status` and `detail`, then the keys that existing probes of machines parse.
+impl Serialize for HealthCheck {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let level = match self.check.verdict {
+            Verdict::Ok => HealthStatus::Healthy,
+            Verdict::Manual | Verdict::Warn => HealthStatus::Degraded,
+            Verdict::Fail => HealthStatus::Unhealthy,
         };
-        let words = [("level", Value::from(level.as_str())), ("message", Value::from(detail.as_str()))];
-        let all = words.iter().chain(figures).map(|(key, value)| ((*key).to_owned(), value.clone()));
-        let figures = all.collect();
-        Self { status, detail, next_step: if status == "ok" { "" } else { next_step }, figures }
+        let member = |(key, value): (&str, Value)| (key.to_owned(), value);
+        let detail = Value::from(self.check.detail.as_str());
+        let own = [("status", Value::from(self.check.verdict.as_str())), ("detail", detail.clone())];
+        let words = [("level", Value::from(level.as_str())), ("message", detail)];
+        let probed: Map<String, Value> = words.into_iter().chain(self.figures.clone()).map(member).collect();
+        serializer.collect_map(own.into_iter().map(member).chain(probed))
     }
 }
 
@@ -157,7 +123,14 @@ pub struct HealthDocument {
     /// RFC 3339.
     pub timestamp: String,
     /// The single checks by name.
-    pub checks: BTreeMap<&'static str, CheckReport>,
+    pub checks: BTreeMap<String, HealthCheck>,
+}
+
+impl HealthDocument {
+    /// Its checks as those of `node`, by name.
+    pub fn checks_at(&self, node: &str) -> impl Iterator<Item = Check> {
+        self.checks.values().map(move |one| one.check.clone().at(node))
+    }
 }
 
 impl HealthFacts {
@@ -166,7 +139,7 @@ impl HealthFacts {
         let checks = self.all_checks();
         let status = if !self.store_open || !self.group_running {
             HealthStatus::Unhealthy
-        } else if checks.values().any(|check| check.status != "ok") {
+        } else if checks.values().any(|one| !one.check.is_ok()) {
             HealthStatus::Degraded
         } else {
             HealthStatus::Healthy
@@ -188,33 +161,29 @@ impl HealthFacts {
         }
     }
 
-    fn all_checks(&self) -> BTreeMap<&'static str, CheckReport> {
-        let store = if self.store_open { ("ok", "open".to_owned()) } else { ("fail", self.why_closed()) };
+    fn all_checks(&self) -> BTreeMap<String, HealthCheck> {
+        let why_closed = self.failure.as_deref().unwrap_or("it failed and is being reopened");
+        let store =
+            if self.store_open { Check::ok("store", "open") } else { Check::fail("store", why_closed, RUN_DOCTOR) };
         let group = match (self.group_running, self.leader_known) {
-            (false, _) => ("fail", "not running"),
-            (true, false) => ("warn", "no leader is known"),
-            (true, true) => ("ok", "a leader is known"),
+            (false, _) => Check::fail("group", "not running", RUN_DOCTOR),
+            (true, false) => Check::warn("group", "no leader is known", RUN_DOCTOR),
+            (true, true) => Check::ok("group", "a leader is known"),
         };
         let application = match self.store_open && self.group_running {
-            true => ("ok", "Application is running"),
-            false => ("fail", "Application is not running"),
+            true => Check::ok("application", "Application is running"),
+            false => Check::fail("application", "Application is not running", RUN_DOCTOR),
         };
-        let own = [("store", (store.0, store.1.as_str())), ("group", group), ("application", application)];
-        let own = own.map(|(name, (status, detail))| (name, HealthCheck { status, detail: detail.to_owned() }));
-        let named = self.checks.iter().map(|named| (named.name, named.check.clone()));
-        let mut checks: BTreeMap<_, _> =
-            named.chain(own).map(|(name, check)| (name, CheckReport::of(check, RUN_DOCTOR, &[]))).collect();
-        for resource in &self.resources {
+        let own = self.checks.iter().cloned().chain([store, group, application]);
+        let resources = self.resources.iter().cloned().map(|mut resource| {
             // A problem of the node with this resource, such as refused work, matters more than a threshold.
-            let problem = self.checks.iter().find(|named| named.name == resource.name && named.check.status != "ok");
-            let check = problem.map_or(&resource.check, |named| &named.check).clone();
-            checks.insert(resource.name, CheckReport::of(check, resource.next_step, &resource.figures));
-        }
-        checks
-    }
-
-    fn why_closed(&self) -> String {
-        self.failure.clone().unwrap_or_else(|| "it failed and is being reopened".to_owned())
+            if let Some(problem) = self.checks.iter().find(|own| own.name == resource.check.name && !own.is_ok()) {
+                resource.check = Check { next_step: resource.check.next_step, ..problem.clone() };
+            }
+            resource
+        });
+        let all = own.map(|check| HealthCheck { check, figures: Vec::new() }).chain(resources);
+        all.map(|one| (one.check.name.clone(), one)).collect()
     }
 
     /// The reasons why the node is not ready for work. Empty if it is ready.
@@ -281,9 +250,22 @@ mod tests {
     #[test]
     fn a_warning_degrades() {
         let mut facts = well();
-        let check = HealthCheck { status: "warn", detail: "1 GiB free".to_owned() };
-        facts.checks.push(NamedCheck { name: "disk", check });
+        facts.checks.push(Check::warn("disk", "1 GiB free", ""));
         assert_eq!(facts.document().status, HealthStatus::Degraded);
+    }
+
+    #[test]
+    fn problem_of_the_node_replaces_the_check_of_a_resource() {
+        let mut facts = well();
+        facts.checks.push(Check::warn("disk", "refused", ""));
+        let check = Check::new("disk", Verdict::Ok, "5 % used", "Free space.");
+        facts.resources.push(HealthCheck { check, figures: vec![("percent_used", 5.into())] });
+        let document = facts.document();
+        assert_eq!(
+            serde_json::to_string(&document.checks["disk"]).expect("it is plain data"),
+            r#"{"status":"warn","detail":"refused","level":"degraded","message":"refused","percent_used":5}"#
+        );
+        assert!(document.checks_at("a").any(|check| check == Check::warn("disk", "refused", "Free space.").at("a")));
     }
 
     #[test]

@@ -18,10 +18,7 @@ pub mod session;
 pub use body::read_body;
 pub use certificate::ServerFiles;
 pub use events::EventDoor;
-pub use health::{
-    CheckReport, DatabaseState, HealthCheck, HealthDocument, HealthFacts, HealthStatus, NamedCheck, QueueState,
-    ResourceCheck,
-};
+pub use health::{DatabaseState, HealthCheck, HealthDocument, HealthFacts, HealthStatus, QueueState};
 pub use hooks::HookDoor;
 pub use nearby::{has_proxy, is_loopback};
 pub use problem::{PROBLEM_JSON, problem, with_status};

@@ -17,6 +17,7 @@ pub use self::checklists::checklist;
 pub use self::items::CHECKLISTS;
 use crate::AnyOperation;
 use crate::calls::Calls;
+use crate::declaration::Declaration;
 
 /// Nodes that are asked concurrently.
 const ASKED_AT_ONCE_MAX: usize = 8;
@@ -44,14 +45,19 @@ async fn diagnose_nodes(calls: &Calls) -> Result<Vec<Diagnosed>, Error> {
     Ok(stream::iter(asked).buffered(ASKED_AT_ONCE_MAX).collect().await)
 }
 
+/// `calls` for a part that runs `operation`. A refusal here is not in the audit log, because the caller did not name the part.
+fn for_part(calls: &Calls, operation: &Declaration) -> Result<Calls, Error> {
+    operation.check(calls)?;
+    if calls.site().is_some() && !operation.is_for_sites() {
+        let name = operation.name;
+        return Err(Error::new(ErrorKind::Unsupported, format!("`{name}` works only at a node of that site")));
+    }
+    Ok(calls.clone())
+}
+
 /// The output of the operation `name`.
 async fn read(calls: &Calls, name: &str, input: Value) -> Result<Value, Error> {
     let operation = AnyOperation::named(name)?;
-    // Checked first, so that the audit log has no refusal for a part that the caller did not name.
-    operation.check(calls)?;
-    if calls.site().is_some() && !operation.is_for_sites() {
-        return Err(Error::new(ErrorKind::Unsupported, format!("`{name}` works only at a node of that site")));
-    }
     let Value::Object(input) = input else { return Err(Error::new(ErrorKind::Internal, "input is no object")) };
-    operation.call(calls.clone(), input).await
+    operation.call(for_part(calls, operation)?, input).await
 }

@@ -10,6 +10,7 @@ pub mod api_key;
 pub mod backup;
 pub mod chain;
 pub mod changes;
+pub mod check;
 pub mod client;
 pub mod connect;
 pub mod credential;

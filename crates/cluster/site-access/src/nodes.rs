@@ -7,6 +7,7 @@ use std::time::Duration;
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_protocol::rpc::{Reply, Stub};
 use fleet_protocol::status::error_of;
+use fleet_store::record::NodeRecord;
 use futures_util::{StreamExt, stream};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response};
@@ -48,4 +49,10 @@ pub async fn ask<Client: Stub, Req, Res>(
 pub async fn each<Node, Res, Call: Future<Output = Res>>(nodes: Vec<Node>, call: impl Fn(Node) -> Call) -> Vec<Res> {
     let calls: Vec<Call> = nodes.into_iter().map(call).collect();
     stream::iter(calls).buffered(CALLED_AT_ONCE_MAX).collect().await
+}
+
+/// The name of `node`, or its id if it is not among `nodes`.
+pub fn name_of(nodes: &[NodeRecord], node: NodeId) -> String {
+    let record = nodes.iter().find(|record| record.id == node);
+    record.map_or_else(|| node.to_string(), |record| record.profile.name.clone())
 }

@@ -1,17 +1,18 @@
 //! `doctor`: each node checks itself, its connections to every other node, and its links to other sites. The called node
 //! collects the results over gRPC. Each result is ok, warn or fail, with the next step.
 
+pub mod operations;
 mod own;
 mod pairs;
 mod sites;
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, NodeId};
 use fleet_membership::{Membership, View};
 use fleet_node::actor_mesh::Links;
 use fleet_node::catalog::SiteCatalogSync;
+use fleet_protocol::check::Check;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;
@@ -20,7 +21,6 @@ use fleet_site_access::Site;
 use fleet_site_access::forward::client_of;
 use fleet_sites::SiteLinks;
 use fleet_store::record::NodeRecord;
-use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, stream};
 
 /// The deadline for another node's checks.
@@ -35,75 +35,74 @@ const INTERPRETERS: [(&[&str], &str); 4] = [
     (&["docker", "podman"], "container"),
 ];
 
-/// Runs the checks of other crates on this node. The argument is true if another node collects the results.
-pub type FurtherChecks = Arc<dyn Fn(bool) -> BoxFuture<'static, Vec<v1::Check>> + Send + Sync>;
-
-/// The data for a node's own checks.
-pub(super) struct OwnParts<'a> {
+/// The parts of a node that its checks examine.
+pub struct Doctor {
     /// The node's name.
-    pub(super) name: &'a str,
+    pub name: String,
     /// Whether its fleet is a development fleet.
-    pub(super) is_dev: bool,
+    pub is_dev: bool,
     /// Its site.
-    pub(super) site: &'a Site,
+    pub site: Site,
     /// Its certificate.
-    pub(super) certificate: &'a CertificateCell,
+    pub certificate: CertificateCell,
     /// Its links, if they were started.
-    pub(super) links: Option<&'a Links>,
+    pub links: Option<Links>,
     /// Whether links are enabled.
-    pub(super) links_wanted: bool,
+    pub links_wanted: bool,
     /// Its membership.
-    pub(super) membership: &'a Membership,
+    pub membership: Membership,
     /// Its links to other sites.
-    pub(super) other_sites: &'a SiteLinks,
+    pub other_sites: SiteLinks,
     /// The comparison of its catalog with those of other sites.
-    pub(super) catalogs: &'a SiteCatalogSync,
+    pub catalogs: SiteCatalogSync,
     /// The address that other nodes use for it.
-    pub(super) own_address: &'a str,
+    pub own_address: String,
 }
 
-/// Runs the checks of this node and of its connections to every other node.
-pub(super) async fn run(parts: OwnParts<'_>) -> Vec<v1::Check> {
-    let OwnParts { name, site, certificate, links, links_wanted, membership, .. } = parts;
-    let view = membership.current_view();
-    let (sync_time, clock_rate, pairs) =
-        tokio::join!(own::sync_time(site.store()), own::clock_rate(), pairs::run(site, membership));
-    let mut checks = vec![
-        own::quorum(site, &view, parts.is_dev),
-        own::free_space(site.store()),
-        sync_time,
-        own::certificate(certificate),
-    ];
-    checks.extend(own::addresses(site, &view, parts.own_address));
-    checks.extend(hold(site));
-    checks.push(clock_rate);
-    checks.extend(pairs);
-    checks.push(own::actor_links(links, links_wanted, &view, site.name()));
-    checks.extend(sites::run(site, parts.other_sites, parts.catalogs, parts.own_address));
-    let nodes = site.nodes().unwrap_or_default();
-    let profile = nodes.iter().find(|node| node.id == site.group().node()).map(|node| &node.profile);
-    let may =
-        |capability: &str| profile.is_some_and(|profile| profile.capabilities.iter().any(|has| has == capability));
-    checks.extend(INTERPRETERS.map(|(programs, capability)| own::interpreter(programs, may(capability))));
-    for check in &mut checks {
-        name.clone_into(&mut check.node);
+impl Doctor {
+    /// The checks of this node, then its `further` ones, and unless `local_only` those of the other nodes.
+    pub async fn run(&self, local_only: bool, further: impl Future<Output = Vec<Check>>) -> Vec<Check> {
+        let view = self.membership.current_view();
+        let others = async { if local_only { Vec::new() } else { ask_others(&self.site, &view).await } };
+        let (own, further, others) = tokio::join!(self.own_checks(&view), further, others);
+        own.into_iter().chain(further).map(|check| check.at(&self.name)).chain(others).collect()
     }
-    checks
+
+    /// The checks of this node and of its connections, in the order in which they are shown.
+    async fn own_checks(&self, view: &View) -> Vec<Check> {
+        let site = &self.site;
+        let (sync_time, clock_rate, pairs) =
+            tokio::join!(own::sync_time(site.store()), own::clock_rate(), pairs::run(site, &self.membership));
+        let mut checks = vec![own::quorum(site, view, self.is_dev), own::free_space(site.store()), sync_time];
+        checks.push(own::certificate(&self.certificate));
+        checks.extend(own::addresses(site, view, &self.own_address));
+        checks.extend(hold(site));
+        checks.push(clock_rate);
+        checks.extend(pairs);
+        checks.push(own::actor_links(self.links.as_ref(), self.links_wanted, view, site.name()));
+        checks.extend(sites::run(site, &self.other_sites, &self.catalogs, &self.own_address));
+        let nodes = site.nodes().unwrap_or_default();
+        let profile = nodes.iter().find(|node| node.id == site.group().node()).map(|node| &node.profile);
+        let may =
+            |capability: &str| profile.is_some_and(|profile| profile.capabilities.iter().any(|has| has == capability));
+        checks.extend(INTERPRETERS.map(|(programs, capability)| own::interpreter(programs, may(capability))));
+        checks
+    }
 }
 
 /// The leader's warning while the site starts no jobs after a restore or a recovery.
-fn hold(site: &Site) -> Option<v1::Check> {
+fn hold(site: &Site) -> Option<Check> {
     site.group().serving_term()?;
     fleet_store::state::jobs::site(&site.reader().ok()?).ok()?.hold?;
     let next_step = "After a restore, run `fleetctl backup release`. After `site recover`, see `fleetctl status`.";
-    Some(check("hold", "warn", "the site starts no jobs".to_owned(), next_step))
+    Some(Check::warn("hold", "the site starts no jobs", next_step))
 }
 
 /// The checks of every other node of the site, in the order of their names.
-pub(super) async fn ask_others(site: &Site, view: &View) -> Vec<v1::Check> {
+async fn ask_others(site: &Site, view: &View) -> Vec<Check> {
     let mut others = match site.nodes() {
         Ok(nodes) => nodes,
-        Err(error) => return vec![check("nodes", "fail", error.to_string(), "Check the disk of the data directory.")],
+        Err(error) => return vec![Check::fail("nodes", error.to_string(), "Check the disk of the data directory.")],
     };
     others.retain(|node| node.id != site.group().node());
     others.sort_by(|a, b| a.profile.name.cmp(&b.profile.name));
@@ -111,44 +110,31 @@ pub(super) async fn ask_others(site: &Site, view: &View) -> Vec<v1::Check> {
     stream::iter(asked).buffered(ASKED_AT_ONCE_MAX).collect::<Vec<_>>().await.concat()
 }
 
-async fn ask(site: &Site, node: NodeRecord, view: &View) -> Vec<v1::Check> {
-    let unanswered = |result, detail, next_step: &str| {
-        let mut check = check("answers", result, detail, next_step);
-        node.profile.name.clone_into(&mut check.node);
-        vec![check]
-    };
+async fn ask(site: &Site, node: NodeRecord, view: &View) -> Vec<Check> {
+    let name = &node.profile.name;
     if !view.is_active(node.id) {
         let (state, remedy) = match view.get(node.id) {
             Some(member) => (member.state.as_str(), "Restart it or repair its network."),
             None => ("not seen", "Restart it or repair its network. If it has a new address, set its `fleet.seeds`."),
         };
         let next_step = match site.group().status().borrow().leader {
-            Some(_) => format!("{remedy} If it is lost permanently: `fleetctl node remove {}`.", node.profile.name),
+            Some(_) => format!("{remedy} If it is lost permanently: `fleetctl node remove {name}`."),
             None => remedy.to_owned(),
         };
-        return unanswered("warn", format!("not responding ({state})"), &next_step);
+        return vec![Check::warn("answers", format!("not responding ({state})"), &next_step).at(name)];
     }
+    let failed = |detail: String, next_step: &str| vec![Check::fail("answers", detail, next_step).at(name)];
     match tokio::time::timeout(OTHER_PATIENCE, ask_active(site, node.id)).await {
         Ok(Ok(checks)) => checks,
-        Ok(Err(error)) => unanswered("fail", error.to_string(), "Check 7000/tcp between the nodes, and its log."),
-        Err(_) => unanswered("fail", format!("timed out after {OTHER_PATIENCE:?}"), "Check the node's load and log."),
+        Ok(Err(error)) => failed(error.to_string(), "Check 7000/tcp between the nodes, and its log."),
+        Err(_) => failed(format!("timed out after {OTHER_PATIENCE:?}"), "Check the node's load and log."),
     }
 }
 
-async fn ask_active(site: &Site, node: NodeId) -> Result<Vec<v1::Check>, Error> {
+async fn ask_active(site: &Site, node: NodeId) -> Result<Vec<Check>, Error> {
     let mut client: FleetClient = client_of(site, node)?;
     let mut request = tonic::Request::new(v1::RunDoctorRequest { local_only: true });
     request.set_timeout(OTHER_PATIENCE);
     let answer = client.run_doctor(request).await.map_err(|status| error_of(&status))?;
-    Ok(answer.into_inner().checks)
-}
-
-fn check(name: &str, result: &str, detail: String, next_step: &str) -> v1::Check {
-    v1::Check {
-        name: name.to_owned(),
-        node: String::new(),
-        result: result.to_owned(),
-        detail,
-        next_step: if result == "ok" { String::new() } else { next_step.to_owned() },
-    }
+    Ok(answer.get_ref().checks.iter().map(Check::from).collect())
 }

@@ -1,10 +1,12 @@
 //! The risky settings and objects of a site. `doctor`, the security report and the production checklist show this one
 //! list. Pure.
 
-use fleet_protocol::pb::v1;
+use fleet_protocol::check::Check;
+
+use crate::listed;
 
 /// The name of the checks.
-const CHECK: &str = "risky settings";
+pub const CHECK: &str = "risky settings";
 /// Most objects that a finding names.
 const NAMED_MAX: usize = 20;
 
@@ -44,7 +46,7 @@ pub struct SiteRisks {
 
 impl NodeRisks {
     /// A warning for each risk of the node called `node`, or one check with the result `ok`.
-    pub fn checks(&self, node: &str) -> Vec<v1::Check> {
+    pub fn checks(&self, node: &str) -> Vec<Check> {
         let allowed = |starts: &[&str]| {
             let words = self.capabilities.iter().filter(|word| starts.iter().any(|start| word.starts_with(start)));
             Some(words.map(String::as_str).collect::<Vec<_>>().join(", ")).filter(|words| !words.is_empty())
@@ -100,55 +102,44 @@ impl NodeRisks {
             true => "none; `node.trust-sites` is true, but the fleet has no other site",
             false => "none",
         };
-        checks(node, risks, fine)
+        checks(risks, fine).into_iter().map(|check| check.at(node)).collect()
     }
 }
 
 impl SiteRisks {
     /// A warning for each risk, or one check with the result `ok`. Only checks `with_names` name the objects.
-    pub fn checks(&self, with_names: bool) -> Vec<v1::Check> {
-        let listed = |what: &str, names: &[String]| {
-            let shown = names.iter().take(NAMED_MAX).map(String::as_str).collect::<Vec<_>>().join(", ");
-            match names.len() {
-                0 => None,
-                count if !with_names => Some(format!("{what}: {count}; `fleetctl report security` names them")),
-                count if count > NAMED_MAX => Some(format!("{what}: {shown} and {} more", count - NAMED_MAX)),
-                _ => Some(format!("{what}: {shown}")),
-            }
+    pub fn checks(&self, with_names: bool) -> Vec<Check> {
+        let finding = |what: &str, names: &[String]| match names.len() {
+            0 => None,
+            _ if with_names => Some(format!("{what}: {}", listed(names, NAMED_MAX))),
+            count => Some(format!("{what}: {count}; `fleetctl report security` names them")),
         };
         let risks = [
             (
-                listed("secrets for all namespaces, although keys or users have scopes", &self.open_secrets)
+                finding("secrets for all namespaces, although keys or users have scopes", &self.open_secrets)
                     .filter(|_| self.has_scopes),
                 "Store them again with `fleetctl secret set NAME --namespace NAMESPACE`.",
             ),
             (
-                listed("workflows without an author, which get secrets at every site", &self.workflows),
+                finding("workflows without an author, which get secrets at every site", &self.workflows),
                 "Review them, then deploy them again at the first site or delete them.",
             ),
             (
-                listed("schedules and triggers without a principal, whose jobs get secrets", &self.schedules),
+                finding("schedules and triggers without a principal, whose jobs get secrets", &self.schedules),
                 "Review them, then give each its workflow again with `fleetctl schedule set` or `trigger set`.",
             ),
             (
-                listed("unfinished jobs without a principal, which get secrets", &self.jobs),
+                finding("unfinished jobs without a principal, which get secrets", &self.jobs),
                 "Review them with `fleetctl job get`, and cancel those that you do not trust.",
             ),
         ];
-        checks("", risks, "none among the site's secrets, workflows, schedules and jobs")
+        checks(risks, "none among the site's secrets, workflows, schedules and jobs")
     }
 }
 
 /// The `risks` that have a finding, each with its next step; otherwise one check with the text `fine`.
-fn checks<const COUNT: usize>(node: &str, risks: [(Option<String>, &str); COUNT], fine: &str) -> Vec<v1::Check> {
-    let check = |result: &str, detail: String, next_step: &str| v1::Check {
-        name: CHECK.to_owned(),
-        node: node.to_owned(),
-        result: result.to_owned(),
-        detail,
-        next_step: next_step.to_owned(),
-    };
+fn checks<const COUNT: usize>(risks: [(Option<String>, &str); COUNT], fine: &str) -> Vec<Check> {
     let found: Vec<_> =
-        risks.into_iter().filter_map(|(detail, next_step)| Some(check("warn", detail?, next_step))).collect();
-    if found.is_empty() { vec![check("ok", fine.to_owned(), "")] } else { found }
+        risks.into_iter().filter_map(|(detail, step)| Some(Check::warn(CHECK, detail?, step))).collect();
+    if found.is_empty() { vec![Check::ok(CHECK, fine)] } else { found }
 }

@@ -1,17 +1,18 @@
-//! The findings of the security report. Pure.
+//! The findings of `report security`. Pure.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use fleet_core::{ErrorKind, Timestamp};
+use fleet_protocol::check::Check;
 use fleet_protocol::pb::v1;
 use fleet_protocol::roles::Role;
 use fleet_protocol::scope::Scope;
 use fleet_store::record::{AuditEntry, NodeRecord};
 
-use crate::history::DAY_MS;
-use crate::risks::{NodeRisks, SiteRisks};
+use crate::risks::{self, NodeRisks, SiteRisks};
 
+const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// The age from which a key should be replaced.
 const KEY_AGE_DAYS_MAX: u64 = 90;
 /// A key that was not used for this time is probably not needed.
@@ -44,12 +45,9 @@ pub struct Facts {
     pub now: Timestamp,
 }
 
-/// A problem: its node if it has one, what was found, and the next step.
-type Problem = (String, String, String);
-
 impl Facts {
     /// The findings, warnings first.
-    pub fn findings(&self) -> Vec<v1::Check> {
+    pub fn findings(&self) -> Vec<Check> {
         let topics = [
             ("key age", self.old_keys(), format!("no key is older than {KEY_AGE_DAYS_MAX} days or unused")),
             ("expiry", self.expiring(), format!("no key or certificate expires within {EXPIRY_DAYS_MIN} days")),
@@ -59,42 +57,30 @@ impl Facts {
         ];
         let mut findings = Vec::new();
         for (name, mut problems, all_well) in topics {
-            let result = if problems.is_empty() { "ok" } else { "warn" };
             if problems.is_empty() {
-                problems.push((String::new(), all_well, String::new()));
+                problems.push(Check::ok(name, all_well));
             } else if problems.len() > FINDINGS_MAX {
                 let more = problems.drain(FINDINGS_MAX..).count();
-                problems.push((String::new(), format!("{more} more"), String::new()));
+                problems.push(problem(format!("{more} more"), ""));
             }
-            findings.extend(problems.into_iter().map(|(node, detail, next_step)| v1::Check {
-                name: name.to_owned(),
-                node,
-                result: result.to_owned(),
-                detail,
-                next_step,
-            }));
+            findings.extend(problems.into_iter().map(|check| Check { name: name.to_owned(), ..check }));
         }
         findings.extend(self.node_risks().chain(self.risks.checks(true)));
-        findings.sort_by_key(|finding| finding.result == "ok");
+        findings.sort_by_key(Check::is_ok);
         findings
     }
 
     /// The risks that each node has reported. For a node that has not, the site knows only its capabilities.
-    fn node_risks(&self) -> impl Iterator<Item = v1::Check> {
+    fn node_risks(&self) -> impl Iterator<Item = Check> {
         self.nodes.iter().map(|node| &node.profile).flat_map(|profile| {
             if let Some(health) = self.health.iter().find(|node| node.node == profile.name && !node.risks.is_empty()) {
-                return health.risks.clone();
+                return health.risks.iter().map(Check::from).collect();
             }
             let known = NodeRisks { capabilities: profile.capabilities.clone(), ..NodeRisks::default() };
             let mut checks = known.checks(&profile.name);
-            let unchecked = checks.first().cloned().map(|check| v1::Check {
-                result: "warn".to_owned(),
-                detail: "its settings were not checked".to_owned(),
-                next_step: "Start or upgrade its fleetd.".to_owned(),
-                ..check
-            });
-            checks.retain(|check| check.result != "ok");
-            checks.extend(unchecked);
+            checks.retain(|check| !check.is_ok());
+            let unchecked = Check::warn(risks::CHECK, "its settings were not checked", "Start or upgrade its fleetd.");
+            checks.push(unchecked.at(&profile.name));
             checks
         })
     }
@@ -107,8 +93,8 @@ impl Facts {
         self.now.0.saturating_sub(at_ms) / DAY_MS
     }
 
-    fn old_keys(&self) -> Vec<Problem> {
-        let problem = |key: &v1::Key| {
+    fn old_keys(&self) -> Vec<Check> {
+        let check = |key: &v1::Key| {
             let (age, unused) = (self.days_since(key.created_ms), self.days_since(key.used_ms.max(key.created_ms)));
             // The use of certificates is not recorded.
             if key.kind == "key" && unused > KEY_UNUSED_DAYS_MAX {
@@ -116,10 +102,10 @@ impl Facts {
             }
             (age > KEY_AGE_DAYS_MAX).then(|| about_key(key, &format!("is {age} days old"), "rotate"))
         };
-        self.valid_keys().filter_map(problem).collect()
+        self.valid_keys().filter_map(check).collect()
     }
 
-    fn expiring(&self) -> Vec<Problem> {
+    fn expiring(&self) -> Vec<Check> {
         let is_soon = |at_ms: u64| at_ms < self.now.0 + EXPIRY_DAYS_MIN * DAY_MS;
         let keys = self.valid_keys().filter(|key| is_soon(key.expires_ms));
         let keys = keys.map(|key| about_key(key, &format!("expires at {}", Timestamp(key.expires_ms)), "rotate"));
@@ -127,19 +113,15 @@ impl Facts {
             let end =
                 node.certificate.as_ref().map(|certificate| certificate.not_after).filter(|end| is_soon(end.0))?;
             let next_step = "Nodes renew their certificates. Run `fleetctl doctor` to see why this one did not.";
-            Some((
-                node.profile.name.clone(),
-                format!("the node's certificate is valid until {end}"),
-                next_step.to_owned(),
-            ))
+            Some(problem(format!("the node's certificate is valid until {end}"), next_step).at(&node.profile.name))
         });
         keys.chain(nodes).collect()
     }
 
-    fn unencrypted(&self) -> Vec<Problem> {
+    fn unencrypted(&self) -> Vec<Check> {
         let mut problems = Vec::new();
         for node in &self.health {
-            let mut add = |detail, next_step: &str| problems.push((node.node.clone(), detail, next_step.to_owned()));
+            let mut add = |detail, next_step: &str| problems.push(problem(detail, next_step).at(&node.node));
             if matches!(node.status.as_str(), "down" | "unknown") {
                 add("its addresses were not checked".to_owned(), "Run `fleetctl health --all`.");
             }
@@ -150,38 +132,25 @@ impl Facts {
         problems
     }
 
-    fn broad(&self) -> Vec<Problem> {
+    fn broad(&self) -> Vec<Check> {
         let mut problems = Vec::new();
-        let mut add =
-            |node: &str, detail, next_step: &str| problems.push((node.to_owned(), detail, next_step.to_owned()));
+        let mut add = |detail: &str, next_step: &str| problems.push(problem(detail.to_owned(), next_step));
         if self.is_dev {
-            add(
-                "",
-                "this development fleet needs no credentials".to_owned(),
-                "Start nodes for production without `--dev`.",
-            );
+            add("this development fleet needs no credentials", "Start nodes for production without `--dev`.");
         }
         let is_broad = |role: &str, scope: &Option<v1::Scope>| {
             role == Role::Admin.as_str() && Scope::from(scope.clone()).is_unlimited()
         };
         for key in self.valid_keys().filter(|key| key.kind == "key" && is_broad(&key.role, &key.scope)) {
-            add(
-                "",
-                format!("key `{}` may do everything", key.name),
-                "Replace it by a key with a smaller role or scope.",
-            );
+            add(&format!("key `{}` may do everything", key.name), "Replace it by a key with a smaller role or scope.");
         }
         for user in self.users.iter().filter(|user| !user.disabled && is_broad(&user.role, &user.scope)) {
-            add(
-                "",
-                format!("user `{}` may do everything", user.name),
-                "Check that this person needs the role `admin`.",
-            );
+            add(&format!("user `{}` may do everything", user.name), "Check that this person needs the role `admin`.");
         }
         problems
     }
 
-    fn refused(&self) -> Vec<Problem> {
+    fn refused(&self) -> Vec<Check> {
         let refusals = [ErrorKind::Unauthenticated, ErrorKind::PermissionDenied].map(ErrorKind::as_str);
         let mut counts = BTreeMap::new();
         for entry in &self.audit {
@@ -193,17 +162,20 @@ impl Facts {
         counts.sort_by_key(|(_, count)| Reverse(*count));
         let problems = counts.into_iter().map(|((caller, source, action), count)| {
             let from = if source.is_empty() { String::new() } else { format!(" from {source}") };
-            let detail = format!("{count} × {action} by `{caller}`{from}");
-            (String::new(), detail, "Run `fleetctl audit list`.".to_owned())
+            problem(format!("{count} × {action} by `{caller}`{from}"), "Run `fleetctl audit list`.")
         });
         problems.collect()
     }
 }
 
-fn about_key(key: &v1::Key, finding: &str, verb: &str) -> Problem {
-    (
-        String::new(),
-        format!("{} `{}` {finding}", key.kind, key.name),
-        format!("Run `fleetctl key {verb} {}`.", key.key_id),
-    )
+/// A warning that receives its name from its topic.
+fn problem(detail: String, next_step: &str) -> Check {
+    Check::warn("", detail, next_step)
 }
+
+fn about_key(key: &v1::Key, finding: &str, verb: &str) -> Check {
+    problem(format!("{} `{}` {finding}", key.kind, key.name), &format!("Run `fleetctl key {verb} {}`.", key.key_id))
+}
+
+#[cfg(test)]
+mod tests;

@@ -5,8 +5,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_checks::doctor::operations;
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, NodeId};
+use fleet_protocol::check::Check;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::diagnostics_client::DiagnosticsClient;
 use fleet_protocol::pb::v1::diagnostics_server::{Diagnostics, DiagnosticsServer};
@@ -16,7 +18,7 @@ use fleet_site_access::{Site, nodes, not_found};
 use fleet_trust::caller::PeerIdentity;
 use tonic::{Request, Response, Status};
 
-use crate::{checks, comparison};
+use crate::comparison;
 
 /// Time limit for the response of another node. `fleetctl` tries another endpoint after five seconds.
 const PATIENCE: Duration = Duration::from_secs(4);
@@ -61,23 +63,23 @@ impl DiagnosticsService {
     }
 
     /// The checks of this node for `doctor`. Unless `local_only`, also the comparison of all nodes.
-    pub async fn checks(self, local_only: bool) -> Vec<v1::Check> {
+    pub async fn checks(self, local_only: bool) -> Vec<Check> {
         let leads = self.site.group().serving_term().is_some();
         let own = self.here(move |local| {
             let (pending, metrics) = (local.config().pending.unwrap_or_default(), local.metrics());
-            let mut checks = vec![checks::configuration(&pending), checks::log_outputs(&metrics)];
+            let mut checks = vec![operations::configuration(&pending), operations::log_outputs(&metrics)];
             if leads {
-                checks.push(checks::alerts(&metrics));
-                checks.extend(checks::backups(&metrics));
+                checks.push(operations::alerts(&metrics));
+                checks.extend(operations::backups(&metrics));
             }
             checks
         });
-        let mut checks = own.await.unwrap_or_else(|error| vec![checks::not_run(&error)]);
+        let mut checks = own.await.unwrap_or_else(|error| vec![operations::not_run(&error)]);
         // Another check reports nodes that do not respond.
         if !local_only && let Ok(diff) = self.diff(&[]).await {
-            checks.push(checks::equal_settings(&diff.differences));
+            checks.push(operations::equal_settings(&diff.differences));
         }
-        checks.into_iter().map(|check| v1::Check { node: self.name.to_string(), ..check }).collect()
+        checks
     }
 
     async fn here<Res: Send + 'static>(

@@ -3,7 +3,6 @@
 //! The state machine enforces a pause, and the group takes leadership and vote from an isolated node. This crate checks the
 //! requests and stores their intent.
 
-mod checks;
 mod nodes;
 mod pause;
 mod platform;

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_checks::verify::{Observed, judge};
 use fleet_core::{Clock, Error, SystemClock, Timestamp};
 use fleet_http_server::FactsSource;
 use fleet_node::Node;
+use fleet_protocol::check::messages;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::maintenance_client::MaintenanceClient as Client;
 use fleet_protocol::pb::v1::maintenance_server::Maintenance;
@@ -16,7 +18,6 @@ use fleet_site_access::{Site, read_failed};
 use fleet_store::record::NodeRecord;
 use tonic::{Request, Response, Status};
 
-use crate::checks::{self, Observed};
 use crate::nodes::{self, find, unreached};
 use crate::{Program, pause};
 
@@ -47,13 +48,13 @@ impl MaintenanceService {
             return report.map_err(|error| unreached(node, error));
         }
         let (health, store) = (self.health.facts().document(), self.site.store());
-        let problems = health.checks.iter().filter(|(_, check)| check.status != "ok");
+        let problems = health.checks_at(&node.profile.name).filter(|check| !check.is_ok());
         Ok(v1::NodeProcess {
             node: node.profile.name.clone(),
             started_ms: self.started.0,
             restarting: self.program.is_restarting(),
             health: health.status.as_str().to_owned(),
-            problems: problems.map(|(name, check)| format!("{name}: {}", check.detail)).collect(),
+            problems: problems.map(|check| format!("{}: {}", check.name, check.detail)).collect(),
             applied: self.site.group().applied_index().unwrap_or_default(),
             store_bytes: store.file_bytes().map_err(read_failed)?.unwrap_or_default(),
             free_bytes: store.free_bytes().map_err(read_failed)?.unwrap_or_default(),
@@ -67,8 +68,8 @@ impl MaintenanceService {
         let report = self.process_of(&node).await.map_err(|error| error.message);
         let robots = self.actors.observe().await.scheduler.map(|scheduler| scheduler.robots).unwrap_or_default();
         let is_connected = robots.iter().any(|robot| robot.session.node == node.id);
-        let checks = checks::judge(&node.profile.name, Observed { report, leader_applied, is_connected });
-        Ok(v1::RunDoctorResponse { checks })
+        let checks = judge(Observed { report, leader_applied, is_connected });
+        Ok(v1::RunDoctorResponse { checks: messages(checks.into_iter().map(|check| check.at(&node.profile.name))) })
     }
 }
 

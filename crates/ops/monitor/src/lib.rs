@@ -10,8 +10,6 @@ pub mod machine;
 mod observer;
 pub mod performance;
 mod platform;
-pub mod risks;
-pub mod security;
 mod service;
 mod streams;
 

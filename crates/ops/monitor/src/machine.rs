@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use fleet_core::{BootInstant, Clock, SystemClock};
-use fleet_http_server::ResourceCheck;
+use fleet_http_server::HealthCheck;
 use metrics::gauge;
 
 use self::checks::Thresholds;
@@ -146,7 +146,7 @@ impl Machine {
     }
 
     /// Their checks for `/health`.
-    pub fn checks(&self) -> Vec<ResourceCheck> {
+    pub fn checks(&self) -> Vec<HealthCheck> {
         let measured = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         checks::of(&measured.resources, &measured.thresholds)
     }

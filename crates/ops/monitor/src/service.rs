@@ -8,8 +8,11 @@ mod risks;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use fleet_checks::risks::NodeRisks;
+use fleet_checks::security;
 use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock, Timestamp};
 use fleet_http_server::HealthDocument;
+use fleet_protocol::check::messages;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::monitor_client::MonitorClient;
 use fleet_protocol::pb::v1::monitor_server;
@@ -25,8 +28,7 @@ use crate::history::Minutes;
 use crate::history::report::{self, Kind};
 use crate::machine::{Resources, tenths};
 use crate::observer::Observer;
-use crate::risks::NodeRisks;
-use crate::{gauges, security, streams};
+use crate::{gauges, streams};
 
 /// Long reads that run at the same time. Further requests wait.
 const READS_AT_ONCE_MAX: usize = 2;
@@ -146,7 +148,7 @@ impl Monitor {
             let (nodes, now) = (monitor.site.nodes()?, SystemClock.now());
             let (risks, (keys, users)) = (monitor.site_risks(&credentials)?, credentials);
             let facts = security::Facts { is_dev, keys, users, nodes, health, audit, risks, now };
-            Ok(v1::SecurityReport { findings: facts.findings() })
+            Ok(v1::SecurityReport { findings: messages(facts.findings()) })
         })
         .await
     }

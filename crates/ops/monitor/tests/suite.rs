@@ -4,5 +4,4 @@ mod suite {
     mod history;
     mod machine;
     mod performance;
-    mod security;
 }

@@ -1,21 +1,22 @@
 //! Collects the facts about a site, and checks the items of a checklist against them.
 
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::check::{Check, Verdict, messages, worst};
 use fleet_protocol::pb::v1;
 use futures_util::future::join4;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::items::{self, CHECKLISTS, Finding, Item, Test};
-use super::{Diagnosed, diagnose_nodes, read};
+use super::{Diagnosed, diagnose_nodes, for_part, read};
 use crate::calls::Calls;
+use crate::status::{DOCTOR, STATUS};
+use crate::{Nothing, views};
 
 /// The state of the site of the called node.
 pub(super) struct Facts {
-    pub(super) status: Value,
+    pub(super) is_dev: bool,
     pub(super) nodes: Vec<Diagnosed>,
-    doctor: Value,
-    /// The output of each item's own operation, in the order of the items.
-    outputs: Vec<Option<Result<Value, Error>>>,
+    doctor: Vec<Check>,
 }
 
 /// The items of the checklist `name` with their results.
@@ -35,50 +36,50 @@ pub async fn checklist(calls: Calls, name: &str) -> Result<Vec<v1::Check>, Error
         }
         outputs
     };
-    let (status, doctor) = (read(calls, "status", json!({})), read(calls, "doctor", json!({})));
+    let status = async { STATUS.call(for_part(calls, &STATUS)?, Nothing {}).await };
+    let doctor = async { DOCTOR.call(for_part(calls, &DOCTOR)?, Nothing {}).await };
     let (status, doctor, nodes, outputs) = join4(status, doctor, diagnose_nodes(calls), outputs).await;
-    let facts = Facts { status: status?, doctor: doctor?, nodes: nodes?, outputs };
-    Ok(items.iter().zip(&facts.outputs).map(|(item, output)| check(item, output.as_ref(), &facts)).collect())
+    let typed = |check: views::Check| {
+        Check::new(&check.name, Verdict::named(&check.result), check.detail, "").at(&check.node.unwrap_or_default())
+    };
+    let facts = Facts { is_dev: status?.dev, doctor: doctor?.checks.into_iter().map(typed).collect(), nodes: nodes? };
+    Ok(messages(items.iter().zip(&outputs).map(|(item, output)| check(item, output.as_ref(), &facts))))
 }
 
-fn check(item: &Item, output: Option<&Result<Value, Error>>, facts: &Facts) -> v1::Check {
-    let (result, detail) = match (item.test, output) {
+fn check(item: &Item, output: Option<&Result<Value, Error>>, facts: &Facts) -> Check {
+    let (verdict, detail) = match (item.test, output) {
         (Test::Doctor(names, fine), _) => facts.of_doctor(names, fine),
         (Test::Setting(keys), _) => facts.of_setting(keys),
         (Test::Facts(test), _) => test(facts),
         (Test::Lists { member, what, .. }, Some(Ok(output))) => match output[member].get(0) {
-            Some(_) => ("ok", format!("the site has {what}")),
-            None => ("warn", format!("the site lacks {what}")),
+            Some(_) => (Verdict::Ok, format!("the site has {what}")),
+            None => (Verdict::Warn, format!("the site lacks {what}")),
         },
-        (Test::Lists { .. }, Some(Err(error))) => ("manual", format!("not checked: {}", error.message)),
-        (Test::Lists { .. } | Test::Manual, _) => ("manual", "only you can check this".to_owned()),
+        (Test::Lists { .. }, Some(Err(error))) => (Verdict::Manual, format!("not checked: {}", error.message)),
+        (Test::Lists { .. } | Test::Manual, _) => (Verdict::Manual, "only you can check this".to_owned()),
     };
-    let next_step = if result == "ok" { "" } else { item.next_step }.to_owned();
-    v1::Check { name: item.name.to_owned(), node: String::new(), result: result.to_owned(), detail, next_step }
+    Check::new(item.name, verdict, detail, item.next_step)
 }
 
 impl Facts {
     /// The worst of the checks with these `names`.
     fn of_doctor(&self, names: &[&str], fine: &str) -> Finding {
-        let checks = self.doctor["checks"].as_array().into_iter().flatten();
-        let checks: Vec<&Value> = checks.filter(|check| names.iter().any(|name| check["name"] == *name)).collect();
-        let worst = |result| Some((result, *checks.iter().find(|check| check["result"] == result)?));
-        let Some((result, check)) = worst("fail").or_else(|| worst("warn")) else { return ("ok", fine.to_owned()) };
-        (result, ["node", "name", "detail"].map(|key| check[key].as_str().unwrap_or_default()).join(": "))
+        match worst(self.doctor.iter().filter(|check| names.contains(&check.name.as_str()) && !check.is_ok())) {
+            Some(check) => (check.verdict, format!("{}: {}: {}", check.node, check.name, check.detail)),
+            None => (Verdict::Ok, fine.to_owned()),
+        }
     }
 
     /// All risks that `doctor` has found.
     pub(super) fn risks(&self) -> Finding {
-        let checks = self.doctor["checks"].as_array().into_iter().flatten();
-        let (fine, risky): (Vec<&Value>, Vec<&Value>) =
-            checks.filter(|check| check["name"] == "risky settings").partition(|check| check["result"] == "ok");
-        let text = |check: &Value| ["node", "detail"].map(|key| check[key].as_str().unwrap_or_default()).join(": ");
-        match (risky.as_slice(), fine.first().copied()) {
-            ([], None) => {
-                ("manual", "not checked: this is a development fleet, or its nodes are not upgraded".to_owned())
-            }
-            ([], Some(check)) => ("ok", check["detail"].as_str().unwrap_or_default().to_owned()),
-            _ => ("warn", risky.into_iter().map(text).collect::<Vec<_>>().join("; ")),
+        let (fine, risky): (Vec<&Check>, Vec<&Check>) =
+            self.doctor.iter().filter(|check| check.name == "risky settings").partition(|check| check.is_ok());
+        let risky: Vec<String> = risky.iter().map(|check| format!("{}: {}", check.node, check.detail)).collect();
+        let unchecked = "not checked: this is a development fleet, or its nodes are not upgraded";
+        match fine.first() {
+            _ if !risky.is_empty() => (Verdict::Warn, risky.join("; ")),
+            Some(check) => (Verdict::Ok, check.detail.clone()),
+            None => (Verdict::Manual, unchecked.to_owned()),
         }
     }
 
@@ -89,8 +90,8 @@ impl Facts {
         };
         let verb = if keys.len() > 1 { "are" } else { "is" };
         match self.nodes_without(|node| node.config.iter().flat_map(|config| &config.settings).any(is_set)) {
-            Some(nodes) => ("warn", format!("{} {verb} not set on {nodes}", keys.join(" and "))),
-            None => ("ok", format!("{} is set", keys.join(" or "))),
+            Some(nodes) => (Verdict::Warn, format!("{} {verb} not set on {nodes}", keys.join(" and "))),
+            None => (Verdict::Ok, format!("{} is set", keys.join(" or "))),
         }
     }
 

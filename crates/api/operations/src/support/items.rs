@@ -1,10 +1,11 @@
 //! The items of the checklists. Pure.
 
-use crate::views::document;
+use fleet_protocol::check::Verdict;
 use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
 use super::checklists::Facts;
+use crate::views::document;
 
 /// The names of the checklists.
 pub const CHECKLISTS: [&str; 4] = ["pre-deploy", "deploy", "post-deploy", "production"];
@@ -14,8 +15,8 @@ const CORES_MIN: u32 = 4;
 const MEMORY_BYTES_MIN: u64 = 7_500_000_000;
 const DISK_BYTES_MIN: u64 = 10_000_000_000;
 
-/// A result and its detail.
-pub(super) type Finding = (&'static str, String);
+/// A verdict and its detail.
+pub(super) type Finding = (Verdict, String);
 
 /// An item of a checklist.
 pub(super) struct Item {
@@ -114,30 +115,30 @@ fn requirements(facts: &Facts) -> Finding {
     };
     let wanted = "4 cores, 8 GB of memory and 10 GB of free disk space";
     match facts.nodes_without(is_enough) {
-        Some(nodes) => ("warn", format!("less than {wanted}: {nodes}")),
-        None => ("ok", format!("all nodes have {wanted}")),
+        Some(nodes) => (Verdict::Warn, format!("less than {wanted}: {nodes}")),
+        None => (Verdict::Ok, format!("all nodes have {wanted}")),
     }
 }
 
 fn running(facts: &Facts) -> Finding {
     let errors = facts.nodes.iter().filter_map(|(_, found)| found.as_ref().err());
     let reasons: Vec<&str> = errors.map(|error| error.message.as_str()).collect();
-    if reasons.is_empty() { ("ok", "all nodes respond".to_owned()) } else { ("fail", reasons.join("; ")) }
+    if reasons.is_empty() { (Verdict::Ok, "all nodes respond".to_owned()) } else { (Verdict::Fail, reasons.join("; ")) }
 }
 
 fn health(facts: &Facts) -> Finding {
     let in_state = |state: &str| facts.nodes_without(|node| document(&node.health)["status"] != state);
     match (in_state("unhealthy"), in_state("degraded")) {
-        (Some(nodes), _) => ("fail", format!("unhealthy: {nodes}")),
-        (None, Some(nodes)) => ("warn", format!("degraded: {nodes}")),
-        (None, None) => ("ok", "all responding nodes are healthy".to_owned()),
+        (Some(nodes), _) => (Verdict::Fail, format!("unhealthy: {nodes}")),
+        (None, Some(nodes)) => (Verdict::Warn, format!("degraded: {nodes}")),
+        (None, None) => (Verdict::Ok, "all responding nodes are healthy".to_owned()),
     }
 }
 
 fn replication(facts: &Facts) -> Finding {
     match facts.nodes.iter().filter(|(node, _)| node.voter).count() {
-        _ if facts.status["dev"] == true => ("fail", "this is a development fleet".to_owned()),
-        ..3 => ("warn", "the site stops if its only voter fails".to_owned()),
-        voters => ("ok", format!("{voters} voters have the data")),
+        _ if facts.is_dev => (Verdict::Fail, "this is a development fleet".to_owned()),
+        ..3 => (Verdict::Warn, "the site stops if its only voter fails".to_owned()),
+        voters => (Verdict::Ok, format!("{voters} voters have the data")),
     }
 }

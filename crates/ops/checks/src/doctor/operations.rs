@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use fleet_core::Error;
 use fleet_core::time::age;
+use fleet_protocol::check::Check;
 use fleet_protocol::pb::v1;
 
 /// Most keys or outputs that a check names.
@@ -12,7 +13,7 @@ const NAMED_MAX: usize = 8;
 const BACKUP_AGE_MAX: Duration = Duration::from_secs(26 * 60 * 60);
 
 /// Whether a node runs with the settings in its files.
-pub fn configuration(pending: &v1::ConfigChanges) -> v1::Check {
+pub fn configuration(pending: &v1::ConfigChanges) -> Check {
     let keys = |reloadable: bool| {
         let changes = pending.changes.iter().filter(|change| change.reloadable == reloadable);
         named(changes.map(|change| change.key.clone()))
@@ -29,7 +30,7 @@ pub fn configuration(pending: &v1::ConfigChanges) -> v1::Check {
 }
 
 /// Whether the nodes of a site agree where they must.
-pub fn equal_settings(differences: &[v1::ConfigDifference]) -> v1::Check {
+pub fn equal_settings(differences: &[v1::ConfigDifference]) -> Check {
     let keys =
         differences.iter().filter(|difference| difference.must_be_equal).map(|difference| difference.key.clone());
     let next_step = "Use the same values on all nodes of the site. `fleetctl config diff` shows them.";
@@ -38,7 +39,7 @@ pub fn equal_settings(differences: &[v1::ConfigDifference]) -> v1::Check {
 }
 
 /// Whether all log outputs accept lines, from the `metrics` of a node.
-pub fn log_outputs(metrics: &str) -> v1::Check {
+pub fn log_outputs(metrics: &str) -> Check {
     let outputs = failing(metrics, "fleet_log_output_failing");
     let next_step =
         "Check the disk, pipe or server of the output. For files and servers, `fleetctl logs` shows the cause.";
@@ -46,20 +47,20 @@ pub fn log_outputs(metrics: &str) -> v1::Check {
 }
 
 /// Whether the last backup has succeeded and is recent, from the `metrics` of the leader. No check without backups.
-pub fn backups(metrics: &str) -> Option<v1::Check> {
+pub fn backups(metrics: &str) -> Option<Check> {
     let gauge = |name| samples(metrics, name).next().map(|(_, value)| value);
     if gauge("fleet_backup_failed").is_some_and(|failed| failed > 0.0) {
         let next_step = "Run `fleetctl backup create` to see the cause.";
-        return Some(check("backups", "", Some(("the last backup failed".to_owned(), next_step))));
+        return Some(Check::warn("backups", "the last backup failed", next_step));
     }
     let since = Duration::try_from_secs_f64(gauge("fleet_backup_age_seconds")?).ok()?;
     let detail = format!("the age of the newest backup is {}", age(since));
     let next_step = "Run `fleetctl backup create`, and check the schedule in the section `backup`.";
-    Some(check("backups", &detail, (since > BACKUP_AGE_MAX).then(|| (detail.clone(), next_step))))
+    Some(Check::warn_if(since > BACKUP_AGE_MAX, "backups", detail, next_step))
 }
 
 /// Whether alerts fire or notifications fail, from the `metrics` of the leader.
-pub fn alerts(metrics: &str) -> v1::Check {
+pub fn alerts(metrics: &str) -> Check {
     let firing: f64 = samples(metrics, "fleet_alerts_firing").map(|(_, count)| count).sum();
     let finding = match failing(metrics, "fleet_notification_failing") {
         Some(receivers) => Some((format!("notifications fail: {receivers}"), "Run `fleetctl alert test`.")),
@@ -75,16 +76,14 @@ fn failing(metrics: &str, name: &str) -> Option<String> {
 }
 
 /// The result in place of the checks that could not run because of `error`.
-pub(crate) fn not_run(error: &Error) -> v1::Check {
+pub fn not_run(error: &Error) -> Check {
     let detail = format!("configuration, log outputs, alerts and backups were not checked: {error}");
-    check("configuration", "", Some((detail, "Run `fleetctl doctor` again, and check the node's log.")))
+    Check::warn("configuration", detail, "Run `fleetctl doctor` again, and check the node's log.")
 }
 
 /// A warning with the `finding` and its next step, otherwise `ok` with the text `fine`.
-fn check(name: &str, fine: &str, finding: Option<(String, &str)>) -> v1::Check {
-    let result = if finding.is_some() { "warn" } else { "ok" }.to_owned();
-    let (detail, next_step) = finding.unwrap_or_else(|| (fine.to_owned(), ""));
-    v1::Check { name: name.to_owned(), node: String::new(), result, detail, next_step: next_step.to_owned() }
+fn check(name: &str, fine: &str, finding: Option<(String, &str)>) -> Check {
+    finding.map_or_else(|| Check::ok(name, fine), |(detail, next_step)| Check::warn(name, detail, next_step))
 }
 
 /// The first `names` with commas; `None` if there are none.
@@ -103,4 +102,22 @@ fn samples<'a>(metrics: &'a str, name: &'a str) -> impl Iterator<Item = (&'a str
         let (labels, value) = line.strip_prefix(name)?.rsplit_once(' ')?;
         (labels.is_empty() || labels.starts_with('{')).then_some((labels, value.parse().ok()?))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gauges_decide_about_backups_and_log_outputs() {
+        let backup = |metrics: &str| backups(metrics).map(|check| check.verdict.as_str());
+        assert_eq!(backup("fleet_backup_failed 0\n"), None, "a new fleet has no backup");
+        assert_eq!(backup("fleet_backup_failed 0\nfleet_backup_age_seconds 86400\n"), Some("ok"));
+        assert_eq!(backup("fleet_backup_age_seconds 200000\n"), Some("warn"));
+        assert_eq!(backup("fleet_backup_failed 1\nfleet_backup_age_seconds 5\n"), Some("warn"));
+        let check =
+            log_outputs("fleet_log_output_failing{output=\"file\"} 0\nfleet_log_output_failing{output=\"http\"} 1\n");
+        assert_eq!((check.verdict.as_str(), check.detail.as_str()), ("warn", "failing: http"));
+        assert_eq!(log_outputs("").verdict.as_str(), "ok");
+    }
 }

@@ -5,16 +5,15 @@ use std::time::{Duration, Instant};
 use fleet_core::{Clock, NodeId, SystemClock, Timestamp};
 use fleet_membership::{Member, View};
 use fleet_node::actor_mesh::Links;
+use fleet_protocol::check::Check;
 use fleet_protocol::identity::CertificateFacts;
-use fleet_protocol::pb::v1;
 use fleet_protocol::tls::CertificateCell;
 use fleet_site_access::Site;
+use fleet_site_access::nodes::name_of;
 use fleet_store::Store;
 use fleet_store::record::{NodeRecord, NodeStanding};
 use fleet_trust::renewal::renewal_in;
 
-use super::super::convert::name_of;
-use super::check;
 use crate::platform;
 
 /// An fdatasync that is slower than this on an idle node causes a warning.
@@ -31,7 +30,7 @@ const RATE_TRIES: u32 = 16;
 const RATE_WARN_PPM: f64 = 5_000.0;
 
 /// Whether the group has a leader and survives the loss of a voter. A development fleet need not survive one.
-pub(super) fn quorum(site: &Site, view: &View, is_dev: bool) -> v1::Check {
+pub(super) fn quorum(site: &Site, view: &View, is_dev: bool) -> Check {
     let status = site.group().status().borrow().clone();
     let nodes = site.nodes().unwrap_or_default();
     let name = |id: NodeId| name_of(&nodes, id);
@@ -44,28 +43,28 @@ pub(super) fn quorum(site: &Site, view: &View, is_dev: bool) -> v1::Check {
 
 /// The check of a group with `voters` voters, of which `down` are down by gossip. If it `needs_reserve`, a single voter
 /// is a warning.
-fn leadership(leader: Option<String>, voters: usize, needs_reserve: bool, down: &[String]) -> v1::Check {
+fn leadership(leader: Option<String>, voters: usize, needs_reserve: bool, down: &[String]) -> Check {
     let lacks_reserve = needs_reserve && voters == 1;
     let voters = format!("{voters} voter{}", if voters == 1 { "" } else { "s" });
     if let Some(leader) = leader {
         if lacks_reserve {
             let next_step = "Add a node, or restart one that is down: with three running nodes, three vote, and the site \
                              survives the loss of one.";
-            return check("quorum", "warn", format!("{voters}, {leader}: the site stops if it fails"), next_step);
+            return Check::warn("quorum", format!("{voters}, {leader}: the site stops if it fails"), next_step);
         }
-        return check("quorum", "ok", format!("{voters}, led by {leader}"), "");
+        return Check::ok("quorum", format!("{voters}, led by {leader}"));
     }
     if down.is_empty() {
         let next_step = "A leader is elected within two seconds. If not, check 7000/tcp between the voters.";
-        return check("quorum", "fail", format!("{voters}, no leader"), next_step);
+        return Check::fail("quorum", format!("{voters}, no leader"), next_step);
     }
     let next_step = "Restart them or repair their network until a majority is up. Only if that is impossible: \
                      `fleetctl site recover` founds the group again from one copy.";
-    check("quorum", "fail", format!("{voters}, no leader; down: {}", down.join(", ")), next_step)
+    Check::fail("quorum", format!("{voters}, no leader; down: {}", down.join(", ")), next_step)
 }
 
 /// Whether other nodes respond at their known addresses. No check for a site of one node.
-pub(super) fn addresses(site: &Site, view: &View, own_address: &str) -> Option<v1::Check> {
+pub(super) fn addresses(site: &Site, view: &View, own_address: &str) -> Option<Check> {
     let nodes = site.nodes().unwrap_or_default();
     let others: Vec<&NodeRecord> =
         nodes.iter().filter(|node| node.id != site.group().node() && node.standing != NodeStanding::Removed).collect();
@@ -76,59 +75,58 @@ pub(super) fn addresses(site: &Site, view: &View, own_address: &str) -> Option<v
 }
 
 /// The check of a node at `own_address`: whether another node is active, and the last known `places` of all of them.
-fn reachability(own_address: &str, is_anyone_active: bool, places: &[String]) -> v1::Check {
+fn reachability(own_address: &str, is_anyone_active: bool, places: &[String]) -> Check {
     if is_anyone_active {
-        return check("addresses", "ok", format!("other nodes reach this one at {own_address}"), "");
+        return Check::ok("addresses", format!("other nodes reach this one at {own_address}"));
     }
     let places = places.iter().take(PLACES_MAX).cloned().collect::<Vec<_>>().join(", ");
     let detail = format!("this node is at {own_address}; no other node responds at its last known address: {places}");
     let next_step = "Check that the other nodes run. If machines received new addresses, set `fleet.seeds` in this node's \
                      fleetd.yaml to the new address of any other node and restart fleetd.";
-    check("addresses", "fail", detail, next_step)
+    Check::fail("addresses", detail, next_step)
 }
 
-pub(super) fn actor_links(links: Option<&Links>, are_wanted: bool, view: &View, site_name: &str) -> v1::Check {
+pub(super) fn actor_links(links: Option<&Links>, are_wanted: bool, view: &View, site_name: &str) -> Check {
     let next_step = "Not urgent: the status of other nodes may lag. Check 7000/tcp between the nodes.";
     let Some(links) = links else {
         if !are_wanted {
-            return check("actor links", "ok", "disabled by `actors.links`".to_owned(), "");
+            return Check::ok("actor links", "disabled by `actors.links`");
         }
-        return check("actor links", "warn", "failed to start".to_owned(), next_step);
+        return Check::warn("actor links", "failed to start", next_step);
     };
     let is_of_site =
         |peer: &&Member| peer.metadata.as_ref().is_some_and(|metadata| metadata.site.as_str() == site_name);
     let alive: Vec<NodeId> = view.active_peers().filter(is_of_site).map(|peer| peer.node).collect();
     let linked = links.linked();
     let reached = alive.iter().filter(|node| linked.contains(node)).count();
-    let result = if reached == alive.len() { "ok" } else { "warn" };
-    check("actor links", result, format!("linked to {reached} of {} alive peers", alive.len()), next_step)
+    let detail = format!("linked to {reached} of {} alive peers", alive.len());
+    Check::warn_if(reached < alive.len(), "actor links", detail, next_step)
 }
 
-pub(super) fn free_space(store: &Store) -> v1::Check {
+pub(super) fn free_space(store: &Store) -> Check {
     match store.free_bytes() {
         Ok(Some(free)) => {
-            let result = if free < FREE_WARN_BYTES { "warn" } else { "ok" };
-            check("disk space", result, format!("{} MiB free", free >> 20), "Free space, or move the data directory.")
+            let next_step = "Free space, or move the data directory.";
+            Check::warn_if(free < FREE_WARN_BYTES, "disk space", format!("{} MiB free", free >> 20), next_step)
         }
-        Ok(None) => check("disk space", "ok", "in memory".to_owned(), ""),
-        Err(error) => check("disk space", "fail", error.to_string(), "Check the disk of the data directory."),
+        Ok(None) => Check::ok("disk space", "in memory"),
+        Err(error) => Check::fail("disk space", error.to_string(), "Check the disk of the data directory."),
     }
 }
 
-pub(super) async fn sync_time(store: &Store) -> v1::Check {
+pub(super) async fn sync_time(store: &Store) -> Check {
     let began = Instant::now();
     match store.put_meta("doctor", b"probe".to_vec()).await {
         Ok(()) => {
             let took = began.elapsed();
-            let result = if took > SYNC_WARN { "warn" } else { "ok" };
             let detail = format!("a durable write took {:.1} ms", took.as_secs_f64() * 1_000.0);
-            check("disk sync", result, detail, "Use a faster disk, or reduce its load.")
+            Check::warn_if(took > SYNC_WARN, "disk sync", detail, "Use a faster disk, or reduce its load.")
         }
-        Err(error) => check("disk sync", "fail", error.to_string(), "Check the disk of the data directory."),
+        Err(error) => Check::fail("disk sync", error.to_string(), "Check the disk of the data directory."),
     }
 }
 
-pub(super) fn certificate(cell: &CertificateCell) -> v1::Check {
+pub(super) fn certificate(cell: &CertificateCell) -> Check {
     let current = cell.current();
     let facts = current
         .cert
@@ -137,34 +135,33 @@ pub(super) fn certificate(cell: &CertificateCell) -> v1::Check {
         .and_then(|leaf| CertificateFacts::read(leaf).map_err(|error| error.to_string()));
     match facts {
         Ok(facts) => validity(facts.not_after, SystemClock.now()),
-        Err(error) => check("certificate", "fail", error, "Join again with an empty data directory."),
+        Err(error) => Check::fail("certificate", error, "Join again with an empty data directory."),
     }
 }
 
 /// The check of a certificate that is valid until `not_after`.
-fn validity(not_after: Timestamp, now: Timestamp) -> v1::Check {
+fn validity(not_after: Timestamp, now: Timestamp) -> Check {
     let next_step = "The leader renews it: check the connection to the leader.";
     if now >= not_after {
-        return check("certificate", "fail", format!("it expired at {not_after}"), next_step);
+        return Check::fail("certificate", format!("it expired at {not_after}"), next_step);
     }
-    let result = if renewal_in(not_after, now).is_zero() { "warn" } else { "ok" };
-    check("certificate", result, format!("valid until {not_after}"), next_step)
+    Check::warn_if(renewal_in(not_after, now).is_zero(), "certificate", format!("valid until {not_after}"), next_step)
 }
 
 /// Whether the clock for leases runs at the speed of the hardware clock. The clocks at both ends of a lease may differ only
 /// by the allowed margin.
-pub(super) async fn clock_rate() -> v1::Check {
+pub(super) async fn clock_rate() -> Check {
     let (boot_from, raw_from) = both_clocks();
     tokio::time::sleep(RATE_SPAN).await;
     let (boot_to, raw_to) = both_clocks();
     rate(boot_to.saturating_sub(boot_from), raw_to.saturating_sub(raw_from))
 }
 
-fn rate(boot: Duration, raw: Duration) -> v1::Check {
+fn rate(boot: Duration, raw: Duration) -> Check {
     let ppm = (boot.as_secs_f64() / raw.as_secs_f64().max(f64::MIN_POSITIVE) - 1.0) * 1e6;
-    let result = if ppm.abs() > RATE_WARN_PPM { "warn" } else { "ok" };
     let next_step = "The clock is adjusted too fast: let the time service set it once, or correct it more slowly.";
-    check("clock rate", result, format!("the speed of the clock is off by {:.0} ppm", ppm.abs()), next_step)
+    let detail = format!("the speed of the clock is off by {:.0} ppm", ppm.abs());
+    Check::warn_if(ppm.abs() > RATE_WARN_PPM, "clock rate", detail, next_step)
 }
 
 /// Both clocks at the same moment, from the closest of a few readings: an interruption between two readings would look like
@@ -182,31 +179,37 @@ fn both_clocks() -> (Duration, Duration) {
 }
 
 /// Whether one of these interpreters is in this process's path. It is needed only if the robot may run such tasks.
-pub(super) fn interpreter(programs: &[&str], is_allowed: bool) -> v1::Check {
+pub(super) fn interpreter(programs: &[&str], is_allowed: bool) -> Check {
     let program = &programs.join(" or ");
     let path = std::env::var_os("PATH").unwrap_or_default();
     let find =
         |name: &str| std::env::split_paths(&path).map(|directory| directory.join(name)).find(|file| file.is_file());
     match programs.iter().copied().find_map(find) {
-        Some(file) => check(program, "ok", file.display().to_string(), ""),
-        None if !is_allowed => check(program, "ok", "not found, not needed: no job may run it here".to_owned(), ""),
+        Some(file) => Check::ok(program, file.display().to_string()),
+        None if !is_allowed => Check::ok(program, "not found, not needed: no job may run it here"),
         None => {
             let next_step = "Install it, or remove it from `robot.allow`.";
-            check(program, "warn", "not found".to_owned(), next_step)
+            Check::warn(program, "not found", next_step)
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use fleet_protocol::check::Verdict;
+
     use super::*;
 
     #[test]
     fn isolated_node_names_the_addresses_it_tried() {
         let places = ["hq-2 (10.0.0.2:7000)".to_owned()];
-        assert_eq!(reachability("10.0.9.1:7000", true, &places).result, "ok");
+        assert_eq!(reachability("10.0.9.1:7000", true, &places).verdict, Verdict::Ok);
         let alone = reachability("10.0.9.1:7000", false, &places);
-        assert!(alone.result == "fail" && alone.detail.contains("10.0.9.1:7000") && alone.detail.contains(&places[0]));
+        assert!(
+            alone.verdict == Verdict::Fail
+                && alone.detail.contains("10.0.9.1:7000")
+                && alone.detail.contains(&places[0])
+        );
         assert!(alone.next_step.contains("fleet.seeds"), "{alone:?}");
     }
 
@@ -216,9 +219,9 @@ mod tests {
     fn leaderless_group_names_the_voters_that_are_down() {
         let down = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
         let led = leadership(Some("hq-3".to_owned()), 3, true, &down(&["hq-1"]));
-        assert_eq!((led.result.as_str(), led.detail.as_str()), ("ok", "3 voters, led by hq-3"));
+        assert_eq!((led.verdict, led.detail.as_str()), (Verdict::Ok, "3 voters, led by hq-3"));
         let lost = leadership(None, 1, true, &down(&["p07-1"]));
-        assert_eq!((lost.result.as_str(), lost.detail.as_str()), ("fail", "1 voter, no leader; down: p07-1"));
+        assert_eq!((lost.verdict, lost.detail.as_str()), (Verdict::Fail, "1 voter, no leader; down: p07-1"));
         assert!(lost.next_step.starts_with("Restart them"), "{lost:?}");
         assert!(!leadership(None, 3, true, &[]).next_step.contains("recover"), "an election may be running");
     }
@@ -228,40 +231,44 @@ mod tests {
         let led = |voters, needs_reserve| leadership(Some("hq-1".to_owned()), voters, needs_reserve, &[]);
         let fragile = led(1, true);
         assert_eq!(
-            (fragile.result.as_str(), fragile.detail.as_str()),
-            ("warn", "1 voter, hq-1: the site stops if it fails")
+            (fragile.verdict, fragile.detail.as_str()),
+            (Verdict::Warn, "1 voter, hq-1: the site stops if it fails")
         );
         assert!(fragile.next_step.starts_with("Add a node"), "{fragile:?}");
-        assert_eq!(led(1, false).result, "ok", "the site has one node, or is for development");
-        assert_eq!(led(3, true).result, "ok");
+        assert_eq!(led(1, false).verdict, Verdict::Ok, "the site has one node, or is for development");
+        assert_eq!(led(3, true).verdict, Verdict::Ok);
     }
 
     #[test]
     fn an_expired_certificate_fails_and_one_to_be_renewed_warns() {
         let now = Timestamp(100 * DAY_MS);
-        for (valid_days, result) in [(30, "ok"), (5, "warn"), (0, "fail")] {
-            assert_eq!(validity(Timestamp(now.0 + valid_days * DAY_MS), now).result, result, "{valid_days} days left");
+        for (valid_days, result) in [(30, Verdict::Ok), (5, Verdict::Warn), (0, Verdict::Fail)] {
+            assert_eq!(validity(Timestamp(now.0 + valid_days * DAY_MS), now).verdict, result, "{valid_days} days left");
         }
         let expired = validity(Timestamp(now.0 - 1), now);
-        assert!(expired.result == "fail" && !expired.next_step.is_empty());
+        assert!(expired.verdict == Verdict::Fail && !expired.next_step.is_empty());
     }
 
     #[test]
     fn a_clock_that_is_slewed_fast_warns() {
         let second = Duration::from_secs(1);
-        assert_eq!(rate(second + Duration::from_micros(500), second).result, "ok", "time services slew by 500 ppm");
-        assert_eq!(rate(second + Duration::from_millis(8), second).result, "warn");
-        assert_eq!(rate(second - Duration::from_millis(8), second).result, "warn");
+        assert_eq!(
+            rate(second + Duration::from_micros(500), second).verdict,
+            Verdict::Ok,
+            "time services slew by 500 ppm"
+        );
+        assert_eq!(rate(second + Duration::from_millis(8), second).verdict, Verdict::Warn);
+        assert_eq!(rate(second - Duration::from_millis(8), second).verdict, Verdict::Warn);
     }
 
     #[tokio::test]
     async fn this_machines_clock_is_measured() {
-        assert_ne!(clock_rate().await.result, "fail");
+        assert_ne!(clock_rate().await.verdict, Verdict::Fail);
     }
 
     #[test]
     fn a_missing_interpreter_matters_only_where_it_may_run() {
-        assert_eq!(interpreter(&["no-such-program"], false).result, "ok");
-        assert_eq!(interpreter(&["no-such-program"], true).result, "warn");
+        assert_eq!(interpreter(&["no-such-program"], false).verdict, Verdict::Ok);
+        assert_eq!(interpreter(&["no-such-program"], true).verdict, Verdict::Warn);
     }
 }

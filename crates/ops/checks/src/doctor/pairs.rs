@@ -6,20 +6,24 @@ use std::time::{Duration, Instant};
 
 use fleet_core::{Clock, NodeId, SystemClock};
 use fleet_membership::Membership;
+use fleet_protocol::check::{Check, Verdict};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_site_access::Site;
 use fleet_site_access::forward::client_of;
 use futures_util::{StreamExt, stream};
 
-use super::{ASKED_AT_ONCE_MAX, check};
+use super::ASKED_AT_ONCE_MAX;
+use crate::listed;
 
 /// The deadline for another node's response over TCP or UDP.
 const PATIENCE: Duration = Duration::from_millis(1_500);
 /// A larger difference of the clocks is confusing in times from two nodes.
-pub(super) const OFFSET_WARN: Duration = Duration::from_millis(500);
+const OFFSET_WARN: Duration = Duration::from_millis(500);
 /// A larger difference causes errors: certificates seem not yet valid, and writes to the catalog are refused.
-pub(super) const OFFSET_FAIL: Duration = Duration::from_secs(600);
+const OFFSET_FAIL: Duration = Duration::from_secs(600);
+/// The next step for clocks that differ.
+pub(super) const SYNCHRONIZE: &str = "Synchronize the wrong clock with a time service. Leases do not depend on it.";
 /// Largest number of names in a check.
 const NAMES_MAX: usize = 10;
 
@@ -43,7 +47,7 @@ struct Answer {
 }
 
 /// Checks the connections to every node of the site that is alive by gossip.
-pub(super) async fn run(site: &Site, membership: &Membership) -> Vec<v1::Check> {
+pub(super) async fn run(site: &Site, membership: &Membership) -> Vec<Check> {
     let (view, own) = (membership.current_view(), site.group().node());
     let others = site.nodes().unwrap_or_default().into_iter().filter(|node| node.id != own && view.is_active(node.id));
     let asked = others.map(|node| {
@@ -79,7 +83,7 @@ async fn ask(site: &Site, node: NodeId) -> Option<Answer> {
     Some(Answer { version: status.version, offset_ms, doubt_ms: half_ms + 1 })
 }
 
-fn judge(found: &[Found]) -> Vec<v1::Check> {
+fn judge(found: &[Found]) -> Vec<Check> {
     vec![
         reached("tcp", found, |node| node.answer.is_some(), "Check 7000/tcp between the nodes, in both directions."),
         reached("udp", found, |node| node.udp, "Check 7000/udp between the nodes, in both directions."),
@@ -88,32 +92,36 @@ fn judge(found: &[Found]) -> Vec<v1::Check> {
     ]
 }
 
-fn reached(name: &str, found: &[Found], answers: impl Fn(&Found) -> bool, next_step: &str) -> v1::Check {
+fn reached(name: &str, found: &[Found], answers: impl Fn(&Found) -> bool, next_step: &str) -> Check {
     let silent: Vec<&str> = found.iter().filter(|node| !answers(node)).map(|node| node.name.as_str()).collect();
     if silent.is_empty() {
-        return check(name, "ok", format!("{} of {} other nodes respond", found.len(), found.len()), "");
+        return Check::ok(name, format!("{} of {} other nodes respond", found.len(), found.len()));
     }
-    check(name, "fail", format!("no response from {}", names(&silent)), next_step)
+    Check::fail(name, format!("no response from {}", listed(&silent, NAMES_MAX)), next_step)
 }
 
-fn clocks(found: &[Found]) -> v1::Check {
+fn clocks(found: &[Found]) -> Check {
     let name = "clock offset";
     let answers = found.iter().filter_map(|node| node.answer.as_ref().map(|answer| (node, answer)));
     let surely =
         |answer: &Answer| Duration::from_millis(answer.offset_ms.unsigned_abs().saturating_sub(answer.doubt_ms));
     let Some((node, worst)) = answers.max_by_key(|(_, answer)| surely(answer)) else {
-        return check(name, "ok", "no other node to compare with".to_owned(), "");
-    };
-    let result = match surely(worst) {
-        off if off > OFFSET_FAIL => "fail",
-        off if off > OFFSET_WARN => "warn",
-        _ => "ok",
+        return Check::ok(name, "no other node to compare with");
     };
     let detail = format!("largest offset: {} at {:+} ms (± {})", node.name, worst.offset_ms, worst.doubt_ms);
-    check(name, result, detail, "Synchronize the wrong clock with a time service. Leases do not depend on it.")
+    Check::new(name, offset_verdict(surely(worst)), detail, SYNCHRONIZE)
 }
 
-fn versions(found: &[Found]) -> v1::Check {
+/// The verdict about two clocks that differ by at least `offset`.
+pub(super) fn offset_verdict(offset: Duration) -> Verdict {
+    match offset {
+        _ if offset > OFFSET_FAIL => Verdict::Fail,
+        _ if offset > OFFSET_WARN => Verdict::Warn,
+        _ => Verdict::Ok,
+    }
+}
+
+fn versions(found: &[Found]) -> Check {
     let own = env!("CARGO_PKG_VERSION");
     let others: Vec<String> = found
         .iter()
@@ -122,16 +130,10 @@ fn versions(found: &[Found]) -> v1::Check {
         .map(|(node, answer)| format!("{} ({})", node.name, answer.version))
         .collect();
     if others.is_empty() {
-        return check("versions", "ok", format!("all responding nodes run {own}"), "");
+        return Check::ok("versions", format!("all responding nodes run {own}"));
     }
-    let others: Vec<&str> = others.iter().map(String::as_str).collect();
-    let detail = format!("this node runs {own}, others {}", names(&others));
-    check("versions", "warn", detail, "Finish the upgrade: new features start when all nodes are upgraded.")
-}
-
-fn names(all: &[&str]) -> String {
-    let shown = all.iter().take(NAMES_MAX).copied().collect::<Vec<_>>().join(", ");
-    if all.len() > NAMES_MAX { format!("{shown} and {} more", all.len() - NAMES_MAX) } else { shown }
+    let detail = format!("this node runs {own}, others {}", listed(&others, NAMES_MAX));
+    Check::warn("versions", detail, "Finish the upgrade: new features start when all nodes are upgraded.")
 }
 
 #[cfg(test)]
@@ -143,8 +145,8 @@ mod tests {
         Found { name: name.to_owned(), udp, answer: Some(answer) }
     }
 
-    fn results(found: &[Found]) -> Vec<String> {
-        judge(found).into_iter().map(|check| check.result).collect()
+    fn results(found: &[Found]) -> Vec<&'static str> {
+        judge(found).into_iter().map(|check| check.verdict.as_str()).collect()
     }
 
     #[test]

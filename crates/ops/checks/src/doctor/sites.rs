@@ -6,13 +6,12 @@ use std::time::Duration;
 use fleet_core::time::age;
 use fleet_core::{Clock, SiteName, SystemClock, Timestamp};
 use fleet_node::catalog::SiteCatalogSync;
-use fleet_protocol::pb::v1;
+use fleet_protocol::check::{Check, Verdict};
 use fleet_site_access::Site;
 use fleet_sites::{LinkStanding, SiteLinks, SiteStanding};
 use fleet_store::state::moves;
 
-use super::check;
-use super::pairs::{OFFSET_FAIL, OFFSET_WARN};
+use super::pairs::{SYNCHRONIZE, offset_verdict};
 
 /// A job that waits longer for a linked site causes a warning.
 const WAITING_WARN: Duration = Duration::from_secs(600);
@@ -37,7 +36,7 @@ struct Led {
 }
 
 /// Checks every other site that this node must report on. `own_address` is this node's address for others.
-pub(super) fn run(site: &Site, links: &SiteLinks, catalogs: &SiteCatalogSync, own_address: &str) -> Vec<v1::Check> {
+pub(super) fn run(site: &Site, links: &SiteLinks, catalogs: &SiteCatalogSync, own_address: &str) -> Vec<Check> {
     let leads = site.group().serving_term().is_some();
     let found = links.standings().into_iter().map(|standing| Found {
         led: leads
@@ -57,13 +56,13 @@ fn oldest_waiting(site: &Site, other: &SiteName) -> Option<Timestamp> {
 }
 
 /// The check of one site. `None` if another node of this site reports on it.
-fn judge(found: &Found, own_address: &str, now: Timestamp) -> Option<v1::Check> {
+fn judge(found: &Found, own_address: &str, now: Timestamp) -> Option<Check> {
     let Found { standing, led } = found;
     let name = format!("link to {}", standing.site);
-    let (mut result, mut details, mut next_step) = ("ok", Vec::new(), String::new());
-    let mut raise = |to: &'static str, step: String| {
-        if result == "ok" || to == "fail" {
-            (result, next_step) = (to, step);
+    let (mut verdict, mut details, mut next_step) = (Verdict::Ok, Vec::new(), String::new());
+    let mut raise = |to: Verdict, step: String| {
+        if to > verdict {
+            (verdict, next_step) = (to, step);
         }
     };
     match (&standing.link, led) {
@@ -72,7 +71,7 @@ fn judge(found: &Found, own_address: &str, now: Timestamp) -> Option<v1::Check> 
         (None, Some(_)) if standing.is_held_elsewhere => details.push("held by another node of this site".to_owned()),
         (None, Some(_)) => {
             details.push(not_linked(standing, now));
-            raise("warn", how_to_open(standing, own_address));
+            raise(Verdict::Warn, how_to_open(standing, own_address));
         }
     }
     let is_linked = standing.link.is_some() || standing.is_held_elsewhere;
@@ -80,16 +79,16 @@ fn judge(found: &Found, own_address: &str, now: Timestamp) -> Option<v1::Check> 
         let waits = now.saturating_since(oldest);
         details.push(format!("oldest job waiting for {}", age(waits)));
         if is_linked && waits >= WAITING_WARN {
-            raise("warn", format!("Run `fleetctl outbox list --site {}`.", standing.site));
+            raise(Verdict::Warn, format!("Run `fleetctl outbox list --site {}`.", standing.site));
         }
     }
     if let Some(compared) = led.and_then(|led| led.compared).filter(|_| is_linked) {
         details.push(format!("catalogs compared {} ago", age(compared)));
         if compared >= CATALOG_WARN {
-            raise("warn", "The link may be too slow; see the leader's log.".to_owned());
+            raise(Verdict::Warn, "The link may be too slow; see the leader's log.".to_owned());
         }
     }
-    Some(check(&name, result, details.join(", "), &next_step))
+    Some(Check::new(&name, verdict, details.join(", "), &next_step))
 }
 
 fn linked(
@@ -97,7 +96,7 @@ fn linked(
     heard_at: Option<Timestamp>,
     now: Timestamp,
     details: &mut Vec<String>,
-    raise: &mut impl FnMut(&'static str, String),
+    raise: &mut impl FnMut(Verdict, String),
 ) {
     let by = if link.is_dialled { "dialled from here" } else { "dialled from there" };
     details.push(format!("up, {by}, node {} at the other end", link.node));
@@ -112,12 +111,9 @@ fn linked(
     details.push(format!("its clock is at {offset_ms:+} ms"));
     // The delay of the report looks like a slow clock, so the round trip is subtracted.
     let surely = Duration::from_millis(offset_ms.unsigned_abs()).saturating_sub(round_trip.unwrap_or_default());
-    let step = "Synchronize the wrong clock with a time service. Leases do not depend on it.";
-    if surely > OFFSET_FAIL {
-        raise("fail", format!("{step} Catalog entries from the site whose clock is ahead are delayed."));
-    } else if surely > OFFSET_WARN {
-        raise("warn", step.to_owned());
-    }
+    let verdict = offset_verdict(surely);
+    let delayed = " Catalog entries from the site whose clock is ahead are delayed.";
+    raise(verdict, format!("{SYNCHRONIZE}{}", if verdict == Verdict::Fail { delayed } else { "" }));
 }
 
 fn not_linked(standing: &SiteStanding, now: Timestamp) -> String {
@@ -178,11 +174,11 @@ mod tests {
         found
     }
 
-    fn said(found: &Found) -> (String, String, String) {
+    fn said(found: &Found) -> (&'static str, String, String) {
         let check = judge(found, "hq-1:7000", NOW).unwrap();
         assert_eq!(check.name, "link to plant-07");
-        assert_eq!(check.result == "ok", check.next_step.is_empty(), "{check:?}");
-        (check.result, check.detail, check.next_step)
+        assert_eq!(check.is_ok(), check.next_step.is_empty(), "{check:?}");
+        (check.verdict.as_str(), check.detail, check.next_step)
     }
 
     #[test]

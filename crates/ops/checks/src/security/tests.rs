@@ -1,10 +1,11 @@
 //! The findings of the security report.
 
 use fleet_core::Timestamp;
-use fleet_monitor::history::DAY_MS;
-use fleet_monitor::security::Facts;
+use fleet_protocol::check::Verdict;
 use fleet_protocol::pb::v1;
 use fleet_store::record::AuditEntry;
+
+use super::{DAY_MS, Facts};
 
 const NOW_MS: u64 = 1_000 * DAY_MS;
 
@@ -24,7 +25,7 @@ fn key(name: &str, [age, unused, left]: [u64; 3]) -> v1::Key {
 
 fn warnings(facts: Facts) -> Vec<String> {
     let findings = Facts { now: Timestamp(NOW_MS), ..facts }.findings();
-    findings.into_iter().filter(|finding| finding.result == "warn").map(|finding| finding.detail).collect()
+    findings.into_iter().filter(|finding| finding.verdict == Verdict::Warn).map(|finding| finding.detail).collect()
 }
 
 #[test]

@@ -1,6 +1,6 @@
-//! The comparison of nodes, and the checks of `doctor`.
+//! The comparison of nodes, and its check in `doctor`.
 
-use fleet_diagnostics::checks::{backups, equal_settings, log_outputs};
+use fleet_checks::doctor::operations::equal_settings;
 use fleet_diagnostics::comparison::differences;
 
 use crate::parse;
@@ -16,19 +16,6 @@ fn comparison_finds_differences_in_hidden_values() {
     let variants: Vec<_> =
         found[0].variants.iter().map(|one| format!("{} {}", one.value, one.nodes.join(","))).collect();
     assert_eq!(variants, ["\"(hidden)\" a,c", "\"(hidden)\" b"]);
-    assert_eq!(equal_settings(&found).result, "warn");
-    assert_eq!(equal_settings(&differences(&[node("a", "one", "4"), node("b", "one", "5")])).result, "ok");
-}
-
-#[test]
-fn gauges_decide_about_backups_and_log_outputs() {
-    let backup = |metrics: &str| backups(metrics).map(|check| check.result);
-    assert_eq!(backup("fleet_backup_failed 0\n"), None, "a new fleet has no backup");
-    assert_eq!(backup("fleet_backup_failed 0\nfleet_backup_age_seconds 86400\n").as_deref(), Some("ok"));
-    assert_eq!(backup("fleet_backup_age_seconds 200000\n").as_deref(), Some("warn"));
-    assert_eq!(backup("fleet_backup_failed 1\nfleet_backup_age_seconds 5\n").as_deref(), Some("warn"));
-    let check =
-        log_outputs("fleet_log_output_failing{output=\"file\"} 0\nfleet_log_output_failing{output=\"http\"} 1\n");
-    assert_eq!((check.result.as_str(), check.detail.as_str()), ("warn", "failing: http"));
-    assert_eq!(log_outputs("").result, "ok");
+    assert_eq!(equal_settings(&found).verdict.as_str(), "warn");
+    assert_eq!(equal_settings(&differences(&[node("a", "one", "4"), node("b", "one", "5")])).verdict.as_str(), "ok");
 }

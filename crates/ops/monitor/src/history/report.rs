@@ -1,17 +1,14 @@
 //! Reports from the history: figures by period, a forecast for the disks, and findings. Pure.
 
+use fleet_checks::report::findings;
 use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_protocol::check::messages;
 use fleet_protocol::pb::v1;
 
 use super::{DAY_MS, HOUR_MS, Hour, Tally};
 
 /// The history that a forecast needs.
 const FORECAST_FROM_MS: u64 = 6 * HOUR_MS;
-const SUCCESS_PERCENT_MIN: f64 = 95.0;
-const AVAILABILITY_PERCENT_MIN: f64 = 99.0;
-const SLOTS_PERCENT_MAX: f64 = 80.0;
-const QUEUE_AVERAGE_MAX: f64 = 100.0;
-const DAYS_UNTIL_FULL_MIN: u64 = 30;
 
 /// A kind of report: its name, and the number and length of its periods. Periods start at full hours or days in UTC.
 #[derive(Clone, Copy, Debug)]
@@ -59,7 +56,7 @@ pub fn of(kind: Kind, site: &str, hours: &[Hour], nodes: &[v1::NodeHealth], now:
     measured.sort_by(|(one, _), (other, _)| other.total_cmp(one));
     let disks: Vec<_> = measured.into_iter().map(|(_, node)| forecast(node, &hours, now)).collect();
     let total = all.period(from_ms);
-    let findings = findings(&total, &disks, nodes);
+    let findings = messages(findings(&total, &disks, nodes));
     v1::SiteReport {
         kind: name.to_owned(),
         site: site.to_owned(),
@@ -94,32 +91,4 @@ fn forecast(node: &v1::NodeHealth, hours: &[&Hour], now: Timestamp) -> v1::DiskF
         growth_bytes_per_day: growth,
         days_until_full: growth.and_then(|growth| node.disk_free_bytes.checked_div(growth.try_into().ok()?)),
     }
-}
-
-fn findings(total: &v1::ReportPeriod, disks: &[v1::DiskForecast], nodes: &[v1::NodeHealth]) -> Vec<v1::Check> {
-    let mut findings = Vec::new();
-    let mut warn = |name: &str, node: &str, detail: String, next_step: &str| {
-        let (name, node, next_step) = (name.to_owned(), node.to_owned(), next_step.to_owned());
-        findings.push(v1::Check { name, node, result: "warn".to_owned(), detail, next_step });
-    };
-    if let Some(percent) = total.success_percent.filter(|percent| *percent < SUCCESS_PERCENT_MIN) {
-        warn("jobs", "", format!("{percent} % of the jobs completed"), "Run `fleetctl job list --state failed`.");
-    }
-    if let Some(percent) = total.availability_percent.filter(|percent| *percent <= AVAILABILITY_PERCENT_MIN) {
-        warn("availability", "", format!("nodes were online {percent} % of the time"), "Run `fleetctl node list`.");
-    }
-    if let Some(percent) = total.slots_percent.filter(|percent| *percent > SLOTS_PERCENT_MAX) {
-        warn("slots", "", format!("{percent} % of the slots were in use"), "Add a node, or raise `robot.slots`.");
-    }
-    if total.queue_average > QUEUE_AVERAGE_MAX {
-        warn("queue", "", format!("{} jobs were queued on average", total.queue_average), "Run `fleetctl queue list`.");
-    }
-    for disk in disks {
-        if let Some(days) = disk.days_until_full.filter(|days| *days < DAYS_UNTIL_FULL_MIN) {
-            let next_step = "Enlarge the disk, or lower `jobs.keep-count` and `files.keep-days`.";
-            warn("disk growth", &disk.node, format!("the disk is full in less than {} days", days + 1), next_step);
-        }
-    }
-    findings.extend(nodes.iter().flat_map(|node| &node.checks).filter(|check| check.result != "ok").cloned());
-    findings
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::check::{Check, messages};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::monitor_client::MonitorClient;
 use fleet_site_access::nodes;
@@ -16,25 +17,18 @@ const PATIENCE: Duration = Duration::from_secs(3);
 impl Monitor {
     pub(super) fn own_health(&self) -> v1::NodeHealth {
         let (node, (document, resources)) = (self.surroundings.name(), self.surroundings.health());
-        let checks = document.checks.into_iter().map(|(name, check)| v1::Check {
-            name: name.to_owned(),
-            node: node.to_owned(),
-            result: check.status.to_owned(),
-            next_step: check.next_step.to_owned(),
-            detail: check.detail,
-        });
         let disk = resources.disk.unwrap_or_default();
         v1::NodeHealth {
             node: node.to_owned(),
             status: document.status.as_str().to_owned(),
-            checks: checks.collect(),
+            checks: messages(document.checks_at(node)),
             cpu_percent: resources.cpu.map(|cpu| cpu.percent),
             memory_percent: resources.memory.map(Space::percent),
             disk_percent: resources.disk.map(Space::percent),
             disk_used_bytes: disk.used,
             disk_free_bytes: disk.free,
             unencrypted_addresses: self.surroundings.unencrypted_addresses(),
-            risks: self.surroundings.risks().checks(node),
+            risks: messages(self.surroundings.risks().checks(node)),
         }
     }
 
@@ -49,12 +43,12 @@ impl Monitor {
     }
 
     async fn health_of(&self, member: Member) -> v1::NodeHealth {
-        let without = |status: &str, result: &str, detail: String, next_step: &str| {
-            let (name, result, next_step) = ("responds".to_owned(), result.to_owned(), next_step.to_owned());
-            let checks = vec![v1::Check { name, node: member.name.clone(), result, detail, next_step }];
+        let without = |status: &str, check: Check| {
+            let checks = messages([check.at(&member.name)]);
             v1::NodeHealth { node: member.name.clone(), status: status.to_owned(), checks, ..Default::default() }
         };
-        let down = |detail| without("down", "fail", detail, "Restart it or repair its network.");
+        let down =
+            |detail: String| without("down", Check::fail("responds", detail, "Restart it or repair its network."));
         if !member.is_online && self.has_heard_of_all() {
             return down("the node is not responding".to_owned());
         }
@@ -63,7 +57,8 @@ impl Monitor {
             Ok(mut response) => response.nodes.pop().unwrap_or_else(|| down("its response is empty".to_owned())),
             // Older programs refuse methods that they do not know.
             Err(error) if matches!(error.kind, ErrorKind::Unsupported | ErrorKind::PermissionDenied) => {
-                without("unknown", "warn", "its program is too old for this request".to_owned(), "Upgrade its fleetd.")
+                let check = Check::warn("responds", "its program is too old for this request", "Upgrade its fleetd.");
+                without("unknown", check)
             }
             Err(error) => down(error.to_string()),
         }

@@ -1,7 +1,8 @@
 //! Collects the facts for the list of risks.
 
+use fleet_checks::risks::{self, SiteRisks};
 use fleet_core::Error;
-use fleet_protocol::pb::v1;
+use fleet_protocol::check::Check;
 use fleet_protocol::scope::Scope;
 use fleet_site_access::read_failed;
 use fleet_store::record::JobState;
@@ -9,7 +10,6 @@ use fleet_store::state::listing::{self, Filter, ROWS_PER_PAGE_MAX};
 use fleet_store::state::schedules;
 
 use super::{Credentials, Monitor};
-use crate::risks::SiteRisks;
 
 /// Schedules that are in memory at once.
 const SCHEDULES_PER_READ: usize = 256;
@@ -17,9 +17,8 @@ const SCHEDULES_PER_READ: usize = 256;
 impl Monitor {
     /// The checks for `doctor`: the risks of this node, and on the leader those of the site. Any reader sees them, so they
     /// name no objects.
-    pub async fn risk_checks(self) -> Vec<v1::Check> {
-        let node = self.surroundings.name().to_owned();
-        let mut checks = self.surroundings.risks().checks(&node);
+    pub async fn risk_checks(self) -> Vec<Check> {
+        let mut checks = self.surroundings.risks().checks(self.surroundings.name());
         if self.site.group().serving_term().is_none() {
             return checks;
         }
@@ -27,14 +26,11 @@ impl Monitor {
             let credentials = self.surroundings.credentials().await?;
             self.read(move |monitor| monitor.site_risks(&credentials)).await
         };
-        let failed = |error: Error| v1::Check {
-            result: "warn".to_owned(),
-            detail: format!("the site's objects were not checked: {error}"),
-            next_step: "Run `fleetctl doctor` again.".to_owned(),
-            ..checks.first().cloned().unwrap_or_default()
+        let failed = |error: Error| {
+            let detail = format!("the site's objects were not checked: {error}");
+            vec![Check::warn(risks::CHECK, detail, "Run `fleetctl doctor` again.")]
         };
-        let of_site = of_site.await.map_or_else(|error| vec![failed(error)], |risks| risks.checks(false));
-        checks.extend(of_site.into_iter().map(|check| v1::Check { node: node.clone(), ..check }));
+        checks.extend(of_site.await.map_or_else(failed, |risks| risks.checks(false)));
         checks
     }
 

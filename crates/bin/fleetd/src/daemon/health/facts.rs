@@ -1,8 +1,9 @@
 //! The facts behind `/health`, `/ready` and the gauges, read from the parts on request.
 
 use fleet_core::{Clock, SiteName, SystemClock};
-use fleet_http_server::{FactsSource, HealthCheck, HealthFacts, NamedCheck};
+use fleet_http_server::{FactsSource, HealthFacts};
 use fleet_membership::{Membership, NodeState};
+use fleet_protocol::check::Check;
 use fleet_site_access::Site;
 use fleet_sites::SiteLinks;
 use fleet_store::record::{JobState, NodeStanding};
@@ -57,16 +58,21 @@ impl NodeFacts {
         })
     }
 
-    fn disk_check(&self) -> NamedCheck {
-        let (status, detail) = match self.site.store().free_bytes() {
+    /// The next step comes from the machine's check of the same name.
+    fn disk_check(&self) -> Check {
+        match self.site.store().free_bytes() {
             Ok(Some(free)) if free < self.reserve_bytes => {
-                ("warn", format!("{free} bytes free, below the reserve of {}: new work is refused", self.reserve_bytes))
+                let reserve = self.reserve_bytes;
+                Check::warn(
+                    "disk",
+                    format!("{free} bytes free, below the reserve of {reserve}: new work is refused"),
+                    "",
+                )
             }
-            Ok(Some(free)) => ("ok", format!("{free} bytes free")),
-            Ok(None) => ("ok", "in memory".to_owned()),
-            Err(error) => ("warn", error.to_string()),
-        };
-        NamedCheck { name: "disk", check: HealthCheck { status, detail } }
+            Ok(Some(free)) => Check::ok("disk", format!("{free} bytes free")),
+            Ok(None) => Check::ok("disk", "in memory"),
+            Err(error) => Check::warn("disk", error.to_string(), ""),
+        }
     }
 }
 

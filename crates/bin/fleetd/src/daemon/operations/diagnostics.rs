@@ -1,10 +1,11 @@
-//! Connects `fleet-diagnostics` to the node.
+//! Connects `fleet-diagnostics`, and the `doctor` of `fleet-checks`, to the node.
 
 use std::sync::Arc;
 
+use fleet_checks::doctor::Doctor;
 use fleet_core::{Error, NodeId};
 use fleet_diagnostics::{DiagnosticsService, LocalNode};
-use fleet_grpc_server::FurtherChecks;
+use fleet_grpc_server::RunDoctor;
 use fleet_http_server::FactsSource;
 use fleet_membership::Membership;
 use fleet_monitor::Monitor;
@@ -23,15 +24,29 @@ pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations)
     Ok(())
 }
 
-/// The checks that `doctor` adds to its own.
-pub(in crate::daemon) fn checks(around: &Around, parts: &Parts) -> FurtherChecks {
+/// `doctor`, with the checks for which other areas collect the facts.
+pub(in crate::daemon) fn doctor(around: &Around, parts: &Parts) -> RunDoctor {
+    let doctor = Arc::new(Doctor {
+        name: parts.identity.name.clone(),
+        is_dev: parts.identity.dev,
+        site: parts.site.clone(),
+        certificate: parts.tls.certificate.clone(),
+        links: parts.links.clone(),
+        links_wanted: parts.links_wanted,
+        membership: parts.membership.clone(),
+        other_sites: parts.sites.clone(),
+        catalogs: parts.catalogs.clone(),
+        own_address: parts.identity.advertise.clone(),
+    });
     let service = service(&around.process, parts);
     // A development fleet allows everything on purpose.
     let monitor = (!parts.identity.dev).then(|| super::monitor::monitor(around, parts));
     Arc::new(move |local_only| {
         let risks = OptionFuture::from(monitor.clone().map(Monitor::risk_checks));
         let both = join(service.clone().checks(local_only), risks);
-        both.map(|(checks, risks)| [checks, risks.unwrap_or_default()].concat()).boxed()
+        let further = both.map(|(checks, risks)| [checks, risks.unwrap_or_default()].concat()).boxed();
+        let doctor = Arc::clone(&doctor);
+        async move { doctor.run(local_only, further).await }.boxed()
     })
 }
 

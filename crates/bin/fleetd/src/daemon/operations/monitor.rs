@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use fleet_checks::risks::NodeRisks;
 use fleet_core::{Error, Timestamp};
 use fleet_http_server::{FactsSource, HealthDocument};
 use fleet_monitor::machine::Resources;
-use fleet_monitor::risks::NodeRisks;
 use fleet_monitor::{Credentials, Member, Monitor, Surroundings};
 use fleet_node::decisions::site_rules::SiteSet;
 use fleet_node::ports::Sites;
