@@ -21,6 +21,7 @@ use fleet_site_access::Site;
 use fleet_site_access::forward::client_of;
 use fleet_sites::SiteLinks;
 use fleet_store::record::NodeRecord;
+use fleet_trust::identity::Identity;
 use futures_util::{StreamExt, stream};
 
 /// The deadline for another node's checks.
@@ -37,10 +38,8 @@ const INTERPRETERS: [(&[&str], &str); 4] = [
 
 /// The parts of a node that its checks examine.
 pub struct Doctor {
-    /// The node's name.
-    pub name: String,
-    /// Whether its fleet is a development fleet.
-    pub is_dev: bool,
+    /// The node's identity.
+    pub identity: Identity,
     /// Its site.
     pub site: Site,
     /// Its certificate.
@@ -55,8 +54,6 @@ pub struct Doctor {
     pub other_sites: SiteLinks,
     /// The comparison of its catalog with those of other sites.
     pub catalogs: SiteCatalogSync,
-    /// The address that other nodes use for it.
-    pub own_address: String,
 }
 
 impl Doctor {
@@ -65,22 +62,22 @@ impl Doctor {
         let view = self.membership.current_view();
         let others = async { if local_only { Vec::new() } else { ask_others(&self.site, &view).await } };
         let (own, further, others) = tokio::join!(self.own_checks(&view), further, others);
-        own.into_iter().chain(further).map(|check| check.at(&self.name)).chain(others).collect()
+        own.into_iter().chain(further).map(|check| check.at(&self.identity.name)).chain(others).collect()
     }
 
     /// The checks of this node and of its connections, in the order in which they are shown.
     async fn own_checks(&self, view: &View) -> Vec<Check> {
-        let site = &self.site;
+        let (site, own_address) = (&self.site, &self.identity.advertise);
         let (sync_time, clock_rate, pairs) =
             tokio::join!(own::sync_time(site.store()), own::clock_rate(), pairs::run(site, &self.membership));
-        let mut checks = vec![own::quorum(site, view, self.is_dev), own::free_space(site.store()), sync_time];
+        let mut checks = vec![own::quorum(site, view, self.identity.dev), own::free_space(site.store()), sync_time];
         checks.push(own::certificate(&self.certificate));
-        checks.extend(own::addresses(site, view, &self.own_address));
+        checks.extend(own::addresses(site, view, own_address));
         checks.extend(hold(site));
         checks.push(clock_rate);
         checks.extend(pairs);
         checks.push(own::actor_links(self.links.as_ref(), self.links_wanted, view, site.name()));
-        checks.extend(sites::run(site, &self.other_sites, &self.catalogs, &self.own_address));
+        checks.extend(sites::run(site, &self.other_sites, &self.catalogs, own_address));
         let nodes = site.nodes().unwrap_or_default();
         let profile = nodes.iter().find(|node| node.id == site.group().node()).map(|node| &node.profile);
         let may =

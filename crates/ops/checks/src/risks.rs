@@ -51,52 +51,38 @@ impl NodeRisks {
             let words = self.capabilities.iter().filter(|word| starts.iter().any(|start| word.starts_with(start)));
             Some(words.map(String::as_str).collect::<Vec<_>>().join(", ")).filter(|words| !words.is_empty())
         };
-        let between_sites = |is_set: bool, detail: &str| (is_set && self.has_other_sites).then(|| detail.to_owned());
         let programs = allowed(&["shell", "script:"]).filter(|_| !self.has_robot_user);
+        let may_use = |words: Option<String>, danger: &str| Some(format!("jobs may use {}{danger}", words?));
+        let between_sites = |is_set: bool, detail: &str| (is_set && self.has_other_sites).then(|| detail.to_owned());
         let admin_file = "`admin.json` is still in the data directory; whoever reads it controls the fleet";
+        let trusts_all = "`sites.trusted` has all sites: the administrator of any site can obtain the secrets here";
+        let admits_all = "`sites.admitted` has all sites: any site can run jobs and read data here";
+        let trusts_sites =
+            "`node.trust-sites` is true: any other site can change jobs, queues, schedules, triggers and nodes here";
         let risks = [
             (
-                programs.map(|words| {
-                    format!("jobs may use {words} without `robot.user`, so they can read the node's keys")
-                }),
+                may_use(programs, " without `robot.user`, so they can read the node's keys"),
                 "Set `robot.user`, or limit `robot.allow` to what its jobs need.",
             ),
             (
-                allowed(&["container"]).map(|words| format!("jobs may use {words}, which can mount the node's files")),
+                may_use(allowed(&["container"]), ", which can mount the node's files"),
                 "Allow containers only on nodes whose submitters you trust.",
             ),
             (
-                allowed(&["tool:"])
-                    .map(|words| format!("jobs may use {words}, and so reach this machine's files or network")),
+                may_use(allowed(&["tool:"]), ", and so reach this machine's files or network"),
                 "Limit `robot.allow.tools`, or deny `tool` to namespaces with `fleetctl policy set`.",
             ),
             (
-                allowed(&["secret:*"])
-                    .map(|words| format!("jobs may use {words}: every secret of files, variables and Vault")),
+                may_use(allowed(&["secret:*"]), ": every secret of files, variables and Vault"),
                 "Name the secrets in `robot.allow.secrets`.",
             ),
             (self.has_admin_file.then(|| admin_file.to_owned()), "Move the file to an administrator's machine."),
             (
-                between_sites(
-                    self.trusts_sites,
-                    "`node.trust-sites` is true: any other site can change jobs, queues, schedules, triggers and nodes here",
-                ),
+                between_sites(self.trusts_sites, trusts_sites),
                 "Set `node.trust-sites: false`; clients of other sites then need an API key of the first site.",
             ),
-            (
-                between_sites(
-                    self.trusts_all,
-                    "`sites.trusted` has all sites: the administrator of any site can obtain the secrets here",
-                ),
-                "Name the sites in `sites.trusted`.",
-            ),
-            (
-                between_sites(
-                    self.admits_all,
-                    "`sites.admitted` has all sites: any site can run jobs and read data here",
-                ),
-                "Name the sites in `sites.admitted`.",
-            ),
+            (between_sites(self.trusts_all, trusts_all), "Name the sites in `sites.trusted`."),
+            (between_sites(self.admits_all, admits_all), "Name the sites in `sites.admitted`."),
         ];
         let fine = match self.trusts_sites {
             true => "none; `node.trust-sites` is true, but the fleet has no other site",

@@ -123,12 +123,9 @@ pub(super) fn offset_verdict(offset: Duration) -> Verdict {
 
 fn versions(found: &[Found]) -> Check {
     let own = env!("CARGO_PKG_VERSION");
-    let others: Vec<String> = found
-        .iter()
-        .filter_map(|node| node.answer.as_ref().map(|answer| (node, answer)))
-        .filter(|(_, answer)| answer.version != own)
-        .map(|(node, answer)| format!("{} ({})", node.name, answer.version))
-        .collect();
+    let versions = found.iter().filter_map(|node| Some((&node.name, &node.answer.as_ref()?.version)));
+    let others = versions.filter(|(_, version)| *version != own);
+    let others: Vec<String> = others.map(|(name, version)| format!("{name} ({version})")).collect();
     if others.is_empty() {
         return Check::ok("versions", format!("all responding nodes run {own}"));
     }

@@ -27,8 +27,7 @@ pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations)
 /// `doctor`, with the checks for which other areas collect the facts.
 pub(in crate::daemon) fn doctor(around: &Around, parts: &Parts) -> RunDoctor {
     let doctor = Arc::new(Doctor {
-        name: parts.identity.name.clone(),
-        is_dev: parts.identity.dev,
+        identity: parts.identity.clone(),
         site: parts.site.clone(),
         certificate: parts.tls.certificate.clone(),
         links: parts.links.clone(),
@@ -36,7 +35,6 @@ pub(in crate::daemon) fn doctor(around: &Around, parts: &Parts) -> RunDoctor {
         membership: parts.membership.clone(),
         other_sites: parts.sites.clone(),
         catalogs: parts.catalogs.clone(),
-        own_address: parts.identity.advertise.clone(),
     });
     let service = service(&around.process, parts);
     // A development fleet allows everything on purpose.
