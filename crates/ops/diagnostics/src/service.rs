@@ -75,9 +75,14 @@ impl DiagnosticsService {
             checks
         });
         let mut checks = own.await.unwrap_or_else(|error| vec![operations::not_run(&error)]);
-        // Another check reports nodes that do not respond.
-        if !local_only && let Ok(diff) = self.diff(&[]).await {
-            checks.push(operations::equal_settings(&diff.differences));
+        if !local_only {
+            // Another check reports nodes that do not respond.
+            checks.push(match self.diff(&[]).await {
+                Ok(diff) => operations::equal_settings(&diff.differences),
+                Err(error) => {
+                    Check::warn("equal settings", format!("not checked: {error}"), "Run `fleetctl config diff`.")
+                }
+            });
         }
         checks
     }

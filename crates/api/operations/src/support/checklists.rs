@@ -64,8 +64,12 @@ fn check(item: &Item, output: Option<&Result<Value, Error>>, facts: &Facts) -> C
 impl Facts {
     /// The worst of the checks with these `names`.
     fn of_doctor(&self, names: &[&str], fine: &str) -> Finding {
-        match worst(self.doctor.iter().filter(|check| names.contains(&check.name.as_str()) && !check.is_ok())) {
+        let named: Vec<&Check> = self.doctor.iter().filter(|check| names.contains(&check.name.as_str())).collect();
+        match worst(named.iter().copied().filter(|check| !check.is_ok())) {
             Some(check) => (check.verdict, format!("{}: {}: {}", check.node, check.name, check.detail)),
+            None if named.is_empty() => {
+                (Verdict::Manual, format!("not checked: `doctor` has no result for {}", names.join(", ")))
+            }
             None => (Verdict::Ok, fine.to_owned()),
         }
     }
@@ -100,5 +104,17 @@ impl Facts {
         let lacking = self.nodes.iter().filter(|(_, found)| found.as_ref().is_ok_and(|found| !property(found)));
         let names: Vec<&str> = lacking.map(|(node, _)| node.name.as_str()).collect();
         (!names.is_empty()).then(|| names.join(", "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn item_passes_only_if_its_check_has_run() {
+        let facts = Facts { is_dev: false, nodes: Vec::new(), doctor: vec![Check::ok("quorum", "3 of 3")] };
+        assert_eq!(facts.of_doctor(&["quorum", "hold"], "fine"), (Verdict::Ok, "fine".to_owned()));
+        assert_eq!(facts.of_doctor(&["log outputs"], "fine").0, Verdict::Manual);
     }
 }
