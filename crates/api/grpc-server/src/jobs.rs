@@ -362,6 +362,7 @@ fn row(reader: &StateReader, rows: &Rows, names: &Names) -> Result<v1::Job, Erro
         ended_ms: millis(job.ended_at),
         priority: u32::from(job.priority),
         journal_length: job.journal_length,
+        continues_ms: if let Some(Reason::TimerRuns { due }) = &job.reason { due.0 } else { 0 },
         ..v1::Job::default()
     };
     terms::add(reader, *id, job.state, &mut view).map_err(read_failed)?;

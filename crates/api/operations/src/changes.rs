@@ -2,7 +2,6 @@
 
 use crate::views::ChangedJobs;
 use fleet_core::Error;
-use fleet_protocol::changes::Rules;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::retries;
@@ -10,7 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::filter::Conditions;
-use super::retries::Corrections;
+use super::retries::{Corrections, Options};
 use crate::calls::Calls;
 use crate::declaration::operations;
 
@@ -53,7 +52,7 @@ impl From<Action> for v1::JobsAction {
     }
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Change {
     /// What to do with the jobs. `count` changes nothing.
@@ -78,23 +77,32 @@ pub struct Change {
     /// `next` of the previous response.
     #[serde(default)]
     pub page: String,
+    /// For `retry`: these options replace `from_beginning` and `corrections`. They can also name a task.
+    #[serde(skip)]
+    pub retry: Option<Options>,
+}
+
+impl Change {
+    /// `action` for the jobs with the conditions of `filter`.
+    pub fn new(action: Action, filter: Option<Conditions>) -> Self {
+        let (jobs, note, from_beginning, corrections, limit, page, retry) = Default::default();
+        Self { action, filter, jobs, note, from_beginning, corrections, limit, page, retry }
+    }
 }
 
 async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
-    let action = v1::JobsAction::from(change.action);
-    let filter = change.filter.map(|conditions| Rules::of(action).narrow(conditions.into())).transpose()?;
+    let filter = change.filter.map(|conditions| conditions.narrowed(change.action)).transpose()?;
     let request = v1::ChangeJobsRequest {
-        filter,
-        action: action.into(),
+        filter: filter.map(Into::into),
+        action: v1::JobsAction::from(change.action).into(),
         note: change.note,
         page: change.page,
         limit: change.limit,
         jobs: change.jobs,
         ..v1::ChangeJobsRequest::default()
     };
-    let from = (!change.from_beginning).then(|| retries::FAILED.to_owned());
-    let request =
-        retries::with_options(request, retries::starting(change.corrections.options(), from, change.from_beginning)?);
+    let options = change.retry.unwrap_or(Options::continuing(change.from_beginning, change.corrections));
+    let request = retries::with_options(request, options.read()?);
     let response = match request.retry.is_some() {
         true => calls.fleet(FleetClient::correct_jobs, request).await?,
         false => calls.fleet(FleetClient::change_jobs, request).await?,

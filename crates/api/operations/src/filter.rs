@@ -1,13 +1,16 @@
 //! Conditions for jobs.
 
+use fleet_core::Error;
+use fleet_protocol::changes::Rules;
 use fleet_protocol::pb::v1;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::changes::Action;
 use crate::input::{Moment, Text};
 
 /// Conditions for jobs. A job must match all of them.
-#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Conditions {
     /// Only jobs in these states. `awaiting_approval` matches jobs with an open approval.
@@ -32,6 +35,17 @@ pub struct Conditions {
     pub schedule: Text,
     /// Omit dead-lettered jobs that were resolved, discarded or retried.
     pub unresolved: bool,
+}
+
+impl Conditions {
+    /// The conditions of those jobs that `action` can change.
+    ///
+    /// # Errors
+    /// `InvalidInput` if they name a state of other jobs.
+    pub fn narrowed(self, action: Action) -> Result<Self, Error> {
+        let narrowed = Rules::of(action.into()).narrow(self.clone().into())?;
+        Ok(Self { state: narrowed.states, unresolved: narrowed.unresolved, ..self })
+    }
 }
 
 impl From<Conditions> for v1::JobFilter {

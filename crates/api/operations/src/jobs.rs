@@ -57,13 +57,13 @@ operations! {
 }
 
 /// Selects a job.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 pub struct Which {
     /// Id of the job, or a unique prefix.
     pub job: String,
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Submission {
     #[serde(flatten)]
@@ -114,7 +114,7 @@ async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
     Ok(SubmittedJob::from(&calls.fleet(FleetClient::submit, request).await?))
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 pub struct Page {
     #[serde(flatten)]
     pub conditions: Conditions,
@@ -126,6 +126,16 @@ pub struct Page {
     /// Search only the next 10,000 jobs. The response is fast, but can have fewer jobs than `limit` and still have `next`.
     #[serde(default)]
     pub partial: bool,
+    /// Whether the jobs have their input, output, error and failed attempts.
+    #[serde(skip)]
+    pub contents: bool,
+}
+
+impl Page {
+    /// Up to `limit` jobs with these `conditions` among the latest ones. The response is fast.
+    pub fn latest(conditions: Conditions, limit: u32) -> Self {
+        Self { conditions, limit: Some(limit), partial: true, ..Self::default() }
+    }
 }
 
 async fn list(calls: Calls, page: Page) -> Result<Jobs, Error> {
@@ -136,7 +146,7 @@ async fn list(calls: Calls, page: Page) -> Result<Jobs, Error> {
         limit: page.limit.unwrap_or(LIMIT_DEFAULT),
         page: page.page.0,
         filter: Some(filter).filter(|filter| *filter != v1::JobFilter::default()),
-        contents: false,
+        contents: page.contents,
     };
     let list = |request| calls.fleet(FleetClient::list_jobs, request);
     let jobs = if page.partial {

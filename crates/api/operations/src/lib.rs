@@ -51,6 +51,7 @@ pub mod support;
 mod table;
 mod untyped;
 pub mod views;
+pub mod words;
 
 pub use calls::{Calls, Transport};
 pub use declaration::{Declaration, Operation, Verb};

@@ -1,8 +1,7 @@
 //! Retries of ended jobs, and their previews.
 
-use crate::views::{RetryPlans, SubmittedJob};
+use crate::views::{RetryPlans, SubmittedJob, job_id};
 use fleet_core::{Error, JobId};
-use fleet_protocol::changes::Rules;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::retries;
@@ -10,6 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::changes::Action;
 use super::filter::Conditions;
 use crate::calls::Calls;
 use crate::declaration::operations;
@@ -22,7 +22,7 @@ operations! {
 }
 
 /// What differs between an ended job and its retry. These members need the action `job.correct`.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Corrections {
     /// For a retry: run this deployed version of the workflow, or `latest`.
@@ -40,18 +40,8 @@ pub struct Corrections {
     pub again: Vec<String>,
 }
 
-impl Corrections {
-    /// The options of a retry from the beginning.
-    pub(super) fn options(self) -> v1::RetryOptions {
-        let json = |value: Option<Value>| value.map(|value| value.to_string().into_bytes()).unwrap_or_default();
-        let Self { workflow_version, input, input_patch, keep, again } = self;
-        let (input, input_patch) = (json(input), json(input_patch));
-        v1::RetryOptions { workflow_version, input, input_patch, keep, again, ..v1::RetryOptions::default() }
-    }
-}
-
 /// Where a retry starts, and what it corrects.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Options {
     /// `failed-task` keeps all finished work. The name or JSON pointer of a task repeats that task and all later ones. The
@@ -65,8 +55,21 @@ pub struct Options {
 }
 
 impl Options {
-    fn read(self) -> Result<v1::RetryOptions, Error> {
-        retries::starting(self.corrections.options(), self.from, self.from_beginning)
+    /// The options of a retry that keeps all finished work, unless it starts from the beginning.
+    pub fn continuing(from_beginning: bool, corrections: Corrections) -> Self {
+        Self { from: (!from_beginning).then(|| retries::FAILED.to_owned()), from_beginning, corrections }
+    }
+
+    /// The options as nodes expect them.
+    ///
+    /// # Errors
+    /// `InvalidInput` if they name two starts, or an empty one.
+    pub fn read(self) -> Result<v1::RetryOptions, Error> {
+        let json = |value: Option<Value>| value.map(|value| value.to_string().into_bytes()).unwrap_or_default();
+        let Corrections { workflow_version, input, input_patch, keep, again } = self.corrections;
+        let (input, input_patch) = (json(input), json(input_patch));
+        let options = v1::RetryOptions { workflow_version, input, input_patch, keep, again, ..Default::default() };
+        retries::starting(options, self.from, self.from_beginning)
     }
 }
 
@@ -80,17 +83,16 @@ pub struct Retry {
 
 async fn retry(calls: Calls, retry: Retry) -> Result<SubmittedJob, Error> {
     let options = v1::RetryOptions { new_job_id: JobId::generate().as_bytes().to_vec(), ..retry.options.read()? };
-    let response = match retries::is_correcting(&options) {
-        false => calls.fleet(FleetClient::retry_job, retries::plain_request(retry.job, options)).await?,
-        true => {
-            let corrected = calls.fleet(FleetClient::correct_jobs, retries::request(retry.job, options)).await?;
-            v1::SubmitResponse { job_id: retries::only_plan(corrected)?.new_job_id, existing: false }
-        }
-    };
-    Ok(SubmittedJob::from(&response))
+    if !retries::is_correcting(&options) {
+        let request = retries::plain_request(retry.job, options);
+        return Ok(SubmittedJob::from(&calls.fleet(FleetClient::retry_job, request).await?));
+    }
+    let plan = retries::only_plan(calls.fleet(FleetClient::correct_jobs, retries::request(retry.job, options)).await?)?;
+    let job_id = job_id(&plan.new_job_id).unwrap_or_default();
+    Ok(SubmittedJob { job_id, existing: None, plan: Some(Box::new((&plan).into())) })
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 pub struct Preview {
     /// Ids of jobs, or unique prefixes.
     #[serde(default)]
@@ -105,10 +107,9 @@ pub struct Preview {
 }
 
 async fn preview(calls: Calls, preview: Preview) -> Result<RetryPlans, Error> {
-    let action = v1::JobsAction::Retry;
     let request = v1::ChangeJobsRequest {
-        filter: preview.filter.map(|conditions| Rules::of(action).narrow(conditions.into())).transpose()?,
-        action: action.into(),
+        filter: preview.filter.map(|conditions| conditions.narrowed(Action::Retry)).transpose()?.map(Into::into),
+        action: v1::JobsAction::Retry.into(),
         page: preview.page,
         jobs: preview.jobs,
         retry: Some(preview.options.read()?),

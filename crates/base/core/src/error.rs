@@ -7,6 +7,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+/// The title of a job's error after a denied approval. Workflows catch it by this title, so it never changes.
+pub const APPROVAL_DENIED: &str = "Approval denied";
+/// The same after an approval that nobody decided in time.
+pub const APPROVAL_EXPIRED: &str = "Approval expired";
+
 /// The category of an error, as far as the caller can act on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

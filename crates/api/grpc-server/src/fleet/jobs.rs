@@ -66,7 +66,7 @@ impl FleetService {
             "no jobs start after the restore until an admin runs `fleetctl backup release`".clone_into(&mut job.reason);
         }
         if let Some(reason) = self.explain_move(reader, &job, id)? {
-            job.reason = reason;
+            (job.reason, job.continues_ms) = (reason, 0);
         }
         Ok(job)
     }

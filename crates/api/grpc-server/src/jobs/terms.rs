@@ -40,6 +40,7 @@ pub(super) fn add(
         let open = approvals::of_job(reader, id)?.into_iter().find(|(_, approval)| approval.decision.is_none());
         if let Some((id, approval)) = open {
             view.reason = format!("waits for approval {id}: {}", approval.request.title);
+            (view.approval_title, view.continues_ms) = (approval.request.title, 0);
         }
     }
     Ok(())

@@ -4,11 +4,11 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{all, document, job_id, text, time};
+use super::{RetryPlan, all, document, job_id, text, time};
 use fleet_protocol::pb::v1;
 
 /// A job.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Job {
     pub job_id: Option<String>,
@@ -38,9 +38,43 @@ pub struct Job {
     pub resolution: Option<Resolution>,
     /// The caller that submitted it, or that created its schedule or trigger; `null` if that was before the upgrade.
     pub principal: Option<String>,
+    /// The time at which it continues, if `reason` names one. Older nodes send only `reason`.
+    #[serde(skip)]
+    pub continues_ms: Option<u64>,
+    /// The title of the approval that `reason` names. Older nodes send only `reason`.
+    #[serde(skip)]
+    pub approval_title: Option<String>,
+}
+
+/// A time of a view as milliseconds since 1970.
+pub fn time_ms(time: &Option<String>) -> Option<u64> {
+    time.as_ref()?.parse::<jiff::Timestamp>().ok()?.as_millisecond().try_into().ok()
+}
+
+fn took_ms(started_at: &Option<String>, ended_at: &Option<String>, now_ms: u64) -> Option<u64> {
+    Some(time_ms(ended_at).unwrap_or(now_ms).saturating_sub(time_ms(started_at)?))
 }
 
 impl Job {
+    pub fn id(&self) -> &str {
+        self.job_id.as_deref().unwrap_or_default()
+    }
+
+    /// The workflow without its version.
+    pub fn workflow_name(&self) -> &str {
+        self.workflow.split(':').next().unwrap_or_default()
+    }
+
+    /// The version of the workflow.
+    pub fn version(&self) -> &str {
+        self.workflow.split_once(':').unwrap_or_default().1
+    }
+
+    /// How long it ran, or has run until `now_ms`. `None` if it has not started.
+    pub fn took_ms(&self, now_ms: u64) -> Option<u64> {
+        took_ms(&self.started_at, &self.ended_at, now_ms)
+    }
+
     /// `job` with `tasks` instead of its own. A watch reports changes of the job and of its tasks separately.
     pub fn with_tasks(job: &v1::Job, tasks: &[v1::Task]) -> Self {
         Self { tasks: all(tasks), ..Self::from(job) }
@@ -76,6 +110,8 @@ impl From<&v1::Job> for Job {
             open_approvals: job.open_approvals,
             resolution: job.resolution.as_ref().map(Resolution::from),
             principal: text(&job.principal),
+            continues_ms: (job.continues_ms > 0).then_some(job.continues_ms),
+            approval_title: text(&job.approval_title),
         }
     }
 }
@@ -124,7 +160,7 @@ impl From<&v1::Resolution> for Resolution {
 }
 
 /// A task of a job.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Task {
     pub task: String,
@@ -138,6 +174,13 @@ pub struct Task {
     pub input: Value,
     pub output: Value,
     pub error: Value,
+}
+
+impl Task {
+    /// How long its latest run took, or has taken until `now_ms`. `None` if it has not started.
+    pub fn took_ms(&self, now_ms: u64) -> Option<u64> {
+        took_ms(&self.started_at, &self.ended_at, now_ms)
+    }
 }
 
 impl From<&v1::Task> for Task {
@@ -159,7 +202,7 @@ impl From<&v1::Task> for Task {
 }
 
 /// A page of jobs.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 pub struct Jobs {
     pub jobs: Vec<Job>,
     /// Where the next page begins; `null` on the last page.
@@ -180,11 +223,15 @@ pub struct SubmittedJob {
     /// Present and true if no job was added, because this earlier one has the reference.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub existing: Option<bool>,
+    /// What a retry with a correction keeps and runs.
+    #[serde(skip)]
+    pub plan: Option<Box<RetryPlan>>,
 }
 
 impl From<&v1::SubmitResponse> for SubmittedJob {
     fn from(response: &v1::SubmitResponse) -> Self {
-        Self { job_id: job_id(&response.job_id).unwrap_or_default(), existing: response.existing.then_some(true) }
+        let job_id = job_id(&response.job_id).unwrap_or_default();
+        Self { job_id, existing: response.existing.then_some(true), plan: None }
     }
 }
 
@@ -194,11 +241,14 @@ pub struct JobDefinition {
     pub workflow: String,
     /// `null` if the site no longer has it, or if its leader is too old to send it.
     pub definition: Value,
+    /// The site that has the job.
+    #[serde(skip)]
+    pub site: String,
 }
 
 impl From<&v1::Job> for JobDefinition {
     fn from(job: &v1::Job) -> Self {
-        Self { workflow: job.workflow.clone(), definition: document(&job.definition) }
+        Self { workflow: job.workflow.clone(), definition: document(&job.definition), site: job.site.clone() }
     }
 }
 
@@ -215,7 +265,7 @@ impl From<&[v1::LogChunk]> for JobLogs {
 }
 
 /// What one effect wrote to one stream.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 pub struct LogChunk {
     pub task: String,
     pub stream: String,
@@ -239,7 +289,7 @@ impl From<&v1::LogChunk> for LogChunk {
 }
 
 /// A job's journal, with the state of its tasks.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 pub struct JobJournal {
     pub records: Vec<JournalRecord>,
     pub total: usize,

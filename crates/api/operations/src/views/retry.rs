@@ -7,7 +7,7 @@ use super::{job_id, text};
 use fleet_protocol::pb::v1;
 
 /// What the retry of one job does.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RetryPlan {
     /// The job that is retried. If the named job was retried before, it is the latest retry.
@@ -37,6 +37,17 @@ pub struct RetryPlan {
 pub struct RetrySteps {
     pub task: String,
     pub count: u64,
+}
+
+impl RetrySteps {
+    /// The tasks of `all` for people, such as `pay (3 times), notify`. `number` writes a count.
+    pub fn listed(all: &[Self], number: impl Fn(u64) -> String) -> String {
+        let named = all.iter().map(|Self { task, count }| match count {
+            1 => task.clone(),
+            _ => format!("{task} ({} times)", number(*count)),
+        });
+        named.collect::<Vec<_>>().join(", ")
+    }
 }
 
 /// A choice between keeping a step and running it again.

@@ -149,9 +149,9 @@ impl Approval {
     pub fn refusal(&self, decision: &Decision) -> Result<Ending, Error> {
         let (title, mut detail) = match decision.verdict {
             ApprovalVerdict::Denied => {
-                ("Approval denied", format!("`{}` was denied by {}", self.request.title, decision.by))
+                (fleet_core::error::APPROVAL_DENIED, format!("`{}` was denied by {}", self.request.title, decision.by))
             }
-            _ => ("Approval expired", format!("nobody decided `{}` in time", self.request.title)),
+            _ => (fleet_core::error::APPROVAL_EXPIRED, format!("nobody decided `{}` in time", self.request.title)),
         };
         if !decision.note.is_empty() {
             detail.push_str(&format!(": {}", decision.note));

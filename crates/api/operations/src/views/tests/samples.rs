@@ -42,6 +42,8 @@ pub(super) fn job() -> v1::Job {
         open_approvals: 2,
         definition: Vec::new(),
         principal: text("user ann"),
+        continues_ms: 8_000,
+        approval_title: text("Pay?"),
     }
 }
 

@@ -1,0 +1,60 @@
+//! The words that people read for states and journal records, in `fleetctl` and in the web UI. Pure.
+//!
+//! JSON, filters and flags have the names of the protocol instead, which never change.
+
+use serde_json::Value;
+
+/// The word for a state of a job, task, approval, site or other object.
+pub fn state(state: &str) -> String {
+    match state {
+        "faulted" => "failed",
+        "suspended" => "paused",
+        "dead_lettered" => "dead letter",
+        "silent" => "disconnected",
+        "unheard" => "no contact",
+        "leaderless" => "no leader",
+        other => other,
+    }
+    .replace('_', " ")
+}
+
+/// The words for the `event` of a journal record. An event of a later release keeps its name.
+pub fn record(event: &Value) -> &str {
+    let has_failed = !event["outcome"]["err"].is_null();
+    match event["event"].as_str().unwrap_or_default() {
+        "started" => "job started",
+        "effectStarted" => "step started",
+        "effectEnded" if has_failed => "step failed",
+        "effectEnded" => "step completed",
+        "effectLost" => "robot lost",
+        "timerFired" => timer(event["path"].as_str().unwrap_or_default()),
+        "eventEmitted" => "event sent",
+        "eventReceived" => "event received",
+        "eventsRead" => "events read",
+        // A child is a child job or an approval. An approval has no version.
+        "childBegun" if event["version"] == "" => "approval requested",
+        "childBegun" => "child started",
+        "childEnded" if has_failed => "child failed",
+        "childEnded" => "child completed",
+        "childLeft" => "child cancelled",
+        "kept" => "steps kept for later",
+        "continued" => "earlier job continued",
+        "retried" => "attempt failed",
+        "overrun" => "computation timed out",
+        other => other,
+    }
+}
+
+/// The words for the end of a timer, by the path that the interpreter gives it.
+fn timer(path: &str) -> &'static str {
+    let mut parts = path.rsplit('/');
+    let (last, parent) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
+    // The path of a task ends with its position and its name.
+    let is_task = parent.parse::<usize>().is_ok();
+    match last {
+        _ if is_task => "wait ended",
+        "timeout" => "timed out",
+        "limit" => "attempt timed out",
+        _ => "retry delay ended",
+    }
+}
