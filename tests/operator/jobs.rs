@@ -97,7 +97,7 @@ async fn job_commands_show_a_job_and_its_tasks() {
     let last: Value = watched.stdout.lines().last().and_then(|line| serde_json::from_str(line).ok()).expect("JSON");
     assert_eq!((keys(&last), &last["tasks"]), (JOB_KEYS.to_owned(), &journal["tasks"]), "with the tasks as they ended");
     let journal = operator.run(&["job", "journal", &failed]).await.stdout;
-    for part in ["job started", "faulted", "/do/0/x", "node-1"] {
+    for part in ["job started", "failed", "/do/0/x", "node-1"] {
         assert!(journal.contains(part), "{part} is missing in:\n{journal}");
     }
 

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use fleet_operations::views;
-use fleet_protocol::pb::v1;
+use fleet_operations::views::job::time_ms;
+use fleet_operations::views::{self, JournalRecord, Task};
+use fleet_operations::words;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::render;
@@ -39,17 +41,17 @@ const RECORDS: [Column; 7] = [
 const VALUE_CHARACTERS_MAX: usize = 60;
 
 /// A table of a job's tasks, in the order of the workflow.
-pub(crate) fn tasks(tasks: &[v1::Task]) -> String {
+pub(crate) fn tasks(tasks: &[Task]) -> String {
     let rows = tasks.iter().map(|task| {
         vec![
             task.task.clone(),
-            task.state.clone(),
+            words::state(&task.state),
             task.runs.to_string(),
             task.attempt.to_string(),
-            task.node.clone(),
-            render::minute(task.started_ms),
+            task.node.clone().unwrap_or_default(),
+            render::minute_of(task.started_at.as_deref()),
             took(task).unwrap_or_default(),
-            short(&views::document(&task.input)),
+            short(&task.input),
             output(task),
         ]
     });
@@ -57,18 +59,18 @@ pub(crate) fn tasks(tasks: &[v1::Task]) -> String {
 }
 
 /// A changed task in one line.
-pub(crate) fn line(task: &v1::Task) -> String {
-    let mut line = format!("  {:<10} {}", task.state, task.task);
+pub(crate) fn line(task: &Task) -> String {
+    let mut line = format!("  {:<10} {}", words::state(&task.state), task.task);
     if task.attempt > 1 {
         line.push_str(&format!(" (try {})", task.attempt));
     }
-    if !task.node.is_empty() {
-        line.push_str(&format!(" on {}", task.node));
+    if let Some(node) = &task.node {
+        line.push_str(&format!(" on {node}"));
     }
     if let Some(took) = took(task) {
         line.push_str(&format!(" in {took}"));
     }
-    let (input, output) = (short(&views::document(&task.input)), output(task));
+    let (input, output) = (short(&task.input), output(task));
     if !input.is_empty() {
         line.push_str(&format!("  {input}"));
     }
@@ -79,109 +81,62 @@ pub(crate) fn line(task: &v1::Task) -> String {
 }
 
 /// A table of the records of a journal.
-pub(crate) fn records(records: &[v1::JournalRecord]) -> String {
-    let rows = records.iter().map(|record| {
-        let Row { at_ms, path, event, took_ms, value } = row(&record.event);
-        let took = took_ms.map(|took| length(Duration::from_millis(took))).unwrap_or_default();
-        let at = views::time(at_ms).unwrap_or_default();
-        vec![record.position.to_string(), at, path, event.to_owned(), took, record.node.clone(), value]
-    });
-    render::columns(&RECORDS, rows)
+pub(crate) fn records(records: &[JournalRecord]) -> String {
+    render::columns(&RECORDS, records.iter().map(row))
 }
 
-/// A record of a journal as a row.
-#[derive(Debug, Default, PartialEq, Eq)]
-struct Row {
-    at_ms: u64,
-    /// The path of the effect: the task with its iterations and attempts.
-    path: String,
-    event: &'static str,
-    took_ms: Option<u64>,
-    value: String,
-}
-
-fn row(event: &[u8]) -> Row {
-    let Ok(event) = serde_json::from_slice::<Event>(event) else {
-        // A later version wrote this event: show its JSON.
-        return Row { value: short(&views::document(event)), ..Row::default() };
+fn row(record: &JournalRecord) -> Vec<String> {
+    let event = Event::deserialize(&record.event).ok();
+    let took = match &event {
+        Some(Event::EffectEnded { started_ms, at_ms, .. }) => {
+            length(Duration::from_millis(at_ms.saturating_sub(*started_ms)))
+        }
+        _ => String::new(),
     };
-    let row = |at_ms, path: String, event, value| Row { at_ms, path, event, took_ms: None, value };
+    vec![
+        record.position.to_string(),
+        event.as_ref().and_then(|event| views::time(event.at_ms())).unwrap_or_default(),
+        event.as_ref().and_then(Event::path).map(|path| path.0.clone()).unwrap_or_default(),
+        words::record(&record.event).to_owned(),
+        took,
+        record.node.clone().unwrap_or_default(),
+        // An event of a later release is shown as JSON.
+        event.map_or_else(|| short(&record.event), value),
+    ]
+}
+
+/// The data of `event` in a few words.
+fn value(event: Event) -> String {
     match event {
-        Event::Started { at_ms } => row(at_ms, String::new(), "job started", String::new()),
-        Event::EffectStarted { path, at_ms } => row(at_ms, path.0, "started", String::new()),
-        Event::EffectEnded { path, started_ms, at_ms, outcome, .. } => {
-            let (event, value) = result(&outcome);
-            Row { took_ms: Some(at_ms.saturating_sub(started_ms)), ..row(at_ms, path.0, event, value) }
+        Event::EffectEnded { outcome, .. } | Event::ChildEnded { outcome, .. } => match outcome {
+            Outcome::Ok(value) => short(&value),
+            Outcome::Err(error) => cut(&error.summary()),
+        },
+        Event::EventEmitted { cloud_event, .. } | Event::EventReceived { cloud_event, .. } => {
+            short(&cloud_event.to_json())
         }
-        Event::EffectLost { path, at_ms } => row(at_ms, path.0, "lost with its robot", String::new()),
-        Event::TimerFired { path, at_ms } => {
-            let event = timer(&path.0);
-            row(at_ms, path.0, event, String::new())
-        }
-        Event::EventEmitted { path, at_ms, cloud_event } => {
-            row(at_ms, path.0, "emitted", short(&cloud_event.to_json()))
-        }
-        Event::EventReceived { path, at_ms, cloud_event, .. } => {
-            row(at_ms, path.0, "received", short(&cloud_event.to_json()))
-        }
-        Event::EventsRead { path, position, at_ms } => {
-            row(at_ms, path.0, "read events", format!("up to event {position}"))
-        }
-        // An approval has no version.
-        Event::ChildBegun { path, at_ms, job, version } if version.is_empty() => {
-            row(at_ms, path.0, "asked for approval", job)
-        }
-        Event::ChildBegun { path, at_ms, job, version } => {
-            row(at_ms, path.0, "started a job", format!("{job}, version {version}"))
-        }
-        Event::ChildEnded { path, at_ms, outcome, .. } => {
-            let (event, value) = result(&outcome);
-            row(at_ms, path.0, event, value)
-        }
-        Event::ChildLeft { path, at_ms, job } => row(at_ms, path.0, "cancelled a job", job),
-        Event::Continued { job, at_ms } => row(at_ms, String::new(), "continued a job", job),
-        Event::Kept { at_ms, steps, .. } => row(at_ms, String::new(), "kept steps for later", steps.len().to_string()),
-        Event::Retried { failed, at_ms } => {
-            let from = failed.map_or_else(|| "from the beginning".to_owned(), |failed| format!("from record {failed}"));
-            row(at_ms, String::new(), "job retried", from)
-        }
-        Event::Overrun { at_ms } => row(at_ms, String::new(), "computation timed out", String::new()),
-    }
-}
-
-/// The event of a timer, by the path that the interpreter gives it.
-fn timer(path: &str) -> &'static str {
-    let mut parts = path.rsplit('/');
-    let (last, parent) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
-    // The path of a task ends with its position and its name.
-    let is_task = parent.parse::<usize>().is_ok();
-    match last {
-        _ if is_task => "wait ended",
-        "timeout" => "timed out",
-        "limit" => "attempt timed out",
-        _ => "retry delay ended",
-    }
-}
-
-fn result(outcome: &Outcome) -> (&'static str, String) {
-    match outcome {
-        Outcome::Ok(value) => ("completed", short(value)),
-        Outcome::Err(error) => ("faulted", cut(&error.summary())),
+        Event::EventsRead { position, .. } => format!("up to event {position}"),
+        Event::ChildBegun { job, version, .. } if !version.is_empty() => format!("{job}, version {version}"),
+        Event::ChildBegun { job, .. } | Event::ChildLeft { job, .. } | Event::Continued { job, .. } => job,
+        Event::Kept { steps, .. } => steps.len().to_string(),
+        Event::Retried { failed: Some(failed), .. } => format!("retry from record {failed}"),
+        Event::Retried { failed: None, .. } => "retry from the beginning".to_owned(),
+        Event::Started { .. }
+        | Event::EffectStarted { .. }
+        | Event::EffectLost { .. }
+        | Event::TimerFired { .. }
+        | Event::Overrun { .. } => String::new(),
     }
 }
 
 /// The output of a task, or its error.
-fn output(task: &v1::Task) -> String {
-    match serde_json::from_slice::<ErrorObject>(&task.error) {
-        Ok(error) => cut(&error.summary()),
-        Err(_) => short(&views::document(&task.output)),
-    }
+fn output(task: &Task) -> String {
+    ErrorObject::deserialize(&task.error).map_or_else(|_| short(&task.output), |error| cut(&error.summary()))
 }
 
 /// The duration of a task's latest run; `None` until it has ended.
-fn took(task: &v1::Task) -> Option<String> {
-    let has_ended = task.started_ms > 0 && task.ended_ms > 0;
-    has_ended.then(|| length(Duration::from_millis(task.ended_ms.saturating_sub(task.started_ms))))
+fn took(task: &Task) -> Option<String> {
+    task.took_ms(time_ms(&task.ended_at)?).map(|ms| length(Duration::from_millis(ms)))
 }
 
 /// A duration for people.
@@ -213,28 +168,29 @@ mod tests {
 
     use super::*;
 
-    fn task() -> v1::Task {
-        v1::Task {
+    fn task() -> Task {
+        Task {
             task: "/do/0/a".to_owned(),
             state: "completed".to_owned(),
             runs: 2,
             attempt: 2,
-            node: "one".to_owned(),
-            started_ms: 1_000,
-            ended_ms: 2_250,
-            input: br#"{"x":1}"#.to_vec(),
-            output: b"[2]".to_vec(),
-            ..v1::Task::default()
+            node: Some("one".to_owned()),
+            started_at: views::time(1_000),
+            ended_at: views::time(2_250),
+            input: json!({"x": 1}),
+            output: json!([2]),
+            ..Task::default()
         }
     }
 
     #[test]
     fn task_line_shows_input_output_and_duration() {
         assert_eq!(line(&task()), "  completed  /do/0/a (try 2) on one in 1.2 s  {\"x\":1} → [2]");
-        let error = json!({"type": "t", "status": 500, "title": "boom", "detail": "it broke"}).to_string();
-        let failed = v1::Task { error: error.into_bytes(), state: "faulted".to_owned(), ..task() };
+        let error = json!({"type": "t", "status": 500, "title": "boom", "detail": "it broke"});
+        let failed = Task { error, state: "faulted".to_owned(), ..task() };
         assert!(line(&failed).ends_with("→ boom: it broke"), "{}", line(&failed));
-        let begun = v1::Task { ended_ms: 0, output: Vec::new(), attempt: 1, ..task() };
+        assert!(line(&failed).starts_with("  failed "), "{}", line(&failed));
+        let begun = Task { ended_at: None, output: Value::Null, attempt: 1, ..task() };
         assert_eq!(line(&begun), "  completed  /do/0/a on one  {\"x\":1}");
         let shown = tasks(&[task()]);
         for part in ["/do/0/a", "completed", "1.2 s", "{\"x\":1}", "[2]", "one"] {
@@ -244,12 +200,11 @@ mod tests {
 
     #[test]
     fn journal_rows_describe_their_events() {
-        let row = |event: Value| row(event.to_string().as_bytes());
+        let row = |event: Value| row(&JournalRecord { position: 0, node: None, event });
         let ended = row(json!({
             "event": "effectEnded", "path": "/do/0/a/try~2", "startedMs": 5, "atMs": 9, "outcome": {"ok": {"y": 1}}
         }));
-        assert_eq!((ended.event, ended.took_ms, ended.value.as_str()), ("completed", Some(4), "{\"y\":1}"));
-        assert_eq!(ended.path, "/do/0/a/try~2");
+        assert_eq!(ended[2..], ["/do/0/a/try~2", "step completed", "4 ms", "", "{\"y\":1}"]);
         for (path, expected) in [
             ("/do/1/w", "wait ended"),
             ("/do/1/timeout", "wait ended"),
@@ -258,14 +213,14 @@ mod tests {
             ("/do/1/w/try~2/limit", "attempt timed out"),
             ("/do/1/w/retry~1", "retry delay ended"),
         ] {
-            assert_eq!(row(json!({"event": "timerFired", "path": path, "atMs": 9})).event, expected, "{path}");
+            assert_eq!(row(json!({"event": "timerFired", "path": path, "atMs": 9}))[3], expected, "{path}");
         }
-        for (failed, expected) in [(json!(3), "from record 3"), (json!(null), "from the beginning")] {
+        for (failed, expected) in [(json!(3), "retry from record 3"), (json!(null), "retry from the beginning")] {
             let retried = row(json!({"event": "retried", "failed": failed, "atMs": 9}));
-            assert_eq!((retried.event, retried.at_ms, retried.value.as_str()), ("job retried", 9, expected));
+            assert_eq!(retried[1..], ["1970-01-01T00:00:00.009Z", "", "attempt failed", "", "", expected]);
         }
         assert_eq!(
-            row(json!({"event": "unheardOf"})).value,
+            row(json!({"event": "unheardOf"}))[6],
             "{\"event\":\"unheardOf\"}",
             "an unknown event is shown as JSON"
         );

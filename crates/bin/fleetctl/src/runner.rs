@@ -236,7 +236,11 @@ impl Runner {
                 (before.state, before.runs, before.attempt) == (task.state, task.runs, task.attempt)
             });
             if !is_same && task.state != TaskState::Pending {
-                render::say(&render::one_line(&format!("  {:<10} {}", word(task.state), task.pointer)));
+                render::say(&render::one_line(&format!(
+                    "  {:<10} {}",
+                    fleet_operations::words::state(word(task.state)),
+                    task.pointer
+                )));
             }
         }
         *shown = now;

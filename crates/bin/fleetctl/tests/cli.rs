@@ -340,7 +340,7 @@ fn failed_run_names_the_task_and_shows_its_output() {
     for part in [
         "running    /do/0/it",
         "| out",
-        "faulted    /do/0/it",
+        "failed     /do/0/it",
         "error: the workflow failed at /do/0/it",
         "exit code 7: oh",
     ] {

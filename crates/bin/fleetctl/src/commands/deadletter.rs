@@ -4,13 +4,16 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use fleet_core::ErrorKind;
-use fleet_operations::views::{self, ChangedJobs, Jobs};
-use fleet_protocol::pb::v1;
-use fleet_protocol::{pages, retries};
+use fleet_operations::changes::{self, Action, Change};
+use fleet_operations::filter::Conditions;
+use fleet_operations::input::Text;
+use fleet_operations::jobs::{self, Page};
+use fleet_operations::retries::{Options, Preview};
+use fleet_operations::views::Job;
 
 use crate::commands::follow::why;
 use crate::commands::job;
-use crate::commands::selection::{ChangeOptions, Selection, change, preview_selected, say_left};
+use crate::commands::selection::{self, Selection, say_left};
 use crate::error::{Failure, invalid};
 use crate::input::parse_rate;
 use crate::render;
@@ -112,68 +115,60 @@ pub(crate) enum Command {
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::List { selection, all, limit, page, site } => {
-            let filter = v1::JobFilter { unresolved: !all, ..selection.filter()? };
-            let request = v1::ListJobsRequest {
-                states: vec![STATE.to_owned()],
-                workflow: filter.workflow.clone(),
-                limit,
-                page: page.unwrap_or_default(),
-                filter: Some(filter),
-                ..v1::ListJobsRequest::default()
-            };
-            list(session, request, site.as_deref()).await
+            let conditions = Conditions { state: vec![STATE.to_owned()], unresolved: !all, ..selection.filter()? };
+            let page = Page { conditions, limit: Some(limit), page: Text(page.unwrap_or_default()), ..Page::default() };
+            let found = session.run(jobs::LIST, site.as_deref(), page).await?;
+            render::data(session.format, &found, || render::columns(&COLUMNS, found.jobs.iter().map(row)))?;
+            render::say_next(session.format, "jobs", &found.next.unwrap_or_default());
+            Ok(())
         }
         Command::Get(which) => Box::pin(job::run(session, job::Command::Get(which))).await,
         Command::Retry { which, from_beginning, rate, corrections } => {
-            let (is_preview, from) = (corrections.dry_run, (!from_beginning).then(|| retries::FAILED.to_owned()));
-            let retry = retries::starting(corrections.options()?, from, from_beginning)?;
+            let is_preview = corrections.dry_run;
+            let options = Options::continuing(from_beginning, corrections.read()?);
             if is_preview {
-                return preview(session, *which, retry).await;
+                let preview = Preview { filter: which.filter()?, jobs: which.jobs, options, page: String::new() };
+                return Box::pin(job::retry::preview(session, which.site.as_deref(), preview)).await;
             }
             let per_second = rate.map(|(count, period)| f64::from(count) / period.as_secs_f64());
-            let options = ChangeOptions { yes: which.yes, note: String::new(), per_second, retry: Some(retry) };
-            apply(session, *which, v1::JobsAction::Retry, options).await
+            let change = Change { retry: Some(options), ..which.change(Action::Retry, String::new())? };
+            Box::pin(apply(session, &which, change, per_second)).await
         }
         Command::Discard { which, note } => {
-            let options = ChangeOptions { yes: which.yes, note, per_second: None, retry: None };
-            apply(session, *which, v1::JobsAction::Discard, options).await
+            Box::pin(apply(session, &which, which.change(Action::Discard, note)?, None)).await
         }
         Command::Resolve { which, note } => {
-            let options = ChangeOptions { yes: which.yes, note, per_second: None, retry: None };
-            apply(session, *which, v1::JobsAction::Resolve, options).await
+            Box::pin(apply(session, &which, which.change(Action::Resolve, note)?, None)).await
         }
     }
 }
 
-async fn list(session: &Session, request: v1::ListJobsRequest, site: Option<&str>) -> Result<(), Failure> {
-    let client = session.client_at(site)?;
-    let found = session.call(pages::jobs(request, |request| client.list_jobs(request))).await?;
-    render::data(session.format, &Jobs::from(&found), || render::columns(&COLUMNS, found.jobs.iter().map(row)))?;
-    render::say_next(session.format, "jobs", &found.next);
-    Ok(())
-}
-
-fn row(job: &v1::Job) -> Vec<String> {
+fn row(job: &Job) -> Vec<String> {
     vec![
-        views::job_id(&job.job_id).unwrap_or_default(),
-        job.queue.clone(),
-        job.reference.clone(),
+        job.id().to_owned(),
+        job.queue.clone().unwrap_or_default(),
+        job.reference.clone().unwrap_or_default(),
         job.workflow.clone(),
-        render::minute(job.ended_ms),
+        render::minute_of(job.ended_at.as_deref()),
         job.failures.to_string(),
         why(job).unwrap_or_default(),
     ]
 }
 
 impl Which {
+    /// `action` for the selected jobs.
+    fn change(&self, action: Action, note: String) -> Result<Change, Failure> {
+        Ok(Change { jobs: self.jobs.clone(), note, ..Change::new(action, self.filter()?) })
+    }
+
     /// The filter for the selected jobs. `None` if they are named.
-    fn filter(&self) -> Result<Option<v1::JobFilter>, Failure> {
+    fn filter(&self) -> Result<Option<Conditions>, Failure> {
         match (self.jobs.is_empty(), self.selection.is_empty()) {
             (true, true) if !self.all => Err(invalid("no job selected")
                 .with_next_step("Name jobs, select them with a flag such as `--queue`, or add `--all`.")
                 .into()),
-            (true, _) => Ok(Some(v1::JobFilter {
-                states: vec![STATE.to_owned()],
+            (true, _) => Ok(Some(Conditions {
+                state: vec![STATE.to_owned()],
                 unresolved: true,
                 ..self.selection.filter_to_change()?
             })),
@@ -183,29 +178,16 @@ impl Which {
     }
 }
 
-/// Prints the plans for the retries of the jobs that `which` selects.
-async fn preview(session: &Session, which: Which, retry: v1::RetryOptions) -> Result<(), Failure> {
-    let client = session.client_at(which.site.as_deref())?;
-    if let Some(filter) = which.filter()? {
-        return preview_selected(session, &client, filter, retry).await;
-    }
-    let request = v1::ChangeJobsRequest { jobs: which.jobs, ..retries::request(String::new(), retry) };
-    job::retry::preview(session, &client, request).await
-}
-
 /// Changes the jobs that `which` selects.
-async fn apply(session: &Session, which: Which, action: v1::JobsAction, options: ChangeOptions) -> Result<(), Failure> {
-    let client = session.client_at(which.site.as_deref())?;
-    if let Some(filter) = which.filter()? {
-        return change(session, &client, filter, action, options).await;
+async fn apply(session: &Session, which: &Which, change: Change, per_second: Option<f64>) -> Result<(), Failure> {
+    if change.filter.is_some() {
+        return selection::change(session, which.site.as_deref(), change, which.yes, per_second).await;
     }
-    if options.per_second.is_some() {
+    if per_second.is_some() {
         return Err(invalid("`--rate` needs jobs that are selected by their properties, or `--all`").into());
     }
-    let request = v1::ChangeJobsRequest { jobs: which.jobs, ..options.request(action) };
-    let response = session.call(options.client(&client).change_jobs(request)).await?;
-    let text = || format!("{} of {} jobs changed", response.changed, response.matched);
-    render::data(session.format, &ChangedJobs::from(&response), text)?;
+    let response = session.run(changes::CHANGE, which.site.as_deref(), change).await?;
+    render::data(session.format, &response, || format!("{} of {} jobs changed", response.changed, response.matched))?;
     if response.errors.is_empty() {
         if response.changed < response.matched {
             render::say("The others were changed before. `fleetctl job get ID` shows the decision and the retry.");
@@ -219,6 +201,8 @@ async fn apply(session: &Session, which: Which, action: v1::JobsAction, options:
 
 #[cfg(test)]
 mod tests {
+    use fleet_protocol::pb::v1;
+
     use super::*;
     use crate::table::{Long, format};
 
@@ -237,7 +221,7 @@ mod tests {
         for (width, shown) in
             [(80, "JOB REFERENCE ERROR"), (160, "JOB QUEUE REFERENCE WORKFLOW FAILED UTC RETRIES ERROR")]
         {
-            let text = format(&COLUMNS, vec![row(&job)], Long::Cut, Some(width));
+            let text = format(&COLUMNS, vec![row(&Job::from(&job))], Long::Cut, Some(width));
             assert!(text.lines().all(|line| line.chars().count() <= usize::from(width)), "{text}");
             let header = text.lines().next().unwrap_or_default();
             assert_eq!(header.split_whitespace().collect::<Vec<_>>().join(" "), shown, "{width}:\n{text}");

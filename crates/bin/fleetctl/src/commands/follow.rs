@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
-use fleet_operations::views;
+use fleet_operations::views::{Job, Task};
+use fleet_operations::words;
 use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
 use serde_json::Value;
@@ -31,7 +32,7 @@ pub(crate) async fn follow(
     job: &str,
     shown: Shown,
     timeout: Option<Duration>,
-) -> Result<v1::Job, Failure> {
+) -> Result<Job, Failure> {
     let following = follow_to_end(session, client, job, shown);
     let ended = match timeout {
         None => following.await?,
@@ -43,16 +44,16 @@ pub(crate) async fn follow(
     };
     // With `changes`, the last printed change is this job.
     if !shown.changes && session.format != Format::Table && ended.state != "completed" {
-        render::data(session.format, &views::Job::from(&ended), String::new)?;
+        render::data(session.format, &ended, String::new)?;
     }
     Ok(ended)
 }
 
-async fn follow_to_end(session: &Session, client: &FleetClient, job: &str, shown: Shown) -> Result<v1::Job, Failure> {
+async fn follow_to_end(session: &Session, client: &FleetClient, job: &str, shown: Shown) -> Result<Job, Failure> {
     let request = v1::WatchJobRequest { job: job.to_owned(), tasks: shown.tasks };
     let mut watch = session.call(client.watch_job(request)).await?;
     let mut tasks = TaskChanges::default();
-    let mut last: Option<v1::Job> = None;
+    let mut last: Option<Job> = None;
     let start = Instant::now();
     loop {
         let change = if shown.changes || shown.tasks {
@@ -66,26 +67,27 @@ async fn follow_to_end(session: &Session, client: &FleetClient, job: &str, shown
         if !is_for_programs {
             lines.iter().for_each(|line| render::say(line));
         }
-        let has_job = change.job.is_some();
+        let (has_job, changed) = (change.job.is_some(), change.job.as_ref().map(Job::from));
         if !shown.changes
-            && let Some(reason) = change.job.as_ref().and_then(|job| queue_reason(job, last.as_ref()))
+            && let Some(reason) = changed.as_ref().and_then(|job| queue_reason(job, last.as_ref()))
         {
             render::say(&reason);
         }
-        last = change.job.or(last);
+        last = changed.or(last);
         if let Some(job) = last.as_ref().filter(|_| shown.changes && (has_job || is_for_programs)) {
-            render::item(session.format, &views::Job::with_tasks(job, &tasks.seen), || line(job))?;
+            // A watch reports changes of the job and of its tasks separately.
+            render::item(session.format, &Job { tasks: tasks.seen.clone(), ..job.clone() }, || line(job))?;
         }
     }
     last.ok_or_else(|| Error::new(ErrorKind::NotFound, format!("no job `{job}`")).into())
 }
 
 /// Why `job` is queued or needs a person, if that is new since the `last` change.
-pub(crate) fn queue_reason(job: &v1::Job, last: Option<&v1::Job>) -> Option<String> {
+pub(crate) fn queue_reason(job: &Job, last: Option<&Job>) -> Option<String> {
     let is_known = last.is_some_and(|last| last.state == job.state && last.reason == job.reason);
     let needs_reason = matches!(job.state.as_str(), "queued" | "awaiting_approval");
-    let is_news = needs_reason && !job.reason.is_empty() && !is_known;
-    is_news.then(|| render::one_line(&format!("{}: {}", job.state.replace('_', " "), job.reason)))
+    let reason = job.reason.as_ref().filter(|_| needs_reason && !is_known)?;
+    Some(render::one_line(&format!("{}: {reason}", words::state(&job.state))))
 }
 
 /// The `--site` flag that finds the job of `client`; empty if it is not needed.
@@ -94,15 +96,18 @@ pub(crate) fn at(client: &FleetClient) -> String {
 }
 
 /// Fails unless `job`, which `client` found, has completed.
-pub(crate) fn completed(client: &FleetClient, job: &v1::Job) -> Result<(), Failure> {
+pub(crate) fn completed(client: &FleetClient, job: &Job) -> Result<(), Failure> {
     if job.state == "completed" {
         return Ok(());
     }
-    let id = views::job_id(&job.job_id).unwrap_or_default();
-    let mut message = format!("job {id} ended with state {}", job.state);
+    let id = job.id();
+    let mut message = format!("job {id} ended with state {}", words::state(&job.state));
     if let Some(why) = why(job) {
-        message.push_str(": ");
-        message.push_str(&why);
+        message.push_str(&format!(": {why}"));
+    }
+    // An error of the whole workflow has the pointer `/`.
+    if let Some(task) = job.error["instance"].as_str().filter(|task| task.len() > 1) {
+        message.push_str(&format!(" (task {task})"));
     }
     let error = Error::new(ErrorKind::FailedPrecondition, render::plain(&message));
     let at = at(client);
@@ -112,22 +117,21 @@ pub(crate) fn completed(client: &FleetClient, job: &v1::Job) -> Result<(), Failu
 }
 
 /// The error of a job, else the reason for its state.
-pub(crate) fn why(job: &v1::Job) -> Option<String> {
-    words(&job.error).or_else(|| (!job.reason.is_empty()).then(|| job.reason.clone()))
+pub(crate) fn why(job: &Job) -> Option<String> {
+    summary(&job.error).or_else(|| job.reason.clone())
 }
 
 /// Title and detail of an error (RFC 7807).
-pub(crate) fn words(error: &[u8]) -> Option<String> {
-    let error = views::document(error);
+pub(crate) fn summary(error: &Value) -> Option<String> {
     let parts: Vec<&str> =
         ["title", "detail"].iter().filter_map(|key| error.get(key).and_then(Value::as_str)).collect();
     (!parts.is_empty()).then(|| parts.join(": "))
 }
 
-fn line(job: &v1::Job) -> String {
-    let mut line = format!("{} {:<13}", SystemClock.now(), job.state);
-    if !job.node.is_empty() {
-        line.push_str(&format!(" on {}", job.node));
+fn line(job: &Job) -> String {
+    let mut line = format!("{} {:<13}", SystemClock.now(), words::state(&job.state));
+    if let Some(node) = &job.node {
+        line.push_str(&format!(" on {node}"));
     }
     if let Some(why) = why(job) {
         line.push_str(&format!(" ({why})"));
@@ -139,24 +143,24 @@ fn line(job: &v1::Job) -> String {
 #[derive(Debug, Default)]
 struct TaskChanges {
     /// Tasks that have started, in the order of their start.
-    seen: Vec<v1::Task>,
+    seen: Vec<Task>,
 }
 
 impl TaskChanges {
     /// One line for each changed task.
     fn lines(&mut self, tasks: &[v1::Task]) -> Vec<String> {
         let mut lines = Vec::new();
-        let look = |task: &v1::Task| (task.state.clone(), task.node.clone(), task.runs, task.attempt);
-        for task in tasks {
+        let look = |task: &Task| (task.state.clone(), task.node.clone(), task.runs, task.attempt);
+        for task in tasks.iter().map(Task::from) {
             let known = self.seen.iter().position(|seen| seen.task == task.task);
-            let is_same = known.is_some_and(|known| look(&self.seen[known]) == look(task));
+            let is_same = known.is_some_and(|known| look(&self.seen[known]) == look(&task));
             if is_same || task.state == "pending" {
                 continue;
             }
-            lines.push(history::line(task));
+            lines.push(history::line(&task));
             match known {
-                Some(known) => self.seen[known] = task.clone(),
-                None => self.seen.push(task.clone()),
+                Some(known) => self.seen[known] = task,
+                None => self.seen.push(task),
             }
         }
         lines
@@ -182,10 +186,8 @@ mod tests {
 
     #[test]
     fn queue_reason_is_printed_once_per_change() {
-        let job = |state: &str, reason: &str| v1::Job {
-            state: state.to_owned(),
-            reason: reason.to_owned(),
-            ..v1::Job::default()
+        let job = |state: &str, reason: &str| {
+            Job::from(&v1::Job { state: state.to_owned(), reason: reason.to_owned(), ..v1::Job::default() })
         };
         let (new, full, missing) = (job("queued", ""), job("queued", "full"), job("queued", "no robot"));
         assert_eq!(queue_reason(&new, None), None);
@@ -200,16 +202,16 @@ mod tests {
     #[test]
     fn failed_job_is_an_error_with_its_reason() {
         let client = FleetClient::new(ClientOptions::default()).unwrap();
-        let mut job = v1::Job { state: "completed".to_owned(), ..v1::Job::default() };
+        let mut job = Job { state: "completed".to_owned(), ..Job::default() };
         assert!(completed(&client, &job).is_ok());
         job.state = "failed".to_owned();
-        job.error = br#"{"type":"x","status":500,"title":"boom","detail":"it broke"}"#.to_vec();
+        job.error = serde_json::json!({"type": "x", "status": 500, "title": "boom", "detail": "it broke", "instance": "/do/0/a"});
         let failure = |client: &FleetClient| match completed(client, &job) {
             Err(Failure::Error(error)) => error,
             other => panic!("it must fail, not be {other:?}"),
         };
         let error = failure(&client);
-        assert!(error.message.ends_with("ended with state failed: boom: it broke"), "{}", error.message);
+        assert!(error.message.ends_with("ended with state failed: boom: it broke (task /do/0/a)"), "{}", error.message);
         assert_eq!(error.kind.exit_code(), 1);
         assert!(!error.next_step.unwrap_or_default().contains("--site"), "the site where it was submitted knows it");
         let next_step = failure(&client.at_site("plant-07").unwrap()).next_step.unwrap_or_default();

@@ -7,17 +7,18 @@ mod listing;
 pub(crate) mod retry;
 
 use clap::{Args, Subcommand};
-use fleet_core::{Error, ErrorKind, JobId};
-use fleet_operations::views::{self, JobJournal};
-use fleet_protocol::pb::v1;
-use fleet_protocol::{FleetClient, pages, retries};
+use fleet_core::{Error, ErrorKind};
+use fleet_operations::changes::{Action, Change};
+use fleet_operations::retries::{Options, Preview, Retry};
+use fleet_operations::views::Job;
+use fleet_operations::{Operation, jobs, words};
+use fleet_protocol::FleetClient;
 
 use self::details::details;
 use self::listing::Conditions;
 use self::retry::Corrections;
 use crate::commands::follow::{Shown, completed, follow};
-use crate::commands::selection::{ChangeOptions, change, preview_selected};
-use crate::commands::{logs, outbox};
+use crate::commands::{logs, outbox, selection};
 use crate::error::{Failure, invalid};
 use crate::session::Session;
 use crate::{history, render};
@@ -39,6 +40,15 @@ impl Which {
     pub(super) fn client(&self, session: &Session) -> Result<FleetClient, Failure> {
         Ok(session.client_at(self.site.as_deref())?)
     }
+
+    /// Runs `operation` for the job.
+    async fn run<Output: 'static>(
+        &self,
+        session: &Session,
+        operation: Operation<jobs::Which, Output>,
+    ) -> Result<Output, Error> {
+        session.run(operation, self.site.as_deref(), jobs::Which { job: self.job.clone() }).await
+    }
 }
 
 /// Selects one job, or all jobs that match some conditions.
@@ -59,9 +69,9 @@ pub(crate) struct Targets {
 
 impl Targets {
     /// The job, if one is named. `None` if conditions select several.
-    fn one(&self) -> Result<Option<&str>, Failure> {
+    fn one(&self) -> Result<Option<String>, Failure> {
         match (&self.job, self.conditions.is_empty()) {
-            (Some(job), true) => Ok(Some(job)),
+            (Some(job), true) => Ok(Some(job.clone())),
             (None, false) => Ok(None),
             (Some(_), false) => Err(invalid("name one job or select several with flags, not both").into()),
             (None, true) => Err(invalid("no job given")
@@ -71,15 +81,9 @@ impl Targets {
     }
 
     /// Applies `action` to all selected jobs.
-    async fn change(
-        &self,
-        session: &Session,
-        action: v1::JobsAction,
-        retry: Option<v1::RetryOptions>,
-    ) -> Result<(), Failure> {
-        let client = session.client_at(self.site.as_deref())?;
-        let options = ChangeOptions { yes: self.yes, retry, ..ChangeOptions::default() };
-        Box::pin(change(session, &client, self.conditions.filter()?, action, options)).await
+    async fn change(&self, session: &Session, action: Action, retry: Option<Options>) -> Result<(), Failure> {
+        let change = Change { retry, ..Change::new(action, Some(self.conditions.to_change()?)) };
+        Box::pin(selection::change(session, self.site.as_deref(), change, self.yes, None)).await
     }
 }
 
@@ -142,9 +146,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
     match command {
         Command::List(flags) => listing::run(session, flags).await,
         Command::Get(which) => {
-            let client = which.client(session)?;
-            let job = session.call(pages::whole_job(|request| client.get_job(request), which.job)).await?;
-            Ok(render::data(session.format, &views::Job::from(&job), || details(&job))?)
+            let job = which.run(session, jobs::GET).await?;
+            Ok(render::data(session.format, &job, || details(&job))?)
         }
         Command::Watch { job, verbose } => {
             let client = job.client(session)?;
@@ -156,12 +159,12 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Files(flags) => files::run(session, flags).await,
         Command::Journal(which) => journal(session, which).await,
         Command::Definition(which) => definition(session, which).await,
-        Command::Cancel(targets) => control(session, targets, v1::JobAction::Cancel, v1::JobsAction::Cancel).await,
-        Command::Pause(targets) => control(session, targets, v1::JobAction::Pause, v1::JobsAction::Pause).await,
-        Command::Resume(targets) => control(session, targets, v1::JobAction::Resume, v1::JobsAction::Resume).await,
+        Command::Cancel(targets) => control(session, targets, jobs::CANCEL, Action::Cancel).await,
+        Command::Pause(targets) => control(session, targets, jobs::PAUSE, Action::Pause).await,
+        Command::Resume(targets) => control(session, targets, jobs::RESUME, Action::Resume).await,
         Command::Retry { targets, from, from_beginning, corrections } => {
             let is_preview = corrections.dry_run;
-            let options = retries::starting(corrections.options()?, from, from_beginning)?;
+            let options = Options { from, from_beginning, corrections: corrections.read()? };
             Box::pin(retry(session, targets, options, is_preview)).await
         }
         Command::Export(flags) => export::run(session, flags).await,
@@ -169,54 +172,43 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
 }
 
 async fn definition(session: &Session, which: Which) -> Result<(), Failure> {
-    let client = which.client(session)?;
-    let request = v1::GetJobRequest { job: which.job, brief: true, definition: true, ..v1::GetJobRequest::default() };
-    let job = session.call(client.get_job(request)).await?;
-    if job.definition.is_empty() {
+    let found = which.run(session, jobs::DEFINITION).await?;
+    if found.definition.is_null() {
         let error = Error::new(ErrorKind::NotFound, "the site does not have the definition, or its leader is too old");
-        return Err(error.with_next_step(format!("Add `--site {}`, or upgrade fleetd.", job.site)).into());
+        return Err(error.with_next_step(format!("Add `--site {}`, or upgrade fleetd.", found.site)).into());
     }
-    let text = || format!("{:#}", views::document(&job.definition));
-    Ok(render::data(session.format, &views::JobDefinition::from(&job), text)?)
+    Ok(render::data(session.format, &found, || format!("{:#}", found.definition))?)
 }
 
-/// Applies `action` to one job, or `to_all` to all selected ones.
+/// Runs `operation` for one job, or applies `to_all` to all selected ones.
 async fn control(
     session: &Session,
     targets: Targets,
-    action: v1::JobAction,
-    to_all: v1::JobsAction,
+    operation: Operation<jobs::Which, Job>,
+    to_all: Action,
 ) -> Result<(), Failure> {
     let Some(job) = targets.one()? else { return targets.change(session, to_all, None).await };
-    let client = session.client_at(targets.site.as_deref())?;
-    // All attempts of this call have the same id, so that the job changes only once.
-    let request_id = JobId::generate().as_bytes().to_vec();
-    let request = v1::ControlJobRequest { job: job.to_owned(), action: action.into(), request_id };
-    let job = session.call(client.control_job(request)).await?;
-    let text = || format!("{} {}", views::job_id(&job.job_id).unwrap_or_default(), job.state);
-    Ok(render::data(session.format, &views::Job::from(&job), text)?)
+    let job = session.run(operation, targets.site.as_deref(), jobs::Which { job }).await?;
+    Ok(render::data(session.format, &job, || format!("{} {}", job.id(), words::state(&job.state)))?)
 }
 
-async fn retry(
-    session: &Session,
-    targets: Targets,
-    options: v1::RetryOptions,
-    is_preview: bool,
-) -> Result<(), Failure> {
-    let client = session.client_at(targets.site.as_deref())?;
-    match (targets.one()?.map(str::to_owned), is_preview) {
-        (Some(job), true) => retry::preview(session, &client, retries::request(job, options)).await,
-        (Some(job), false) => retry::one(session, &client, job, options).await,
-        (None, true) => preview_selected(session, &client, targets.conditions.filter()?, options).await,
-        (None, false) => targets.change(session, v1::JobsAction::Retry, Some(options)).await,
+async fn retry(session: &Session, targets: Targets, options: Options, is_preview: bool) -> Result<(), Failure> {
+    // Wrong options are refused before the question.
+    options.clone().read()?;
+    let site = targets.site.as_deref();
+    match (targets.one()?, is_preview) {
+        (Some(job), false) => retry::one(session, site, Retry { job, options }).await,
+        (None, false) => targets.change(session, Action::Retry, Some(options)).await,
+        (job, true) => {
+            let filter = job.is_none().then(|| targets.conditions.to_change()).transpose()?;
+            let preview = Preview { jobs: Vec::from_iter(job), filter, options, page: String::new() };
+            retry::preview(session, site, preview).await
+        }
     }
 }
 
-async fn journal(session: &Session, which: Which) -> Result<(), Failure> {
-    let client = which.client(session)?;
-    let records = session.call(pages::all_records(|request| client.get_journal(request), which.job.clone())).await?;
-    let job = session.call(pages::whole_job(|request| client.get_job(request), which.job)).await?;
-    Ok(render::data(session.format, &JobJournal::new(&records, &job.tasks), || {
-        format!("{}\n\n{}", history::records(&records), history::tasks(&job.tasks))
-    })?)
+async fn journal(session: &Session, Which { job, site }: Which) -> Result<(), Failure> {
+    let journal = session.run(jobs::JOURNAL, site.as_deref(), jobs::Journal { job, records_only: false }).await?;
+    let text = || format!("{}\n\n{}", history::records(&journal.records), history::tasks(&journal.tasks));
+    Ok(render::data(session.format, &journal, text)?)
 }

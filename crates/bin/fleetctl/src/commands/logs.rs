@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::{self, JobLogs};
+use fleet_operations::views::{self, Job, JobLogs};
 use fleet_protocol::output::{Selection, last_lines};
 use fleet_protocol::pb::v1;
 use fleet_protocol::{FleetClient, pages};
@@ -138,7 +138,7 @@ pub(super) async fn follow(
             tokio::time::sleep(PAUSE).await;
         }
     }
-    completed(client, &session.call(client.get_job(brief(request.job))).await?)
+    completed(client, &Job::from(&session.call(client.get_job(brief(request.job))).await?))
 }
 
 /// The request for the state of `job`, without its tasks.
@@ -150,7 +150,7 @@ fn brief(job: String) -> v1::GetJobRequest {
 #[derive(Default)]
 struct QueueReasons {
     /// The job in the last response.
-    last: Option<v1::Job>,
+    last: Option<Job>,
 }
 
 impl QueueReasons {
@@ -160,7 +160,7 @@ impl QueueReasons {
             return None;
         }
         // The reason is optional, so a failure is ignored. The next call tries again.
-        let job = request.await.ok()?;
+        let job = Job::from(&request.await.ok()?);
         let reason = queue_reason(&job, self.last.as_ref());
         self.last = Some(job);
         reason

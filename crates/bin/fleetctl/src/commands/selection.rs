@@ -5,10 +5,12 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
+use fleet_operations::Calls;
+use fleet_operations::changes::{self, Action, Change};
+use fleet_operations::filter::Conditions;
+use fleet_operations::input::{Moment, Text};
 use fleet_operations::views::{self, ChangedJobs};
 use fleet_protocol::changes::Rules;
-use fleet_protocol::pb::v1;
-use fleet_protocol::{FleetClient, retries};
 use jiff::Span;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
@@ -60,29 +62,30 @@ pub(crate) struct Selection {
 
 impl Selection {
     /// The conditions for a request, in any state.
-    pub(crate) fn filter(&self) -> Result<v1::JobFilter, Failure> {
+    pub(crate) fn filter(&self) -> Result<Conditions, Failure> {
         if let (Some(since), Some(until)) = (self.since, self.until)
             && since >= until
         {
             return Err(invalid("no time matches: `--since` must be earlier than `--until`").into());
         }
-        let text = |value: &Option<String>| value.clone().unwrap_or_default();
-        Ok(v1::JobFilter {
+        let text = |value: &Option<String>| Text(value.clone().unwrap_or_default());
+        let time = |ms: Option<u64>| Moment(Timestamp(ms.unwrap_or_default()));
+        Ok(Conditions {
             workflow: text(&self.workflow),
             queue: text(&self.queue),
             reference: text(&self.reference),
-            tags: self.tags.clone(),
-            since_ms: self.since.unwrap_or_default(),
-            until_ms: self.until.unwrap_or_default(),
+            tag: self.tags.clone(),
+            since: time(self.since),
+            until: time(self.until),
             parent: text(&self.parent),
             error: text(&self.error),
             schedule: text(&self.schedule),
-            ..v1::JobFilter::default()
+            ..Conditions::default()
         })
     }
 
     /// The same for a change. A list accepts an empty `--workflow`, but an empty variable must not change all jobs.
-    pub(crate) fn filter_to_change(&self) -> Result<v1::JobFilter, Failure> {
+    pub(crate) fn filter_to_change(&self) -> Result<Conditions, Failure> {
         if self.workflow.as_deref() == Some("") {
             return Err(invalid("`--workflow` is empty; omit it to change the jobs of all workflows").into());
         }
@@ -91,22 +94,22 @@ impl Selection {
 
     /// Whether it has no condition.
     pub(crate) fn is_empty(&self) -> bool {
-        self.filter().is_ok_and(|filter| filter == v1::JobFilter::default())
+        self.filter().is_ok_and(|filter| filter == Conditions::default())
     }
 }
 
 /// The flags that select the jobs of `filter` again.
-pub(super) fn flags(filter: &v1::JobFilter) -> String {
-    let one = |name, value: &String| (name, value.clone());
-    let time = |name, ms| (name, views::time(ms).unwrap_or_default());
-    let states = filter.states.iter().map(|state| one("state", state));
-    let tags = filter.tags.iter().map(|tag| one("tag", tag));
+pub(super) fn flags(filter: &Conditions) -> String {
+    let one = |name, value: &Text| (name, value.0.clone());
+    let time = |name, at: Moment| (name, views::time(at.ms()).unwrap_or_default());
+    let states = filter.state.iter().map(|state| ("state", state.clone()));
+    let tags = filter.tag.iter().map(|tag| ("tag", tag.clone()));
     let others = [
         one("workflow", &filter.workflow),
         one("queue", &filter.queue),
         one("reference", &filter.reference),
-        time("since", filter.since_ms),
-        time("until", filter.until_ms),
+        time("since", filter.since),
+        time("until", filter.until),
         one("parent", &filter.parent),
         one("error", &filter.error),
         one("schedule", &filter.schedule),
@@ -142,81 +145,45 @@ fn past(text: &str, now: Timestamp) -> Option<u64> {
     u64::try_from(at.as_millisecond()).ok()
 }
 
-/// How to change jobs.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct ChangeOptions {
-    /// Whether to change them without a question.
-    pub(crate) yes: bool,
-    /// The note of a decision.
-    pub(crate) note: String,
-    /// Most jobs to change per second.
-    pub(crate) per_second: Option<f64>,
-    /// How the jobs are retried, if they are.
-    pub(crate) retry: Option<v1::RetryOptions>,
+/// The calls for `site`, for commands with a progress line of their own.
+pub(super) fn calls_at(session: &Session, site: Option<&str>) -> Result<Calls, Error> {
+    site.into_iter().try_fold(session.calls(), Calls::at_site)
 }
 
-impl ChangeOptions {
-    /// `client`, with the timeouts that this change needs.
-    pub(crate) fn client(&self, client: &FleetClient) -> FleetClient {
-        if self.retry.is_some() { client.for_retries() } else { client.clone() }
-    }
-
-    /// The request for `action` with these options, without a selection of jobs.
-    pub(crate) fn request(&self, action: v1::JobsAction) -> v1::ChangeJobsRequest {
-        let request = v1::ChangeJobsRequest { action: action.into(), note: self.note.clone(), ..Default::default() };
-        self.retry.iter().cloned().fold(request, retries::with_options)
+/// Names the jobs that were left unchanged, if the errors name only some of them.
+pub(crate) fn say_left(ChangedJobs { left, errors, .. }: &ChangedJobs) {
+    if left.len() > errors.len() {
+        render::say(&format!("These {} jobs were not changed:\n{}", left.len(), left.join("\n")));
     }
 }
 
-/// Prints the plans for the retries of all jobs that match `filter`.
-pub(crate) async fn preview_selected(
-    session: &Session,
-    client: &FleetClient,
-    filter: v1::JobFilter,
-    options: v1::RetryOptions,
-) -> Result<(), Failure> {
-    let (action, retry) = (v1::JobsAction::Retry, Some(options));
-    let filter = Some(Rules::of(action).narrow(filter)?);
-    let request = v1::ChangeJobsRequest { filter, action: action.into(), retry, ..Default::default() };
-    super::job::retry::preview(session, client, request).await
-}
-
-/// Names the jobs that `response` has left unchanged, if its errors name only some of them.
-pub(crate) fn say_left(response: &v1::ChangeJobsResponse) {
-    if response.left.len() > response.errors.len() {
-        let ids: Vec<String> = response.left.iter().filter_map(|job| views::job_id(job)).collect();
-        render::say(&format!("These {} jobs were not changed:\n{}", ids.len(), ids.join("\n")));
-    }
-}
-
-/// Applies `action` to all jobs that match `filter`. First shows their number and asks for a confirmation.
+/// Applies `change` to all jobs that match its filter, at most `per_second`. First shows their number and asks for a
+/// confirmation, unless `yes`.
 pub(crate) async fn change(
     session: &Session,
-    client: &FleetClient,
-    filter: v1::JobFilter,
-    action: v1::JobsAction,
-    options: ChangeOptions,
+    site: Option<&str>,
+    change: Change,
+    yes: bool,
+    per_second: Option<f64>,
 ) -> Result<(), Failure> {
-    let rules = Rules::of(action);
-    if options.per_second.is_some_and(|rate| rate.is_nan() || rate <= 0.0) {
+    let (calls, rules) = (calls_at(session, site)?, Rules::of(change.action.into()));
+    if per_second.is_some_and(|rate| rate.is_nan() || rate <= 0.0) {
         return Err(invalid("the rate must be greater than 0").into());
     }
-    let filter = rules.narrow(filter)?;
-    let count = session.call(count(client, &filter)).await?;
+    let filter = change.filter.clone().unwrap_or_default().narrowed(change.action)?;
+    let count = session.call(count(&calls, filter)).await?;
     let jobs = if count == 1 { "1 job".to_owned() } else { format!("{count} jobs") };
+    let mut total = ChangedJobs { matched: 0, changed: 0, errors: Vec::new(), left: Vec::new(), next: None };
     if count > 0 {
         let question = format!("{} {jobs}?", capitalized(rules.verb));
-        let risk = format!("will {} {jobs}", rules.verb);
-        confirm_or_refuse(options.yes, &question, &risk, "--yes")?;
+        confirm_or_refuse(yes, &question, &format!("will {} {jobs}", rules.verb), "--yes")?;
+        let changed = Box::pin(change_all(&calls, change, per_second, count, &mut total)).await;
+        if changed.is_err() && total.changed > 0 {
+            render::say(&format!("{} of {jobs} {}; repeat the command for the others.", total.changed, rules.done));
+        }
+        changed?;
     }
-    let mut total = v1::ChangeJobsResponse::default();
-    let changed =
-        if count > 0 { change_all(client, filter, action, &options, count, &mut total).await } else { Ok(()) };
-    if changed.is_err() && total.changed > 0 {
-        render::say(&format!("{} of {jobs} {}; repeat the command for the others.", total.changed, rules.done));
-    }
-    changed?;
-    render::data(session.format, &ChangedJobs::from(&total), || format!("{} {}", total.changed, rules.done))?;
+    render::data(session.format, &total, || format!("{} {}", total.changed, rules.done))?;
     if total.errors.is_empty() {
         return Ok(());
     }
@@ -228,53 +195,44 @@ pub(crate) async fn change(
 }
 
 /// Number of jobs that match `filter`.
-async fn count(client: &FleetClient, filter: &v1::JobFilter) -> Result<u64, Error> {
-    let (mut count, mut page) = (0, String::new());
+async fn count(calls: &Calls, filter: Conditions) -> Result<u64, Error> {
+    let (mut count, mut change) = (0, Change::new(Action::Count, Some(filter)));
     loop {
-        let action = v1::JobsAction::Count.into();
-        let request =
-            v1::ChangeJobsRequest { filter: Some(filter.clone()), action, page, ..v1::ChangeJobsRequest::default() };
-        let response = client.change_jobs(request).await?;
-        count += response.matched;
-        page = response.next;
-        if page.is_empty() {
-            return Ok(count);
-        }
+        let counted = changes::CHANGE.call(calls.clone(), change.clone()).await?;
+        count += counted.matched;
+        let Some(next) = counted.next else { return Ok(count) };
+        change.page = next;
     }
 }
 
 /// Changes the jobs page by page, and adds the results to `total`. Shows the progress at a terminal.
 async fn change_all(
-    client: &FleetClient,
-    filter: v1::JobFilter,
-    action: v1::JobsAction,
-    options: &ChangeOptions,
+    calls: &Calls,
+    mut change: Change,
+    per_second: Option<f64>,
     count: u64,
-    total: &mut v1::ChangeJobsResponse,
+    total: &mut ChangedJobs,
 ) -> Result<(), Error> {
-    let (start, done) = (Instant::now(), Rules::of(action).done);
-    let mut request =
-        v1::ChangeJobsRequest { filter: Some(filter), limit: per_call(options.per_second), ..options.request(action) };
+    let (start, done) = (Instant::now(), Rules::of(change.action.into()).done);
+    change.limit = per_call(per_second);
     loop {
         let work = async {
-            let response = options.client(client).change_jobs(request.clone()).await?;
-            if let Some(rate) = options.per_second.filter(|_| !response.next.is_empty()) {
-                tokio::time::sleep_until(start + time_for(total.matched + response.matched, rate)).await;
+            let step = changes::CHANGE.call(calls.clone(), change.clone()).await?;
+            if let Some(rate) = per_second.filter(|_| step.next.is_some()) {
+                tokio::time::sleep_until(start + time_for(total.matched + step.matched, rate)).await;
             }
-            Ok::<_, Error>(response)
+            Ok::<_, Error>(step)
         };
         let label = format!("{} of {count} jobs {done}", total.changed);
         crate::interruption::advise(format!("At least {label}. Check the others with `fleetctl job list`."))?;
-        let response = progress::during_since(&label, start, work).await?;
-        total.matched += response.matched;
-        total.changed += response.changed;
-        total.left.extend(response.left);
-        total.errors.extend(response.errors);
+        let step = progress::during_since(&label, start, work).await?;
+        total.matched += step.matched;
+        total.changed += step.changed;
+        total.left.extend(step.left);
+        total.errors.extend(step.errors);
         total.errors.truncate(ERRORS_MAX);
-        request.page = response.next;
-        if request.page.is_empty() {
-            return Ok(());
-        }
+        let Some(next) = step.next else { return Ok(()) };
+        change.page = next;
     }
 }
 
@@ -340,8 +298,8 @@ mod tests {
         let some = selection(&["--queue", "orders", "--tag", "gpu", "--tag", "linux", "--error", "503"]).unwrap();
         assert!(!some.is_empty());
         let filter = some.filter().unwrap();
-        assert_eq!((filter.queue.as_str(), filter.error.as_str()), ("orders", "503"));
-        assert_eq!(filter.tags, ["gpu", "linux"]);
+        assert_eq!((filter.queue.0.as_str(), filter.error.0.as_str()), ("orders", "503"));
+        assert_eq!(filter.tag, ["gpu", "linux"]);
         assert!(selection(&["--queue", ""]).is_err(), "an empty variable of a script must not select all jobs");
         let never = selection(&["--since", "1h", "--until", "2h"]).unwrap();
         assert!(never.filter().is_err() && !never.is_empty());

@@ -53,7 +53,7 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
     completed(&client, &job)?;
     // With `--watch`, the last change in JSON or YAML contains the output.
     if flags.wait || session.format == render::Format::Table {
-        render::output(session.format, &views::document(&job.output))?;
+        render::output(session.format, &job.output)?;
     }
     Ok(())
 }

@@ -1,43 +1,41 @@
 //! `job get` for people: the job, its failed attempts and its tasks.
 
 use fleet_core::{Clock, SystemClock};
-use fleet_operations::views;
-use fleet_protocol::pb::v1;
+use fleet_operations::views::job::{FailedAttempt, Job, Resolution};
+use fleet_operations::words;
 use serde_json::Value;
 
 use super::listing::took;
-use crate::commands::follow::{why, words};
+use crate::commands::follow::{summary, why};
 use crate::{history, render};
 
 /// The properties, failed attempts and tasks of `job`.
-pub(super) fn details(job: &v1::Job) -> String {
-    let mut rows = vec![
-        ("job", views::job_id(&job.job_id).unwrap_or_default()),
-        ("workflow", job.workflow.clone()),
-        ("site", job.site.clone()),
-        ("state", job.state.clone()),
-    ];
-    let text = |text: &String| (!text.is_empty()).then(|| text.clone());
-    let optional = [
-        ("retry of", views::job_id(&job.retry_of)),
-        ("parent", views::job_id(&job.parent)),
-        ("queue", text(&job.queue).filter(|queue| queue != "default")),
-        ("reference", text(&job.reference)),
-        ("schedule", text(&job.schedule)),
-        ("principal", text(&job.principal)),
+pub(super) fn details(job: &Job) -> String {
+    let compact = |value: &Value| (!value.is_null()).then(|| value.to_string());
+    let rows = [
+        ("job", job.job_id.clone()),
+        ("workflow", Some(job.workflow.clone())),
+        ("site", Some(job.site.clone())),
+        ("state", Some(words::state(&job.state))),
+        ("retry of", job.retry_of.clone()),
+        ("parent", job.parent.clone()),
+        ("queue", job.queue.clone().filter(|queue| queue != "default")),
+        ("reference", job.reference.clone()),
+        ("schedule", job.schedule.clone()),
+        ("principal", job.principal.clone()),
         ("reason", why(job)),
         ("decision", job.resolution.as_ref().map(decision)),
-        ("node", (!job.node.is_empty()).then(|| format!("{} (attempt {})", job.node, job.attempt))),
-        ("created", views::time(job.created_ms)),
-        ("not before", views::time(job.not_before_ms)),
-        ("deadline", views::time(job.deadline_ms)),
-        ("started", views::time(job.started_ms)),
-        ("ended", views::time(job.ended_ms)),
+        ("node", job.node.as_ref().map(|node| format!("{node} (attempt {})", job.attempt))),
+        ("created", job.created_at.clone()),
+        ("not before", job.not_before.clone()),
+        ("deadline", job.deadline.clone()),
+        ("started", job.started_at.clone()),
+        ("ended", job.ended_at.clone()),
         ("took", took(job, SystemClock.now())),
         ("input", compact(&job.input)),
         ("output", compact(&job.output)),
     ];
-    rows.extend(optional.into_iter().filter_map(|(name, value)| value.map(|value| (name, value))));
+    let rows: Vec<_> = rows.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
     let mut text = render::list(&rows);
     if !job.failed_attempts.is_empty() {
         text.push_str("\n\n");
@@ -50,36 +48,25 @@ pub(super) fn details(job: &v1::Job) -> String {
     text
 }
 
-fn decision(resolution: &v1::Resolution) -> String {
-    let mut text = resolution.kind.clone();
-    if let Some(job) = views::job_id(&resolution.retried_as) {
-        text.push_str(&format!(" as {job}"));
-    }
-    text.push_str(&format!(" by {}", resolution.by));
-    if !resolution.note.is_empty() {
-        text.push_str(&format!(": {}", resolution.note));
-    }
-    text
+fn decision(Resolution { kind, by, note, retried_as, .. }: &Resolution) -> String {
+    let job = retried_as.as_ref().map(|job| format!(" as {job}")).unwrap_or_default();
+    let note = note.as_ref().map(|note| format!(": {note}")).unwrap_or_default();
+    format!("{kind}{job} by {by}{note}")
 }
 
 /// A table of the attempts that failed before the current or last one.
-fn attempts(attempts: &[v1::FailedAttempt]) -> String {
+fn attempts(attempts: &[FailedAttempt]) -> String {
     let rows = attempts.iter().map(|attempt| {
-        let error = words(&attempt.error).unwrap_or_default();
-        vec![attempt.number.to_string(), render::minute(attempt.at_ms), attempt.node.clone(), error]
+        let (node, error) = (attempt.node.clone().unwrap_or_default(), summary(&attempt.error).unwrap_or_default());
+        vec![attempt.number.to_string(), render::minute_of(attempt.at.as_deref()), node, error]
     });
     render::table(&["FAILED ATTEMPT", "AT UTC", "NODE", "ERROR"], rows)
 }
 
-fn compact(bytes: &[u8]) -> Option<String> {
-    match views::document(bytes) {
-        Value::Null => None,
-        value => Some(value.to_string()),
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use fleet_protocol::pb::v1;
+
     use super::*;
 
     #[test]
@@ -100,13 +87,13 @@ mod tests {
             resolution: Some(resolution),
             ..v1::Job::default()
         };
-        let text = details(&job);
+        let text = details(&Job::from(&job));
         for part in
             ["orders", "order-17", "Communication Error: it is down", "retried as 01010101-0101-0101-0101-010101010101"]
         {
             assert!(text.contains(part), "{part} is missing in:\n{text}");
         }
         job.queue = "default".to_owned();
-        assert!(!details(&job).contains("queue"), "the default queue is not worth a line");
+        assert!(!details(&Job::from(&job)).contains("queue"), "the default queue is not worth a line");
     }
 }

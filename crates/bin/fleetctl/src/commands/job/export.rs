@@ -11,12 +11,13 @@ use clap::Args;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views;
-use fleet_protocol::pages;
-use fleet_protocol::pb::v1;
+use fleet_operations::input::Text;
+use fleet_operations::jobs::{self, Page};
+use fleet_operations::views::Job;
 use tokio::time::Instant;
 
 use super::listing::Conditions;
+use crate::commands::selection::calls_at;
 use crate::commands::workflow::{not_written, part_of};
 use crate::error::{Failure, internal};
 use crate::input::STDIN;
@@ -47,31 +48,21 @@ pub(crate) struct Flags {
 }
 
 pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let client = session.client_at(flags.site.as_deref())?;
+    let calls = calls_at(session, flags.site.as_deref())?;
     let is_compressed = flags.gzip || flags.file.ends_with(".gz");
     let continues = flags.page.is_some();
-    let mut request = v1::ListJobsRequest {
-        limit: JOBS_PER_PAGE,
-        contents: true,
-        page: flags.page.unwrap_or_default(),
-        ..flags.conditions.request()?
-    };
+    let page = Text(flags.page.unwrap_or_default());
+    let mut input = Page { contents: true, page, ..Page::latest(flags.conditions.to_list()?, JOBS_PER_PAGE) };
     let mut target = Target::open(&flags.file, continues)?;
     let (start, mut count) = (Instant::now(), 0);
     loop {
         let label = format!("exported {count} jobs");
-        let page = progress::during_since(&label, start, client.list_jobs(request.clone())).await;
-        let written = page.and_then(|page| {
-            pages::check_filtered(&request, &page)?;
-            let has_reader = target.write(&lines(&page.jobs, is_compressed)?)?;
-            Ok((page, has_reader))
-        });
-        let (page, has_reader) = written.map_err(|error| interrupted(error, &request.page))?;
+        let page = progress::during_since(&label, start, jobs::LIST.call(calls.clone(), input.clone())).await;
+        let written = page.and_then(|page| Ok((target.write(&lines(&page.jobs, is_compressed)?)?, page)));
+        let (has_reader, page) = written.map_err(|error| interrupted(error, &input.page.0))?;
         count += page.jobs.len();
-        request.page = page.next;
-        if request.page.is_empty() || !has_reader {
-            break;
-        }
+        let Some(next) = page.next.filter(|_| has_reader) else { break };
+        input.page = Text(next);
     }
     target.finish()?;
     render::say(&format!("Exported {count} jobs."));
@@ -87,10 +78,10 @@ fn interrupted(error: Error, page: &str) -> Error {
 }
 
 /// One JSON object per line. Compressed pages can be joined.
-fn lines(jobs: &[v1::Job], is_compressed: bool) -> Result<Vec<u8>, Error> {
+fn lines(jobs: &[Job], is_compressed: bool) -> Result<Vec<u8>, Error> {
     let mut text = Vec::new();
     for job in jobs {
-        let line = serde_json::to_string(&views::Job::from(job))
+        let line = serde_json::to_string(job)
             .map_err(|source| Error::new(ErrorKind::Internal, "write JSON").with_source(source))?;
         text.extend(render::escaped(&line).bytes().chain([b'\n']));
     }
@@ -154,8 +145,8 @@ mod tests {
 
     use super::*;
 
-    fn job(queue: &str) -> v1::Job {
-        v1::Job { queue: queue.to_owned(), input: br#"{"a":1}"#.to_vec(), ..v1::Job::default() }
+    fn job(queue: &str) -> Job {
+        Job { queue: Some(queue.to_owned()), input: serde_json::json!({"a": 1}), ..Job::default() }
     }
 
     #[test]

@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use fleet_core::text::{cut, is_direction_mark};
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::jobs;
 use fleet_operations::views::{self, JobFile, JobFiles};
+use fleet_protocol::FleetClient;
 use fleet_protocol::download::Download;
-use fleet_protocol::pb::v1;
-use fleet_protocol::{FleetClient, pages};
 use serde::Serialize;
 
 use super::Which;
@@ -66,8 +66,8 @@ struct Downloaded {
 }
 
 pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
+    let mut files = flags.job.run(session, jobs::FILES).await?.files;
     let (client, job) = (flags.job.client(session)?, flags.job.job);
-    let mut files = session.call(pages::files(|request| client.list_job_files(request), job.clone())).await?;
     if let Some(wanted) = &flags.download {
         let is_id = files.iter().any(|file| file.id == *wanted);
         files.retain(|file| wanted == if is_id { &file.id } else { &file.name });
@@ -84,13 +84,13 @@ pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
     if flags.all || flags.download.is_some() {
         return download_all(session, &client, &job, &files, &flags.to.unwrap_or_default()).await;
     }
-    let table = || render::columns(&COLUMNS, files.iter().map(row));
-    Ok(render::data(session.format, &JobFiles::from(&files[..]), table)?)
+    let listed = JobFiles { files };
+    Ok(render::data(session.format, &listed, || render::columns(&COLUMNS, listed.files.iter().map(row)))?)
 }
 
-fn row(file: &v1::JobFile) -> Vec<String> {
-    let node = if file.replicated { format!("{}, replicated", file.node) } else { file.node.clone() };
-    let (size, time) = (views::size(file.size), render::minute(file.at_ms));
+fn row(file: &JobFile) -> Vec<String> {
+    let node = file.node.clone().unwrap_or_default() + if file.replicated { ", replicated" } else { "" };
+    let (size, time) = (views::size(file.size), render::minute_of(file.at.as_deref()));
     vec![file.id.clone(), file.name.clone(), size, file.state.clone(), file.task.clone(), time, node]
 }
 
@@ -99,7 +99,7 @@ async fn download_all(
     session: &Session,
     client: &FleetClient,
     job: &str,
-    files: &[v1::JobFile],
+    files: &[JobFile],
     folder: &Path,
 ) -> Result<(), Failure> {
     let mut taken = HashSet::new();
@@ -116,7 +116,7 @@ async fn download_all(
             write_new(&path, &content).map_err(|source| internal(&format!("write {}", path.display()), source))
         };
         match content.and_then(save) {
-            Ok(()) => done.push(Downloaded { file: file.into(), path: path.display().to_string() }),
+            Ok(()) => done.push(Downloaded { file: file.clone(), path: path.display().to_string() }),
             Err(error) => {
                 failed = Some(Failure::Printed(error.kind));
                 report(&error.into());
@@ -129,10 +129,11 @@ async fn download_all(
 }
 
 /// The verified content of `file`.
-async fn content(client: &FleetClient, job: &str, file: &v1::JobFile) -> Result<Vec<u8>, Error> {
+async fn content(client: &FleetClient, job: &str, file: &JobFile) -> Result<Vec<u8>, Error> {
     // Each request for such a file would be repeated until its deadline.
     if file.state == "unreachable" && !file.replicated {
-        let message = format!("download `{}`: it is on node {}, which does not respond", file.name, file.node);
+        let node = file.node.as_deref().unwrap_or_default();
+        let message = format!("download `{}`: it is on node {node}, which does not respond", file.name);
         return Err(Error::new(ErrorKind::Unavailable, render::one_line(&message)).with_next_step(
             "Start that node. With `metadata.fleet.files.replicate: true`, the files of later jobs survive their robot.",
         ));

@@ -1,12 +1,15 @@
 //! `job list`: conditions, the table of jobs, and the command for the next page.
 
+use std::time::Duration;
+
 use clap::Args;
 use fleet_core::{Clock, SystemClock, Timestamp};
-use fleet_operations::views::{self, Jobs};
-use fleet_protocol::pages;
-use fleet_protocol::pb::v1;
+use fleet_operations::input::Text;
+use fleet_operations::jobs::{self, Page};
+use fleet_operations::views::Job;
+use fleet_operations::{filter, words};
 
-use crate::commands::follow::{at, why};
+use crate::commands::follow::why;
 use crate::commands::selection::{self, Selection};
 use crate::error::Failure;
 use crate::session::Session;
@@ -62,16 +65,13 @@ impl Conditions {
     }
 
     /// The conditions of a change.
-    pub(super) fn filter(&self) -> Result<v1::JobFilter, Failure> {
-        Ok(v1::JobFilter { states: self.states.clone(), ..self.selection.filter_to_change()? })
+    pub(super) fn to_change(&self) -> Result<filter::Conditions, Failure> {
+        Ok(filter::Conditions { state: self.states.clone(), ..self.selection.filter_to_change()? })
     }
 
-    /// The request for a list. Older nodes know only `states` and `workflow`.
-    pub(super) fn request(&self) -> Result<v1::ListJobsRequest, Failure> {
-        let mut filter = self.selection.filter()?;
-        let workflow = std::mem::take(&mut filter.workflow);
-        let filter = Some(filter).filter(|filter| *filter != v1::JobFilter::default());
-        Ok(v1::ListJobsRequest { states: self.states.clone(), workflow, filter, ..v1::ListJobsRequest::default() })
+    /// The conditions of a list.
+    pub(super) fn to_list(&self) -> Result<filter::Conditions, Failure> {
+        Ok(filter::Conditions { state: self.states.clone(), ..self.selection.filter()? })
     }
 }
 
@@ -94,71 +94,65 @@ pub(crate) struct Flags {
 
 pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
     let Flags { conditions, limit, page, site } = flags;
-    let client = session.client_at(site.as_deref())?;
-    let request = v1::ListJobsRequest { limit, page: page.unwrap_or_default(), ..conditions.request()? };
-    let response = session.call(pages::jobs(request.clone(), |request| client.list_jobs(request))).await?;
-    render::data(session.format, &Jobs::from(&response), || table_of(&columns(&request), &response.jobs))?;
-    if session.format == render::Format::Table && !response.next.is_empty() {
-        render::say(&format!("More jobs: run `{}`", next_page(&request, &at(&client), &response.next)));
+    let (conditions, page) = (conditions.to_list()?, Text(page.unwrap_or_default()));
+    let input = Page { conditions: conditions.clone(), limit: Some(limit), page, ..Page::default() };
+    let found = session.run(jobs::LIST, site.as_deref(), input).await?;
+    render::data(session.format, &found, || table_of(&columns(&conditions), &found.jobs))?;
+    if let Some(next) = found.next.filter(|_| session.format == render::Format::Table) {
+        render::say(&format!("More jobs: run `{}`", next_page(&conditions, limit, site.as_deref(), &next)));
     }
     Ok(())
 }
 
-/// The command for the page after that of `request`. It is complete because `next` looks like a page number.
-fn next_page(request: &v1::ListJobsRequest, site: &str, next: &str) -> String {
-    let filter = v1::JobFilter {
-        states: request.states.clone(),
-        workflow: request.workflow.clone(),
-        ..request.filter.clone().unwrap_or_default()
-    };
-    let flags = selection::flags(&filter);
-    render::one_line(&format!("fleetctl job list{flags} --limit {}{site} --page {next}", request.limit))
+/// The command for the page `next`. It is complete because `next` looks like a page number.
+fn next_page(conditions: &filter::Conditions, limit: u32, site: Option<&str>, next: &str) -> String {
+    let (flags, site) = (selection::flags(conditions), site.map(|site| format!(" --site {site}")).unwrap_or_default());
+    render::one_line(&format!("fleetctl job list{flags} --limit {limit}{site} --page {next}"))
 }
 
 /// A table of jobs, also for `top`.
-pub(crate) fn table(jobs: &[v1::Job]) -> String {
+pub(crate) fn table(jobs: &[Job]) -> String {
     table_of(&COLUMNS, jobs)
 }
 
-fn table_of(columns: &[Column], jobs: &[v1::Job]) -> String {
+fn table_of(columns: &[Column], jobs: &[Job]) -> String {
     render::columns(columns, jobs.iter().map(|job| row(job, SystemClock.now())))
 }
 
-/// The columns for the jobs of `request`. The jobs of a queue or schedule usually have the same workflow, so a narrow
-/// terminal has more space for the reason.
-fn columns(request: &v1::ListJobsRequest) -> [Column; 10] {
+/// The columns for the jobs with these `conditions`. The jobs of a queue or schedule usually have the same workflow, so a
+/// narrow terminal has more space for the reason.
+fn columns(conditions: &filter::Conditions) -> [Column; 10] {
     let mut columns = COLUMNS;
-    let is_of_one = |filter: &v1::JobFilter| !filter.queue.is_empty() || !filter.schedule.is_empty();
-    if !request.workflow.is_empty() || request.filter.as_ref().is_some_and(is_of_one) {
+    if [&conditions.workflow, &conditions.queue, &conditions.schedule].iter().any(|text| !text.0.is_empty()) {
         columns[1] = columns[1].hidden(2);
     }
     columns
 }
 
-fn row(job: &v1::Job, now: Timestamp) -> Vec<String> {
+fn row(job: &Job, now: Timestamp) -> Vec<String> {
     vec![
-        views::job_id(&job.job_id).unwrap_or_default(),
+        job.id().to_owned(),
         job.workflow.clone(),
-        job.reference.clone(),
+        job.reference.clone().unwrap_or_default(),
         job.site.clone(),
-        job.state.clone(),
-        job.node.clone(),
-        render::minute(job.created_ms),
-        render::minute(job.ended_ms),
+        words::state(&job.state),
+        job.node.clone().unwrap_or_default(),
+        render::minute_of(job.created_at.as_deref()),
+        render::minute_of(job.ended_at.as_deref()),
         took(job, now).unwrap_or_default(),
         why(job).unwrap_or_default(),
     ]
 }
 
 /// The time since the job first ran, until its end or `now`. `None` if it has not run.
-pub(super) fn took(job: &v1::Job, now: Timestamp) -> Option<String> {
-    let end = if job.ended_ms > 0 { Timestamp(job.ended_ms) } else { now };
-    let length = |span: std::time::Duration| if span.is_zero() { "<1 ms".to_owned() } else { history::length(span) };
-    (job.started_ms > 0).then(|| length(end.saturating_since(Timestamp(job.started_ms))))
+pub(super) fn took(job: &Job, now: Timestamp) -> Option<String> {
+    job.took_ms(now.0).map(|ms| if ms == 0 { "<1 ms".to_owned() } else { history::length(Duration::from_millis(ms)) })
 }
 
 #[cfg(test)]
 mod tests {
+    use fleet_protocol::pb::v1;
+
     use super::*;
     use crate::table::{Long, format};
 
@@ -176,7 +170,7 @@ mod tests {
             ended_ms: 1_797_773_900_000,
             ..v1::Job::default()
         };
-        let rows = || vec![row(&job(1, "failed"), Timestamp(0)), row(&job(2, "timed_out"), Timestamp(0))];
+        let rows = || [job(1, "failed"), job(2, "timed_out")].map(|job| row(&Job::from(&job), Timestamp(0))).to_vec();
         for (width, hidden) in [
             (80, ["SITE", "NODE", "CREATED", "ENDED", "TOOK"].as_slice()),
             (100, &["SITE", "NODE", "CREATED", "ENDED"]),
@@ -200,29 +194,28 @@ mod tests {
         let reason = "queue orders is paused; resume it with `fleetctl queue resume orders`".to_owned();
         let workflow = "shop/order:1.0.0".to_owned();
         let job = v1::Job { job_id: vec![1; 16], workflow, state: "queued".to_owned(), reason, ..v1::Job::default() };
-        let filter = Some(v1::JobFilter { queue: "orders".to_owned(), ..v1::JobFilter::default() });
-        let request = v1::ListJobsRequest { filter, ..v1::ListJobsRequest::default() };
-        let text = format(&columns(&request), vec![row(&job, Timestamp(0))], Long::Cut, Some(80));
+        let conditions = filter::Conditions { queue: Text("orders".to_owned()), ..filter::Conditions::default() };
+        let text = format(&columns(&conditions), vec![row(&Job::from(&job), Timestamp(0))], Long::Cut, Some(80));
         assert!(text.contains("queue orders is paused"), "{text}");
     }
 
     #[test]
     fn command_for_the_next_page_has_all_flags() {
-        let mut request = v1::ListJobsRequest { limit: 50, ..v1::ListJobsRequest::default() };
-        assert_eq!(next_page(&request, "", "5"), "fleetctl job list --limit 50 --page 5");
-        request.states = vec!["failed".to_owned(), "timed_out".to_owned()];
-        request.workflow = "shop/count".to_owned();
+        let mut conditions = filter::Conditions::default();
+        assert_eq!(next_page(&conditions, 50, None, "5"), "fleetctl job list --limit 50 --page 5");
+        conditions.state = vec!["failed".to_owned(), "timed_out".to_owned()];
+        conditions.workflow = Text("shop/count".to_owned());
         let expected =
             "fleetctl job list --state failed --state timed_out --workflow shop/count --limit 50 --site south --page 5";
-        assert_eq!(next_page(&request, " --site south", "5"), expected);
-        request.filter = Some(v1::JobFilter { queue: "orders".to_owned(), ..v1::JobFilter::default() });
-        assert!(next_page(&request, "", "5").contains(" --workflow shop/count --queue orders --limit 50 "));
+        assert_eq!(next_page(&conditions, 50, Some("south"), "5"), expected);
+        conditions.queue = Text("orders".to_owned());
+        assert!(next_page(&conditions, 50, None, "5").contains(" --workflow shop/count --queue orders --limit 50 "));
     }
 
     #[test]
     fn duration_ends_with_the_job() {
         let job = |started_ms, ended_ms| v1::Job { started_ms, ended_ms, ..v1::Job::default() };
-        let took = |job: v1::Job| took(&job, Timestamp(100_000));
+        let took = |job: v1::Job| took(&Job::from(&job), Timestamp(100_000));
         assert_eq!(took(job(0, 0)), None, "it is queued");
         assert_eq!(took(job(0, 9_000)), None, "it was cancelled in the queue");
         assert_eq!(took(job(90_000, 0)).as_deref(), Some("10.0 s"), "it runs");

@@ -2,10 +2,10 @@
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use fleet_core::{Error, ErrorKind, JobId};
-use fleet_operations::views::{self, RetryPlans, SubmittedJob};
-use fleet_protocol::pb::v1;
-use fleet_protocol::{FleetClient, retries};
+use fleet_core::{Error, ErrorKind};
+use fleet_operations::retries::{self, Preview, Retry};
+use fleet_operations::views::retry::RetrySteps;
+use fleet_operations::views::{RetryPlan, RetryPlans};
 
 use crate::error::Failure;
 use crate::input::read_flag;
@@ -36,97 +36,67 @@ pub(crate) struct Corrections {
 }
 
 impl Corrections {
-    /// The options of a retry from the beginning.
-    pub(crate) fn options(self) -> Result<v1::RetryOptions, Error> {
-        let json = |name: &str, given: Option<String>| {
-            let value = given.map(|given| read_flag(name, "", &given)).transpose()?;
-            Ok::<_, Error>(value.map(|value| value.to_string().into_bytes()).unwrap_or_default())
-        };
-        Ok(v1::RetryOptions {
+    /// Reads the files that the flags name.
+    pub(crate) fn read(self) -> Result<retries::Corrections, Error> {
+        let json = |name: &str, given: Option<String>| given.map(|given| read_flag(name, "", &given)).transpose();
+        Ok(retries::Corrections {
             workflow_version: self.workflow_version.unwrap_or_default(),
             input: json("input", self.input)?,
             input_patch: json("input-patch", self.input_patch)?,
             keep: self.keep,
             again: self.again,
-            ..v1::RetryOptions::default()
         })
     }
 }
 
-/// Retries `job`, and prints the id of the new job.
-pub(super) async fn one(
-    session: &Session,
-    client: &FleetClient,
-    job: String,
-    options: v1::RetryOptions,
-) -> Result<(), Failure> {
-    let client = client.for_retries();
-    let options = v1::RetryOptions { new_job_id: JobId::generate().as_bytes().to_vec(), ..options };
-    let response = match retries::is_correcting(&options) {
-        false => session.call(client.retry_job(retries::plain_request(job, options))).await?,
-        true => {
-            let plan = retries::only_plan(session.call(client.change_jobs(retries::request(job, options))).await?)?;
-            render::say(&described(&plan));
-            v1::SubmitResponse { job_id: plan.new_job_id, existing: false }
-        }
-    };
-    let text = || views::job_id(&response.job_id).unwrap_or_default();
-    Ok(render::data(session.format, &SubmittedJob::from(&response), text)?)
+/// Retries one job, and prints the id of the new job.
+pub(super) async fn one(session: &Session, site: Option<&str>, retry: Retry) -> Result<(), Failure> {
+    let new = session.run(retries::RETRY, site, retry).await?;
+    if let Some(plan) = &new.plan {
+        render::say(&described(plan));
+    }
+    Ok(render::data(session.format, &new, || new.job_id.clone())?)
 }
 
-/// Prints the plans for the jobs that `request` selects. The exit code is 1 if a retry would be refused.
-pub(crate) async fn preview(
-    session: &Session,
-    client: &FleetClient,
-    mut request: v1::ChangeJobsRequest,
-) -> Result<(), Failure> {
-    let (client, mut all) = (client.for_retries(), v1::ChangeJobsResponse::default());
-    loop {
-        let response = session.call(client.preview_retries(request.clone())).await?;
-        all.plans.extend(response.plans);
-        request.page = response.next;
-        if request.page.is_empty() {
-            break;
-        }
+/// Prints the plans for the jobs that `preview` selects. The exit code is 1 if a retry would be refused.
+pub(crate) async fn preview(session: &Session, site: Option<&str>, preview: Preview) -> Result<(), Failure> {
+    let mut all = RetryPlans { plans: Vec::new(), next: Some(String::new()) };
+    while let Some(page) = all.next.take() {
+        let found = session.run(retries::PREVIEW, site, Preview { page, ..preview.clone() }).await?;
+        all.plans.extend(found.plans);
+        all.next = found.next;
     }
     let text = || match all.plans.is_empty() {
         true => "No job matches.".to_owned(),
         false => all.plans.iter().map(described).collect::<Vec<_>>().join("\n\n"),
     };
-    render::data(session.format, &RetryPlans::from(&all), text)?;
-    match all.plans.iter().all(|plan| plan.refusal.is_empty()) {
+    render::data(session.format, &all, text)?;
+    match all.plans.iter().all(|plan| plan.refusal.is_none()) {
         true => Ok(()),
         false => Err(Failure::Printed(ErrorKind::FailedPrecondition)),
     }
 }
 
 /// The lines about one plan.
-fn described(plan: &v1::RetryPlan) -> String {
-    let steps = |steps: &[v1::RetrySteps]| {
-        let named = steps.iter().map(|steps| match steps.count {
-            1 => steps.task.clone(),
-            count => format!("{} ({count} times)", steps.task),
-        });
-        named.collect::<Vec<_>>().join(", ")
-    };
+fn described(plan: &RetryPlan) -> String {
+    let steps = |steps: &[RetrySteps]| RetrySteps::listed(steps, |count| count.to_string());
+    let text = |text: &Option<String>| text.clone().unwrap_or_default();
+    let kept = if plan.from_beginning { "nothing; it starts from the beginning".to_owned() } else { steps(&plan.kept) };
     let mut rows = vec![
-        ("job", views::job_id(&plan.job_id).unwrap_or_default()),
-        ("workflow", plan.workflow.clone()),
-        (
-            "keeps",
-            if plan.from_beginning { "nothing; it starts from the beginning".to_owned() } else { steps(&plan.kept) },
-        ),
+        ("job", text(&plan.job_id)),
+        ("workflow", text(&plan.workflow)),
+        ("keeps", kept),
         ("runs next", plan.runs.join(", ")),
         ("keeps later", steps(&plan.kept_later)),
         ("repeats", steps(&plan.repeated)),
     ];
     for choice in &plan.choices {
         rows.push(("needs a choice", choice.reason.clone()));
-        rows.extend((!choice.keep.is_empty()).then(|| ("", format!("--keep {}: {}", choice.id, choice.keep))));
+        rows.extend(choice.keep.iter().map(|keep| ("", format!("--keep {}: {keep}", choice.id))));
         rows.push(("", format!("--again {}: {}", choice.id, choice.again)));
     }
     if plan.choices.is_empty() {
-        rows.extend([("refused", plan.refusal.clone()), ("next", plan.next_step.clone())]);
+        rows.extend([("refused", text(&plan.refusal)), ("next", text(&plan.next_step))]);
     }
     rows.retain(|(_, text)| !text.is_empty());
     render::list(&rows)
