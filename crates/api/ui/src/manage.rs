@@ -126,13 +126,11 @@ fn milliseconds_or_nothing(ms: impl Into<Option<u64>>) -> Markup {
 
 /// A card with the latest jobs whose `condition` has `value`; nothing if the visitor may not read them.
 async fn latest_jobs(visit: &Visit, condition: &str, value: &str) -> Markup {
-    let found = visit.glance_json("job list", json!({ condition: value, "limit": LATEST_JOBS, "partial": true })).await;
+    let Ok(conditions) = fleet_operations::parse(json!({ condition: value })) else { return html! {} };
+    let Some(found) = jobs::latest(visit, conditions, LATEST_JOBS as u32).await else { return html! {} };
     let table = jobs::table(visit).brief().empty(html! { p.quiet { "It has no recent jobs." } });
-    let content = html! {
-        (table.render(&jobs::rows(visit, found.items("jobs"))))
-        div.foot { a href=(visit.to("/jobs").with(condition, value)) { "All its jobs" } }
-    };
-    html! { @if found.is_object() { (parts::sheet("Latest jobs", content)) } }
+    let all = html! { div.foot { a href=(visit.to("/jobs").with(condition, value)) { "All its jobs" } } };
+    parts::sheet("Latest jobs", html! { (table.render(&found.jobs)) (all) })
 }
 
 /// If another site is selected: the page in place of one whose operations work only at the site of this node.

@@ -1,14 +1,15 @@
 //! The jobs that failed after all retries, and about which nobody has decided yet.
 
-use fleet_core::{Error, ErrorKind};
+use fleet_core::Error;
+use fleet_operations::views::{Job, Jobs};
+use fleet_operations::{Nothing, queues};
 use maud::html;
 use serde_json::{Map, Value, json};
 
-use crate::fields::Fields;
 use crate::page::Page;
 use crate::pages::jobs::{self, DISCARD, RESOLVE, RETRY};
 use crate::parts::filter::{self, Filter};
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
@@ -29,13 +30,10 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let mut conditions: Map<String, Value> = given.map(|(name, text)| (name.to_owned(), text.into())).collect();
     let is_filtered = !conditions.is_empty();
     conditions.extend([("state".to_owned(), json!(["dead_lettered"])), ("unresolved".to_owned(), true.into())]);
-    let (found, refusal) = match jobs::find(&visit, &conditions).await {
-        Err(error) if matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::NotFound) => (Value::Null, Some(error)),
-        found => (found?, None),
-    };
-    let queues = visit.glance_json("queue list", json!({})).await;
-    let names: Vec<&str> = queues.items("queues").iter().map(|queue| queue.text("name")).collect();
-    let empty = match (&refusal, found["next"].is_string(), is_filtered) {
+    let (Jobs { jobs: rows, next }, refusal) = jobs::find(&visit, &conditions).await?;
+    let listed = visit.glance(queues::LIST, Nothing {}).await;
+    let names: Vec<&str> = listed.iter().flat_map(|listed| &listed.queues).map(|queue| queue.name.as_str()).collect();
+    let empty = match (&refusal, next.is_some(), is_filtered) {
         (Some(error), ..) => notice::error(error, html! {}),
         (None, true, _) => notice::empty("None among 10,000 jobs", "“Next” searches older jobs.", html! {}),
         (None, false, true) => notice::empty("No dead letter matches", "Change or clear the filters.", html! {}),
@@ -46,23 +44,21 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         ),
     };
     let columns = vec![
-        Column::new("Job", "workflow").cell(jobs::name),
-        Column::new("Id", "jobId").hidden(),
-        Column::new("Reason", "reason").cell(|job| html! { span.whole { (text::name(job.text("reason"))) } }),
-        Column::new("Queue", "queue").narrow().wide(),
-        Column::time("Failed", "endedAt", &visit).wide(),
+        jobs::name_column("Job"),
+        Column::new("Id", "jobId", |job: &Job| json!(job.job_id)).hidden(),
+        jobs::cause_column("Reason"),
+        Column::new("Queue", "queue", |job: &Job| json!(job.queue)).narrow().wide(),
+        Column::time("Failed", "endedAt", &visit, |job: &Job| json!(job.ended_at)).wide(),
     ];
     let table = Table::new(&visit, "jobs", columns).link(|job| jobs::address(&visit, job));
-    let table = table.without_search().next(&found["next"]).empty(empty);
-    let table = if visit.may_json("job change") { table.selectable("jobs", "jobId") } else { table };
-    let (rows, is_partial) =
-        (found.items("jobs"), refusal.is_some() || found["next"].is_string() || !visit.query("page").is_empty());
+    let table = jobs::selectable(&visit, table.without_search().next(next.as_deref()).empty(empty));
+    let is_partial = refusal.is_some() || next.is_some() || !visit.query("page").is_empty();
     let content = html! {
         (parts::heading(&answer(rows.len(), is_partial), html! { @if is_filtered { span.quiet { "for these filters" } } }, html! {}))
         section.sheet {
             (filter::bar(&visit, &[Filter::Text("error", "Search errors"), Filter::Suggesting("queue", "Queue", &names)]))
             @if !rows.is_empty() { (jobs::controls(&visit, &[RETRY, RESOLVE, DISCARD], &conditions)) }
-            (table.render(rows))
+            (table.render(&rows))
         }
     };
     Ok(refusal.iter().fold(Page::new("Dead letters", content).live(&["job"]), Page::failing))

@@ -1,11 +1,13 @@
 //! The end of the process output of a site's latest running and failed jobs, on all its nodes.
 
 use fleet_core::Error;
+use fleet_operations::filter::Conditions;
+use fleet_operations::input::Text;
+use fleet_operations::jobs::{self as operations, LIST, LOGS, Which};
+use fleet_operations::views::job::{Job, time_ms};
 use futures_util::{StreamExt, stream};
 use maud::{Markup, html};
-use serde_json::{Value, json};
 
-use crate::fields::Fields;
 use crate::page::Page;
 use crate::pages::job::logs::{block, tail};
 use crate::pages::{jobs, sites};
@@ -14,7 +16,7 @@ use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
 /// Running jobs whose output is read, and as many failed ones.
-const JOBS_READ: usize = 10;
+const JOBS_READ: u32 = 10;
 /// Jobs whose output is in memory at the same time.
 const READS_AT_ONCE: usize = 4;
 /// Lines of one job.
@@ -25,18 +27,18 @@ const REFRESH_MS: u32 = 5_000;
 const STATES: [(&str, &str); 3] = [("", "Running and failed"), ("running", "Running"), ("failed", "Failed")];
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    visit.check_json("job logs")?;
+    visit.check(&LOGS)?;
     let mut latest = Vec::new();
     for (choice, states) in [("running", &["running"][..]), ("failed", &jobs::FAILED)] {
         if ["", choice].contains(&visit.query("state")) {
-            let workflow = visit.query("workflow").trim();
-            let input = json!({ "state": states, "workflow": workflow, "limit": JOBS_READ, "partial": true });
-            latest.extend_from_slice(visit.read_json("job list", input).await?.items("jobs"));
+            let conditions =
+                Conditions { workflow: Text(visit.query("workflow").trim().to_owned()), ..jobs::in_states(states) };
+            latest.extend(visit.read(LIST, operations::Page::latest(conditions, JOBS_READ)).await?.jobs);
         }
     }
     // The output of a job that was sent to another site is there.
-    let linked: Vec<&Value> = sites::all(&visit).into_iter().filter(|site| site["state"] == "alive").collect();
-    latest.retain(|job| linked.is_empty() || linked.iter().any(|site| site["name"] == job["site"]));
+    let linked: Vec<_> = sites::all(&visit).into_iter().filter(|site| site.state == "alive").collect();
+    latest.retain(|job| linked.is_empty() || linked.iter().any(|site| site.name == job.site));
     let read = latest.len();
     let cards: Vec<Markup> =
         stream::iter(latest).map(|job| card(visit.clone(), job)).buffered(READS_AT_ONCE).collect().await;
@@ -64,18 +66,18 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 }
 
 /// Nothing if the job has no such output.
-async fn card(visit: Visit, job: Value) -> Markup {
-    let output = visit.read_json("job logs", json!({ "job": job["jobId"] })).await;
-    let chunks = output.as_ref().map_or(&[][..], |output| output.items("chunks"));
+async fn card(visit: Visit, job: Job) -> Markup {
+    let output = visit.read(LOGS, Which { job: job.id().to_owned() }).await;
+    let chunks = output.as_ref().map_or(&[][..], |output| &output.chunks);
     let (blocks, address) =
         (tail(chunks.iter(), &visit.query("find").to_lowercase(), LINES_MAX), jobs::address(&visit, &job));
     html! {
         @if !blocks.is_empty() || output.is_err() {
-            section.sheet #{ "job-" (job.text("jobId")) } {
+            section.sheet #{ "job-" (job.id()) } {
                 div.title {
                     h2 { a href=(address) { (jobs::name(&job)) } }
-                    (state::badge(job.text("state")))
-                    span.quiet { (time::relative(job.time("endedAt").or(job.time("startedAt")), visit.now_ms())) }
+                    (state::badge(&job.state))
+                    span.quiet { (time::relative(time_ms(&job.ended_at).or(time_ms(&job.started_at)), visit.now_ms())) }
                     a.button.small.end href=(address.clone().with("tab", "logs")) { "All output" }
                 }
                 @if let Err(error) = &output { (notice::error(error, html! {})) }
@@ -83,8 +85,8 @@ async fn card(visit: Visit, job: Value) -> Markup {
                     div.log tabindex="0" role="group" aria-label="Output" data-tail {
                         @for (chunk, lines) in &blocks {
                             p.small.quiet {
-                                (text::name(chunk.text("task").rsplit('/').next().unwrap_or_default())) " · " (chunk.text("stream"))
-                                @if let Some(node) = chunk["node"].as_str() {
+                                (text::name(chunk.task.rsplit('/').next().unwrap_or_default())) " · " (chunk.stream)
+                                @if let Some(node) = &chunk.node {
                                     " · " a href=(visit.to("/nodes").below(node)) { (text::name(node)) }
                                 }
                             }
@@ -99,11 +101,14 @@ async fn card(visit: Visit, job: Value) -> Markup {
 
 #[cfg(test)]
 mod tests {
+    use fleet_operations::views::LogChunk;
+
     use super::*;
 
     #[test]
     fn latest_lines_of_a_job_are_kept() {
-        let chunks = ["lost\n".to_owned(), "old\n".repeat(100), "new\n".to_owned()].map(|text| json!({ "text": text }));
+        let chunks = ["lost\n".to_owned(), "old\n".repeat(100), "new\n".to_owned()]
+            .map(|text| LogChunk { text, ..LogChunk::default() });
         let lengths: Vec<_> = tail(chunks.iter(), "", LINES_MAX).iter().map(|(_, lines)| lines.len()).collect();
         assert_eq!(lengths, [LINES_MAX - 1, 1]);
         assert_eq!(tail(chunks.iter(), "lost", LINES_MAX).len(), 1);

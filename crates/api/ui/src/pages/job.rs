@@ -10,17 +10,18 @@ mod task;
 mod tasks;
 
 use fleet_core::Error;
+use fleet_operations::views::job::time_ms;
+use fleet_operations::views::{Approval, Job, JobFile, Task};
+use fleet_operations::{jobs, workflows};
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use self::history::History;
-pub(super) use self::outcome::{ACTIONS, address_of_new};
-use super::jobs::{duration_ms, workflow_of};
+use self::history::{History, Record};
+pub(super) use self::outcome::ACTIONS;
 use super::{approvals, workflow};
-use crate::fields::Fields;
 use crate::heavy;
 use crate::page::Page;
-use crate::parts::{self, graph, json, state, text, time};
+use crate::parts::{self, graph, json, notice, state, text, time};
 use crate::visit::{SITE, Visit};
 
 /// Parameter and label of each view.
@@ -37,12 +38,12 @@ const TABS: [(&str, &str); 7] = [
 /// All that the parts of the page show.
 struct Shown<'a> {
     visit: &'a Visit,
-    job: &'a Value,
+    job: &'a Job,
     history: History<'a>,
     /// The job's files, if the view needs them.
-    files: &'a [Value],
+    files: &'a [JobFile],
     /// The task whose details are shown.
-    selected: Option<&'a Value>,
+    selected: Option<&'a Task>,
     /// Whether the catalog has a version of the job's workflow.
     is_deployed: bool,
     /// The latest version of that workflow, if the job runs another one.
@@ -50,55 +51,64 @@ struct Shown<'a> {
 }
 
 impl Shown<'_> {
-    fn id(&self) -> &str {
-        self.job.text("jobId")
-    }
-
     fn has_ended(&self) -> bool {
-        self.job["endedAt"].is_string()
+        self.job.ended_at.is_some()
     }
 }
 
-pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let which = json!({ "job": visit.segment("job") });
-    let job = visit.read_json("job get", which.clone()).await?;
+/// The journal and the approvals of `job`, as far as this site has them and the visitor may read them.
+async fn past(visit: &Visit, job: &Job) -> Result<(Vec<Record>, Vec<Approval>), Error> {
+    use fleet_operations::approvals::{LIST, Page};
     // Another site may be disconnected. The page links to it instead of waiting for it.
-    let is_here = visit.site_json().is_null() || visit.site_json()["name"] == job["site"];
-    let here = async |operation: &str, input: Value| {
-        if is_here && visit.may_json(operation) { visit.read_json(operation, input).await } else { Ok(Value::Null) }
+    let is_here = visit.site().is_none_or(|site| site.name == job.site);
+    let records = async {
+        let input = jobs::Journal { job: job.id().to_owned(), records_only: true };
+        let may = is_here && visit.may(&jobs::JOURNAL);
+        if may { visit.read(jobs::JOURNAL, input).await.map(|journal| journal.records) } else { Ok(Vec::new()) }
     };
-    let (namespace, name) = workflow_of(&job).split_once('/').unwrap_or_default();
-    let (journal, approvals, definition, deployed) = tokio::join!(
-        Box::pin(here("job journal", json!({ "job": job["jobId"], "recordsOnly": true }))),
-        Box::pin(here("approval list", which.clone())),
-        Box::pin(visit.glance_json("job definition", which.clone())),
-        Box::pin(visit.glance_json("workflow get", json!({ "namespace": namespace, "name": name }))),
+    let approvals = async {
+        let input = Page { job: job.id().to_owned(), limit: 0, page: String::new() };
+        let may = is_here && visit.may(&LIST);
+        if may { visit.read(LIST, input).await.map(|listed| listed.approvals) } else { Ok(Vec::new()) }
+    };
+    let (records, approvals) = tokio::join!(records, approvals);
+    Ok((records?.into_iter().map(Record::from).collect(), approvals?))
+}
+
+pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
+    let which = || jobs::Which { job: visit.segment("job").to_owned() };
+    let job = visit.read(jobs::GET, which()).await?;
+    let (namespace, name) = job.workflow_name().split_once('/').unwrap_or_default();
+    let latest = workflows::Which { namespace: namespace.to_owned(), name: name.to_owned(), version: String::new() };
+    let (past, definition, deployed) = tokio::join!(
+        Box::pin(past(&visit, &job)),
+        Box::pin(visit.glance(jobs::DEFINITION, which())),
+        Box::pin(visit.glance(workflows::GET, latest)),
     );
-    let (journal, approvals, tab) = (journal?, approvals?, visit.query("tab"));
-    let output = if tab == "logs" { Some(visit.read_json("job logs", which.clone()).await) } else { None };
-    let has_files = files::has_files(journal.items("records")) && visit.may_json("job files");
-    let needs_files = tab == "files" || (has_files && (job["error"].is_object() || !visit.query("task").is_empty()));
-    let listed = if needs_files { visit.read_json("job files", which).await } else { Ok(Value::Null) };
-    let (tasks, is_deployed) = (job.items("tasks"), deployed.is_object());
+    let ((records, approvals), tab) = (past?, visit.query("tab"));
+    let output = if tab == "logs" { Some(visit.read(jobs::LOGS, which()).await) } else { None };
+    let has_files = files::has_files(&records) && visit.may(&jobs::FILES);
+    let needs_files = tab == "files" || (has_files && (job.error.is_object() || !visit.query("task").is_empty()));
+    let listed = if needs_files { visit.read(jobs::FILES, which()).await.map(|all| all.files) } else { Ok(Vec::new()) };
     let selected =
-        tasks.iter().find(|task| task["task"] == visit.query("task")).or_else(|| outcome::central_task(&job));
+        job.tasks.iter().find(|task| task.task == visit.query("task")).or_else(|| outcome::central_task(&job));
     let shown = Shown {
         visit: &visit,
         job: &job,
-        history: History::of(tasks, journal.items("records")),
-        files: listed.as_ref().map(|listed| listed.items("files")).unwrap_or_default(),
+        history: History::of(&job.tasks, &records),
+        files: listed.as_deref().unwrap_or_default(),
         selected,
-        is_deployed,
-        latest_version: deployed["version"].as_str().filter(|_| deployed["workflow"] != job["workflow"]),
+        is_deployed: deployed.is_some(),
+        latest_version: deployed.as_ref().filter(|one| one.workflow != job.workflow).map(|one| one.version.as_str()),
     };
-    let drawn = drawing(&shown, &definition["definition"]).await?;
+    let drawn = drawing(&shown, &definition.map(|found| found.definition).unwrap_or_default()).await?;
     let tabs = TABS.into_iter().filter(|(name, _)| *name != "children" || shown.history.has_children());
     let tabs = tabs.filter(|(name, _)| *name != "files" || has_files || tab == "files");
     let base = super::jobs::address(&visit, &job).with("task", visit.query("task"));
     let content = html! {
         (heading(&shown))
         (outcome::notice(&shown))
-        @for approval in approvals.items("approvals").iter().filter(|approval| approval["state"] == "open") {
+        @for approval in approvals.iter().filter(|approval| approval.state == "open") {
             (approvals::card(&visit, approval, None))
         }
         div.columns {
@@ -106,7 +116,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
                 (parts::tabs("Views of the job", tabs.map(|(name, label)| (label, base.clone().with("tab", name), name == tab))))
                 @match (tab, &output) {
                     (_, Some(output)) => (logs::logs(&shown, output)),
-                    ("files", _) => (files::files(&shown, &listed)),
+                    ("files", _) => (listed.as_ref().map_or_else(|error| notice::error(error, html! {}), |_| files::files(&shown))),
                     ("data", _) => (data(&shown)),
                     ("events", _) => (events::events(&shown)),
                     ("children", _) => (events::children(&shown)),
@@ -117,25 +127,25 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
             div.stack { (drawn) (parts::sheet("Details", details(&shown, &approvals))) }
         }
     };
-    let page = Page::new(format!("{} ({})", workflow_of(&job), state::word(job.text("state"))), content);
+    let page = Page::new(format!("{} ({})", job.workflow_name(), state::word(&job.state)), content);
     Ok(updating(page, &shown))
 }
 
 fn heading(shown: &Shown<'_>) -> Markup {
     let (job, now_ms) = (shown.job, shown.visit.now_ms());
     let details = html! {
-        span #job-state role="status" { (state::badge(job.text("state"))) }
+        span #job-state role="status" { (state::badge(&job.state)) }
         span.quiet {
-            (time::relative(job.time("createdAt"), now_ms))
-            @if let Some(ms) = duration_ms(job, now_ms).filter(|_| shown.has_ended()) { " · took " (time::took(ms)) }
-            @if job["state"] == "waiting" { " · " (outcome::awaited(shown)) }
-            @if let Some(node) = job["node"].as_str() { " · on " (text::name(node)) }
-            @for earlier in shown.history.nodes().iter().filter(|node| job["node"] != **node).take(3) {
+            (time::relative(time_ms(&job.created_at), now_ms))
+            @if let Some(ms) = job.took_ms(now_ms).filter(|_| shown.has_ended()) { " · took " (time::took(ms)) }
+            @if job.state == "waiting" { " · " (outcome::awaited(shown)) }
+            @if let Some(node) = &job.node { " · on " (text::name(node)) }
+            @for earlier in shown.history.nodes().iter().filter(|node| job.node.as_deref() != Some(**node)).take(3) {
                 ", earlier on " (text::name(earlier))
             }
         }
     };
-    parts::heading(workflow_of(job), details, outcome::buttons(shown))
+    parts::heading(job.workflow_name(), details, outcome::buttons(shown))
 }
 
 /// Input and result of the whole job, side by side.
@@ -143,9 +153,9 @@ fn data(shown: &Shown<'_>) -> Markup {
     let (visit, job) = (shown.visit, shown.job);
     html! {
         div.pair {
-            (json::viewer(visit, "Input of the job", "input", &job["input"]))
-            @if !job["error"].is_null() { (json::viewer(visit, "Error of the job", "error", &job["error"])) }
-            @else if job["state"] == "completed" { (json::viewer(visit, "Output of the job", "output", &job["output"])) }
+            (json::viewer(visit, "Input of the job", "input", &job.input))
+            @if !job.error.is_null() { (json::viewer(visit, "Error of the job", "error", &job.error)) }
+            @else if job.state == "completed" { (json::viewer(visit, "Output of the job", "output", &job.output)) }
         }
     }
 }
@@ -155,7 +165,7 @@ async fn drawing(shown: &Shown<'_>, definition: &Value) -> Result<Markup, Error>
         return Ok(html! {});
     }
     let (visit, file, marks) = (shown.visit.clone(), definition.to_string(), graph::marks(shown.job));
-    let selected = shown.selected.map(|task| task.text("task").to_owned());
+    let selected = shown.selected.map(|task| task.task.clone());
     let (bytes, draw) = (file.len(), move || graph::graph(&visit, file.as_bytes(), marks, selected.as_deref(), true));
     Ok(parts::sheet("Graph", heavy::if_large(bytes, draw).await?))
 }
@@ -163,8 +173,8 @@ async fn drawing(shown: &Shown<'_>, definition: &Value) -> Result<Markup, Error>
 /// `page`, which updates itself as often as its job can change.
 fn updating(page: Page, shown: &Shown<'_>) -> Page {
     // Only the own site reports changes, and nothing reports new output of processes.
-    let stream = shown.visit.query(SITE).is_empty().then(|| format!("/api/v1/jobs/{}/live", shown.id()));
-    match shown.job.text("state") {
+    let stream = shown.visit.query(SITE).is_empty().then(|| format!("/api/v1/jobs/{}/live", shown.job.id()));
+    match shown.job.state.as_str() {
         _ if shown.has_ended() => page.following(None, 60_000),
         "running" if shown.visit.query("tab") == "logs" => page.following(stream, 1_000),
         "running" | "assigned" => page.following(stream, 3_000),
@@ -172,33 +182,33 @@ fn updating(page: Page, shown: &Shown<'_>) -> Page {
     }
 }
 
-fn details(shown: &Shown<'_>, approvals: &Value) -> Markup {
+fn details(shown: &Shown<'_>, approvals: &[Approval]) -> Markup {
     let (visit, job) = (shown.visit, shown.job);
-    let link = |section: &str, key: &str| {
-        html! { @if let Some(name) = job.field(key).as_str() { a href=(visit.to(section).below(name)) { (text::name(name)) } } }
+    let link = |section: &str, name: Option<&String>| {
+        html! { @if let Some(name) = name { a href=(visit.to(section).below(name)) { (text::name(name)) } } }
     };
-    let decided = approvals.items("approvals").iter().filter(|approval| approval["state"] != "open");
-    let name = text::name(job.text("workflow"));
+    let decided = approvals.iter().filter(|approval| approval.state != "open");
+    let name = text::name(&job.workflow);
     let workflow = html! {
-        @if shown.is_deployed { a href=(workflow::address(visit, workflow_of(job))) { (name) } } @else { (name) }
-        p { a href=(visit.to("/jobs").with("workflow", workflow_of(job))) { "All its jobs" } }
+        @if shown.is_deployed { a href=(workflow::address(visit, job.workflow_name())) { (name) } } @else { (name) }
+        p { a href=(visit.to("/jobs").with("workflow", job.workflow_name())) { "All its jobs" } }
     };
     parts::facts([
-        ("Id", parts::copyable(shown.id())),
+        ("Id", parts::copyable(shown.job.id())),
         ("Workflow", workflow),
-        ("Robot", link("/nodes", "node")),
-        ("Site", link("/sites", "site")),
-        ("Queue", link("/queues", "queue")),
-        ("Schedule", link("/schedules", "schedule")),
-        ("Reference", text::name(job.text("reference"))),
-        ("Parent", link("/jobs", "parent")),
-        ("Repeats", link("/jobs", "retryOf")),
-        ("Principal", text::name(job.text("principal"))),
-        ("Submitted", time::exact(job.time("createdAt"))),
-        ("Not before", time::exact(job.time("notBefore"))),
-        ("Started", time::exact(job.time("startedAt"))),
-        ("Deadline", time::exact(job.time("deadline"))),
-        ("Ended", time::exact(job.time("endedAt"))),
+        ("Robot", link("/nodes", job.node.as_ref())),
+        ("Site", link("/sites", Some(&job.site))),
+        ("Queue", link("/queues", job.queue.as_ref())),
+        ("Schedule", link("/schedules", job.schedule.as_ref())),
+        ("Reference", text::name(job.reference.as_deref().unwrap_or_default())),
+        ("Parent", link("/jobs", job.parent.as_ref())),
+        ("Repeats", link("/jobs", job.retry_of.as_ref())),
+        ("Principal", text::name(job.principal.as_deref().unwrap_or_default())),
+        ("Submitted", time::exact(time_ms(&job.created_at))),
+        ("Not before", time::exact(time_ms(&job.not_before))),
+        ("Started", time::exact(time_ms(&job.started_at))),
+        ("Deadline", time::exact(time_ms(&job.deadline))),
+        ("Ended", time::exact(time_ms(&job.ended_at))),
         ("Approvals", html! { @for approval in decided { p { (approvals::decision(visit, approval)) } } }),
     ])
 }

@@ -3,15 +3,19 @@
 mod bulk;
 
 use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_operations::changes::CHANGE;
+use fleet_operations::filter::Conditions;
+use fleet_operations::jobs::{self, LIST};
+use fleet_operations::views::{Job, Jobs, Workflow};
+use fleet_operations::workflows;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
 pub(crate) use self::bulk::{ACTIONS, DISCARD, RESOLVE, RETRY, controls, matching, preview};
 use crate::address::Address;
-use crate::fields::Fields;
 use crate::page::Page;
 use crate::parts::filter::{self, Filter};
-use crate::parts::json_table::{Column, PAGE_ROWS, Table};
+use crate::parts::table::{Column, PAGE_ROWS, Table};
 use crate::parts::{self, notice, text, time};
 use crate::visit::Visit;
 
@@ -37,56 +41,63 @@ const STATES: [(&str, &str); 10] = [
 const RANGES: [(&str, &str); 5] =
     [("", "Any time"), ("1h", "Last hour"), ("24h", "Last 24 hours"), ("7d", "Last 7 days"), ("30d", "Last 30 days")];
 
-pub(crate) fn address(visit: &Visit, job: &Value) -> Address {
-    visit.to("/jobs").below(job.text("jobId"))
-}
-
-/// The job's workflow without its version.
-pub(crate) fn workflow_of(job: &Value) -> &str {
-    job.text("workflow").split(':').next().unwrap_or_default()
+pub(crate) fn address(visit: &Visit, job: &Job) -> Address {
+    visit.to("/jobs").below(job.id())
 }
 
 /// The workflow, and the reference or the beginning of the id.
-pub(crate) fn name(job: &Value) -> Markup {
-    let own = job["reference"].as_str().unwrap_or_else(|| text::short_id(job.text("jobId")));
-    html! { (text::name(workflow_of(job))) " " span.quiet.small.wide { (text::name(own)) } }
-}
-
-/// How long a job or task ran, or has run so far.
-pub(crate) fn duration_ms(job: &Value, now_ms: u64) -> Option<u64> {
-    Some(job.time("endedAt").unwrap_or(now_ms).saturating_sub(job.time("startedAt")?))
-}
-
-/// `jobs` with the member `tookMs`, as [`table`] needs them.
-pub(crate) fn rows(visit: &Visit, jobs: &[Value]) -> Vec<Value> {
-    let mut rows = jobs.to_vec();
-    rows.iter_mut().for_each(|job| job["tookMs"] = duration_ms(job, visit.now_ms()).into());
-    rows
+pub(crate) fn name(job: &Job) -> Markup {
+    let own = job.reference.as_deref().unwrap_or_else(|| text::short_id(job.id()));
+    html! { (text::name(job.workflow_name())) " " span.quiet.small.wide { (text::name(own)) } }
 }
 
 /// The reason for the state, after the decision of an operator about it.
-fn reason(job: &Value) -> Markup {
-    // Of an approval, the question matters, not its id.
-    let question = job.text("reason").split_once(": ").filter(|_| job["state"] == "awaiting_approval");
-    let words = question.map_or(job.text("reason"), |(_, question)| question);
+fn reason(job: &Job) -> Markup {
     html! {
-        @if let Some(kind) = job.field("/resolution/kind").as_str() { strong { (text::capital(kind)) ". " } }
-        @if !words.is_empty() { bdi { (text::message(&text::short(words, 160))) } }
+        @if let Some(resolution) = &job.resolution { strong { (text::capital(&resolution.kind)) ". " } }
+        // Of an approval, the question matters, not its id.
+        @if let Some(words) = job.approval_title.as_ref().or(job.reason.as_ref()) { bdi { (text::message(&text::short(words, 160))) } }
     }
 }
 
+/// The column that names a job.
+pub(crate) fn name_column(label: &str) -> Column<'_, Job> {
+    Column::new(label, "workflow", |job: &Job| json!(job.workflow)).cell(name)
+}
+
+/// The column with the whole reason of a failed job.
+pub(crate) fn cause_column(label: &str) -> Column<'_, Job> {
+    Column::new(label, "reason", |job: &Job| json!(job.reason))
+        .cell(|job| html! { span.whole { (text::name(job.reason.as_deref().unwrap_or_default())) } })
+}
+
 /// The table for jobs.
-pub(crate) fn table(visit: &Visit) -> Table<'_> {
+pub(crate) fn table(visit: &Visit) -> Table<'_, Job> {
     let columns = vec![
-        Column::new("Job", "workflow").cell(name),
-        Column::new("Id", "jobId").hidden(),
-        Column::state("State", "state"),
-        Column::new("Reason", "reason").cell(reason).wide(),
-        Column::new("Node", "node").narrow().wide(),
-        Column::duration("Took", "tookMs").wide(),
-        Column::time("Submitted", "createdAt", visit),
+        name_column("Job"),
+        Column::new("Id", "jobId", |job: &Job| json!(job.job_id)).hidden(),
+        Column::state("State", "state", |job: &Job| json!(job.state)),
+        Column::new("Reason", "reason", |job: &Job| json!(job.reason)).cell(reason).wide(),
+        Column::new("Node", "node", |job: &Job| json!(job.node)).narrow().wide(),
+        Column::duration("Took", "tookMs", |job: &Job| json!(job.took_ms(visit.now_ms()))).wide(),
+        Column::time("Submitted", "createdAt", visit, |job: &Job| json!(job.created_at)),
     ];
     Table::new(visit, "jobs", columns).link(|job| address(visit, job)).without_search()
+}
+
+/// `table` with the checkboxes for [`controls`], if the visitor may change jobs.
+pub(crate) fn selectable<'a>(visit: &Visit, table: Table<'a, Job>) -> Table<'a, Job> {
+    if visit.may(&CHANGE) { table.selectable("jobs", |job| job.id().to_owned()) } else { table }
+}
+
+/// The conditions for jobs in one of the `states`.
+pub(crate) fn in_states(states: &[&str]) -> Conditions {
+    Conditions { state: states.iter().map(|state| (*state).to_owned()).collect(), ..Conditions::default() }
+}
+
+/// The latest jobs with these `conditions`, for an optional part of a page.
+pub(crate) async fn latest(visit: &Visit, conditions: Conditions, limit: u32) -> Option<Jobs> {
+    Box::pin(visit.glance(LIST, jobs::Page::latest(conditions, limit))).await
 }
 
 /// The conditions of the API for the parameters in `address`.
@@ -105,25 +116,26 @@ fn conditions(address: &Address, now_ms: u64) -> Map<String, Value> {
     conditions
 }
 
-/// The jobs for `conditions` and the parameters of [`table`].
-pub(crate) async fn find(visit: &Visit, conditions: &Map<String, Value>) -> Result<Value, Error> {
+/// The jobs for `conditions` and the parameters of [`table`]. With wrong conditions: no jobs, and the error to show.
+pub(crate) async fn find(visit: &Visit, conditions: &Map<String, Value>) -> Result<(Jobs, Option<Error>), Error> {
     let needs_all = !visit.query("jobs-sort").is_empty() || visit.query("export").starts_with("jobs.");
-    let mut input = Value::Object(conditions.clone());
-    input["limit"] = if needs_all { SORTED_MAX } else { PAGE_ROWS }.into();
-    input["page"] = visit.query("page").into();
-    input["partial"] = true.into();
-    visit.read_json("job list", input).await
+    let limit = if needs_all { SORTED_MAX } else { PAGE_ROWS };
+    let paging = [("limit", json!(limit)), ("page", json!(visit.query("page"))), ("partial", json!(true))];
+    let input = conditions.clone().into_iter().chain(paging.map(|(name, value)| (name.to_owned(), value))).collect();
+    match visit.in_time(visit.submit(LIST, input)).await {
+        Err(error) if matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::NotFound) => {
+            Ok((Jobs::default(), Some(error)))
+        }
+        found => Ok((found?, None)),
+    }
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let conditions = conditions(&visit.here(), visit.now_ms());
-    let (found, refusal) = match find(&visit, &conditions).await {
-        Err(error) if matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::NotFound) => (Value::Null, Some(error)),
-        found => (found?, None),
-    };
-    let workflows = visit.glance_json("workflow list", json!({})).await;
+    let (Jobs { jobs, next }, refusal) = find(&visit, &conditions).await?;
+    let deployed = visit.glance(workflows::LIST, workflows::List { namespace: String::new() }).await;
     let id = visit.query("reference").trim();
-    let empty = match (found["next"].is_string(), conditions.is_empty()) {
+    let empty = match (next.is_some(), conditions.is_empty()) {
         _ if id.len() >= 8 && id.chars().all(|digit| digit.is_ascii_hexdigit() || digit == '-') => {
             let open = html! { a.button.main href=(visit.to("/jobs").below(id)) { "Open the job" } };
             notice::empty("No job has this reference", "It looks like the id of a job.", open)
@@ -135,12 +147,11 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
             notice::empty("No jobs yet", "A job is one run of a workflow.", run)
         }
     };
-    let (jobs, table) = (rows(&visit, found.items("jobs")), table(&visit).next(&found["next"]).empty(empty));
-    let table = if visit.may_json("job change") { table.selectable("jobs", "jobId") } else { table };
+    let table = selectable(&visit, table(&visit).next(next.as_deref()).empty(empty));
     let content = html! {
         (parts::heading("Jobs", html! {}, html! {}))
         section.sheet {
-            (filters(&visit, workflows.items("workflows")))
+            (filters(&visit, &deployed.map(|deployed| deployed.workflows).unwrap_or_default()))
             @match &refusal {
                 Some(error) => (notice::error(error, html! {})),
                 None => {
@@ -155,8 +166,8 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(refusal.iter().fold(page, Page::failing))
 }
 
-fn filters(visit: &Visit, workflows: &[Value]) -> Markup {
-    let mut names: Vec<&str> = workflows.iter().map(workflow_of).collect();
+fn filters(visit: &Visit, workflows: &[Workflow]) -> Markup {
+    let mut names: Vec<&str> = workflows.iter().filter_map(|one| one.workflow.split(':').next()).collect();
     names.dedup();
     let mut filters = vec![
         Filter::Text("error", "Search errors"),

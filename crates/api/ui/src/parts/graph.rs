@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 
 use fleet_diagram::{Graph, Mark, View};
+use fleet_operations::views::Job;
 use fleet_workflow::Problem;
 use maud::{Markup, PreEscaped, html};
-use serde_json::Value;
 
 use crate::address::Address;
-use crate::fields::Fields;
 use crate::visit::Visit;
 
 /// The parameter with the key of a group that the visitor has opened or closed. It may be repeated.
@@ -17,12 +16,8 @@ const GROUP: &str = "group";
 const GROUPS_MAX: usize = 40;
 
 /// The states of the tasks of `job`.
-pub(crate) fn marks(job: &Value) -> BTreeMap<String, Mark> {
-    let mark = |task: &Value| {
-        let runs = task.number("runs").try_into().unwrap_or(u32::MAX);
-        (task.text("task").to_owned(), Mark { state: task.text("state").to_owned(), runs })
-    };
-    job.items("tasks").iter().map(mark).collect()
+pub(crate) fn marks(job: &Job) -> BTreeMap<String, Mark> {
+    job.tasks.iter().map(|task| (task.task.clone(), Mark { state: task.state.clone(), runs: task.runs })).collect()
 }
 
 /// The graph of `file` with the states in `marks`, for a side panel. If `links`, a click on a task sets the parameter `task`.

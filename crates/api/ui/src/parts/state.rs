@@ -1,5 +1,6 @@
 //! States. Each has a shape, a color and a word. Pure.
 
+pub(crate) use fleet_operations::words::state as word;
 use maud::{Markup, html};
 
 /// The class with the color and shape of a state of a job, task, approval, node, site, check or other object.
@@ -14,20 +15,6 @@ pub(crate) fn tone(state: &str) -> &'static str {
         | "unhealthy" | "fail" | "firing" => "faulted",
         _ => "pending",
     }
-}
-
-/// The word for people.
-pub(crate) fn word(state: &str) -> String {
-    match state {
-        "faulted" => "failed",
-        "suspended" => "paused",
-        "dead_lettered" => "dead letter",
-        "silent" => "disconnected",
-        "unheard" => "no contact",
-        "leaderless" => "no leader",
-        other => other,
-    }
-    .replace('_', " ")
 }
 
 pub(crate) fn badge(state: &str) -> Markup {

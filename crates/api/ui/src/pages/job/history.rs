@@ -2,17 +2,48 @@
 
 use std::collections::{HashMap, HashSet};
 
+use fleet_operations::views::job::{JournalRecord, Task, time_ms};
+use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
+use serde::Deserialize;
 use serde_json::Value;
 
-use crate::fields::Fields;
 use crate::parts::timeline::Span;
+
+/// A record of the journal.
+pub(super) struct Record {
+    pub(super) position: u32,
+    pub(super) node: Option<String>,
+    /// `None` for an event of a later release.
+    pub(super) event: Option<Event>,
+    /// The event as the journal has it.
+    pub(super) json: Value,
+}
+
+impl From<JournalRecord> for Record {
+    fn from(JournalRecord { position, node, event }: JournalRecord) -> Self {
+        Self { position, node, event: Event::deserialize(&event).ok(), json: event }
+    }
+}
+
+impl Record {
+    pub(super) fn outcome(&self) -> Option<&Outcome> {
+        match self.event.as_ref()? {
+            Event::EffectEnded { outcome, .. } | Event::ChildEnded { outcome, .. } => Some(outcome),
+            _ => None,
+        }
+    }
+
+    pub(super) fn error(&self) -> Option<&ErrorObject> {
+        if let Outcome::Err(error) = self.outcome()? { Some(error) } else { None }
+    }
+}
 
 /// An effect, a child job, an approval or a wait.
 pub(super) struct Run<'a> {
     /// The JSON pointer of its task.
     pub(super) task: &'a str,
     /// The record that ended it, or that began a child job which has not ended.
-    pub(super) record: &'a Value,
+    pub(super) record: &'a Record,
     pub(super) span: Span,
     /// The id of its child job.
     pub(super) child: Option<&'a str>,
@@ -21,36 +52,35 @@ pub(super) struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// The error; `null` if it has none.
-    pub(super) fn error(&self) -> &Value {
-        self.record.field("/event/outcome/err")
+    pub(super) fn took_ms(&self) -> u64 {
+        self.span.to_ms.saturating_sub(self.span.from_ms)
     }
 }
 
 /// The runs of a job, in the order of the journal.
 pub(super) struct History<'a> {
-    pub(super) records: &'a [Value],
+    pub(super) records: &'a [Record],
     pub(super) runs: Vec<Run<'a>>,
     /// Positions in `runs`, by task.
     by_task: HashMap<&'a str, Vec<usize>>,
-    tasks: HashMap<&'a str, &'a Value>,
+    tasks: HashMap<&'a str, &'a Task>,
     /// All beginnings of the pointers of tasks.
     beginnings: HashSet<&'a str>,
 }
 
 impl<'a> History<'a> {
-    pub(super) fn of(tasks: &'a [Value], records: &'a [Value]) -> Self {
-        let tasks: HashMap<_, _> = tasks.iter().map(|task| (task.text("task"), task)).collect();
+    pub(super) fn of(tasks: &'a [Task], records: &'a [Record]) -> Self {
+        let tasks: HashMap<_, _> = tasks.iter().map(|task| (task.task.as_str(), task)).collect();
         let parts = |pointer: &&'a str| {
             let pointer: &'a str = pointer;
             pointer.match_indices('/').map(move |(end, _)| &pointer[..end]).chain([pointer])
         };
         let beginnings = tasks.keys().flat_map(parts).collect();
         let mut history = Self { records, runs: Vec::new(), by_task: HashMap::new(), tasks, beginnings };
-        let (mut previous, mut begun) = (&Value::Null, HashMap::new());
+        let (mut previous, mut begun) = (None, HashMap::new());
         for record in records {
             history.add(record, previous, &mut begun);
-            previous = record;
+            previous = Some(record);
         }
         for (position, run) in history.runs.iter().enumerate() {
             history.by_task.entry(run.task).or_default().push(position);
@@ -59,43 +89,47 @@ impl<'a> History<'a> {
     }
 
     /// `begun` has the positions of the runs of child jobs and approvals, by their ids.
-    fn add(&mut self, record: &'a Value, previous: &'a Value, begun: &mut HashMap<&'a str, usize>) {
-        let (event, previous_ms) = (&record["event"], previous.number("/event/atMs"));
-        let Some(task) = self.task_of(event.text("path")) else { return };
-        let (at_ms, id) = (event.number("atMs"), event.text("job"));
-        let result = if event.field("/outcome/err").is_null() { "completed" } else { "faulted" };
-        let (from_ms, tone, is_wait) = match event.text("event") {
-            "effectEnded" => (event.number("startedMs"), result, false),
-            "effectLost" => (previous_ms, "faulted", false),
+    fn add(&mut self, record: &'a Record, previous: Option<&'a Record>, begun: &mut HashMap<&'a str, usize>) {
+        let (Some(event), Some(task)) = (&record.event, self.task_in(record)) else { return };
+        let previous_ms = previous.and_then(|previous| previous.event.as_ref()).map_or(0, Event::at_ms);
+        let (at_ms, result) = (event.at_ms(), if record.error().is_some() { "faulted" } else { "completed" });
+        let (from_ms, tone, is_wait, child) = match event {
+            Event::EffectEnded { started_ms, .. } => (*started_ms, result, false, None),
+            Event::EffectLost { .. } => (previous_ms, "faulted", false, None),
             // The journal has only the end of a wait. The task knows the start of its latest run.
-            "timerFired" => {
-                let is_retry = event.text("path").rsplit('/').next().is_some_and(|last| last.starts_with("retry"));
-                let own = task.time("startedAt").filter(|started| *started < at_ms && !is_retry);
-                (own.unwrap_or(previous_ms), "waiting", true)
+            Event::TimerFired { path, .. } => {
+                let is_retry = path.0.rsplit('/').next().is_some_and(|last| last.starts_with("retry"));
+                let own = time_ms(&task.started_at).filter(|started| *started < at_ms && !is_retry);
+                (own.unwrap_or(previous_ms), "waiting", true, None)
             }
-            "childBegun" => {
-                begun.insert(id, self.runs.len());
-                (at_ms, if event.text("version").is_empty() { "waiting" } else { "running" }, false)
+            Event::ChildBegun { job, version, .. } => {
+                begun.insert(job, self.runs.len());
+                // An approval has no version.
+                let child = (!version.is_empty()).then_some(job.as_str());
+                (at_ms, if child.is_some() { "running" } else { "waiting" }, false, child)
             }
-            kind @ ("childEnded" | "childLeft") => {
-                if let Some(run) = begun.remove(id).and_then(|position| self.runs.get_mut(position)) {
-                    let tone = if kind == "childLeft" { "pending" } else { result };
+            Event::ChildEnded { job, .. } | Event::ChildLeft { job, .. } => {
+                if let Some(run) = begun.remove(job.as_str()).and_then(|position| self.runs.get_mut(position)) {
+                    let tone = if matches!(event, Event::ChildLeft { .. }) { "pending" } else { result };
                     (run.record, run.span) = (record, Span { to_ms: at_ms, tone, ..run.span });
                 }
                 return;
             }
             _ => return,
         };
-        // An approval has no version.
-        let child = (!event.text("version").is_empty()).then_some(id);
         let span = Span { from_ms: if from_ms == 0 { at_ms } else { from_ms }, to_ms: at_ms, tone, is_wait };
-        let earlier_node =
-            previous["node"].as_str().filter(|node| record["node"].as_str().is_some_and(|own| own != *node));
-        self.runs.push(Run { task: task.text("task"), record, span, child, earlier_node });
+        let earlier_node = previous.and_then(|previous| previous.node.as_deref());
+        let earlier_node = earlier_node.filter(|node| record.node.as_ref().is_some_and(|own| own != node));
+        self.runs.push(Run { task: &task.task, record, span, child, earlier_node });
+    }
+
+    /// The task that `record` is about.
+    pub(super) fn task_in(&self, record: &Record) -> Option<&'a Task> {
+        self.task_of(&record.event.as_ref()?.path()?.0)
     }
 
     /// The task of an effect. Its `path` is the task's pointer with numbers of iterations and attempts, and with encoded names.
-    pub(super) fn task_of(&self, path: &str) -> Option<&'a Value> {
+    pub(super) fn task_of(&self, path: &str) -> Option<&'a Task> {
         let (mut pointer, mut task) = (String::new(), None);
         for segment in path.split('/').skip(1) {
             let name = segment.split('~').next().unwrap_or_default();
@@ -111,7 +145,7 @@ impl<'a> History<'a> {
         task
     }
 
-    pub(super) fn task(&self, pointer: &str) -> Option<&'a Value> {
+    pub(super) fn task(&self, pointer: &str) -> Option<&'a Task> {
         self.tasks.get(pointer).copied()
     }
 
@@ -131,7 +165,7 @@ impl<'a> History<'a> {
     /// The nodes that have run the job, in order.
     pub(super) fn nodes(&self) -> Vec<&'a str> {
         let mut seen = HashSet::new();
-        self.records.iter().filter_map(|record| record["node"].as_str()).filter(|node| seen.insert(*node)).collect()
+        self.records.iter().filter_map(|record| record.node.as_deref()).filter(|node| seen.insert(*node)).collect()
     }
 }
 
@@ -141,9 +175,9 @@ mod tests {
 
     use super::*;
 
-    fn tasks() -> Vec<Value> {
+    fn tasks() -> Vec<Task> {
         ["/do/0/each", "/do/0/each/do/0/t", "/do/0/each/do/0/t/try/0/a b~1c", "/do/1/child"]
-            .map(|task| json!({ "task": task }))
+            .map(|task| Task { task: task.to_owned(), ..Task::default() })
             .into()
     }
 
@@ -157,30 +191,32 @@ mod tests {
             ("/do/1/child/timeout", Some(3)),
             ("/timeout", None),
         ] {
-            assert_eq!(history.task_of(path), task.map(|task| &tasks[task]), "{path}");
+            assert_eq!(history.task_of(path).map(|task| &task.task), task.map(|task| &tasks[task].task), "{path}");
         }
-        assert_eq!(history.level(tasks[2].text("task")), 2);
+        assert_eq!(history.level(&tasks[2].task), 2);
     }
 
     #[test]
     fn errors_of_earlier_attempts_and_of_children_are_kept() {
         let call = |path: &str, at: u64, outcome| json!({ "event": "effectEnded", "path": path, "startedMs": at - 1, "atMs": at, "outcome": outcome });
         let records = [
-            call("/do/0/each/0/do/0/t/try/0/a%20b%2Fc", 5, json!({ "err": { "status": 503 } })),
+            call("/do/0/each/0/do/0/t/try/0/a%20b%2Fc", 5, json!({ "err": { "type": "t", "status": 503 } })),
             json!({ "event": "timerFired", "path": "/do/0/each/0/do/0/t/retry", "atMs": 9 }),
             call("/do/0/each/0/do/0/t/try~2/0/a%20b%2Fc", 12, json!({ "ok": 1 })),
             json!({ "event": "childBegun", "path": "/do/1/child", "atMs": 13, "job": "c", "version": "1.0.0" }),
-            json!({ "event": "childEnded", "path": "/do/1/child", "atMs": 20, "job": "c", "outcome": { "err": { "status": 400 } } }),
+            json!({ "event": "childEnded", "path": "/do/1/child", "atMs": 20, "job": "c", "outcome": { "err": { "type": "t", "status": 400 } } }),
         ]
-        .map(|event| json!({ "event": event }));
+        .map(|event| Record::from(JournalRecord { position: 0, node: None, event }));
         let tasks = tasks();
         let history = History::of(&tasks, &records);
         let runs: Vec<_> = history
             .runs
             .iter()
-            .map(|run| (run.span.from_ms, run.span.to_ms, run.error().number("status"), run.child))
+            .map(|run| {
+                (run.span.from_ms, run.span.to_ms, run.record.error().map_or(0, |error| error.status), run.child)
+            })
             .collect();
         assert_eq!(runs, [(4, 5, 503, None), (5, 9, 0, None), (11, 12, 0, None), (13, 20, 400, Some("c"))]);
-        assert_eq!(history.runs_of(tasks[2].text("task")).count(), 2);
+        assert_eq!(history.runs_of(&tasks[2].task).count(), 2);
     }
 }

@@ -1,11 +1,12 @@
 //! The output of a job's processes, of all attempts.
 
 use fleet_core::Error;
+use fleet_operations::views::job::{JobLogs, LogChunk, time_ms};
+use fleet_workflow::machine::event::Event;
 use maud::{Markup, html};
-use serde_json::Value;
 
 use super::Shown;
-use crate::fields::Fields;
+use super::history::Record;
 use crate::parts::filter::{self, Filter};
 use crate::parts::{notice, text, time};
 
@@ -32,13 +33,13 @@ fn last_lines<'a>(output: &'a str, wanted: &str, max: usize) -> Vec<&'a str> {
 
 /// The last `max` lines of all `chunks` that contain `wanted`, with their chunks.
 pub(crate) fn tail<'a>(
-    chunks: impl DoubleEndedIterator<Item = &'a Value>,
+    chunks: impl DoubleEndedIterator<Item = &'a LogChunk>,
     wanted: &str,
     max: usize,
-) -> Vec<(&'a Value, Vec<&'a str>)> {
+) -> Vec<(&'a LogChunk, Vec<&'a str>)> {
     let (mut room, mut blocks) = (max, Vec::new());
     for chunk in chunks.rev() {
-        let lines = last_lines(chunk.text("text"), wanted, room);
+        let lines = last_lines(&chunk.text, wanted, room);
         room -= lines.len();
         blocks.extend((!lines.is_empty()).then_some((chunk, lines)));
     }
@@ -59,29 +60,26 @@ pub(crate) fn block(lines: &[&str]) -> Markup {
     html! { pre { @for line in lines { (text::short(&without_colors(line), CHARACTERS_MAX)) "\n" } } }
 }
 
-pub(super) fn logs(shown: &Shown<'_>, output: &Result<Value, Error>) -> Markup {
+pub(super) fn logs(shown: &Shown<'_>, output: &Result<JobLogs, Error>) -> Markup {
     let visit = shown.visit;
     let chunks = match output {
-        Ok(output) if !output.items("chunks").is_empty() => output.items("chunks"),
+        Ok(output) if !output.chunks.is_empty() => &output.chunks,
         Ok(_) => return notice::empty("No output", "Shell commands, scripts and containers write here.", html! {}),
         Err(error) => return notice::error(error, html! {}),
     };
     let (wanted, stream) = (visit.query("find").to_lowercase(), visit.query("stream"));
-    let blocks = tail(chunks.iter().filter(|chunk| stream.is_empty() || chunk["stream"] == stream), &wanted, LINES_MAX);
+    let blocks = tail(chunks.iter().filter(|chunk| stream.is_empty() || chunk.stream == stream), &wanted, LINES_MAX);
     let whole = || {
-        chunks
-            .iter()
-            .map(|chunk| format!("== {} {}\n{}\n", chunk.text("task"), chunk.text("stream"), chunk.text("text")))
-            .collect::<String>()
+        chunks.iter().map(|chunk| format!("== {} {}\n{}\n", chunk.task, chunk.stream, chunk.text)).collect::<String>()
     };
     html! {
         (filter::bar(visit, &[Filter::Text("find", "Search the output"), Filter::Choice("stream", "Stream", &STREAMS)]))
         div.log #log tabindex="0" role="group" aria-label="Output" data-tail {
             @for (chunk, lines) in &blocks {
-                @let name = shown.history.task_of(chunk.text("task")).map_or(chunk.text("task"), |task| task.text("name"));
-                p.small.quiet title=(chunk.text("task")) {
-                    strong { (text::name(name)) } " · " (chunk.text("stream")) " · " (text::name(chunk.text("node"))) " "
-                    (time::exact(chunk.time("at")))
+                @let name = shown.history.task_of(&chunk.task).map_or(&chunk.task, |task| &task.name);
+                p.small.quiet title=(chunk.task) {
+                    strong { (text::name(name)) } " · " (chunk.stream) " · " (text::name(chunk.node.as_deref().unwrap_or_default())) " "
+                    (time::exact(time_ms(&chunk.at)))
                 }
                 (block(lines))
             }
@@ -95,12 +93,13 @@ pub(super) fn logs(shown: &Shown<'_>, output: &Result<Value, Error>) -> Markup {
 }
 
 /// The last lines that the process of a journal record has written.
-pub(super) fn of_record(record: &Value) -> Markup {
+pub(super) fn of_record(record: &Record) -> Markup {
+    let Some(Event::EffectEnded { stderr_tail, stdout_tail, .. }) = &record.event else { return html! {} };
     html! {
-        @for (stream, key) in [("stderr", "/event/stderrTail"), ("stdout", "/event/stdoutTail")] {
-            @if !record.text(key).is_empty() {
+        @for (stream, output) in [("stderr", stderr_tail), ("stdout", stdout_tail)] {
+            @if !output.is_empty() {
                 h3 { "End of " (stream) }
-                div.log tabindex="0" role="group" aria-label=(stream) { (block(&last_lines(record.text(key), "", TAIL_LINES))) }
+                div.log tabindex="0" role="group" aria-label=(stream) { (block(&last_lines(output, "", TAIL_LINES))) }
             }
         }
     }

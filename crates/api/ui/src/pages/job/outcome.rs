@@ -1,81 +1,81 @@
 //! The top of a job's page: why it failed or waits, and the buttons for the next step.
 
+use fleet_core::error::{APPROVAL_DENIED, APPROVAL_EXPIRED};
+use fleet_operations::views::job::{Job, SubmittedJob, Task, time_ms};
+use fleet_operations::{jobs, retries, workflows};
+use fleet_workflow::machine::event::ErrorObject;
 use maud::{Markup, html};
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::retry::{self, BEGINNING, FAILED_TASK};
 use super::{Shown, files};
-use crate::action::{Action, Look, Reversal, Then};
+use crate::action::{Action, Look, Open, Reversal};
 use crate::address::Address;
-use crate::fields::{Fields, milliseconds};
-use crate::pages::jobs::{FAILED, workflow_of};
+use crate::pages::jobs::FAILED;
 use crate::parts::{notice, state, text, time};
 use crate::visit::Visit;
 
 pub(super) const RETRY: Action = Action {
     fixable: &["from"],
-    then: Then::Open(address_of_new),
     ..Action::new(
         "job_retry",
-        &fleet_operations::retries::RETRY,
+        &Open(retries::RETRY, address_of_new),
         ["Run again", "Run the job again", "This is the new job"],
     )
 };
 const CANCEL: Action = Action {
     reversal: Reversal::Final("Running tasks are stopped. Their effects so far remain."),
-    ..Action::new(
-        "job_cancel",
-        &fleet_operations::jobs::CANCEL,
-        ["Cancel", "Cancel the job", "The job is being cancelled"],
-    )
+    ..Action::new("job_cancel", &jobs::CANCEL, ["Cancel", "Cancel the job", "The job is being cancelled"])
 };
 const PAUSE: Action = Action {
     reversal: Reversal::Undo("job_resume"),
-    ..Action::new(
-        "job_pause",
-        &fleet_operations::jobs::PAUSE,
-        ["Pause", "Pause the job", "The job pauses before its next step"],
-    )
+    ..Action::new("job_pause", &jobs::PAUSE, ["Pause", "Pause the job", "The job pauses before its next step"])
 };
 const RESUME: Action = Action {
     reversal: Reversal::Undo("job_pause"),
-    ..Action::new("job_resume", &fleet_operations::jobs::RESUME, ["Resume", "Resume the job", "The job continues"])
+    ..Action::new("job_resume", &jobs::RESUME, ["Resume", "Resume the job", "The job continues"])
 };
-const RECALL: Action = Action::new(
-    "job_recall",
-    &fleet_operations::jobs::RECALL,
-    ["Recall", "Recall the job", "The job is being recalled"],
-);
+const RECALL: Action =
+    Action::new("job_recall", &jobs::RECALL, ["Recall", "Recall the job", "The job is being recalled"]);
 pub(crate) const ACTIONS: [Action; 5] = [RETRY, CANCEL, PAUSE, RESUME, RECALL];
 
 /// The page of the job that an operation has created.
-pub(crate) fn address_of_new(visit: &Visit, submitted: &Value) -> Address {
-    crate::pages::jobs::address(visit, submitted)
+pub(super) fn address_of_new(visit: &Visit, submitted: &SubmittedJob) -> Address {
+    visit.to("/jobs").below(&submitted.job_id)
+}
+
+/// The error of a job or an attempt; empty if there is none.
+pub(super) fn error_in(error: &Value) -> ErrorObject {
+    ErrorObject::deserialize(error).unwrap_or_default()
 }
 
 /// The task at which the job failed or stopped, or the innermost one that runs or waits.
-pub(super) fn central_task(job: &Value) -> Option<&Value> {
-    let tasks = job.items("tasks");
-    let is_open = |task: &&Value| matches!(task.text("state"), "running" | "waiting" | "suspended" | "cancelled");
-    let failed = tasks.iter().find(|task| task["task"] == *job.field("/error/instance"));
-    failed.or_else(|| tasks.iter().rev().find(is_open)).filter(|_| job["state"] != "completed")
+pub(super) fn central_task(job: &Job) -> Option<&Task> {
+    let is_open = |task: &&Task| matches!(task.state.as_str(), "running" | "waiting" | "suspended" | "cancelled");
+    let failed = error_in(&job.error).instance.and_then(|pointer| job.tasks.iter().find(|task| task.task == pointer));
+    failed.or_else(|| job.tasks.iter().rev().find(is_open)).filter(|_| job.state != "completed")
 }
 
 /// Title and detail of an error in one line.
-pub(super) fn words(error: &Value) -> String {
-    let parts: Vec<&str> =
-        [error.text("title"), error.text("detail")].into_iter().filter(|part| !part.is_empty()).collect();
-    if parts.is_empty() {
-        format!("{} (status {})", error.text("type"), error.number("status"))
-    } else {
-        parts.join(": ")
+pub(super) fn words(error: &ErrorObject) -> String {
+    match error.summary() {
+        summary if summary == error.type_uri => format!("{summary} (status {})", error.status),
+        summary => summary,
     }
 }
 
+/// The last segment of the type of `error`, such as `timeout`.
+fn kind(error: &ErrorObject) -> &str {
+    error.type_uri.rsplit('/').next().unwrap_or_default()
+}
+
 /// What usually helps against an error of this kind.
-fn advice(error: &Value) -> &'static str {
-    match (error.text("type").rsplit('/').next().unwrap_or_default(), error.number("status")) {
-        _ if error.text("title").starts_with("Approval") => "Run the job again from this task to ask once more.",
+fn advice(error: &ErrorObject) -> &'static str {
+    match (kind(error), error.status) {
+        _ if matches!(error.title.as_deref(), Some(APPROVAL_DENIED | APPROVAL_EXPIRED)) => {
+            "Run the job again from this task to ask once more."
+        }
         ("authentication" | "authorization", _) | (_, 401 | 403) => {
             "Check the credentials of this task, then run it again."
         }
@@ -90,15 +90,14 @@ fn advice(error: &Value) -> &'static str {
 }
 
 /// Whether a continued job would fail like this one, unless its workflow or input is corrected.
-fn needs_correction(shown: &Shown<'_>, task: Option<&Value>) -> bool {
-    let kind = shown.job.text("/error/type").rsplit('/').next().unwrap_or_default();
-    let has_effect =
-        |task: &Value| task["state"] == "cancelled" || shown.history.runs_of(task.text("task")).next().is_some();
-    matches!(kind, "expression" | "validation" | "configuration") || !task.is_some_and(has_effect)
+fn needs_correction(shown: &Shown<'_>, task: Option<&Task>) -> bool {
+    let has_effect = |task: &Task| task.state == "cancelled" || shown.history.runs_of(&task.task).next().is_some();
+    matches!(kind(&error_in(&shown.job.error)), "expression" | "validation" | "configuration")
+        || !task.is_some_and(has_effect)
 }
 
 /// The buttons that run a failed job again. The main one is the next step that can succeed.
-fn retries(shown: &Shown<'_>, task: Option<&Value>) -> Markup {
+fn retries(shown: &Shown<'_>, task: Option<&Task>) -> Markup {
     let (visit, job) = (shown.visit, shown.job);
     let needs_correction = needs_correction(shown, task);
     let correct = match shown.latest_version {
@@ -111,7 +110,7 @@ fn retries(shown: &Shown<'_>, task: Option<&Value>) -> Markup {
     };
     html! {
         @if let Some(task) = task.filter(|_| !needs_correction) {
-            (retry::button(visit, job, &format!("Run again from {}", text::short(task.text("name"), 40)), FAILED_TASK, running))
+            (retry::button(visit, job, &format!("Run again from {}", text::short(&task.name, 40)), FAILED_TASK, running))
         }
         (retry::link(visit, job, &correct, [FAILED_TASK, shown.latest_version.unwrap_or_default()], correcting))
         @if needs_correction && shown.history.runs.is_empty() {
@@ -121,10 +120,10 @@ fn retries(shown: &Shown<'_>, task: Option<&Value>) -> Markup {
 }
 
 pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
-    let button = |action: Action| action.button(shown.visit, &[("job", shown.id())], Look::Plain);
+    let button = |action: Action| action.button(shown.visit, &[("job", shown.job.id())], Look::Plain);
     html! {
         button.scripted type="button" data-copy-link { "Copy link" }
-        @match shown.job.text("state") {
+        @match shown.job.state.as_str() {
             "completed" => (button(RETRY)),
             _ if shown.has_ended() => (retry::link(shown.visit, shown.job, RETRY.label, [FAILED_TASK, ""], Look::Plain)),
             "suspended" => { (button(RESUME)) (button(CANCEL)) }
@@ -136,22 +135,19 @@ pub(super) fn buttons(shown: &Shown<'_>) -> Markup {
 
 /// What a waiting job waits for.
 pub(super) fn awaited(shown: &Shown<'_>) -> Markup {
-    let reason = shown.job.text("reason");
-    match reason.strip_prefix("waits until ").and_then(milliseconds) {
+    match shown.job.continues_ms {
         Some(due) => html! { "continues " (time::relative(Some(due), shown.visit.now_ms())) },
-        None => text::name(reason),
+        None => text::name(shown.job.reason.as_deref().unwrap_or_default()),
     }
 }
 
 pub(super) fn notice(shown: &Shown<'_>) -> Markup {
     let job = shown.job;
-    let is_stuck = !shown.has_ended()
-        && job["reason"].is_string()
-        && !matches!(job.text("state"), "waiting" | "awaiting_approval");
+    let is_stuck = !shown.has_ended() && !matches!(job.state.as_str(), "waiting" | "awaiting_approval");
     html! {
-        @if FAILED.contains(&job.text("state")) { (failure(shown)) }
-        @else if is_stuck {
-            @let title = html! { (text::capital(&state::word(job.text("state")))) ": " (text::message(job.text("reason"))) };
+        @if FAILED.contains(&job.state.as_str()) { (failure(shown)) }
+        @else if let Some(reason) = job.reason.as_ref().filter(|_| is_stuck) {
+            @let title = html! { (text::capital(&state::word(&job.state))) ": " (text::message(reason)) };
             (notice::warning(title, html! {}, html! {}))
         }
         (earlier_attempts(shown))
@@ -160,42 +156,44 @@ pub(super) fn notice(shown: &Shown<'_>) -> Markup {
 
 fn failure(shown: &Shown<'_>) -> Markup {
     let (visit, job) = (shown.visit, shown.job);
-    let (error, task) = (&job["error"], central_task(job));
-    let name = task.map_or("The job", |task| task.text("name"));
-    let cause = error["title"].as_str().or(job["reason"].as_str()).map_or_else(|| words(error), str::to_owned);
-    let runs: Vec<_> = task.iter().flat_map(|task| shown.history.runs_of(task.text("task"))).collect();
-    let failures = runs.iter().filter(|run| !run.error().is_null()).count();
+    let (error, task) = (&error_in(&job.error), central_task(job));
+    let name = task.map_or("The job", |task| &task.name);
+    let cause = error.title.clone().or_else(|| job.reason.clone()).unwrap_or_else(|| words(error));
+    let runs: Vec<_> = task.iter().flat_map(|task| shown.history.runs_of(&task.task)).collect();
+    let failures = runs.iter().filter(|run| run.record.error().is_some()).count();
     let reason = html! {
-        @if let Some(detail) = error["detail"].as_str() { p { (text::message(&text::short(detail, 600))) } }
+        @if let Some(detail) = &error.detail { p { (text::message(&text::short(detail, 600))) } }
         @if let Some(task) = task { (files::of_failure(shown, task)) }
         p.quiet {
-            "Failed " (time::relative(job.time("endedAt"), visit.now_ms()))
+            "Failed " (time::relative(time_ms(&job.ended_at), visit.now_ms()))
             @if failures > 1 { ", after " (failures) " attempts" }
             ". " (advice(error))
         }
         @if let Some(version) = shown.latest_version { p { "The latest deployed version of the workflow is " (text::name(version)) "." } }
-        @if let Some(kind) = job.field("/resolution/kind").as_str() {
+        @if let Some(resolution) = &job.resolution {
             p {
-                strong { (text::capital(kind)) " " (time::relative(job.time("/resolution/at"), visit.now_ms())) ". " }
-                (text::name(job.text("/resolution/note"))) " "
-                @if let Some(new) = job.field("/resolution/retriedAs").as_str() { a href=(visit.to("/jobs").below(new)) { "Open the new job" } }
+                strong { (text::capital(&resolution.kind)) " " (time::relative(time_ms(&resolution.at), visit.now_ms())) ". " }
+                (text::name(resolution.note.as_deref().unwrap_or_default())) " "
+                @if let Some(new) = &resolution.retried_as { a href=(visit.to("/jobs").below(new)) { "Open the new job" } }
             }
         }
     };
-    let version = job.text("workflow").split_once(':').unwrap_or_default().1;
-    let designer =
-        visit.to("/designer").with("workflow", workflow_of(job)).with("version", version).with("job", shown.id());
+    let designer = visit
+        .to("/designer")
+        .with("workflow", job.workflow_name())
+        .with("version", job.version())
+        .with("job", shown.job.id());
     let buttons = html! {
         (retries(shown, task))
         @if let Some(child) = runs.last().and_then(|run| run.child) { a.button href=(visit.to("/jobs").below(child)) { "Open the child job" } }
-        @if visit.may_json("workflow deploy") { a.button href=(designer) { "Edit the workflow" } }
+        @if visit.may(&workflows::DEPLOY) { a.button href=(designer) { "Edit the workflow" } }
     };
     notice::fault(html! { (text::name(name)) " failed: " (text::name(&cause)) }, reason, buttons)
 }
 
 /// The attempts of the job's queue that failed. They stay visible after a later success.
 fn earlier_attempts(shown: &Shown<'_>) -> Markup {
-    let attempts = shown.job.items("failedAttempts");
+    let attempts = &shown.job.failed_attempts;
     html! {
         @if !attempts.is_empty() {
             details.sheet #attempts {
@@ -203,8 +201,8 @@ fn earlier_attempts(shown: &Shown<'_>) -> Markup {
                 ul.list {
                     @for attempt in attempts {
                         li {
-                            span { (attempt.number("number")) ". " (text::message(&text::short(&words(&attempt["error"]), 300))) }
-                            span.quiet { (text::name(attempt.text("node"))) " " (time::relative(attempt.time("at"), shown.visit.now_ms())) }
+                            span { (attempt.number) ". " (text::message(&text::short(&words(&error_in(&attempt.error)), 300))) }
+                            span.quiet { (text::name(attempt.node.as_deref().unwrap_or_default())) " " (time::relative(time_ms(&attempt.at), shown.visit.now_ms())) }
                         }
                     }
                 }
@@ -225,13 +223,17 @@ mod tests {
             let tasks: Vec<_> = ["/a", "/a/b", "/c"]
                 .iter()
                 .zip(states)
-                .map(|(task, state)| json!({ "task": task, "state": state }))
+                .map(|(task, state)| Task { task: (*task).to_owned(), state: state.to_owned(), ..Task::default() })
                 .collect();
-            central_task(&json!({ "state": state, "tasks": tasks, "error": error }))
-                .map(|task| task.text("task").to_owned())
+            central_task(&Job { state: state.to_owned(), tasks, error, ..Job::default() }).map(|task| task.task.clone())
         };
         assert_eq!(
-            task("failed", ["faulted", "faulted", "pending"], json!({ "instance": "/a/b" })).as_deref(),
+            task(
+                "failed",
+                ["faulted", "faulted", "pending"],
+                json!({ "type": "t", "status": 500, "instance": "/a/b" })
+            )
+            .as_deref(),
             Some("/a/b")
         );
         assert_eq!(task("running", ["running", "waiting", "pending"], Value::Null).as_deref(), Some("/a/b"));

@@ -3,15 +3,19 @@
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::jobs::{GET, Which};
+use fleet_operations::retries::{self, Corrections, Options, Preview, Retry};
+use fleet_operations::views::Job;
+use fleet_operations::views::retry::{RetryChoice, RetryPlan, RetrySteps};
+use fleet_operations::workflows;
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::outcome::RETRY;
+use super::outcome::{RETRY, address_of_new};
 use crate::action::Look;
 use crate::address::Address;
-use crate::fields::{Fields, plain};
 use crate::page::{Page, respond};
-use crate::pages::jobs::{self, workflow_of};
+use crate::pages::jobs;
 use crate::parts::form::{self, Filled};
 use crate::parts::{self, notice, text};
 use crate::visit::{DONE, Visit};
@@ -23,22 +27,22 @@ pub(super) const BEGINNING: &str = "/";
 /// The beginning of the name of a field with a choice.
 const CHOICE: &str = "choice:";
 
-fn address(visit: &Visit, job: &Value) -> Address {
-    visit.to("/jobs").below(job.text("jobId")).below("retry")
+fn address(visit: &Visit, job: &Job) -> Address {
+    jobs::address(visit, job).below("retry")
 }
 
 /// A link to the form, with the start `from` and a `version` that may be empty.
-pub(super) fn link(visit: &Visit, job: &Value, label: &str, [from, version]: [&str; 2], look: Look) -> Markup {
+pub(super) fn link(visit: &Visit, job: &Job, label: &str, [from, version]: [&str; 2], look: Look) -> Markup {
     let address = address(visit, job).with("from", from).with("version", version);
-    html! { @if visit.may_json(RETRY.operation().name) { a class=(look.class()) href=(address) data-dialog { (label) } } }
+    html! { @if visit.may(RETRY.operation()) { a class=(look.class()) href=(address) data-dialog { (label) } } }
 }
 
 /// A button that runs the job again from `from`. It opens the form if the job was run again before, or needs a choice.
-pub(super) fn button(visit: &Visit, job: &Value, label: &str, from: &str, look: Look) -> Markup {
+pub(super) fn button(visit: &Visit, job: &Job, label: &str, from: &str, look: Look) -> Markup {
     html! {
-        @if !job["resolution"].is_null() {
+        @if job.resolution.is_some() {
             (link(visit, job, label, [from, ""], look))
-        } @else if visit.may_json(RETRY.operation().name) {
+        } @else if visit.may(RETRY.operation()) {
             form method="post" action=(address(visit, job)) {
                 (visit.token_field())
                 input type="hidden" name="from" value=(from);
@@ -57,31 +61,38 @@ fn chosen(filled: &Filled) -> impl Iterator<Item = (&str, &str)> {
     filled.iter().filter_map(|(name, answer)| Some((name.strip_prefix(CHOICE)?, answer.as_str())))
 }
 
-/// The members of `job retry` and `job preview` that the form sets.
-fn options(job: &Value, filled: &Filled) -> Result<Value, Error> {
+/// The options that the form sets.
+fn options(job: &Job, filled: &Filled) -> Result<Options, Error> {
     let not_json = |error| Error::new(ErrorKind::InvalidInput, format!("the input is not JSON: {error}"));
     let input: Option<Value> =
         filled.get("input").map(|text| serde_json::from_str(text)).transpose().map_err(not_json)?;
-    let input = input.filter(|input| *input != job["input"]);
+    let input = input.filter(|input| *input != job.input);
     if input == Some(Value::Null) {
         return Err(Error::new(ErrorKind::InvalidInput, "the input is null").with_next_step("Write `{}` for no input."));
     }
     let from = field(filled, "from");
-    let with = |wanted: &str| -> Vec<&str> {
-        chosen(filled).filter(|(_, answer)| *answer == wanted && from != BEGINNING).map(|(id, _)| id).collect()
+    let with = |wanted: &str| -> Vec<String> {
+        chosen(filled)
+            .filter(|(_, answer)| *answer == wanted && from != BEGINNING)
+            .map(|(id, _)| id.to_owned())
+            .collect()
     };
-    Ok(json!({
-        "from": (from != BEGINNING).then_some(from),
-        "fromBeginning": from == BEGINNING,
-        "workflowVersion": field(filled, "version"),
-        "input": input,
-        "keep": with("keep"),
-        "again": with("again"),
-    }))
+    let workflow_version = field(filled, "version").to_owned();
+    Ok(Options {
+        from: (!["", BEGINNING].contains(&from)).then(|| from.to_owned()),
+        from_beginning: from == BEGINNING,
+        corrections: Corrections {
+            workflow_version,
+            input,
+            input_patch: None,
+            keep: with("keep"),
+            again: with("again"),
+        },
+    })
 }
 
 pub(in crate::pages) async fn page(visit: Visit) -> Result<Page, Error> {
-    let job = visit.read_json("job get", json!({ "job": visit.segment("job") })).await?;
+    let job = visit.read(GET, Which { job: visit.segment("job").to_owned() }).await?;
     let from = Some(visit.query("from")).filter(|from| !from.is_empty()).unwrap_or(FAILED_TASK);
     let filled = [("from", from), ("version", visit.query("version"))];
     build(&visit, &job, &filled.map(|(name, text)| (name.to_owned(), text.to_owned())).into(), None).await
@@ -91,47 +102,44 @@ pub(in crate::pages) async fn page(visit: Visit) -> Result<Page, Error> {
 pub(in crate::pages) async fn post(visit: Visit, body: Body) -> Response {
     let read = async {
         let filled = form::posted(&fleet_http_server::read_body(body).await?);
-        Ok((visit.call_json("job get", json!({ "job": visit.segment("job") })).await?, filled))
+        Ok((visit.call(GET, Which { job: visit.segment("job").to_owned() }).await?, filled))
     };
     let (job, filled) = match read.await {
         Ok(read) => read,
         Err(error) => return respond(&visit, Err(error)).await,
     };
     let run = async {
-        let mut input = options(&job, &filled)?;
-        input["job"] = job["jobId"].clone();
-        visit.call_json(RETRY.operation().name, input).await
+        visit.call(retries::RETRY, Retry { job: job.id().to_owned(), options: options(&job, &filled)? }).await
     };
-    let refused = match if filled.contains_key("run") { Some(run.await) } else { None } {
+    let refused = match if filled.contains_key("run") { Some(Box::pin(run).await) } else { None } {
         Some(Ok(new)) => {
-            return Redirect::to(&jobs::address(&visit, &new).with(DONE, RETRY.id).to_string()).into_response();
+            return Redirect::to(&address_of_new(&visit, &new).with(DONE, RETRY.id).to_string()).into_response();
         }
         Some(Err(error)) => Some(error),
         None => None,
     };
-    respond(&visit, build(&visit, &job, &filled, refused).await).await
+    respond(&visit, Box::pin(build(&visit, &job, &filled, refused)).await).await
 }
 
-async fn build(visit: &Visit, job: &Value, filled: &Filled, refused: Option<Error>) -> Result<Page, Error> {
-    visit.check_json(RETRY.operation().name)?;
+async fn build(visit: &Visit, job: &Job, filled: &Filled, refused: Option<Error>) -> Result<Page, Error> {
+    visit.check(RETRY.operation())?;
     let preview = async {
-        let mut input = options(job, filled)?;
-        input["jobs"] = json!([job["jobId"]]);
-        visit.call_json("job preview", input).await
+        let (jobs, options) = (vec![job.id().to_owned()], options(job, filled)?);
+        visit.call(retries::PREVIEW, Preview { jobs, options, ..Preview::default() }).await
     };
-    let (plan, unplanned) = match preview.await {
-        Ok(mut previews) => (previews["plans"][0].take(), None),
-        Err(error) => (Value::Null, Some(error)),
+    let (plan, unplanned) = match Box::pin(preview).await {
+        Ok(previews) => (previews.plans.into_iter().next().unwrap_or_default(), None),
+        Err(error) => (RetryPlan::default(), Some(error)),
     };
     // The preview explains a refusal in the words of this form.
-    let error = refused.or(unplanned).filter(|_| plan["refusal"].is_null());
-    let input = filled.get("input").cloned().unwrap_or_else(|| format!("{:#}", job["input"]));
+    let error = refused.or(unplanned).filter(|_| plan.refusal.is_none());
+    let input = filled.get("input").cloned().unwrap_or_else(|| format!("{:#}", job.input));
     let content = html! {
         form.ask method="post" action=(address(visit, job)) {
             (visit.token_field())
             h1 { (RETRY.title) }
             @if let Some(error) = &error { (notice::error(error, html! {})) }
-            @if !job["resolution"].is_null() {
+            @if job.resolution.is_some() {
                 p { strong { "This job was already run again or resolved. " } "A start at a task or at the beginning repeats effects." }
             }
             (starts(job, field(filled, "from")))
@@ -147,23 +155,23 @@ async fn build(visit: &Visit, job: &Value, filled: &Filled, refused: Option<Erro
                 button formnovalidate { "Update the preview" }
                 a.button href=(jobs::address(visit, job)) data-close { "Back" }
             }
-            p.hint { "On the command line: " code { "fleetctl job retry " (job.text("jobId")) " --from failed-task --dry-run" } }
+            p.hint { "On the command line: " code { "fleetctl job retry " (job.id()) " --from failed-task --dry-run" } }
         }
     };
     Ok(error.iter().fold(Page::new(RETRY.title, content), Page::failing))
 }
 
-fn starts(job: &Value, from: &str) -> Markup {
+fn starts(job: &Job, from: &str) -> Markup {
     html! {
         div.field {
             label for="retry-from" { "Start" }
             select #retry-from name="from" {
-                @if job["state"] != "completed" {
+                @if job.state != "completed" {
                     option value=(FAILED_TASK) selected[from == FAILED_TASK] { "Continue, and keep all finished work" }
                 }
-                @for task in job.items("tasks").iter().filter(|task| task["state"] != "pending") {
-                    option value=(task.text("task")) selected[task["task"] == from] {
-                        "Repeat " (text::short(task.text("name"), 60)) " and all later tasks"
+                @for task in job.tasks.iter().filter(|task| task.state != "pending") {
+                    option value=(task.task) selected[task.task == from] {
+                        "Repeat " (text::short(&task.name, 60)) " and all later tasks"
                     }
                 }
                 option value=(BEGINNING) selected[from == BEGINNING] { "Repeat all tasks" }
@@ -172,56 +180,47 @@ fn starts(job: &Value, from: &str) -> Markup {
     }
 }
 
-async fn versions(visit: &Visit, job: &Value, selected: &str) -> Markup {
-    let (namespace, name) = workflow_of(job).split_once('/').unwrap_or_default();
-    let deployed = visit.glance_json("workflow list", json!({ "namespace": namespace })).await;
+async fn versions(visit: &Visit, job: &Job, selected: &str) -> Markup {
+    let (namespace, name) = job.workflow_name().split_once('/').unwrap_or_default();
+    let deployed = visit.glance(workflows::LIST, workflows::List { namespace: namespace.to_owned() }).await;
     let others =
-        deployed.items("workflows").iter().filter(|one| one["name"] == name && one["workflow"] != job["workflow"]);
+        deployed.iter().flat_map(|all| &all.workflows).filter(|one| one.name == name && one.workflow != job.workflow);
     html! {
         div.field {
             label for="retry-version" { "Version" }
             select #retry-version name="version" {
-                option value="" { (job.text("workflow").split_once(':').unwrap_or_default().1) " (as before)" }
-                @for other in others { option selected[other["version"] == selected] { (other.text("version")) } }
+                option value="" { (job.version()) " (as before)" }
+                @for other in others { option selected[other.version == selected] { (other.version) } }
             }
         }
     }
 }
 
 /// What `plan` keeps, runs and repeats.
-pub(in crate::pages) fn described(plan: &Value) -> Markup {
-    let steps = |member: &str| {
-        let named = plan.items(member).iter().map(|steps| match steps.number("count") {
-            1 => steps.text("task").to_owned(),
-            count => format!("{} ({} times)", steps.text("task"), text::number(count)),
-        });
-        text::name(&text::short(&named.collect::<Vec<_>>().join(", "), 600))
+pub(in crate::pages) fn described(plan: &RetryPlan) -> Markup {
+    let steps = |steps: &[RetrySteps]| text::name(&RetrySteps::listed(steps, text::number));
+    let kept = if plan.from_beginning {
+        html! { "nothing" }
+    } else {
+        steps(&plan.kept)
     };
-    let runs: Vec<String> = plan.items("runs").iter().map(plain).collect();
     let facts = [
-        ("Workflow", text::name(plan.text("workflow"))),
-        (
-            "Keeps",
-            if plan["fromBeginning"] == true {
-                html! { "nothing" }
-            } else {
-                steps("kept")
-            },
-        ),
-        ("Runs next", text::name(&text::short(&runs.join(", "), 600))),
-        ("Keeps later", steps("keptLater")),
-        ("Repeats", steps("repeated")),
+        ("Workflow", text::name(plan.workflow.as_deref().unwrap_or_default())),
+        ("Keeps", kept),
+        ("Runs next", text::name(&plan.runs.join(", "))),
+        ("Keeps later", steps(&plan.kept_later)),
+        ("Repeats", steps(&plan.repeated)),
     ];
     html! {
         (parts::facts(facts))
-        @if let Some(refusal) = plan["refusal"].as_str().filter(|_| plan.items("choices").is_empty()) {
+        @if let Some(refusal) = plan.refusal.as_ref().filter(|_| plan.choices.is_empty()) {
             (notice::warning(html! { "The job cannot run again in this way" }, text::message(&text::capital(refusal)), html! {}))
         }
     }
 }
 
 /// The open choices of `plan`, and those that the visitor has made.
-fn choices(plan: &Value, filled: &Filled) -> Markup {
+fn choices(plan: &RetryPlan, filled: &Filled) -> Markup {
     let group = |id: &str, legend: Markup, answers: [(&str, Option<String>); 2]| {
         let name = format!("{CHOICE}{id}");
         html! {
@@ -235,11 +234,11 @@ fn choices(plan: &Value, filled: &Filled) -> Markup {
             }
         }
     };
-    let is_open = |id: &str| plan.items("choices").iter().any(|choice| choice["id"] == id);
+    let is_open = |id: &str| plan.choices.iter().any(|choice| choice.id == id);
     html! {
-        @for choice in plan.items("choices") {
-            @let answer = |member: &'static str, word: &str| (member, choice[member].as_str().map(|meaning| format!("{word}: {meaning}")));
-            (group(choice.text("id"), text::message(&text::capital(choice.text("reason"))), [answer("keep", "Keep"), answer("again", "Run again")]))
+        @for RetryChoice { id, reason, keep, again } in &plan.choices {
+            @let answers = [("keep", keep.as_ref().map(|keep| format!("Keep: {keep}"))), ("again", Some(format!("Run again: {again}")))];
+            (group(id, text::message(&text::capital(reason)), answers))
         }
         @for (id, _) in chosen(filled).filter(|(id, _)| !is_open(id)) {
             (group(id, html! { "Your choice for " (text::name(id)) }, [("keep", Some("Keep".to_owned())), ("again", Some("Run again".to_owned()))]))

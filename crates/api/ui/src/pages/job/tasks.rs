@@ -1,13 +1,12 @@
 //! The tasks of a job, as a timeline and as a table. The timeline of a long workflow hides routine tasks.
 
+use fleet_operations::views::job::{Task, time_ms};
 use maud::{Markup, html};
-use serde_json::Value;
+use serde_json::json;
 
 use super::Shown;
 use crate::address::Address;
-use crate::fields::Fields;
-use crate::pages::jobs::{duration_ms, rows};
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::timeline::{self, Row, Span};
 use crate::parts::{notice, state, text};
 
@@ -20,40 +19,40 @@ const SLOW_PERCENT: u64 = 10;
 /// Rows of a timeline. The table has all tasks.
 const ROWS_MAX: usize = 400;
 
-fn link(shown: &Shown<'_>, task: &Value) -> Address {
-    shown.visit.here().with("task", task.text("task")).without("run").without("runs-page")
+fn link(shown: &Shown<'_>, task: &Task) -> Address {
+    shown.visit.here().with("task", &task.task).without("run").without("runs-page")
 }
 
-fn is_selected(shown: &Shown<'_>, task: &Value) -> bool {
-    shown.selected.is_some_and(|selected| selected["task"] == task["task"])
+fn is_selected(shown: &Shown<'_>, task: &Task) -> bool {
+    shown.selected.is_some_and(|selected| selected.task == task.task)
 }
 
-fn failures(shown: &Shown<'_>, task: &Value) -> usize {
-    shown.history.runs_of(task.text("task")).filter(|run| run.span.tone == "faulted").count()
+fn failures(shown: &Shown<'_>, task: &Task) -> usize {
+    shown.history.runs_of(&task.task).filter(|run| run.span.tone == "faulted").count()
 }
 
 /// The runs of the journal, and the latest run unless the journal has it.
-fn spans(shown: &Shown<'_>, task: &Value) -> Vec<Span> {
-    let mut spans: Vec<Span> = shown.history.runs_of(task.text("task")).map(|run| run.span).collect();
-    let is_recorded = task["endedAt"].is_string() && !spans.is_empty() && task["state"] != "cancelled";
-    let is_wait = task["state"] == "waiting";
-    if let Some(from_ms) = task.time("startedAt").filter(|_| !is_recorded) {
-        let to_ms = task.time("endedAt").unwrap_or(shown.visit.now_ms());
-        spans.push(Span { from_ms, to_ms, tone: state::tone(task.text("state")), is_wait });
+fn spans(shown: &Shown<'_>, task: &Task) -> Vec<Span> {
+    let mut spans: Vec<Span> = shown.history.runs_of(&task.task).map(|run| run.span).collect();
+    let is_recorded = task.ended_at.is_some() && !spans.is_empty() && task.state != "cancelled";
+    let is_wait = task.state == "waiting";
+    if let Some(from_ms) = time_ms(&task.started_at).filter(|_| !is_recorded) {
+        let to_ms = time_ms(&task.ended_at).unwrap_or(shown.visit.now_ms());
+        spans.push(Span { from_ms, to_ms, tone: state::tone(&task.state), is_wait });
     }
     spans
 }
 
-fn row(shown: &Shown<'_>, task: &Value) -> Row {
-    let (runs, failures) = (task.number("runs"), failures(shown, task));
-    let mut effects = shown.history.runs_of(task.text("task")).filter(|run| !run.span.is_wait);
+fn row(shown: &Shown<'_>, task: &Task) -> Row {
+    let (runs, failures) = (u64::from(task.runs), failures(shown, task));
+    let mut effects = shown.history.runs_of(&task.task).filter(|run| !run.span.is_wait);
     let label = html! {
-        (text::name(task.text("name")))
+        (text::name(&task.name))
         @if let Some(node) = effects.find_map(|run| run.earlier_node) { " " span.note { "moved from " (text::name(node)) } }
-        @if failures > 0 && (runs > 1 || task["state"] != "faulted") { " " span.faulted.note { (failures) " failed" } }
+        @if failures > 0 && (runs > 1 || task.state != "faulted") { " " span.faulted.note { (failures) " failed" } }
         @else if runs > 1 { " " span.note { (text::number(runs)) " ×" } }
     };
-    let (state, level) = (task.text("state").to_owned(), shown.history.level(task.text("task")));
+    let (state, level) = (task.state.clone(), shown.history.level(&task.task));
     Row {
         label,
         link: link(shown, task),
@@ -65,26 +64,26 @@ fn row(shown: &Shown<'_>, task: &Value) -> Row {
 }
 
 pub(super) fn timeline(shown: &Shown<'_>) -> Markup {
-    let (visit, tasks) = (shown.visit, shown.job.items("tasks"));
+    let (visit, tasks) = (shown.visit, &shown.job.tasks);
     if tasks.is_empty() {
         return elsewhere(shown);
     }
-    let slow_ms = duration_ms(shown.job, visit.now_ms()).unwrap_or_default() * SLOW_PERCENT / 100;
+    let slow_ms = shown.job.took_ms(visit.now_ms()).unwrap_or_default() * SLOW_PERCENT / 100;
     let folds = tasks.len() > SHORT_MAX && visit.query("routine").is_empty();
-    let is_routine = |task: &Value| {
-        let is_fast = duration_ms(task, visit.now_ms()).is_none_or(|ms| ms <= slow_ms);
+    let is_routine = |task: &Task| {
+        let is_fast = task.took_ms(visit.now_ms()).is_none_or(|ms| ms <= slow_ms);
         folds
-            && matches!(task.text("state"), "completed" | "pending")
+            && matches!(task.state.as_str(), "completed" | "pending")
             && is_fast
             && failures(shown, task) == 0
             && !is_selected(shown, task)
     };
     let mut rows = Vec::new();
-    for group in tasks.chunk_by(|one, next| one["state"] == next["state"] && is_routine(one) && is_routine(next)) {
+    for group in tasks.chunk_by(|one, next| one.state == next.state && is_routine(one) && is_routine(next)) {
         if group.len() < FOLDED_MIN {
             rows.extend(group.iter().map(|task| row(shown, task)));
         } else {
-            let label = html! { span.quiet { (group.len()) " " (state::word(group[0].text("state"))) " tasks" } };
+            let label = html! { span.quiet { (group.len()) " " (state::word(&group[0].state)) " tasks" } };
             let spans = group.iter().flat_map(|task| spans(shown, task)).collect();
             rows.push(Row { label, link: visit.here().with("routine", "shown"), spans, ..row(shown, &group[0]) });
         }
@@ -98,21 +97,21 @@ pub(super) fn timeline(shown: &Shown<'_>) -> Markup {
 
 pub(super) fn table(shown: &Shown<'_>) -> Markup {
     let columns = vec![
-        Column::new("Task", "name"),
-        Column::state("State", "state"),
-        Column::new("Place", "task").wide(),
-        Column::new("Node", "node").narrow().wide(),
-        Column::number("Runs", "runs").wide(),
-        Column::duration("Took", "tookMs"),
+        Column::new("Task", "name", |task: &Task| json!(task.name)),
+        Column::state("State", "state", |task: &Task| json!(task.state)),
+        Column::new("Place", "task", |task: &Task| json!(task.task)).wide(),
+        Column::new("Node", "node", |task: &Task| json!(task.node)).narrow().wide(),
+        Column::number("Runs", "runs", |task: &Task| json!(task.runs)).wide(),
+        Column::duration("Took", "tookMs", |task: &Task| json!(task.took_ms(shown.visit.now_ms()))),
     ];
     let table = Table::new(shown.visit, "tasks", columns).link(|task| link(shown, task)).empty(elsewhere(shown));
-    table.render(&rows(shown.visit, shown.job.items("tasks")))
+    table.render(&shown.job.tasks)
 }
 
 /// Stands in place of tasks that this site does not know.
 fn elsewhere(shown: &Shown<'_>) -> Markup {
-    let (visit, site) = (shown.visit, shown.job.text("site"));
-    if visit.site_json()["name"] == site || shown.job["state"] == "transferring" {
+    let (visit, site) = (shown.visit, &shown.job.site);
+    if visit.site().is_some_and(|selected| selected.name == *site) || shown.job.state == "transferring" {
         return notice::empty("No tasks to show", "The job has not started here.", html! {});
     }
     let there = html! { a.button href=(visit.here().with("site", site)) { "Open the job at " (text::name(site)) } };

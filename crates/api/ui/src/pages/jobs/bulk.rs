@@ -1,13 +1,15 @@
 //! Changes of the selected jobs, or of all jobs that match the filters.
 
 use fleet_core::Error;
-use fleet_protocol::changes::Rules;
-use fleet_protocol::pb::v1::{JobFilter, JobsAction};
+use fleet_operations::changes::{self, CHANGE, Change};
+use fleet_operations::filter::Conditions;
+use fleet_operations::parse;
+use fleet_operations::retries::PREVIEW;
+use fleet_operations::views::{ChangedJobs, RetryPlans};
 use maud::{Markup, html};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
-use crate::action::{Action, BACK, COUNTED, Look, Reversal, Then};
-use crate::fields::{Fields, plain};
+use crate::action::{Action, BACK, COUNTED, Look, Reversal, Show};
 use crate::pages::job::retry;
 use crate::parts::form::Filled;
 use crate::parts::{notice, text};
@@ -22,8 +24,7 @@ macro_rules! change {
         Action {
             fixable: &["jobs", "filter", "page"],
             prepare: |input| drop(input.insert("action".to_owned(), $verb.into())),
-            then: Then::Show(progress),
-            ..Action::new(concat!("jobs_", $verb), &fleet_operations::changes::CHANGE, $texts)
+            ..Action::new(concat!("jobs_", $verb), &Show(CHANGE, progress), $texts)
         }
     };
 }
@@ -55,13 +56,9 @@ pub(crate) const DISCARD: Action = Action {
 pub(crate) const ACTIONS: [Action; 6] = [RETRY, CANCEL, PAUSE, RESUME, RESOLVE, DISCARD];
 
 /// The conditions of the jobs that the action `id` changes, if it can change jobs with these `conditions`.
-fn narrowed(id: &str, conditions: &Value) -> Option<Value> {
-    let kind = JobsAction::from_str_name(&format!("JOBS_ACTION_{}", id.strip_prefix("jobs_")?.to_uppercase()))?;
-    let filter = JobFilter { states: conditions.items("state").iter().map(plain).collect(), ..JobFilter::default() };
-    let (filter, mut narrowed) = (Rules::of(kind).narrow(filter).ok()?, conditions.as_object()?.clone());
-    narrowed.insert("state".to_owned(), filter.states.into());
-    narrowed.extend(filter.unresolved.then(|| ("unresolved".to_owned(), true.into())));
-    Some(narrowed.into())
+fn narrowed(id: &str, conditions: &Value) -> Option<Conditions> {
+    let action = parse(id.strip_prefix("jobs_")?.into()).ok()?;
+    parse::<Conditions>(conditions.clone()).ok()?.narrowed(action).ok()
 }
 
 /// The actions that can change jobs with these `conditions`.
@@ -73,9 +70,10 @@ pub(super) fn fitting(conditions: &Map<String, Value>) -> Vec<Action> {
 /// How many jobs the action `id` would change; nothing if it has no `conditions`.
 pub(crate) async fn matching(visit: &Visit, id: &str, conditions: Option<&Value>) -> Markup {
     let Some(filter) = conditions.and_then(|conditions| narrowed(id, conditions)) else { return html! {} };
-    let counted = visit.glance_json("job change", json!({ "action": "count", "filter": filter })).await;
-    let at_least = if counted["next"].is_string() { "at least " } else { "" };
-    html! { @if counted.is_object() { p { "This changes " strong { (at_least) (text::count(counted.number("matched"), "job")) } "." } } }
+    let count = Change::new(changes::Action::Count, Some(filter));
+    let Some(counted) = Box::pin(visit.glance(CHANGE, count)).await else { return html! {} };
+    let at_least = if counted.next.is_some() { "at least " } else { "" };
+    html! { p { "This changes " strong { (at_least) (text::count(counted.matched, "job")) } "." } }
 }
 
 /// What the retries with this `input` of `job change` would keep and run. Jobs that would be left come first.
@@ -86,25 +84,24 @@ pub(crate) async fn preview(visit: &Visit, input: Result<Map<String, Value>, Err
         if input.get("fromBeginning") != Some(&Value::Bool(true)) {
             input.insert("from".to_owned(), retry::FAILED_TASK.into());
         }
-        visit.call_json("job preview", input.into()).await
+        visit.submit(PREVIEW, input).await
     };
-    let previews = match read.await {
+    let RetryPlans { mut plans, next } = match read.await {
         Ok(previews) => previews,
         Err(error) => return notice::error(&error, html! {}),
     };
-    let mut plans: Vec<&Value> = previews.items("plans").iter().collect();
-    plans.sort_by_key(|plan| plan["refusal"].is_null());
-    let left = plans.iter().filter(|plan| !plan["refusal"].is_null()).count();
-    let first = if previews["next"].is_string() { "the first " } else { "" };
+    plans.sort_by_key(|plan| plan.refusal.is_none());
+    let left = plans.iter().filter(|plan| plan.refusal.is_some()).count();
+    let first = if next.is_some() { "the first " } else { "" };
     html! {
         h2 { "Preview" }
         p { "Of " (first) (text::count(plans.len() as u64, "job")) ", " strong { (plans.len() - left) } " can run again." }
         @for (number, plan) in plans.iter().take(PLANS_SHOWN_MAX).enumerate() {
             details open[number == 0] {
-                summary { (text::short_id(plan.text("jobId"))) @if !plan["refusal"].is_null() { ": is left" } }
+                summary { (text::short_id(plan.job_id.as_deref().unwrap_or_default())) @if plan.refusal.is_some() { ": is left" } }
                 (retry::described(plan))
-                @for choice in plan.items("choices") {
-                    p { "Choice " (text::name(choice.text("id"))) ": " (text::message(choice.text("reason"))) }
+                @for choice in &plan.choices {
+                    p { "Choice " (text::name(&choice.id)) ": " (text::message(&choice.reason)) }
                 }
             }
         }
@@ -115,7 +112,7 @@ pub(crate) async fn preview(visit: &Visit, input: Result<Map<String, Value>, Err
 pub(crate) fn controls(visit: &Visit, actions: &[Action], conditions: &Map<String, Value>) -> Markup {
     let filter = Value::Object(conditions.clone()).to_string();
     html! {
-        @if visit.may_json("job change") && !actions.is_empty() {
+        @if visit.may(&CHANGE) && !actions.is_empty() {
             div.selection {
                 form.buttons #jobs data-selection {
                     input type="hidden" name=(BACK) value=(visit.here());
@@ -135,14 +132,14 @@ pub(crate) fn controls(visit: &Visit, actions: &[Action], conditions: &Map<Strin
 }
 
 /// The result of one step. If more jobs match, the script continues with the next one.
-fn progress(visit: &Visit, step: &Value, entered: &Filled) -> Markup {
-    let changed = visit.query(COUNTED).parse().unwrap_or(0_u64).saturating_add(step.number("changed"));
-    let errors = html! { ul { @for error in step.items("errors") { li { (text::message(&plain(error))) } } }
-        p { @for job in step.items("left").iter().map(plain) { a href=(visit.to("/jobs").below(&job)) { (text::short_id(&job)) } " " } }
+fn progress(visit: &Visit, step: &ChangedJobs, entered: &Filled) -> Markup {
+    let changed = visit.query(COUNTED).parse().unwrap_or(0_u64).saturating_add(step.changed);
+    let errors = html! { ul { @for error in &step.errors { li { (text::message(error)) } } }
+        p { @for job in &step.left { a href=(visit.to("/jobs").below(job)) { (text::short_id(job)) } " " } }
     };
-    let has_errors = !step.items("errors").is_empty();
+    let has_errors = !step.errors.is_empty();
     html! {
-        @match step["next"].as_str() {
+        @match &step.next {
             None => p { "Finished: " strong { (text::count(changed, "job")) } " changed." },
             Some(next) => {
                 p { strong { (text::count(changed, "job")) } " changed so far. Leave this page to stop." }
@@ -160,6 +157,8 @@ fn progress(visit: &Visit, step: &Value, entered: &Filled) -> Markup {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
