@@ -44,6 +44,9 @@ pub struct Limits {
     pub period_ms: Option<u64>,
     /// The times at which jobs start, as for schedules. The default is always.
     pub calendar: Option<Map<String, Value>>,
+    /// In place of `calendar`: any JSON, which the site checks.
+    #[serde(skip)]
+    pub unchecked_calendar: Option<Value>,
     /// Most jobs of a namespace that robots run at the same time. The default is any number.
     pub slots: Option<u32>,
     /// The highest priority with which the jobs compete, 0 to 20. The default is their own.
@@ -51,12 +54,13 @@ pub struct Limits {
 }
 
 async fn set(calls: Calls, limits: Limits) -> Result<Policy, Error> {
+    let calendar = limits.calendar.map(Value::Object).or(limits.unchecked_calendar);
     let policy = v1::Policy {
         namespace: limits.which.namespace,
         capability: limits.which.capability,
         quota: limits.quota,
         period_ms: limits.period_ms.unwrap_or_default(),
-        calendar: limits.calendar.map(|calendar| Value::Object(calendar).to_string()).unwrap_or_default(),
+        calendar: calendar.map(|calendar| calendar.to_string()).unwrap_or_default(),
         slots_max: limits.slots,
         priority_max: limits.max_priority,
         ..v1::Policy::default()

@@ -24,16 +24,17 @@ operations! {
 }
 
 async fn list(calls: Calls, _: Nothing) -> Result<Secrets, Error> {
-    Ok(Secrets::from(calls.fleet(SecretsClient::list_secrets, v1::ListSecretsRequest {}).await?.secrets.as_slice()))
+    let found = calls.fleet(SecretsClient::list_secrets, v1::ListSecretsRequest {}).await?;
+    Ok(Secrets { secrets: found.secrets.iter().map(Secret::from).collect() })
 }
 
-#[derive(Deserialize, JsonSchema)]
+#[derive(Clone, Deserialize, JsonSchema)]
 pub struct Which {
     /// Name of the secret, as workflows write it in `use.secrets`.
     pub name: String,
 }
 
-#[derive(Deserialize, JsonSchema)]
+#[derive(Clone, Deserialize, JsonSchema)]
 pub struct NewValue {
     #[serde(flatten)]
     pub which: Which,
@@ -53,7 +54,7 @@ impl NewValue {
     }
 }
 
-#[derive(Deserialize, JsonSchema)]
+#[derive(Clone, Deserialize, JsonSchema)]
 pub struct NewSecret {
     #[serde(flatten)]
     pub new: NewValue,

@@ -47,7 +47,7 @@ async fn remove(calls: Calls, which: Which) -> Result<RemovedSite, Error> {
     Ok(RemovedSite::from(&request))
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Recover {
     /// Name of the site.

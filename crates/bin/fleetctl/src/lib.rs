@@ -11,7 +11,6 @@ mod error;
 mod history;
 mod input;
 mod interruption;
-mod operation;
 mod platform;
 mod progress;
 mod render;

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 
 use crate::Nothing;
 use crate::calls::Calls;
+use crate::nodes::Which;
 
 /// Interval between two looks at a node.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
@@ -111,12 +112,6 @@ async fn begin_restart(calls: &Calls, Restart { node, force }: Restart, compact:
     let process = calls.fleet(MaintenanceClient::get_node_process, v1::NamedNode { node: node.clone() }).await?;
     let request = v1::RestartNodeRequest { node, started_ms: process.started_ms, force, compact };
     Ok(NamedNode { node: calls.fleet(MaintenanceClient::restart_node, request).await?.node })
-}
-
-#[derive(Debug, Deserialize, JsonSchema)]
-pub struct Which {
-    /// Name or id of the node.
-    pub node: String,
 }
 
 pub(super) async fn isolate(calls: Calls, Which { node }: Which) -> Result<NamedNode, Error> {

@@ -135,6 +135,13 @@ pub struct User {
     pub scope: Scope,
 }
 
+impl User {
+    /// The word for people.
+    pub fn state(&self) -> &'static str {
+        if self.disabled { "disabled" } else { "active" }
+    }
+}
+
 impl From<&v1::User> for User {
     fn from(user: &v1::User) -> Self {
         let (name, role) = (user.name.clone(), user.role.clone());

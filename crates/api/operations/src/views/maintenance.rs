@@ -1,20 +1,20 @@
-//! Pauses, versions, and the results of work on nodes. `fleetctl` reads these objects from the operations of the HTTP API.
+//! Pauses, versions, and the results of work on nodes.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::{text, time};
 use fleet_protocol::pb::v1;
 
 /// The pauses of sites.
-#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Pauses {
     /// By name.
     pub sites: Vec<Pause>,
 }
 
 /// The pause of a site.
-#[derive(Clone, Debug, Default, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 pub struct Pause {
     /// Name of the site.
     pub site: String,
@@ -51,14 +51,14 @@ impl From<v1::SitePause> for Pause {
 }
 
 /// A node that was restarted, isolated or waited for.
-#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct NamedNode {
     /// Its name.
     pub node: String,
 }
 
 /// A node that has passed all checks.
-#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct VerifiedNode {
     /// The node, as the request named it.
     pub node: String,
@@ -67,7 +67,7 @@ pub struct VerifiedNode {
 }
 
 /// The result of a check of a node.
-#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Finding {
     /// Name of the check.
     pub name: String,
@@ -84,14 +84,14 @@ impl From<v1::Check> for Finding {
 }
 
 /// The stores of a site's nodes.
-#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Stores {
     /// By name.
     pub nodes: Vec<Store>,
 }
 
 /// The store of a node.
-#[derive(Clone, Debug, Default, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Store {
     /// Name of the node.
@@ -119,7 +119,7 @@ impl From<v1::NodeProcess> for Store {
 }
 
 /// The versions of nodes.
-#[derive(Clone, Debug, Default, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 pub struct Versions {
     /// By site and name.
     pub nodes: Vec<NodeVersion>,
@@ -130,7 +130,7 @@ pub struct Versions {
 }
 
 /// The versions of a node.
-#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeVersion {
     /// Name of its site.
@@ -148,7 +148,7 @@ pub struct NodeVersion {
 }
 
 /// A site that did not report.
-#[derive(Clone, Debug, Deserialize, JsonSchema, Serialize)]
+#[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct UnreachedSite {
     /// Its name.
     pub site: String,

@@ -8,7 +8,7 @@ use super::{all, text};
 use fleet_protocol::pb::v1;
 
 /// A node.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Node {
     pub node_id: Option<String>,

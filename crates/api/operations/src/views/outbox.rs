@@ -78,10 +78,3 @@ pub struct AbandonedSite {
     pub site: String,
     pub jobs: u64,
 }
-
-impl AbandonedSite {
-    /// `jobs` is the number of jobs that were queued again.
-    pub fn new(site: &str, jobs: u64) -> Self {
-        Self { site: site.to_owned(), jobs }
-    }
-}

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{all, time};
+use super::time;
 use fleet_protocol::pb::v1;
 
 /// A secret without its value.
@@ -33,10 +33,4 @@ impl From<&v1::SecretInfo> for Secret {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Secrets {
     pub secrets: Vec<Secret>,
-}
-
-impl From<&[v1::SecretInfo]> for Secrets {
-    fn from(secrets: &[v1::SecretInfo]) -> Self {
-        Self { secrets: all(secrets) }
-    }
 }

@@ -8,13 +8,16 @@ use super::{all, text, time};
 use fleet_protocol::pb::v1;
 
 /// A site.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Site {
     pub name: String,
     pub own: bool,
     pub state: String,
     pub heard_at: Option<String>,
+    /// The same in milliseconds since 1970.
+    #[serde(skip)]
+    pub heard_ms: Option<u64>,
     pub nodes: Option<u32>,
     pub group_id: Option<String>,
     /// `null` for other sites than that of the node that answered.
@@ -33,6 +36,7 @@ impl From<&v1::Site> for Site {
             own: site.own,
             state: site.state.clone(),
             heard_at: time(site.heard_ms),
+            heard_ms: (site.heard_ms > 0).then_some(site.heard_ms),
             nodes: site.nodes,
             group_id: GroupId::from_slice(&site.group_id).map(|id| id.to_string()),
             epoch: site.own.then_some(site.epoch),

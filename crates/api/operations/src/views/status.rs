@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fleet_core::{FleetId, Timestamp};
+use fleet_core::FleetId;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -10,7 +10,7 @@ use super::{Job, Node, Site, all, counts, text};
 use fleet_protocol::pb::v1;
 
 /// The status of fleet, site and queue.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Status {
     pub fleet_id: Option<String>,
@@ -52,13 +52,6 @@ pub struct Overview {
     pub jobs: Option<Vec<Job>>,
 }
 
-impl Overview {
-    /// `jobs` is `None` if the site has no leader.
-    pub fn new(at: Timestamp, status: &v1::Status, nodes: &[v1::Node], jobs: Option<&[v1::Job]>) -> Self {
-        Self { at: at.to_string(), status: Status::from(status), nodes: all(nodes), jobs: jobs.map(all) }
-    }
-}
-
 /// The result of a health check.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -98,11 +91,4 @@ impl From<&v1::RunDoctorResponse> for Checks {
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct Version {
     pub version: String,
-}
-
-impl Version {
-    /// The version of the program that calls this.
-    pub fn new(version: &str) -> Self {
-        Self { version: version.to_owned() }
-    }
 }

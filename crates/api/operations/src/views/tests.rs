@@ -49,7 +49,11 @@ fn outbox() -> String {
     [
         lines("outbox list", Outbox::from(&page), Outbox::from(&v1::ListOutboxResponse::default())),
         lines("outbox abandon", MovedJob::from(&abandoned), MovedJob::from(&v1::AbandonResponse::default())),
-        lines("outbox abandon --site", AbandonedSite::new("plant-07", 3), AbandonedSite::new("", 0)),
+        lines(
+            "outbox abandon --site",
+            AbandonedSite { site: text("plant-07"), jobs: 3 },
+            AbandonedSite { site: text(""), jobs: 0 },
+        ),
     ]
     .concat()
 }
@@ -134,11 +138,20 @@ fn events() -> String {
 fn status() -> String {
     let (status, no_status) = (samples::status(), v1::Status::default());
     let (node, job) = (samples::node(), samples::job());
-    let overview = Overview::new(Timestamp(1_000), &status, &[node], Some(&[job]));
+    let overview = Overview {
+        at: Timestamp(1_000).to_string(),
+        status: Status::from(&status),
+        nodes: vec![Node::from(&node)],
+        jobs: Some(vec![Job::from(&job)]),
+    };
     let checks = v1::RunDoctorResponse { checks: vec![samples::check(), v1::Check::default()] };
     [
         lines("status", Status::from(&status), Status::from(&no_status)),
-        lines("top", overview, Overview::new(Timestamp(0), &no_status, &[], None)),
+        lines(
+            "top",
+            overview,
+            Overview { at: Timestamp(0).to_string(), status: Status::from(&no_status), nodes: Vec::new(), jobs: None },
+        ),
         lines("doctor", Checks::from(&checks), Checks::from(&v1::RunDoctorResponse::default())),
     ]
     .concat()
@@ -153,7 +166,7 @@ fn without_a_fleet() -> String {
     ];
     [
         lines("validate", Validation::new(files), Validation::new(Vec::new())),
-        lines("version", Version::new("0.1.0"), Version::new("")),
+        lines("version", Version { version: text("0.1.0") }, Version { version: text("") }),
     ]
     .concat()
 }

@@ -2,8 +2,8 @@
 
 use clap::Subcommand;
 use fleet_core::ErrorKind;
-use fleet_operations::views::{AuditCopies, AuditEntries, AuditEntry};
-use fleet_protocol::pb::v1;
+use fleet_operations::Nothing;
+use fleet_operations::audit::{self, Page};
 
 use crate::error::Failure;
 use crate::render;
@@ -43,44 +43,34 @@ pub(crate) enum Command {
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
-    let client = session.client();
     match command {
         Command::List { after, limit } => {
-            let request = v1::ListAuditRequest { after: after.unwrap_or_default(), limit, latest: after.is_none() };
-            let response = session.call(client.list_audit(request)).await?;
-            render::data(session.format, &AuditEntries::from(&response), || {
-                let rows = response.entries.iter().map(|entry| {
-                    let (number, count) = (entry.number.to_string(), entry.count.to_string());
-                    let (caller, source, action) = (entry.caller.clone(), entry.source.clone(), entry.action.clone());
-                    let (object, outcome) = (entry.object.clone(), entry.outcome.clone());
-                    vec![number, render::minute(entry.at_ms), caller, source, action, object, outcome, count]
-                });
-                render::columns(&COLUMNS, rows)
-            })?;
+            let found = session.run(audit::LIST, None, Page { after, limit }).await?;
+            let rows = found.entries.iter().cloned().map(|entry| {
+                let (number, at) = (entry.number.to_string(), render::minute_of(entry.at.as_deref()));
+                let [source, object] = [entry.source, entry.object].map(Option::unwrap_or_default);
+                vec![number, at, entry.caller, source, entry.action, object, entry.outcome, entry.count.to_string()]
+            });
+            render::data(session.format, &found, || render::columns(&COLUMNS, rows))?;
         }
         Command::Verify => {
-            let request = v1::VerifyAuditRequest { local_only: false, last: 0 };
-            let response = session.call(client.verify_audit(request)).await?;
-            render::data(session.format, &AuditCopies::from(&response), || {
-                let rows = response.copies.iter().map(|copy| {
-                    let result = if copy.problem.is_empty() { "ok".to_owned() } else { copy.problem.clone() };
-                    vec![copy.node.clone(), copy.first.to_string(), copy.last.to_string(), result]
-                });
-                render::wrapped(&["NODE", "FIRST", "LAST", "RESULT"], rows)
-            })?;
-            if response.copies.iter().any(|copy| !copy.problem.is_empty()) {
+            let found = session.run(audit::VERIFY, None, Nothing {}).await?;
+            let rows = found.copies.iter().cloned().map(|copy| {
+                let result = copy.problem.unwrap_or_else(|| "ok".to_owned());
+                vec![copy.node, copy.first.to_string(), copy.last.to_string(), result]
+            });
+            render::data(session.format, &found, || render::wrapped(&["NODE", "FIRST", "LAST", "RESULT"], rows))?;
+            if found.copies.iter().any(|copy| copy.problem.is_some()) {
                 return Err(Failure::Printed(ErrorKind::FailedPrecondition));
             }
         }
         Command::Export => {
-            let mut after = 0;
-            loop {
-                let request = v1::ListAuditRequest { after, limit: PAGE, latest: false };
-                let entries = session.call(client.list_audit(request)).await?.entries;
-                let Some(last) = entries.last() else { break };
-                after = last.number;
-                for entry in &entries {
-                    if !render::item(render::Format::Json, &AuditEntry::from(entry), String::new)? {
+            let mut after = Some(0);
+            while after.is_some() {
+                let found = session.run(audit::LIST, None, Page { after, limit: PAGE }).await?;
+                after = found.next;
+                for entry in &found.entries {
+                    if !render::item(render::Format::Json, entry, String::new)? {
                         return Ok(());
                     }
                 }

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use fleet_core::Error;
-use fleet_operations::views::{self, CreatedKey, Keys, RevokedKey};
+use fleet_operations::views::{CreatedKey, Key, RevokedKey};
+use fleet_operations::{Nothing, keys};
 use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
 use fleet_protocol::tls::is_revoked_here;
 
-use super::scope::{self, ScopeFlags};
+use super::scope::ScopeFlags;
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};
 use crate::render;
@@ -60,31 +61,22 @@ pub(crate) enum Command {
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
-    let client = session.client();
     match command {
         Command::Create { name, role, ttl, scope } => {
-            let request = v1::CreateKeyRequest { name, role, ttl_ms: Some(milliseconds(ttl)), scope: scope.given() };
-            show(session, session.call(client.create_key(request)).await?)?;
+            let new = keys::New { name, role, ttl_ms: Some(milliseconds(ttl)), scope: scope.given() };
+            show(session, session.run(keys::CREATE, None, new).await?)?;
         }
         Command::Rotate { id, overlap, ttl } => {
             let (overlap_ms, ttl_ms) = (Some(milliseconds(overlap)), Some(milliseconds(ttl)));
-            let request = v1::RotateKeyRequest { key_id: id, overlap_ms, ttl_ms };
-            show(session, session.call(client.rotate_key(request)).await?)?;
+            show(session, session.run(keys::ROTATE, None, keys::Rotation { key: id, overlap_ms, ttl_ms }).await?)?;
         }
         Command::List => {
-            let response = session.call(client.list_keys(v1::ListKeysRequest {})).await?;
-            render::data(session.format, &Keys::from(&response), || {
-                let rows = response.keys.iter().map(|key| {
-                    let (name, role, kind) = (key.name.clone(), key.role.clone(), key.kind.clone());
-                    let day = |ms| views::time(ms).unwrap_or_default().chars().take(10).collect();
-                    let (id, scope) = (key.key_id.chars().take(ID_DIGITS).collect(), scope::words(key.scope.as_ref()));
-                    vec![id, name, kind, role, key.state.clone(), day(key.expires_ms), day(key.used_ms), scope]
-                });
-                render::table(&["KEY", "NAME", "KIND", "ROLE", "STATE", "EXPIRES", "USED", "SCOPE"], rows)
-            })?;
+            let found = session.run(keys::LIST, None, Nothing {}).await?;
+            let header = ["KEY", "NAME", "KIND", "ROLE", "STATE", "EXPIRES", "USED", "SCOPE"];
+            render::data(session.format, &found, || render::table(&header, found.keys.iter().cloned().map(row)))?;
         }
         Command::Revoke { id } => {
-            let revoked = session.call(revoke(client, id)).await?;
+            let revoked = session.call(revoke(session.client(), id)).await?;
             render::data(session.format, &RevokedKey::from(&revoked), String::new)?;
             render::say(&format!("Revoked key {}.", revoked.key_id));
         }
@@ -92,7 +84,14 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
     Ok(())
 }
 
-/// Revokes a key. The node closes the connections of a revoked certificate, also the one that waits for this response.
+fn row(key: Key) -> Vec<String> {
+    let day = |time: Option<String>| time.unwrap_or_default().chars().take(10).collect();
+    let (id, scope) = (key.key_id.chars().take(ID_DIGITS).collect(), key.scope.to_string());
+    vec![id, key.name, key.kind, key.role, key.state, day(key.expires_at), day(key.last_used_at), scope]
+}
+
+/// Revokes a key. The node closes the connections of a revoked certificate, also the one that waits for this response. Only
+/// the client's own error has that cause, so this does not run the operation.
 async fn revoke(client: &FleetClient, id: String) -> Result<v1::RevokeKeyResponse, Error> {
     let own = client.get_caller(v1::GetCallerRequest {}).await?.key_id;
     match client.revoke_key(v1::RevokeKeyRequest { key_id: id.clone() }).await {
@@ -102,10 +101,9 @@ async fn revoke(client: &FleetClient, id: String) -> Result<v1::RevokeKeyRespons
 }
 
 /// Prints a new key.
-fn show(session: &Session, created: v1::CreateKeyResponse) -> Result<(), Failure> {
-    render::data(session.format, &CreatedKey::from(&created), || created.key.clone())?;
-    let info = created.info.unwrap_or_default();
-    let expires = views::time(info.expires_ms).unwrap_or_default();
-    render::say(&render::one_line(&format!("Key {} ({}) expires at {expires}.", info.name, info.role)));
+fn show(session: &Session, created: CreatedKey) -> Result<(), Failure> {
+    render::data(session.format, &created, || created.key.clone())?;
+    let (Key { name, role, .. }, expires) = (&created.info, created.info.expires_at.as_deref().unwrap_or_default());
+    render::say(&render::one_line(&format!("Key {name} ({role}) expires at {expires}.")));
     Ok(())
 }

@@ -6,13 +6,15 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
 use fleet_core::{ErrorKind, Timestamp};
-use fleet_operations::views::maintenance::{Pause, Pauses};
-use serde_json::json;
+use fleet_operations::input::Moment;
+use fleet_operations::maintenance::sites::Enable;
+use fleet_operations::views::maintenance::Pause;
+use fleet_operations::{Nothing, maintenance};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration, parse_moment};
+use crate::render;
 use crate::session::Session;
-use crate::{operation, render};
 
 const ENABLE_EXAMPLES: &str = "\
 Examples:
@@ -55,18 +57,16 @@ pub(crate) struct Sites {
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
-    let (name, mut input, sites) = match command {
+    let pauses = match command {
         Command::Run(flags) => return procedure::run(session, &flags).await,
-        Command::Status(sites) => ("maintenance status", json!({}), sites),
-        Command::Disable(sites) => ("maintenance disable", json!({}), sites),
+        Command::Status(sites) => session.run(maintenance::STATUS, sites.site.as_deref(), Nothing {}).await?,
+        Command::Disable(sites) => session.run(maintenance::DISABLE, sites.site.as_deref(), Nothing {}).await?,
         Command::Enable { duration, until, reason, sites } => {
-            let until = until.map(|until| Timestamp(until).to_string());
-            let input = json!({ "durationMs": duration.map(milliseconds), "until": until, "reason": reason });
-            ("maintenance enable", input, sites)
+            let (until, duration_ms) = (until.map(|until| Moment(Timestamp(until))), duration.map(milliseconds));
+            let enable = Enable { until, duration_ms, reason: reason.unwrap_or_default() };
+            session.run(maintenance::ENABLE, sites.site.as_deref(), enable).await?
         }
     };
-    input["site"] = json!(sites.site);
-    let pauses: Pauses = operation::run(session, name, input).await?;
     let table = || render::table(&["SITE", "STATE", "UNTIL", "REASON"], pauses.sites.iter().map(row));
     render::data(session.format, &pauses, table)?;
     let mut result = Ok(());

@@ -6,19 +6,18 @@ pub(super) mod verify;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use fleet_core::{Error, ErrorKind, NodeId};
-use fleet_operations::views::maintenance::NamedNode;
-use fleet_operations::views::{self, Nodes, RemovedNode};
-use fleet_protocol::FleetClient;
-use fleet_protocol::pb::v1;
-use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use fleet_core::{Error, ErrorKind};
+use fleet_operations::maintenance::nodes::{Verify, Wait};
+use fleet_operations::nodes::{self, Drain, Which};
+use fleet_operations::views::Node;
+use fleet_operations::views::maintenance::{NamedNode, VerifiedNode};
+use fleet_operations::{Calls, Nothing, Operation, maintenance};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};
 use crate::session::Session;
 use crate::table::Column;
-use crate::{operation, render};
+use crate::{progress, render};
 
 /// Columns of a list of nodes.
 const COLUMNS: [Column; 7] = [
@@ -50,23 +49,14 @@ pub(crate) enum Command {
     },
     /// Stop placing jobs on a node
     Drain {
-        /// Name or id of the node
-        node: String,
-        /// Site of the node [default: the site of the endpoint]
-        #[arg(long)]
-        site: Option<String>,
+        #[command(flatten)]
+        target: Target,
         /// Move running jobs to other nodes after this time, such as 10m [default: let them finish]
         #[arg(long, value_parser = parse_duration, value_name = "DURATION")]
         deadline: Option<Duration>,
     },
     /// Place jobs on a drained or isolated node again
-    Resume {
-        /// Name or id of the node
-        node: String,
-        /// Site of the node [default: the site of the endpoint]
-        #[arg(long)]
-        site: Option<String>,
-    },
+    Resume(Target),
     /// Wait until a node runs no jobs; drain it first
     Wait {
         #[command(flatten)]
@@ -109,61 +99,69 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    /// Runs the operation `name` for the node, with the further members of `input`.
-    pub(super) async fn run<Output: DeserializeOwned>(
+    /// The input that names the node.
+    pub(super) fn which(&self) -> Which {
+        Which { node: self.node.clone() }
+    }
+
+    /// Runs `operation` at the site of the node. It may take minutes, so the progress line has its name.
+    pub(super) async fn run<Input, Output: 'static>(
         &self,
         session: &Session,
-        name: &str,
-        mut input: Value,
+        operation: Operation<Input, Output>,
+        input: Input,
     ) -> Result<Output, Error> {
-        (input["node"], input["site"]) = (json!(self.node), json!(self.site));
-        operation::run(session, name, input).await
+        let calls = self.site.as_deref().into_iter().try_fold(session.calls(), Calls::at_site)?;
+        progress::during(operation.name, operation.call(calls, input)).await
+    }
+
+    /// Waits until the node runs no jobs.
+    pub(super) async fn wait(&self, session: &Session, timeout: Duration) -> Result<NamedNode, Error> {
+        let wait = Wait { node: self.node.clone(), timeout_ms: Some(milliseconds(timeout)) };
+        self.run(session, maintenance::WAIT, wait).await
+    }
+
+    /// Waits until the node passes its checks.
+    pub(super) async fn verify(&self, session: &Session, timeout: Duration) -> Result<VerifiedNode, Error> {
+        let verify = Verify { node: self.node.clone(), timeout_ms: milliseconds(timeout) };
+        self.run(session, maintenance::VERIFY, verify).await
     }
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+    let show = |node: Node| Ok(render::data(session.format, &node, || details(&node))?);
     match command {
         Command::List { site } => {
-            let client = session.client_at(site.as_deref())?;
-            let response = session.call(client.list_nodes(v1::ListNodesRequest {})).await?;
-            Ok(render::data(session.format, &Nodes::from(&response), || table(&response.nodes))?)
+            let found = session.run(nodes::LIST, site.as_deref(), Nothing {}).await?;
+            Ok(render::data(session.format, &found, || table(&found.nodes))?)
         }
         Command::Get { node, site } => {
-            let client = session.client_at(site.as_deref())?;
-            let found = find(session.call(client.list_nodes(v1::ListNodesRequest {})).await?.nodes, &node)?;
-            Ok(render::data(session.format, &views::Node::from(&found), || details(&found))?)
+            show(find(session.run(nodes::LIST, site.as_deref(), Nothing {}).await?.nodes, &node)?)
         }
-        Command::Drain { node, site, deadline } => {
-            let client = session.client_at(site.as_deref())?;
-            let deadline_ms = deadline.map(milliseconds);
-            drain(session, &client, v1::DrainNodeRequest { node, drain: true, deadline_ms }).await
+        Command::Drain { target: Target { node, site }, deadline } => {
+            let drain = Drain { node, deadline_ms: deadline.map(milliseconds) };
+            show(session.run(nodes::DRAIN, site.as_deref(), drain).await?)
         }
-        Command::Resume { node, site } => {
-            let client = session.client_at(site.as_deref())?;
-            drain(session, &client, v1::DrainNodeRequest { node, drain: false, deadline_ms: None }).await
-        }
+        Command::Resume(target) => show(session.run(nodes::RESUME, target.site.as_deref(), target.which()).await?),
         Command::Wait { target, timeout } => {
-            let idle: NamedNode =
-                target.run(session, "node wait", json!({ "timeoutMs": milliseconds(timeout) })).await?;
+            let idle = target.wait(session, timeout).await?;
             Ok(render::data(session.format, &idle, || format!("Node {} runs no jobs.", idle.node))?)
         }
-        Command::Restart(flags) => restart::run(session, "node restart", &flags).await,
+        Command::Restart(flags) => restart::run(session, maintenance::RESTART, &flags).await,
         Command::Verify(flags) => verify::run(session, &flags).await,
         Command::Isolate(target) => {
-            let isolated: NamedNode = target.run(session, "node isolate", json!({})).await?;
+            let isolated = target.run(session, maintenance::ISOLATE, target.which()).await?;
             let node = &isolated.node;
             let text = || format!("Node {node} is isolated.\nTo end that, run `fleetctl node resume {node}`.");
             Ok(render::data(session.format, &isolated, text)?)
         }
         Command::Remove { node, yes } => {
             if !yes {
-                let nodes = session.call(session.client().list_nodes(v1::ListNodesRequest {})).await?.nodes;
-                confirm_removal(&nodes, &node)?;
+                confirm_removal(&session.run(nodes::LIST, None, Nothing {}).await?.nodes, &node)?;
             }
-            let request = v1::RemoveNodeRequest { node };
-            session.call(session.client().remove_node(request.clone())).await?;
-            render::data(session.format, &RemovedNode::from(&request), String::new)?;
-            render::say(&format!("Removed node {}.", request.node));
+            let removed = session.run(nodes::REMOVE, None, Which { node }).await?;
+            render::data(session.format, &removed, String::new)?;
+            render::say(&format!("Removed node {}.", removed.node));
             Ok(())
         }
     }
@@ -171,7 +169,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
 
 /// Asks for confirmation at a terminal. A script needs `--yes` for a node that works; to remove a dead or drained node,
 /// it does not.
-fn confirm_removal(nodes: &[v1::Node], wanted: &str) -> Result<(), Failure> {
+fn confirm_removal(nodes: &[Node], wanted: &str) -> Result<(), Failure> {
     let question = |state: &str| format!("Remove node {wanted}{state} permanently and revoke its certificate?");
     if !is_working(nodes, wanted) {
         return super::confirm(false, &question(""));
@@ -181,18 +179,13 @@ fn confirm_removal(nodes: &[v1::Node], wanted: &str) -> Result<(), Failure> {
 }
 
 /// Whether the node with this name or id takes part in the fleet and was not drained.
-fn is_working(nodes: &[v1::Node], wanted: &str) -> bool {
+fn is_working(nodes: &[Node], wanted: &str) -> bool {
     let node = nodes.iter().find(|node| node.name == wanted || id(node) == wanted);
     node.is_some_and(|node| matches!(node.state.as_str(), "alive" | "suspect"))
 }
 
-async fn drain(session: &Session, client: &FleetClient, request: v1::DrainNodeRequest) -> Result<(), Failure> {
-    let node = session.call(client.drain_node(request)).await?;
-    Ok(render::data(session.format, &views::Node::from(&node), || details(&node))?)
-}
-
 /// The node with the name `wanted`, else the one whose id starts with it.
-fn find(nodes: Vec<v1::Node>, wanted: &str) -> Result<v1::Node, Error> {
+fn find(nodes: Vec<Node>, wanted: &str) -> Result<Node, Error> {
     if let Some(node) = nodes.iter().find(|node| node.name == wanted) {
         return Ok(node.clone());
     }
@@ -209,12 +202,12 @@ fn find(nodes: Vec<v1::Node>, wanted: &str) -> Result<v1::Node, Error> {
     }
 }
 
-fn id(node: &v1::Node) -> String {
-    NodeId::from_slice(&node.node_id).map(|id| id.to_string()).unwrap_or_default()
+fn id(node: &Node) -> String {
+    node.node_id.clone().unwrap_or_default()
 }
 
 /// A table of nodes, also for `top`.
-pub(crate) fn table(nodes: &[v1::Node]) -> String {
+pub(crate) fn table(nodes: &[Node]) -> String {
     let rows = nodes.iter().map(|node| {
         let role = match (node.leader, node.voter) {
             (true, _) => "leader",
@@ -234,7 +227,7 @@ pub(crate) fn table(nodes: &[v1::Node]) -> String {
     render::columns(&COLUMNS, rows)
 }
 
-fn details(node: &v1::Node) -> String {
+fn details(node: &Node) -> String {
     render::list(&[
         ("node", node.name.clone()),
         ("id", id(node)),
@@ -245,8 +238,8 @@ fn details(node: &v1::Node) -> String {
         ("slots", format!("{} of {} busy", node.slots_busy, node.slots)),
         ("tags", node.tags.join(", ")),
         ("version", node.version.clone()),
-        ("address", node.address.clone()),
-        ("http", node.http_address.clone()),
+        ("address", node.address.clone().unwrap_or_default()),
+        ("http", node.http_address.clone().unwrap_or_default()),
     ])
 }
 
@@ -254,10 +247,9 @@ fn details(node: &v1::Node) -> String {
 mod tests {
     use super::*;
 
-    fn node(name: &str, first_byte: u8) -> v1::Node {
-        let mut bytes = vec![0; 16];
-        bytes[0] = first_byte;
-        v1::Node { name: name.to_owned(), node_id: bytes, ..v1::Node::default() }
+    fn node(name: &str, first_byte: u8) -> Node {
+        let node_id = Some(format!("{first_byte:02x}000000-0000-0000-0000-000000000000"));
+        Node { name: name.to_owned(), node_id, ..Node::default() }
     }
 
     #[test]
@@ -272,7 +264,7 @@ mod tests {
 
     #[test]
     fn only_working_nodes_need_a_confirmation() {
-        let state = |state: &str| v1::Node { state: state.to_owned(), ..node("a", 0x11) };
+        let state = |state: &str| Node { state: state.to_owned(), ..node("a", 0x11) };
         for (word, works) in [("alive", true), ("suspect", true), ("draining", false), ("down", false), ("left", false)]
         {
             let nodes = [node("b", 0x12), state(word)];

@@ -2,11 +2,13 @@
 
 use clap::Subcommand;
 use clap::builder::NonEmptyStringValueParser;
-use fleet_operations::views::{self, AbandonedSite, MovedJob, Outbox};
-use fleet_protocol::pb::v1;
+use fleet_core::{Error, JobId};
+use fleet_operations::jobs::{self, Which};
+use fleet_operations::sites::{self, Page};
+use fleet_operations::views::{AbandonedSite, MovedJob};
 
 use crate::commands::confirm_or_refuse;
-use crate::error::Failure;
+use crate::error::{Failure, invalid};
 use crate::session::Session;
 use crate::table::Column;
 use crate::{interruption, render};
@@ -63,9 +65,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::List { site, limit, page } => list(session, site, limit, page).await,
         Command::Abandon { job: Some(job), yes, .. } => {
             confirm_risk(yes, &format!("Queue job {job} here again? It may run twice if the other site has it."))?;
-            let done = abandon(session, job).await?;
-            let text = || format!("{} {}", views::job_id(&done.job_id).unwrap_or_default(), done.state);
-            Ok(render::data(session.format, &MovedJob::from(&done), text)?)
+            Ok(show(session, &session.run(jobs::OUTBOX_ABANDON, None, Which { job }).await?)?)
         }
         Command::Abandon { site, yes, .. } => abandon_all(session, site.unwrap_or_default(), yes).await,
     }
@@ -73,42 +73,34 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
 
 /// `job recall`: recalls a job that is being sent to another site.
 pub(crate) async fn recall(session: &Session, job: String) -> Result<(), Failure> {
-    let recalled = session.call(session.client().recall_job(v1::RecallRequest { job })).await?;
-    let text = || format!("{} {}", views::job_id(&recalled.job_id).unwrap_or_default(), recalled.state);
-    render::data(session.format, &MovedJob::from(&recalled), text)?;
+    show(session, &session.run(jobs::RECALL, None, Which { job }).await?)?;
     render::say("The job returns unless the other site has accepted it already. `fleetctl job get` shows the result.");
     Ok(())
 }
 
+fn show(session: &Session, job: &MovedJob) -> Result<(), Error> {
+    render::data(session.format, job, || format!("{} {}", job.job_id.as_deref().unwrap_or_default(), job.state))
+}
+
 async fn list(session: &Session, site: Option<String>, limit: u32, page: Option<String>) -> Result<(), Failure> {
-    let after = match page {
-        None => Vec::new(),
-        Some(page) => {
-            let parsed: Result<fleet_core::JobId, _> = page.parse();
-            let invalid = |_| {
-                crate::error::invalid(format!("`{page}` is not a page; use the value printed below the previous page"))
-            };
-            parsed.map_err(invalid)?.as_bytes().to_vec()
-        }
-    };
-    let request = v1::ListOutboxRequest { site: site.unwrap_or_default(), limit, after };
-    let response = session.call(session.client().list_outbox(request)).await?;
-    render::data(session.format, &Outbox::from(&response), || {
-        let rows = response.jobs.iter().map(|job| {
-            vec![
-                views::job_id(&job.job_id).unwrap_or_default(),
-                job.workflow.clone(),
-                job.site.clone(),
-                job.state.clone(),
-                if job.accepted { "yes" } else { "no" }.to_owned(),
-                render::minute(job.since_ms),
-                job.wish.clone(),
-                job.reason.clone(),
-            ]
-        });
-        render::columns(&COLUMNS, rows)
-    })?;
-    render::say_next(session.format, "jobs", &views::job_id(&response.next).unwrap_or_default());
+    if let Some(page) = page.as_ref().filter(|page| page.parse::<JobId>().is_err()) {
+        return Err(invalid(format!("`{page}` is not a page; use the value printed below the previous page")).into());
+    }
+    let found = session.run(sites::OUTBOX_LIST, None, Page { to: site.unwrap_or_default(), limit, page }).await?;
+    let rows = found.jobs.iter().cloned().map(|job| {
+        vec![
+            job.job_id.unwrap_or_default(),
+            job.workflow,
+            job.site,
+            job.state,
+            if job.accepted { "yes" } else { "no" }.to_owned(),
+            render::minute_of(job.since.as_deref()),
+            job.wish.unwrap_or_default(),
+            job.reason.unwrap_or_default(),
+        ]
+    });
+    render::data(session.format, &found, || render::columns(&COLUMNS, rows))?;
+    render::say_next(session.format, "jobs", found.next.as_deref().unwrap_or_default());
     Ok(())
 }
 
@@ -116,24 +108,19 @@ fn confirm_risk(yes: bool, question: &str) -> Result<(), Failure> {
     confirm_or_refuse(yes, question, "may run jobs twice", "--yes")
 }
 
-async fn abandon(session: &Session, job: String) -> Result<v1::AbandonResponse, Failure> {
-    Ok(session.call(session.client().abandon_move(v1::AbandonRequest { job })).await?)
-}
-
 /// Abandons every job for a lost site.
 async fn abandon_all(session: &Session, site: String, yes: bool) -> Result<(), Failure> {
     confirm_risk(yes, &format!("Queue all jobs for site {site} here again? Jobs that it has may run twice."))?;
-    let (mut done, mut after) = (0_u64, Vec::new());
+    let (mut done, mut page) = (0_u64, None);
     loop {
-        let request = v1::ListOutboxRequest { site: site.clone(), limit: PAGE, after };
-        let page = session.call(session.client().list_outbox(request)).await?;
-        for job in &page.jobs {
+        let found = session.run(sites::OUTBOX_LIST, None, Page { to: site.clone(), limit: PAGE, page }).await?;
+        for job in found.jobs {
             interruption::advise(format!("{done} jobs were queued here again. Repeat the command for the others."))?;
-            abandon(session, views::job_id(&job.job_id).unwrap_or_default()).await?;
+            session.run(jobs::OUTBOX_ABANDON, None, Which { job: job.job_id.unwrap_or_default() }).await?;
             done += 1;
         }
-        after = page.next;
-        if after.is_empty() {
+        page = found.next;
+        if page.is_none() {
             break;
         }
     }
@@ -142,5 +129,5 @@ async fn abandon_all(session: &Session, site: String, yes: bool) -> Result<(), F
         super::site::named(session, &site).await?;
     }
     let text = || format!("{done} jobs were queued here again.");
-    Ok(render::data(session.format, &AbandonedSite::new(&site, done), text)?)
+    Ok(render::data(session.format, &AbandonedSite { site, jobs: done }, text)?)
 }

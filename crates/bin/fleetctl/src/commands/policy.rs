@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
-use fleet_operations::views::{Policies, Policy};
-use fleet_protocol::pb::v1;
+use fleet_operations::Nothing;
+use fleet_operations::policies::{self, Limits, Which};
+use fleet_operations::views::Policy;
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_priority, parse_rate, read_flag};
@@ -55,33 +56,22 @@ pub(crate) struct Jobs {
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
-    let client = session.client();
     match command {
         Command::Set { jobs: Jobs { namespace, capability }, quota, calendar, slots, max_priority, deny, allow: _ } => {
             let (quota, period) = if deny { Some((0, Duration::from_secs(1))) } else { quota }.unzip();
-            let calendar = calendar.map(|calendar| read_flag("calendar", "", &calendar)).transpose()?;
-            let calendar = calendar.map(|calendar| calendar.to_string()).unwrap_or_default();
-            let period_ms = period.map_or(0, milliseconds);
-            let request = v1::Policy {
-                namespace,
-                capability,
-                quota,
-                period_ms,
-                calendar,
-                slots_max: slots,
-                priority_max: max_priority,
-                ..v1::Policy::default()
-            };
-            let policy = session.call(client.put_policy(request)).await?;
-            render::data(session.format, &Policy::from(&policy), || table(std::slice::from_ref(&policy)))?;
+            let unchecked_calendar = calendar.map(|calendar| read_flag("calendar", "", &calendar)).transpose()?;
+            let (which, period_ms) = (Which { namespace, capability }, period.map(milliseconds));
+            let limits = Limits { which, quota, period_ms, calendar: None, unchecked_calendar, slots, max_priority };
+            let policy = session.run(policies::SET, None, limits).await?;
+            render::data(session.format, &policy, || table(std::slice::from_ref(&policy)))?;
         }
         Command::List => {
-            let response = session.call(client.list_policies(v1::ListPoliciesRequest {})).await?;
-            render::data(session.format, &Policies::from(&response), || table(&response.policies))?;
+            let found = session.run(policies::LIST, None, Nothing {}).await?;
+            render::data(session.format, &found, || table(&found.policies))?;
         }
         Command::Delete(Jobs { namespace, capability }) => {
-            let policy = session.call(client.delete_policy(v1::DeletePolicyRequest { namespace, capability })).await?;
-            render::data(session.format, &Policy::from(&policy), String::new)?;
+            let policy = session.run(policies::DELETE, None, Which { namespace, capability }).await?;
+            render::data(session.format, &policy, String::new)?;
             render::say(&format!(
                 "Deleted the policy for namespace {} and capability {}.",
                 policy.namespace, policy.capability
@@ -91,26 +81,18 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
     Ok(())
 }
 
-fn table(policies: &[v1::Policy]) -> String {
+fn table(policies: &[Policy]) -> String {
     let rows = policies.iter().map(|policy| {
         let quota = match policy.quota {
             None => "unlimited".to_owned(),
             Some(0) => "denied".to_owned(),
-            Some(count) => format!("{count} per {}", render::duration(policy.period_ms)),
+            Some(count) => format!("{count} per {}", render::duration(policy.period_ms.unwrap_or_default())),
         };
-        let mut started: Vec<String> = policy.started.iter().map(|(name, count)| format!("{name} {count}")).collect();
-        started.sort();
+        let started: Vec<String> = policy.started.iter().map(|(name, count)| format!("{name} {count}")).collect();
         let [slots, priority] =
-            [policy.slots_max, policy.priority_max].map(|max| max.map(|max| max.to_string()).unwrap_or_default());
-        vec![
-            policy.namespace.clone(),
-            policy.capability.clone(),
-            quota,
-            started.join(", "),
-            slots,
-            priority,
-            policy.calendar.clone(),
-        ]
+            [policy.slots, policy.max_priority].map(|max| max.map(|max| max.to_string()).unwrap_or_default());
+        let calendar = if policy.calendar.is_null() { String::new() } else { policy.calendar.to_string() };
+        vec![policy.namespace.clone(), policy.capability.clone(), quota, started.join(", "), slots, priority, calendar]
     });
     render::table(&["NAMESPACE", "CAPABILITY", "QUOTA", "STARTED", "SLOTS", "MAX PRIORITY", "CALENDAR"], rows)
 }

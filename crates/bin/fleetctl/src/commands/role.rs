@@ -1,8 +1,9 @@
 //! `role`: shows the roles for API keys and users, and creates further ones.
 
 use clap::Subcommand;
-use fleet_operations::views::{DeletedRole, Role, Roles};
-use fleet_protocol::pb::v1;
+use fleet_operations::Nothing;
+use fleet_operations::users::{self, RoleActions, Which};
+use fleet_operations::views::Role;
 
 use crate::error::Failure;
 use crate::render;
@@ -32,31 +33,26 @@ pub(crate) enum Command {
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
-    let client = session.client();
     match command {
         Command::List => {
-            let response = session.call(client.list_roles(v1::ListRolesRequest {})).await?;
-            render::data(session.format, &Roles::from(&response), || {
-                let rows =
-                    response.roles.iter().map(|role| vec![role.name.clone(), role.actions.join(" ") + limit(role)]);
-                render::wrapped(&["ROLE", "ACTIONS"], rows)
-            })?;
+            let found = session.run(users::ROLE_LIST, None, Nothing {}).await?;
+            let rows = found.roles.iter().map(|role| vec![role.name.clone(), role.actions.join(" ") + limit(role)]);
+            render::data(session.format, &found, || render::wrapped(&["ROLE", "ACTIONS"], rows))?;
         }
         Command::Create { name, actions, deployed_only } => {
-            let role = session.call(client.put_role(v1::PutRoleRequest { name, actions, deployed_only })).await?;
-            render::data(session.format, &Role::from(&role), String::new)?;
+            let role = session.run(users::ROLE_SET, None, RoleActions { name, actions, deployed_only }).await?;
+            render::data(session.format, &role, String::new)?;
             render::say(&format!("Role {} includes {}{}.", role.name, role.actions.join(", "), limit(&role)));
         }
         Command::Delete { name } => {
-            let request = v1::DeleteRoleRequest { name };
-            session.call(client.delete_role(request.clone())).await?;
-            render::data(session.format, &DeletedRole::from(&request), String::new)?;
-            render::say(&format!("Deleted role {}.", request.name));
+            let deleted = session.run(users::ROLE_DELETE, None, Which { name }).await?;
+            render::data(session.format, &deleted, String::new)?;
+            render::say(&format!("Deleted role {}.", deleted.name));
         }
     }
     Ok(())
 }
 
-fn limit(role: &v1::Role) -> &'static str {
+fn limit(role: &Role) -> &'static str {
     if role.deployed_only { " (only deployed workflows)" } else { "" }
 }

@@ -1,7 +1,7 @@
 //! The flags for the scope of a key or user.
 
 use clap::Args;
-use fleet_protocol::pb::v1;
+use fleet_protocol::scope::Scope;
 
 /// The objects to which a role applies.
 #[derive(Debug, Args)]
@@ -20,13 +20,8 @@ pub(crate) struct ScopeFlags {
 
 impl ScopeFlags {
     /// The scope; `None` without flags.
-    pub(super) fn given(self) -> Option<v1::Scope> {
+    pub(super) fn given(self) -> Option<Scope> {
         let Self { namespaces, queues, sites } = self;
-        Some(v1::Scope { namespaces, queues, sites }).filter(|scope| *scope != v1::Scope::default())
+        Some(Scope { namespaces, queues, sites }).filter(|scope| !scope.is_unlimited())
     }
-}
-
-/// A scope in words.
-pub(super) fn words(scope: Option<&v1::Scope>) -> String {
-    fleet_protocol::scope::Scope::from(scope.cloned()).to_string()
 }

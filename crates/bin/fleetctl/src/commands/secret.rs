@@ -3,16 +3,14 @@
 mod value;
 
 use clap::{Args, Subcommand};
-use fleet_core::Error;
-use fleet_operations::views::Secrets;
-use fleet_protocol::FleetClient;
-use fleet_protocol::client::Repeat;
-use fleet_protocol::pb::v1;
-use fleet_protocol::pb::v1::secrets_client::SecretsClient;
+use fleet_core::{Error, SiteName};
+use fleet_operations::Nothing;
+use fleet_operations::secrets::{self, NewSecret, NewValue, Which};
+use fleet_operations::views::{Secret, Secrets};
 
 use self::value::ValueFlags;
 use super::confirm;
-use crate::error::{Failure, report};
+use crate::error::{Failure, invalid, report};
 use crate::render;
 use crate::session::Session;
 
@@ -72,10 +70,11 @@ pub(crate) struct Sites {
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::Set { name, value, namespaces, sites } => {
-            let request = v1::SetSecretRequest { value: value.read(&name)?, name, namespaces };
-            let set = async |client: &FleetClient| {
-                let secret = client.ask(Repeat::AtLeader, SecretsClient::set_secret, request.clone()).await?;
-                if request.namespaces.is_empty() && secret.namespaces == ["*"] {
+            let new =
+                NewSecret { new: NewValue { value: value.read(&name)?.into(), which: Which { name } }, namespaces };
+            let set = async |site: Option<&str>| {
+                let secret = session.run(secrets::SET, site, new.clone()).await?;
+                if new.namespaces.is_empty() && secret.namespaces == ["*"] {
                     let site = &secret.site;
                     render::say(&format!(
                         "All namespaces of site {site} may use this secret. Limit it with `--namespace`."
@@ -86,23 +85,16 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             at_each(session, sites, set).await
         }
         Command::Rotate { name, value, sites } => {
-            let request = v1::RotateSecretRequest { value: value.read(&name)?, name };
-            let rotate = async |client: &FleetClient| {
-                Ok(vec![client.ask(Repeat::AtLeader, SecretsClient::rotate_secret, request.clone()).await?])
-            };
-            at_each(session, sites, rotate).await
+            let new = NewValue { value: value.read(&name)?.into(), which: Which { name } };
+            at_each(session, sites, async |site| Ok(vec![session.run(secrets::ROTATE, site, new.clone()).await?])).await
         }
         Command::List(sites) => {
-            let list = async |client: &FleetClient| {
-                Ok(client.ask(Repeat::Safe, SecretsClient::list_secrets, v1::ListSecretsRequest {}).await?.secrets)
-            };
-            at_each(session, sites, list).await
+            at_each(session, sites, async |site| Ok(session.run(secrets::LIST, site, Nothing {}).await?.secrets)).await
         }
         Command::Delete { name, yes, sites } => {
             confirm(yes, &format!("Delete the secret {}? Jobs that need it will fail.", render::one_line(&name)))?;
-            let request = v1::DeleteSecretRequest { name };
-            let delete = async |client: &FleetClient| {
-                let secret = client.ask(Repeat::OnceAtLeader, SecretsClient::delete_secret, request.clone()).await?;
+            let delete = async |site: Option<&str>| {
+                let secret = session.run(secrets::DELETE, site, Which { name: name.clone() }).await?;
                 render::say(&format!("Deleted the secret {} at site {}.", secret.name, secret.site));
                 Ok(vec![secret])
             };
@@ -115,17 +107,18 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
 async fn at_each(
     session: &Session,
     Sites { mut names }: Sites,
-    call: impl AsyncFn(&FleetClient) -> Result<Vec<v1::SecretInfo>, Error>,
+    call: impl AsyncFn(Option<&str>) -> Result<Vec<Secret>, Error>,
 ) -> Result<(), Failure> {
     if names.is_empty() {
-        return Ok(print(session, &session.call(call(session.client())).await?)?);
+        return Ok(print(session, call(None).await?)?);
     }
     names.sort();
     names.dedup();
-    let clients = names.iter().map(|site| session.client_at(Some(site))).collect::<Result<Vec<_>, Error>>()?;
+    // A malformed name must change no site.
+    names.iter().try_for_each(|site| site.parse::<SiteName>().map(drop)).map_err(invalid)?;
     let (mut secrets, mut failed, mut kind) = (Vec::new(), Vec::new(), None);
-    for (site, client) in names.iter().zip(&clients) {
-        match session.call(call(client)).await {
+    for site in &names {
+        match call(Some(site)).await {
             Ok(found) => secrets.extend(found),
             Err(error) => {
                 kind = Some(error.kind);
@@ -135,7 +128,7 @@ async fn at_each(
         }
     }
     if failed.len() < names.len() {
-        print(session, &secrets)?;
+        print(session, secrets)?;
         if !failed.is_empty() {
             render::say(&format!("Not all sites succeeded. Repeat the command with `{}`.", failed.join(" ")));
         }
@@ -151,11 +144,10 @@ fn at_site(site: &str, mut error: Error) -> Error {
     error
 }
 
-fn print(session: &Session, secrets: &[v1::SecretInfo]) -> Result<(), Error> {
-    let rows = secrets.iter().map(|secret| {
-        vec![secret.name.clone(), secret.site.clone(), secret.namespaces.join(", "), render::minute(secret.changed_ms)]
+fn print(session: &Session, secrets: Vec<Secret>) -> Result<(), Error> {
+    let found = Secrets { secrets };
+    let rows = found.secrets.iter().cloned().map(|secret| {
+        vec![secret.name, secret.site, secret.namespaces.join(", "), render::minute_of(secret.changed_at.as_deref())]
     });
-    render::data(session.format, &Secrets::from(secrets), || {
-        render::table(&["NAME", "SITE", "NAMESPACES", "CHANGED"], rows)
-    })
+    render::data(session.format, &found, || render::table(&["NAME", "SITE", "NAMESPACES", "CHANGED"], rows))
 }

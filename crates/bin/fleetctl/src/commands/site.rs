@@ -3,8 +3,9 @@
 use clap::Subcommand;
 use fleet_core::time::age;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
-use fleet_operations::views::{self, Recovery, RemovedSite, Sites};
-use fleet_protocol::pb::v1;
+use fleet_operations::sites::{self, Recover, Which};
+use fleet_operations::views::{Recovery, Site};
+use fleet_operations::{Nothing, status};
 
 use crate::error::Failure;
 use crate::render;
@@ -67,37 +68,36 @@ pub(crate) enum Command {
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::List => {
-            let response = sites(session).await?;
-            Ok(render::data(session.format, &Sites::from(&response), || table(&response.sites))?)
+            let found = session.run(sites::LIST, None, Nothing {}).await?;
+            Ok(render::data(session.format, &found, || table(&found.sites))?)
         }
         Command::Get { name } => {
             let site = named(session, &name).await?;
-            Ok(render::data(session.format, &views::Site::from(&site), || details(&site))?)
+            Ok(render::data(session.format, &site, || details(&site))?)
         }
         Command::Remove { name, yes } => {
             let question = format!(
                 "Remove site {name} and all its nodes permanently? Jobs that are being sent to it are queued again and may run twice."
             );
             super::confirm_or_refuse(yes, &question, "removes a site permanently", "--yes")?;
-            let request = v1::RemoveSiteRequest { site: name.clone() };
-            session.call(session.client().remove_site(request.clone())).await?;
-            render::data(session.format, &RemovedSite::from(&request), String::new)?;
+            let removed = session.run(sites::REMOVE, None, Which { name: name.clone() }).await?;
+            render::data(session.format, &removed, String::new)?;
             render::say(&format!("Removed site {name}. Other sites are notified as soon as they are connected."));
             Ok(())
         }
         Command::Recover { site, accept_loss, release_hold } => {
-            let site = match site {
+            let name = match site {
                 Some(site) => site,
-                None => own_site(session).await?,
+                None => session.run(status::STATUS, None, Nothing {}).await?.site.unwrap_or_default().name,
             };
-            recover(session, v1::RecoverSiteRequest { site, accept_loss, release_hold }).await
+            recover(session, Recover { name, accept_loss, release_hold }).await
         }
     }
 }
 
 /// Without `accept_loss` in the request, shows a preview and asks for confirmation first.
-async fn recover(session: &Session, request: v1::RecoverSiteRequest) -> Result<(), Failure> {
-    let response = session.call(session.client().recover_site(request.clone())).await?;
+async fn recover(session: &Session, request: Recover) -> Result<(), Failure> {
+    let response = session.run(sites::RECOVER, None, request.clone()).await?;
     if request.accept_loss || request.release_hold {
         return Ok(show_recovery(session, &response)?);
     }
@@ -108,16 +108,15 @@ async fn recover(session: &Session, request: v1::RecoverSiteRequest) -> Result<(
     }
     let question = "Recover the site? Data that only the lost voters had is lost, and the jobs above may run twice.";
     super::confirm_or_refuse(false, question, "deletes data", "--accept-loss")?;
-    let request = v1::RecoverSiteRequest { accept_loss: true, ..request };
-    let response = session.call(session.client().recover_site(request)).await?;
+    let response = session.run(sites::RECOVER, None, Recover { accept_loss: true, ..request }).await?;
     Ok(show_recovery(session, &response)?)
 }
 
-fn show_recovery(session: &Session, response: &v1::RecoverSiteResponse) -> Result<(), Error> {
-    render::data(session.format, &Recovery::from(response), || recovery(response))
+fn show_recovery(session: &Session, response: &Recovery) -> Result<(), Error> {
+    render::data(session.format, response, || recovery(response))
 }
 
-fn recovery(response: &v1::RecoverSiteResponse) -> String {
+fn recovery(response: &Recovery) -> String {
     let mut text = format!("epoch {}", response.epoch);
     if response.applied_index > 0 {
         text.push_str(&format!(", data up to log entry {}", response.applied_index));
@@ -133,32 +132,23 @@ fn recovery(response: &v1::RecoverSiteResponse) -> String {
     text
 }
 
-async fn sites(session: &Session) -> Result<v1::ListSitesResponse, Error> {
-    session.call(session.client().list_sites(v1::ListSitesRequest {})).await
-}
-
 /// The site `name`, also if it was removed.
-pub(super) async fn named(session: &Session, name: &str) -> Result<v1::Site, Error> {
-    let site = sites(session).await?.sites.into_iter().find(|site| site.name == name);
+pub(super) async fn named(session: &Session, name: &str) -> Result<Site, Error> {
+    let site = session.run(sites::LIST, None, Nothing {}).await?.sites.into_iter().find(|site| site.name == name);
     site.ok_or_else(|| {
         Error::new(ErrorKind::NotFound, format!("no site `{name}`")).with_next_step("Run `fleetctl site list`.")
     })
 }
 
-async fn own_site(session: &Session) -> Result<String, Error> {
-    let status = session.call(session.client().get_status(v1::GetStatusRequest {})).await?;
-    Ok(status.site.unwrap_or_default().name)
-}
-
-fn table(sites: &[v1::Site]) -> String {
+fn table(sites: &[Site]) -> String {
     let rows = sites.iter().map(|site| {
         let held = if site.held { "held" } else { "" };
         vec![
             site.name.clone(),
             state(site, now()),
-            count(site.nodes),
-            if site.own { site.epoch.to_string() } else { String::new() },
-            site.leader.clone(),
+            number(site.nodes),
+            number(site.epoch),
+            site.leader.clone().unwrap_or_default(),
             site.voters.join(", "),
             held.to_owned(),
         ]
@@ -166,12 +156,12 @@ fn table(sites: &[v1::Site]) -> String {
     render::columns(&COLUMNS, rows)
 }
 
-fn details(site: &v1::Site) -> String {
-    let mut lines = vec![("site", site.name.clone()), ("state", state(site, now())), ("nodes", count(site.nodes))];
+fn details(site: &Site) -> String {
+    let mut lines = vec![("site", site.name.clone()), ("state", state(site, now())), ("nodes", number(site.nodes))];
     if site.own {
         lines.extend([
-            ("epoch", site.epoch.to_string()),
-            ("leader", site.leader.clone()),
+            ("epoch", number(site.epoch)),
+            ("leader", site.leader.clone().unwrap_or_default()),
             ("voters", site.voters.join(", ")),
             ("learners", site.learners.join(", ")),
             ("held", site.held.to_string()),
@@ -181,8 +171,8 @@ fn details(site: &v1::Site) -> String {
     render::list(&lines)
 }
 
-fn count(nodes: Option<u32>) -> String {
-    nodes.map(|nodes| nodes.to_string()).unwrap_or_default()
+fn number(number: Option<impl ToString>) -> String {
+    number.map(|number| number.to_string()).unwrap_or_default()
 }
 
 fn now() -> Timestamp {
@@ -190,9 +180,11 @@ fn now() -> Timestamp {
 }
 
 /// The state of a site, for people.
-pub(super) fn state(site: &v1::Site, now: Timestamp) -> String {
+pub(super) fn state(site: &Site, now: Timestamp) -> String {
     match site.state.as_str() {
-        "silent" => format!("last contact {} ago", age(now.saturating_since(Timestamp(site.heard_ms)))),
+        "silent" => {
+            format!("last contact {} ago", age(now.saturating_since(Timestamp(site.heard_ms.unwrap_or_default()))))
+        }
         "unheard" => "not contacted yet".to_owned(),
         state => state.to_owned(),
     }
@@ -205,7 +197,8 @@ mod tests {
     #[test]
     fn disconnected_site_shows_its_last_contact() {
         let now = Timestamp(20_000_000);
-        let site = |state: &str, heard_ms| v1::Site { state: state.to_owned(), heard_ms, ..v1::Site::default() };
+        let site =
+            |state: &str, heard_ms| Site { state: state.to_owned(), heard_ms: Some(heard_ms), ..Site::default() };
         assert_eq!(state(&site("alive", 1), now), "alive");
         assert_eq!(state(&site("silent", 20_000_000 - 3 * 3_600_000 - 5), now), "last contact 3 h ago");
         assert_eq!(state(&site("silent", 20_000_001), now), "last contact 0 s ago", "after the clock was set back");
@@ -214,7 +207,7 @@ mod tests {
 
     #[test]
     fn recovery_lists_doubtful_jobs_and_counts_the_rest() {
-        let response = v1::RecoverSiteResponse {
+        let response = Recovery {
             epoch: 2,
             doubtful_jobs: vec!["a".to_owned(), "b".to_owned()],
             doubtful_count: 12,
@@ -225,7 +218,7 @@ mod tests {
             recovery(&response),
             "epoch 2, data up to log entry 40\nmay run twice: a\nmay run twice: b\n…and 10 more"
         );
-        let few = v1::RecoverSiteResponse { doubtful_count: 2, ..response };
+        let few = Recovery { doubtful_count: 2, ..response };
         assert_eq!(recovery(&few), "epoch 2, data up to log entry 40\nmay run twice: a\nmay run twice: b");
     }
 }

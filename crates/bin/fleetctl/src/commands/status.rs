@@ -1,10 +1,11 @@
 //! `status`: shows the status of fleet, site and queue.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use fleet_core::{Clock, SystemClock, Timestamp};
-use fleet_operations::views::Status;
-use fleet_protocol::pb::v1;
+use fleet_operations::Nothing;
+use fleet_operations::status::STATUS;
+use fleet_operations::views::{Check, Site, Status};
 
 use super::site::state;
 use crate::error::Failure;
@@ -15,16 +16,16 @@ use crate::session::Session;
 const NAMED_MAX: usize = 4;
 
 pub(crate) async fn run(session: &Session) -> Result<(), Failure> {
-    let status = session.call(session.client().get_status(v1::GetStatusRequest {})).await?;
-    Ok(render::data(session.format, &Status::from(&status), || text(&status))?)
+    let status = session.run(STATUS, None, Nothing {}).await?;
+    Ok(render::data(session.format, &status, || text(&status))?)
 }
 
 /// The status for people, also for `top`.
-pub(crate) fn text(status: &v1::Status) -> String {
+pub(crate) fn text(status: &Status) -> String {
     let site = status.site.clone().unwrap_or_default();
-    let fleet = fleet_core::FleetId::from_slice(&status.fleet_id).map(|id| id.to_string()).unwrap_or_default();
+    let fleet = status.fleet_id.as_deref().unwrap_or_default();
     let kind = if status.dev { " (development)" } else { "" };
-    let leader = if site.leader.is_empty() { "none known".to_owned() } else { site.leader.clone() };
+    let leader = site.leader.clone().unwrap_or_else(|| "none known".to_owned());
     let held = if site.held { ", on hold after a recovery" } else { "" };
     let mut rows = vec![("fleet", format!("{fleet}{kind}")), ("health", status.health.clone())];
     rows.extend(checks(&status.checks));
@@ -36,7 +37,7 @@ pub(crate) fn text(status: &v1::Status) -> String {
         ("nodes", counts(&status.nodes)),
         (
             "jobs",
-            counts(&status.jobs) + if site.leader.is_empty() { ", may be incomplete without a leader" } else { "" },
+            counts(&status.jobs) + if site.leader.is_none() { ", may be incomplete without a leader" } else { "" },
         ),
     ]);
     if !status.other_sites.is_empty() {
@@ -46,22 +47,21 @@ pub(crate) fn text(status: &v1::Status) -> String {
 }
 
 /// The checks that found a problem, and what to do about them.
-fn checks(checks: &[v1::Check]) -> Vec<(&'static str, String)> {
-    let problems: Vec<&v1::Check> = checks.iter().filter(|check| check.result != "ok").collect();
+fn checks(checks: &[Check]) -> Vec<(&'static str, String)> {
+    let problems: Vec<&Check> = checks.iter().filter(|check| check.result != "ok").collect();
     if problems.is_empty() {
         return vec![("checks", format!("{} ok", checks.len()))];
     }
-    let problem = |check: &&v1::Check| ("checks", format!("{} {}: {}", check.name, check.result, check.detail));
+    let problem = |check: &&Check| ("checks", format!("{} {}: {}", check.name, check.result, check.detail));
     let mut rows: Vec<_> = problems.iter().map(problem).collect();
-    let mut next_steps: Vec<&str> = problems.iter().map(|check| check.next_step.as_str()).collect();
-    next_steps.retain(|next_step| !next_step.is_empty());
+    let mut next_steps: Vec<&str> = problems.iter().filter_map(|check| check.next_step.as_deref()).collect();
     next_steps.dedup();
     rows.extend(next_steps.into_iter().map(|next_step| ("next", next_step.to_owned())));
     rows
 }
 
 /// The number of connected sites, and the state of each site that is disconnected or has no leader.
-fn other_sites(sites: &[v1::Site], now: Timestamp) -> String {
+fn other_sites(sites: &[Site], now: Timestamp) -> String {
     let linked = sites.iter().filter(|site| matches!(site.state.as_str(), "alive" | "leaderless"));
     let others: Vec<_> = sites.iter().filter(|site| site.state != "alive").collect();
     let named = others.iter().take(NAMED_MAX).map(|site| format!("{} {}", site.name, state(site, now)));
@@ -73,14 +73,10 @@ fn other_sites(sites: &[v1::Site], now: Timestamp) -> String {
     parts.join(", ")
 }
 
-fn counts<N: Copy + Into<u64>>(map: &HashMap<String, N>) -> String {
-    let mut parts: Vec<(&str, u64)> = map.iter().map(|(name, count)| (name.as_str(), (*count).into())).collect();
-    parts.retain(|(_, count)| *count > 0);
-    parts.sort_unstable();
-    if parts.is_empty() {
-        return "none".to_owned();
-    }
-    parts.iter().map(|(name, count)| format!("{count} {name}")).collect::<Vec<_>>().join(", ")
+fn counts(counts: &BTreeMap<String, u64>) -> String {
+    let parts: Vec<_> =
+        counts.iter().filter(|(_, count)| **count > 0).map(|(name, count)| format!("{count} {name}")).collect();
+    if parts.is_empty() { "none".to_owned() } else { parts.join(", ") }
 }
 
 #[cfg(test)]
@@ -89,12 +85,12 @@ mod tests {
 
     #[test]
     fn problems_are_shown_with_their_next_step() {
-        let check = |name: &str, result: &str, next_step: &str| v1::Check {
+        let check = |name: &str, result: &str, next_step: &str| Check {
             name: name.to_owned(),
             result: result.to_owned(),
             detail: "as found".to_owned(),
-            next_step: next_step.to_owned(),
-            ..v1::Check::default()
+            next_step: (!next_step.is_empty()).then(|| next_step.to_owned()),
+            node: None,
         };
         assert_eq!(checks(&[check("disk", "ok", "")]), [("checks", "1 ok".to_owned())]);
         let found = [check("disk", "ok", ""), check("group", "warn", "Wait."), check("voters", "warn", "Restart c.")];
@@ -106,11 +102,11 @@ mod tests {
     #[test]
     fn unavailable_sites_are_named_up_to_a_limit() {
         let now = Timestamp(20_000_000);
-        let site = |number: u32, state: &str| v1::Site {
+        let site = |number: u32, state: &str| Site {
             name: format!("plant-{number}"),
             state: state.to_owned(),
-            heard_ms: 20_000_000 - 3 * 3_600_000 - 5,
-            ..v1::Site::default()
+            heard_ms: Some(20_000_000 - 3 * 3_600_000 - 5),
+            ..Site::default()
         };
         assert_eq!(other_sites(&[site(1, "alive"), site(2, "alive")], now), "2 of 2 others connected");
         let cut = [site(1, "alive"), site(2, "silent"), site(3, "unheard")];
@@ -120,6 +116,6 @@ mod tests {
         assert_eq!(other_sites(&leaderless, now), "2 of 2 others connected, plant-2 leaderless");
         let many: Vec<_> = (0..40).map(|number| site(number, "silent")).collect();
         assert!(other_sites(&many, now).ends_with("plant-3 last contact 3 h ago, 36 more unavailable"));
-        assert!(!text(&v1::Status::default()).contains("sites"), "a fleet of one site has no others");
+        assert!(!text(&Status::default()).contains("sites"), "a fleet of one site has no others");
     }
 }

@@ -1,14 +1,14 @@
 //! `store`: shows and shrinks the database files of nodes.
 
 use clap::Subcommand;
-use fleet_operations::views::maintenance::{Store, Stores};
+use fleet_operations::views::maintenance::Store;
 use fleet_operations::views::size;
-use serde_json::json;
+use fleet_operations::{Nothing, maintenance};
 
 use super::node::restart;
 use crate::error::Failure;
+use crate::render;
 use crate::session::Session;
-use crate::{operation, render};
 
 /// Commands of `store`.
 #[derive(Debug, Subcommand)]
@@ -26,11 +26,11 @@ pub(crate) enum Command {
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::Status { site } => {
-            let stores: Stores = operation::run(session, "store status", json!({ "site": site })).await?;
+            let stores = session.run(maintenance::STORE_STATUS, site.as_deref(), Nothing {}).await?;
             let table = || render::table(&["NODE", "STORE", "DISK FREE", "PROBLEM"], stores.nodes.iter().map(row));
             Ok(render::data(session.format, &stores, table)?)
         }
-        Command::Compact(flags) => restart::run(session, "store compact", &flags).await,
+        Command::Compact(flags) => restart::run(session, maintenance::STORE_COMPACT, &flags).await,
     }
 }
 

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use fleet_operations::views::{self, CreatedToken, RevokedToken, Tokens};
-use fleet_protocol::pb::v1;
+use fleet_operations::{Nothing, tokens};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};
@@ -36,31 +35,24 @@ pub(crate) enum Command {
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
-    let client = session.client();
     match command {
         Command::Create { ttl, uses, site } => {
-            let ttl_ms = Some(milliseconds(ttl));
-            let request = v1::CreateTokenRequest { ttl_ms, uses, site: site.unwrap_or_default() };
-            let created = session.call(client.create_token(request)).await?;
-            render::data(session.format, &CreatedToken::from(&created), || created.token.clone())?;
-            let expires = views::time(created.expires_ms).unwrap_or_default();
-            render::say(&format!("Token {} expires at {expires}.", created.token_id));
+            let new = tokens::New { ttl_ms: Some(milliseconds(ttl)), uses: Some(uses), site: site.unwrap_or_default() };
+            let created = session.run(tokens::CREATE, None, new).await?;
+            render::data(session.format, &created, || created.token.clone())?;
+            render::say(&format!("Token {} expires at {}.", created.token_id, created.expires_at.unwrap_or_default()));
         }
         Command::List => {
-            let response = session.call(client.list_tokens(v1::ListTokensRequest {})).await?;
-            render::data(session.format, &Tokens::from(&response), || {
-                let rows = response.tokens.iter().map(|token| {
-                    let expires = views::time(token.expires_ms).unwrap_or_default();
-                    vec![token.token_id.clone(), token.site.clone(), token.uses_left.to_string(), expires]
-                });
-                render::table(&["TOKEN", "SITE", "USES LEFT", "EXPIRES"], rows)
-            })?;
+            let found = session.run(tokens::LIST, None, Nothing {}).await?;
+            let rows = found.tokens.iter().cloned().map(|token| {
+                vec![token.token_id, token.site, token.uses_left.to_string(), token.expires_at.unwrap_or_default()]
+            });
+            render::data(session.format, &found, || render::table(&["TOKEN", "SITE", "USES LEFT", "EXPIRES"], rows))?;
         }
         Command::Revoke { id } => {
-            let request = v1::RevokeTokenRequest { token_id: id };
-            session.call(client.revoke_token(request.clone())).await?;
-            render::data(session.format, &RevokedToken::from(&request), String::new)?;
-            render::say(&format!("Revoked token {}.", request.token_id));
+            let revoked = session.run(tokens::REVOKE, None, tokens::Which { token: id }).await?;
+            render::data(session.format, &revoked, String::new)?;
+            render::say(&format!("Revoked token {}.", revoked.token_id));
         }
     }
     Ok(())

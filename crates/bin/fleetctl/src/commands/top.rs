@@ -7,9 +7,11 @@ use std::time::Duration;
 use crossterm::cursor::{Hide, MoveTo, Show};
 use crossterm::execute;
 use crossterm::terminal::{Clear, ClearType, EnterAlternateScreen, LeaveAlternateScreen};
-use fleet_core::{Clock, Error, SystemClock, Timestamp};
-use fleet_operations::views::Overview;
-use fleet_protocol::pb::v1;
+use fleet_core::{Clock, Error, SystemClock};
+use fleet_operations::filter::Conditions;
+use fleet_operations::status::STATUS;
+use fleet_operations::views::{Node, Overview};
+use fleet_operations::{Calls, Nothing, jobs, nodes};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::commands::{job, node, status};
@@ -29,58 +31,39 @@ const JOBS_MAX: u32 = 20;
 /// The states of a job that has not ended.
 const UNFINISHED: [&str; 7] = ["queued", "assigned", "running", "waiting", "suspended", "stopping", "transferring"];
 
-/// The data of one update.
-struct Sample {
-    at: Timestamp,
-    status: v1::Status,
-    nodes: Vec<v1::Node>,
-    /// `None` if the site has no leader: its jobs are unknown then.
-    jobs: Option<Vec<v1::Job>>,
-}
-
 pub(crate) async fn run(session: &Session) -> Result<(), Failure> {
     if session.format == Format::Table && io::stdout().is_terminal() && !progress::is_dumb_terminal() {
         return live(session).await;
     }
     let sample = session.call(Box::pin(sample(session))).await?;
-    Ok(render::data(session.format, &sample.view(), || sample.text(None))?)
+    Ok(render::data(session.format, &sample, || text(&sample, None))?)
 }
 
-async fn sample(session: &Session) -> Result<Sample, Error> {
-    let client = session.client();
-    let request = v1::ListJobsRequest {
-        states: UNFINISHED.map(str::to_owned).to_vec(),
-        limit: JOBS_MAX,
-        ..v1::ListJobsRequest::default()
-    };
-    let (status, nodes) =
-        tokio::try_join!(client.get_status(v1::GetStatusRequest {}), client.list_nodes(v1::ListNodesRequest {}))?;
-    let is_led = status.site.as_ref().is_some_and(|site| !site.leader.is_empty());
-    let jobs = if is_led { Some(client.list_jobs(request).await?.jobs) } else { None };
-    Ok(Sample { at: SystemClock.now(), status, nodes: nodes.nodes, jobs })
+/// The data of one update. It shows no progress line, which would disturb the screen.
+async fn sample(session: &Session) -> Result<Overview, Error> {
+    let calls = || Calls::through(session.client().clone());
+    let conditions = Conditions { state: UNFINISHED.map(str::to_owned).to_vec(), ..Conditions::default() };
+    let page = jobs::Page::latest(conditions, JOBS_MAX);
+    let (status, nodes) = tokio::try_join!(STATUS.call(calls(), Nothing {}), nodes::LIST.call(calls(), Nothing {}))?;
+    let is_led = status.site.as_ref().is_some_and(|site| site.leader.is_some());
+    let jobs = if is_led { Some(jobs::LIST.call(calls(), page).await?.jobs) } else { None };
+    Ok(Overview { at: SystemClock.now().to_string(), status, nodes: nodes.nodes, jobs })
 }
 
-impl Sample {
-    fn view(&self) -> Overview {
-        Overview::new(self.at, &self.status, &self.nodes, self.jobs.as_deref())
-    }
-
-    /// The sample for a screen with `height` lines, or complete without a screen. Half of the remaining lines are for
-    /// nodes.
-    fn text(&self, height: Option<usize>) -> String {
-        let status = status::text(&self.status);
-        let nodes_max = height.map(|height| height.saturating_sub(status.lines().count() + OTHER_LINES) / 2);
-        let nodes = nodes(&self.nodes, nodes_max.map_or(usize::MAX, |nodes_max| nodes_max.max(NODES_MIN)));
-        let jobs = self.jobs.as_ref().map_or_else(
-            || "The site has no leader, so its jobs are unknown. Run `fleetctl doctor`.".to_owned(),
-            |jobs| job::table(jobs),
-        );
-        format!("{}\n\n{status}\n\n{nodes}\n\n{jobs}", self.at)
-    }
+/// The sample for a screen with `height` lines, or complete without a screen. Half of the remaining lines are for nodes.
+fn text(sample: &Overview, height: Option<usize>) -> String {
+    let status = status::text(&sample.status);
+    let nodes_max = height.map(|height| height.saturating_sub(status.lines().count() + OTHER_LINES) / 2);
+    let nodes = nodes(&sample.nodes, nodes_max.map_or(usize::MAX, |nodes_max| nodes_max.max(NODES_MIN)));
+    let jobs = sample.jobs.as_deref().map_or_else(
+        || "The site has no leader, so its jobs are unknown. Run `fleetctl doctor`.".to_owned(),
+        job::table,
+    );
+    format!("{}\n\n{status}\n\n{nodes}\n\n{jobs}", sample.at)
 }
 
 /// A table of at most `nodes_max` nodes: those with a problem first, then the busiest ones.
-fn nodes(nodes: &[v1::Node], nodes_max: usize) -> String {
+fn nodes(nodes: &[Node], nodes_max: usize) -> String {
     if nodes.len() <= nodes_max {
         return node::table(nodes);
     }
@@ -117,7 +100,7 @@ async fn live(session: &Session) -> Result<(), Failure> {
         };
         let (width, height) =
             crossterm::terminal::size().map_or((80, 24), |(width, height)| (usize::from(width), usize::from(height)));
-        let text = last.as_ref().map(|sample| sample.text(Some(height))).unwrap_or_default();
+        let text = last.as_ref().map(|sample| text(sample, Some(height))).unwrap_or_default();
         draw(&fitting(&format!("{notice}{text}"), width, height))?;
     }
 }
@@ -151,35 +134,38 @@ impl Drop for Screen {
 
 #[cfg(test)]
 mod tests {
+    use fleet_operations::views::{Job, Status};
+    use fleet_protocol::pb::v1;
+
     use super::*;
 
     #[test]
     fn leaderless_site_shows_its_nodes() {
-        let nodes = vec![v1::Node { name: "p07-1".to_owned(), state: "down".to_owned(), ..v1::Node::default() }];
-        let sample = Sample { at: Timestamp(1), status: v1::Status::default(), nodes, jobs: None };
-        let text = sample.text(None);
+        let nodes = vec![Node { name: "p07-1".to_owned(), state: "down".to_owned(), ..Node::default() }];
+        let sample = Overview { at: String::new(), status: Status::default(), nodes, jobs: None };
+        let text = super::text(&sample, None);
         assert!(text.contains("none known") && text.contains("p07-1") && text.contains("fleetctl doctor"), "{text}");
-        let value = serde_json::to_value(sample.view()).unwrap();
+        let value = serde_json::to_value(&sample).unwrap();
         assert!(value["jobs"].is_null(), "unknown, which differs from none");
     }
 
     #[test]
     fn large_fleet_leaves_room_for_jobs() {
-        let node = |number: u32| v1::Node {
+        let node = |number: u32| Node {
             name: format!("node-{number}"),
             state: if number == 150 { "down" } else { "alive" }.to_owned(),
             slots_busy: u32::from(number == 160),
-            ..v1::Node::default()
+            ..Node::default()
         };
-        let job = v1::Job { workflow: "test/busy:1.0.0".to_owned(), ..v1::Job::default() };
+        let job = Job::from(&v1::Job { workflow: "test/busy:1.0.0".to_owned(), ..v1::Job::default() });
         let nodes = (0..200).map(node).collect();
-        let sample = Sample { at: Timestamp(1), status: v1::Status::default(), nodes, jobs: Some(vec![job]) };
+        let sample = Overview { at: String::new(), status: Status::default(), nodes, jobs: Some(vec![job]) };
         for (width, height) in [(80, 24), (160, 50)] {
-            let text = fitting(&sample.text(Some(height)), width, height);
+            let text = fitting(&super::text(&sample, Some(height)), width, height);
             for part in ["node-150", "node-160", "more nodes", "test/busy"] {
                 assert!(text.contains(part), "{part} is missing at {width}x{height}:\n{text}");
             }
         }
-        assert!(sample.text(None).contains("node-199"), "without a screen, all nodes are shown");
+        assert!(super::text(&sample, None).contains("node-199"), "without a screen, all nodes are shown");
     }
 }

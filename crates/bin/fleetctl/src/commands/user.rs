@@ -1,10 +1,12 @@
 //! `user`: manages people who sign in with a password.
 
 use clap::Subcommand;
-use fleet_operations::views::{ChangedUser, Users};
-use fleet_protocol::pb::v1;
+use fleet_operations::Nothing;
+use fleet_operations::users::{self, Change, New, Who};
+use fleet_operations::views::User;
+use fleet_protocol::scope::Scope;
 
-use super::scope::{self, ScopeFlags};
+use super::scope::ScopeFlags;
 use crate::error::Failure;
 use crate::render;
 use crate::session::Session;
@@ -55,39 +57,29 @@ pub(crate) enum Command {
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
-    let client = session.client();
-    let change = |name, role, disabled| v1::PutUserRequest { name, role, disabled, ..v1::PutUserRequest::default() };
-    let request = match command {
+    let set = |user, role, disabled, scope| session.run(users::SET, None, Change { user, role, disabled, scope });
+    let changed = match command {
         Command::List => {
-            let response = session.call(client.list_users(v1::ListUsersRequest {})).await?;
-            render::data(session.format, &Users::from(&response), || {
-                let rows = response.users.iter().map(|user| {
-                    let (name, role, state) = (user.name.clone(), user.role.clone(), state(user).to_owned());
-                    vec![name, role, state, render::minute(user.created_ms), scope::words(user.scope.as_ref())]
-                });
-                render::table(&["USER", "ROLE", "STATE", "CREATED UTC", "SCOPE"], rows)
-            })?;
-            return Ok(());
+            let found = session.run(users::LIST, None, Nothing {}).await?;
+            let rows = found.users.iter().map(|user| {
+                let (name, role, state) = (user.name.clone(), user.role.clone(), user.state().to_owned());
+                vec![name, role, state, render::minute_of(user.created_at.as_deref()), user.scope.to_string()]
+            });
+            let table = || render::table(&["USER", "ROLE", "STATE", "CREATED UTC", "SCOPE"], rows);
+            return Ok(render::data(session.format, &found, table)?);
         }
         Command::Create { name, role, scope } => {
-            v1::PutUserRequest { scope: scope.given(), create: true, ..change(name, Some(role), None) }
+            session.run(users::CREATE, None, New { name, role, scope: scope.given() }).await?
         }
-        Command::Set { name, role, scope, no_scope } => v1::PutUserRequest {
-            scope: scope.given().or(no_scope.then(v1::Scope::default)),
-            ..change(name, role, None)
-        },
-        Command::Reset { name } => v1::PutUserRequest { reset: true, ..change(name, None, None) },
-        Command::Disable { name } => change(name, None, Some(true)),
-        Command::Enable { name } => change(name, None, Some(false)),
+        Command::Set { name, role, scope, no_scope } => {
+            set(name, role, None, scope.given().or(no_scope.then(Scope::default))).await?
+        }
+        Command::Reset { name } => session.run(users::RESET, None, Who { user: name }).await?,
+        Command::Disable { name } => set(name, None, Some(true), None).await?,
+        Command::Enable { name } => set(name, None, Some(false), None).await?,
     };
-    let changed = session.call(client.put_user(request)).await?;
-    render::data(session.format, &ChangedUser::from(&changed), || changed.password.clone())?;
-    let user = changed.user.unwrap_or_default();
-    let scope = scope::words(user.scope.as_ref());
-    render::say(&format!("User {} has the role {} (scope: {scope}) and is {}.", user.name, user.role, state(&user)));
+    render::data(session.format, &changed, || changed.password.clone().unwrap_or_default())?;
+    let User { name, role, scope, .. } = &changed.user;
+    render::say(&format!("User {name} has the role {role} (scope: {scope}) and is {}.", changed.user.state()));
     Ok(())
-}
-
-fn state(user: &v1::User) -> &'static str {
-    if user.disabled { "disabled" } else { "active" }
 }

@@ -2,22 +2,21 @@
 
 use fleet_core::ErrorKind;
 use fleet_operations::views::Version;
-use fleet_operations::views::maintenance::{NodeVersion, Versions};
-use serde_json::json;
+use fleet_operations::views::maintenance::NodeVersion;
+use fleet_operations::{Nothing, maintenance};
 
 use crate::error::Failure;
-use crate::operation;
 use crate::render::{self, Format};
 use crate::session::Session;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 pub(crate) fn run(format: Format) -> Result<(), Failure> {
-    Ok(render::data(format, &Version::new(VERSION), || format!("fleetctl {VERSION}"))?)
+    Ok(render::data(format, &Version { version: VERSION.to_owned() }, || format!("fleetctl {VERSION}"))?)
 }
 
 pub(crate) async fn of_all_nodes(session: &Session) -> Result<(), Failure> {
-    let versions: Versions = operation::run(session, "version", json!({})).await?;
+    let versions = session.run(maintenance::VERSION, None, Nothing {}).await?;
     let header = ["SITE", "NODE", "STATE", "VERSION", "COMMANDS", "GATE"];
     render::data(session.format, &versions, || render::table(&header, versions.nodes.iter().map(row)))?;
     if session.format == Format::Table {

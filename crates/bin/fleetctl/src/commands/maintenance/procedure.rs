@@ -1,5 +1,7 @@
 //! `maintenance run`: the eight steps of a node's maintenance.
 //!
+//! Each step calls the operation that `config/playbooks/maintenance.yaml` calls for it.
+//!
 //! Invariant: after a failure of a step that follows the drain, the node is drained.
 
 use std::process::Stdio;
@@ -7,7 +9,11 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
-use serde_json::{Value, json};
+use fleet_operations::alerts::{self, NewAnnouncement};
+use fleet_operations::input::Moment;
+use fleet_operations::nodes::{self, Drain};
+use fleet_operations::{backups, maintenance};
+use serde_json::json;
 use tokio::time::Instant;
 
 use crate::commands::node::Target;
@@ -15,7 +21,7 @@ use crate::commands::node::restart::restart;
 use crate::error::{Failure, internal};
 use crate::input::{milliseconds, parse_duration};
 use crate::session::Session;
-use crate::{operation, progress, render};
+use crate::{progress, render};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -91,9 +97,9 @@ struct Procedure<'a> {
 
 pub(super) async fn run(session: &Session, flags: &Flags) -> Result<(), Failure> {
     let mut target = Target { node: flags.node.clone(), site: flags.site.clone() };
-    let node: Value = target.run(session, "node get", json!({})).await?;
-    node["name"].as_str().unwrap_or_default().clone_into(&mut target.node);
-    if node["state"] == "isolated" {
+    let node = target.run(session, nodes::GET, target.which()).await?;
+    target.node = node.name;
+    if node.state == "isolated" {
         let message = format!("cannot maintain node {}: that would end its isolation", target.node);
         let next_step = format!("Run `fleetctl node resume {}` first.", target.node);
         return Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(next_step).into());
@@ -130,34 +136,39 @@ impl Procedure<'_> {
         let Self { session, flags, target } = self;
         match step {
             Step::Announce => self.announce("has begun", flags.timeout.saturating_add(flags.monitor)).await,
-            Step::Drain => self.at_node("node drain", json!({})).await,
-            Step::Wait => self.at_node("node wait", patience(flags.timeout)).await,
-            Step::Backup => self.at_site("backup create", json!({})).await,
+            Step::Drain => self.drain().await,
+            Step::Wait => target.wait(session, flags.timeout).await.map(drop),
+            Step::Backup => target.run(session, backups::CREATE, backups::New { to: None, wait: None }).await.map(drop),
             Step::Execute => {
                 if let Some(command) = &flags.exec {
                     execute(command, &target.node).await?;
                 }
                 if flags.restart {
-                    restart(session, "node restart", target, flags.force, flags.timeout).await?;
+                    restart(session, maintenance::RESTART, target, flags.force, flags.timeout).await?;
                 }
                 Ok(())
             }
-            Step::Verify => self.at_node("node verify", patience(flags.timeout)).await,
-            Step::Resume => self.at_node("node resume", json!({})).await,
+            Step::Verify => target.verify(session, flags.timeout).await.map(drop),
+            Step::Resume => target.run(session, nodes::RESUME, target.which()).await.map(drop),
             Step::Monitor => progress::during("monitoring", self.monitor()).await,
         }
     }
 
     async fn announce(&self, state: &str, shown: Duration) -> Result<(), Error> {
         let text = format!("The maintenance of node {} {state}.", self.target.node);
-        let until = SystemClock.now().saturating_add(shown).to_string();
-        self.at_site("announce", json!({ "text": text, "until": until })).await
+        let until = Some(Moment(SystemClock.now().saturating_add(shown)));
+        self.target.run(self.session, alerts::ANNOUNCE, NewAnnouncement { text, until }).await.map(drop)
+    }
+
+    async fn drain(&self) -> Result<(), Error> {
+        let drain = Drain { node: self.target.node.clone(), deadline_ms: None };
+        self.target.run(self.session, nodes::DRAIN, drain).await.map(drop)
     }
 
     async fn monitor(&self) -> Result<(), Error> {
         let began = Instant::now();
         loop {
-            self.at_node("node verify", patience(MONITOR_TOLERANCE)).await?;
+            self.target.verify(self.session, MONITOR_TOLERANCE).await?;
             let Some(left) = self.flags.monitor.checked_sub(began.elapsed()) else { return Ok(()) };
             tokio::time::sleep(left.min(MONITOR_EVERY)).await;
         }
@@ -183,7 +194,7 @@ impl Procedure<'_> {
         let site = self.site_flag();
         let state = match step {
             Step::Announce => "The node is unchanged.".to_owned(),
-            Step::Drain | Step::Resume | Step::Monitor if self.at_node("node drain", json!({})).await.is_err() => {
+            Step::Drain | Step::Resume | Step::Monitor if self.drain().await.is_err() => {
                 format!("The node may still get jobs: run `fleetctl node drain {node}{site}`.")
             }
             _ => format!("The node is drained. Repeat this command, or run `fleetctl node resume {node}{site}`."),
@@ -193,19 +204,6 @@ impl Procedure<'_> {
             .with_next_step(next_step)
             .with_source(error)
     }
-
-    async fn at_node(&self, operation: &str, input: Value) -> Result<(), Error> {
-        self.target.run::<Value>(self.session, operation, input).await.map(drop)
-    }
-
-    async fn at_site(&self, operation: &str, mut input: Value) -> Result<(), Error> {
-        input["site"] = json!(self.target.site);
-        operation::run::<Value>(self.session, operation, input).await.map(drop)
-    }
-}
-
-fn patience(timeout: Duration) -> Value {
-    json!({ "timeoutMs": milliseconds(timeout) })
 }
 
 /// Runs `command` in a shell. Its output goes to standard error, because standard output has the result.

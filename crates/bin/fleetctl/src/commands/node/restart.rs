@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::Error;
-use fleet_operations::views::maintenance::{NamedNode, VerifiedNode};
-use fleet_protocol::pb::v1;
+use fleet_operations::maintenance::nodes::Restart;
+use fleet_operations::views::maintenance::NamedNode;
+use fleet_operations::{Nothing, Operation, nodes};
 use serde_json::json;
 use tokio::time::Instant;
 
 use super::Target;
 use crate::error::Failure;
-use crate::input::{milliseconds, parse_duration};
+use crate::input::parse_duration;
 use crate::render;
 use crate::session::Session;
 
@@ -41,17 +42,20 @@ pub(crate) struct Flags {
 }
 
 /// Restarts the nodes that `flags` select, with `operation`.
-pub(in crate::commands) async fn run(session: &Session, operation: &str, flags: &Flags) -> Result<(), Failure> {
+pub(in crate::commands) async fn run(
+    session: &Session,
+    operation: Operation<Restart, NamedNode>,
+    flags: &Flags,
+) -> Result<(), Failure> {
     let target = |node: &str| Target { node: node.to_owned(), site: flags.site.clone() };
     if let Some(node) = &flags.node {
         let restarted = restart(session, operation, &target(node), flags.force, flags.timeout).await?;
         return Ok(render::data(session.format, &restarted, String::new)?);
     }
-    let client = session.client_at(flags.site.as_deref())?;
     let mut restarted: Vec<NamedNode> = Vec::new();
     loop {
         // The leader may have changed.
-        let mut left = session.call(client.list_nodes(v1::ListNodesRequest {})).await?.nodes;
+        let mut left = session.run(nodes::LIST, flags.site.as_deref(), Nothing {}).await?.nodes;
         left.retain(|node| restarted.iter().all(|done| done.node != node.name));
         left.sort_by_key(|node| node.leader);
         let Some(next) = left.first() else { break };
@@ -65,15 +69,15 @@ pub(in crate::commands) async fn run(session: &Session, operation: &str, flags: 
 /// Restarts one node, and waits for `timeout` until it passes its checks.
 pub(in crate::commands) async fn restart(
     session: &Session,
-    operation: &str,
+    operation: Operation<Restart, NamedNode>,
     target: &Target,
     force: bool,
     timeout: Duration,
 ) -> Result<NamedNode, Error> {
     let began = Instant::now();
-    let named: NamedNode = target.run(session, operation, json!({ "force": force })).await?;
+    let named = target.run(session, operation, Restart { node: target.node.clone(), force }).await?;
     render::say(&format!("Node {} is restarting.", named.node));
-    let _: VerifiedNode = target.run(session, "node verify", json!({ "timeoutMs": milliseconds(timeout) })).await?;
+    target.verify(session, timeout).await?;
     render::say(&format!("Node {} is back after {:.1} s.", named.node, began.elapsed().as_secs_f64()));
     Ok(named)
 }

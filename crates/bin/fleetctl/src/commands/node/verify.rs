@@ -3,16 +3,18 @@
 use std::time::Duration;
 
 use clap::Args;
-use fleet_core::{Error, ErrorKind, JobId};
-use fleet_operations::views;
-use fleet_operations::views::maintenance::{Finding, VerifiedNode};
-use fleet_protocol::pb::v1;
-use serde_json::{Value, json};
+use fleet_core::{Error, ErrorKind};
+use fleet_operations::input::Text;
+use fleet_operations::jobs::{self, Submission};
+use fleet_operations::nodes;
+use fleet_operations::views::Node;
+use fleet_operations::views::maintenance::Finding;
+use fleet_operations::workflows::Source;
 
 use super::Target;
 use crate::commands::follow::{Shown, completed, follow};
 use crate::error::Failure;
-use crate::input::{milliseconds, parse_duration};
+use crate::input::parse_duration;
 use crate::render;
 use crate::session::Session;
 
@@ -41,8 +43,7 @@ pub(crate) struct Flags {
 }
 
 pub(super) async fn run(session: &Session, flags: &Flags) -> Result<(), Failure> {
-    let input = json!({ "timeoutMs": milliseconds(flags.timeout) });
-    let mut verified: VerifiedNode = flags.target.run(session, "node verify", input).await?;
+    let mut verified = flags.target.verify(session, flags.timeout).await?;
     if flags.test_job {
         let detail = format!("job {} has completed", test_job(session, &flags.target).await?);
         verified.checks.push(Finding { name: "test job".to_owned(), result: "ok".to_owned(), detail });
@@ -53,23 +54,20 @@ pub(super) async fn run(session: &Session, flags: &Flags) -> Result<(), Failure>
 
 /// Runs a job on the node. Returns the job's id.
 async fn test_job(session: &Session, target: &Target) -> Result<String, Failure> {
-    let node: Value = target.run(session, "node get", json!({})).await?;
-    let [name, state] = ["name", "state"].map(|key| node[key].as_str().unwrap_or_default());
-    if matches!(state, "draining" | "isolated") {
+    let Node { name, state, .. } = target.run(session, nodes::GET, target.which()).await?;
+    if matches!(state.as_str(), "draining" | "isolated") {
         let error = Error::new(ErrorKind::FailedPrecondition, format!("cannot run a test job: node {name} is {state}"));
         return Err(error.with_next_step(format!("Run `fleetctl node resume {name}` first.")).into());
     }
-    let request = v1::SubmitRequest {
-        job_id: JobId::generate().as_bytes().to_vec(),
-        workflow: TEST_WORKFLOW.into(),
-        input: "{}".into(),
-        site: target.site.clone().unwrap_or_default(),
+    let submission = Submission {
+        source: Source { file: Some(TEST_WORKFLOW.to_owned()), ..Source::default() },
+        site: Text(target.site.clone().unwrap_or_default()),
         tags: vec![format!("node:{name}")],
         priority: Some(TEST_PRIORITY),
-        ..v1::SubmitRequest::default()
+        ..Submission::default()
     };
+    let job = session.run(jobs::SUBMIT, None, submission).await?.job_id;
     let client = session.patient_client();
-    let job = views::job_id(&session.call(Box::pin(client.submit(request))).await?.job_id).unwrap_or_default();
     let ended = follow(session, &client, &job, Shown { changes: false, tasks: false }, Some(TEST_TIMEOUT)).await?;
     completed(&client, &ended)?;
     Ok(job)
