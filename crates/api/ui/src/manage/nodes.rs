@@ -1,30 +1,28 @@
 //! The list of nodes, and the page of one.
 
 use fleet_core::Error;
+use fleet_operations::filter::Conditions;
+use fleet_operations::views::Node;
+use fleet_operations::{Nothing, jobs, nodes};
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::json;
 
+use super::answer;
 use super::maintenance::{ISOLATE, RESTART, VERIFY, node_buttons};
-use super::{answer, count_in, extended};
-use crate::action::{self, Action, Look, Reversal, Then};
+use crate::action::{self, Action, Look, Open, Reversal};
 use crate::address::Address;
-use crate::fields::{Fields, plain};
 use crate::page::Page;
-use crate::pages::jobs;
-use crate::parts::json_table::{Column, Table};
+use crate::pages;
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text};
 use crate::visit::Visit;
 
 /// The latest running jobs of the site, among which those of a node are searched.
-const RUNNING_READ: usize = 1_000;
+const RUNNING_READ: u32 = 1_000;
 
 const DRAIN: Action = Action {
     reversal: Reversal::Undo("node_resume"),
-    ..Action::new(
-        "node_drain",
-        &fleet_operations::nodes::DRAIN,
-        ["Drain", "Drain the node", "The node gets no new jobs"],
-    )
+    ..Action::new("node_drain", &nodes::DRAIN, ["Drain", "Drain the node", "The node gets no new jobs"])
 };
 const MOVE_JOBS: Action = Action {
     fields: &["deadlineMs"],
@@ -34,27 +32,26 @@ const MOVE_JOBS: Action = Action {
     },
     ..Action::new(
         "node_move_jobs",
-        &fleet_operations::nodes::DRAIN,
+        &nodes::DRAIN,
         ["Move its jobs", "Move the node's jobs", "The jobs move after that time"],
     )
 };
 const RESUME: Action = Action {
     reversal: Reversal::Undo("node_drain"),
-    ..Action::new(
-        "node_resume",
-        &fleet_operations::nodes::RESUME,
-        ["Resume", "Resume the node", "The node gets jobs again"],
-    )
+    ..Action::new("node_resume", &nodes::RESUME, ["Resume", "Resume the node", "The node gets jobs again"])
 };
 const REMOVE: Action = Action {
     reversal: Reversal::Final("The node's certificate is revoked. The machine can only join again as a new node."),
-    then: Then::Open(|visit, _| visit.to("/nodes")),
-    ..Action::new("node_remove", &fleet_operations::nodes::REMOVE, ["Remove", "Remove the node", "The node is removed"])
+    ..Action::new(
+        "node_remove",
+        &Open(nodes::REMOVE, |visit, _| visit.to("/nodes")),
+        ["Remove", "Remove the node", "The node is removed"],
+    )
 };
 pub(super) const ACTIONS: &[Action] = &[DRAIN, MOVE_JOBS, RESUME, REMOVE];
 
-fn role(node: &Value) -> &'static str {
-    match (node.flag("leader"), node.flag("voter")) {
+fn role(node: &Node) -> &'static str {
+    match (node.leader, node.voter) {
         (true, _) => "leader",
         (false, true) => "voter",
         (false, false) => "member",
@@ -62,18 +59,18 @@ fn role(node: &Value) -> &'static str {
 }
 
 /// What the node works on; for a draining one, how far it is.
-fn load(node: &Value) -> String {
-    match (node.text("state"), node.number("slotsBusy")) {
+fn load(node: &Node) -> String {
+    match (node.state.as_str(), node.slots_busy) {
         ("draining", 0) => "drained".to_owned(),
         ("draining", busy) => format!("{} left", text::count(busy, "job")),
         ("down" | "left", _) => "–".to_owned(),
-        (_, busy) => format!("{busy} of {}", node.number("slots")),
+        (_, busy) => format!("{busy} of {}", node.slots),
     }
 }
 
-fn switch(visit: &Visit, node: &Value, look: Look) -> Markup {
-    let fixed = [("node", node.text("name"))];
-    match node.text("state") {
+fn switch(visit: &Visit, node: &Node, look: Look) -> Markup {
+    let fixed = [("node", node.name.as_str())];
+    match node.state.as_str() {
         "draining" | "isolated" => RESUME.button(visit, &fixed, look),
         "alive" | "suspect" => DRAIN.button(visit, &fixed, look),
         _ => html! {},
@@ -86,27 +83,26 @@ fn add_machine(visit: &Visit) -> Markup {
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read_json("node list", json!({})).await?;
-    let mut rows = extended(found.items("nodes"), |node| json!({ "role": role(node) }));
-    rows.sort_by_cached_key(|node| (node["state"] == "left", node.text("name").to_owned()));
+    let mut rows = visit.read(nodes::LIST, Nothing {}).await?.nodes;
+    rows.sort_by_cached_key(|node| (node.state == "left", node.name.clone()));
     let columns = vec![
-        Column::new("Node", "name"),
-        Column::state("State", "state"),
-        Column::new("Role", "role").narrow().wide(),
-        Column::new("Tags", "tags").wide(),
-        Column::new("Address", "address").wide(),
-        Column::new("Version", "version").narrow().wide(),
-        Column::number("Busy", "slotsBusy").cell(|node| html! { (load(node)) }),
-        Column::new("Slots", "slots").hidden(),
-        Column::buttons(|node| switch(&visit, node, Look::Small)),
+        Column::new("Node", "name", |node: &Node| json!(node.name)),
+        Column::state("State", "state", |node: &Node| json!(node.state)),
+        Column::new("Role", "role", |node: &Node| json!(role(node))).narrow().wide(),
+        Column::new("Tags", "tags", |node: &Node| json!(node.tags)).wide(),
+        Column::new("Address", "address", |node: &Node| json!(node.address)).wide(),
+        Column::new("Version", "version", |node: &Node| json!(node.version)).narrow().wide(),
+        Column::number("Busy", "slotsBusy", |node: &Node| json!(node.slots_busy)).cell(|node| html! { (load(node)) }),
+        Column::new("Slots", "slots", |node: &Node| json!(node.slots)).hidden(),
+        Column::buttons(|node: &Node| switch(&visit, node, Look::Small)),
     ];
     let table = Table::new(&visit, "nodes", columns)
-        .link(|node| visit.to("/nodes").below(node.text("name")))
+        .link(|node| visit.to("/nodes").below(&node.name))
         .empty(notice::empty("No node is known", "Check the site with `fleetctl doctor`.", html! {}));
     let notable = [("down", "down"), ("suspect", "not responding"), ("draining", "draining"), ("isolated", "isolated")];
-    let notable = notable.map(|(state, words)| (count_in(&rows, &[state]), words));
-    let title = answer(rows.len() - count_in(&rows, &["left"]), "node", &notable);
-    let site = html! { @if visit.site_json().is_object() { span.quiet { "at site " (text::name(visit.site_json().text("name"))) } } };
+    let count = |state: &str| rows.iter().filter(|node| node.state == state).count();
+    let title = answer(rows.len() - count("left"), "node", &notable.map(|(state, words)| (count(state), words)));
+    let site = html! { @if let Some(site) = visit.site() { span.quiet { "at site " (text::name(&site.name)) } } };
     let content = html! {
         (parts::heading(&title, site, add_machine(&visit)))
         @if let Some(trouble) = visit.trouble() { (notice::error(&trouble, html! {})) }
@@ -116,53 +112,55 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 }
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
-    let node = visit.read_json("node get", json!({ "node": visit.segment("name") })).await?;
-    let (name, site) = (node.text("name"), node.text("site"));
-    let input = json!({ "state": ["assigned", "running"], "limit": RUNNING_READ, "partial": true });
-    let running = visit.glance_json("job list", input).await;
-    let own: Vec<Value> = running.items("jobs").iter().filter(|job| job["node"] == name).cloned().collect();
-    let table = jobs::table(&visit).empty(html! { p.quiet { "No job runs on this node." } });
+    let node = visit.read(nodes::GET, nodes::Which { node: visit.segment("name").to_owned() }).await?;
+    let (name, site) = (node.name.as_str(), node.site.as_str());
+    let running = Box::pin(running_jobs(&visit, name)).await;
     let buttons = html! {
         (switch(&visit, &node, Look::Main))
-        @if !matches!(node.text("state"), "down" | "left") {
+        @if !matches!(node.state.as_str(), "down" | "left") {
             (node_buttons(&visit, name, &[VERIFY, RESTART], Look::Plain))
         }
-        @if node["state"] != "isolated" { (ISOLATE.asking_button(&visit, &[("node", name)], Look::Plain)) }
+        @if node.state != "isolated" { (ISOLATE.asking_button(&visit, &[("node", name)], Look::Plain)) }
         // The operation has no site, and would remove a node of that name here.
-        @if node["state"] != "left" { (REMOVE.button(&visit, &[("node", name)], Look::Plain)) }
+        @if node.state != "left" { (REMOVE.button(&visit, &[("node", name)], Look::Plain)) }
     };
-    let member = |key: &str| text::name(&plain(&node[key]));
+    let optional = |member: &Option<String>| text::name(member.as_deref().unwrap_or_default());
     let facts = parts::facts([
         ("Site", html! { a href=(Address::new("/sites").below(site)) { (text::name(site)) } }),
         ("Role", html! { (role(&node)) }),
-        ("Busy slots", html! { (node.number("slotsBusy")) " of " (node.number("slots")) }),
-        ("Tags", member("tags")),
-        ("Version", member("version")),
-        ("Address", member("address")),
-        ("HTTP address", member("httpAddress")),
-        ("Id", member("nodeId")),
+        ("Busy slots", html! { (node.slots_busy) " of " (node.slots) }),
+        ("Tags", text::name(&node.tags.join(", "))),
+        ("Version", text::name(&node.version)),
+        ("Address", optional(&node.address)),
+        ("HTTP address", optional(&node.http_address)),
+        ("Id", optional(&node.node_id)),
     ]);
     let content = html! {
-        (parts::heading(&format!("Node {name}"), state::badge(node.text("state")), buttons))
+        (parts::heading(&format!("Node {name}"), state::badge(&node.state), buttons))
         (situation(&visit, &node))
-        div.columns {
-            @if running.is_object() {
-                section.sheet {
-                    h2 { "Running jobs" }
-                    (table.render(&jobs::rows(&visit, &own)))
-                    @if running["next"].is_string() { p.hint { "Only the site's latest running jobs were searched." } }
-                }
-            }
-            (parts::sheet("Details", facts))
-        }
+        div.columns { (running) (parts::sheet("Details", facts)) }
     };
     Ok(Page::new(format!("Node {name}"), content).live(&["node", "job"]))
 }
 
+/// A card with the jobs that run on `node`; nothing if the visitor may not read them.
+async fn running_jobs(visit: &Visit, node: &str) -> Markup {
+    let conditions = Conditions { state: vec!["assigned".to_owned(), "running".to_owned()], ..Conditions::default() };
+    let page = jobs::Page::latest(conditions, RUNNING_READ);
+    let Some(mut running) = visit.glance(jobs::LIST, page).await else { return html! {} };
+    running.jobs.retain(|job| job.node.as_deref() == Some(node));
+    let table = pages::jobs::table(visit).empty(html! { p.quiet { "No job runs on this node." } });
+    let content = html! {
+        (table.render(&running.jobs))
+        @if running.next.is_some() { p.hint { "Only the site's latest running jobs were searched." } }
+    };
+    parts::sheet("Running jobs", content)
+}
+
 /// The progress of draining, or what to do about a node that does not respond.
-fn situation(visit: &Visit, node: &Value) -> Markup {
-    let (busy, slots) = (node.number("slotsBusy"), node.number("slots"));
-    match node.text("state") {
+fn situation(visit: &Visit, node: &Node) -> Markup {
+    let (busy, slots) = (node.slots_busy, node.slots);
+    match node.state.as_str() {
         "draining" if busy == 0 => notice::warning(
             html! { "The node is drained" },
             html! { "No job runs on it, so you can stop it. It gets no jobs until it is resumed." },
@@ -174,7 +172,7 @@ fn situation(visit: &Visit, node: &Value) -> Markup {
                 p { "The node gets no new jobs. Running ones finish here, unless you move them." }
                 progress value=(slots.saturating_sub(busy)) max=(slots.max(1)) aria-label="Free slots" {}
             },
-            MOVE_JOBS.button(visit, &[("node", node.text("name"))], Look::Plain),
+            MOVE_JOBS.button(visit, &[("node", node.name.as_str())], Look::Plain),
         ),
         "isolated" => notice::warning(
             html! { "The node is isolated" },
@@ -199,7 +197,9 @@ mod tests {
 
     #[test]
     fn load_shows_the_progress_of_draining() {
-        let of = |state: &str, busy: u32| load(&json!({ "state": state, "slotsBusy": busy, "slots": 4 }));
+        let of = |state: &str, busy: u32| {
+            load(&Node { state: state.to_owned(), slots_busy: busy, slots: 4, ..Node::default() })
+        };
         assert_eq!([of("alive", 1), of("draining", 2), of("draining", 0)], ["1 of 4", "2 jobs left", "drained"]);
     }
 }

@@ -1,45 +1,34 @@
 //! The secrets that the site stores.
 
 use fleet_core::Error;
+use fleet_operations::views::Secret;
+use fleet_operations::{Nothing, secrets};
 use maud::html;
 use serde_json::{Map, Value, json};
 
-use super::{answer, extended};
+use super::answer;
 use crate::action::{Action, Look, Reversal};
-use crate::fields::{Fields, plain};
 use crate::page::Page;
-use crate::parts::json_table::{Column, Table};
-use crate::parts::{self, notice, text};
+use crate::parts::table::{Column, Table};
+use crate::parts::{self, notice};
 use crate::visit::Visit;
 
 const SET: Action = Action {
     fields: &["name", "value", "namespaces"],
     keywords: || json!({ "value": { "type": "string", "format": "textarea" } }),
     prepare: trim_value,
-    ..Action::new(
-        "secret_set",
-        &fleet_operations::secrets::SET,
-        ["New secret", "Store the secret", "The secret is stored"],
-    )
+    ..Action::new("secret_set", &secrets::SET, ["New secret", "Store the secret", "The secret is stored"])
 };
 const ROTATE: Action = Action {
     fields: &["value"],
     keywords: SET.keywords,
     prepare: trim_value,
     reversal: Reversal::Final("The next call of every job uses the new value. The old one is not kept."),
-    ..Action::new(
-        "secret_rotate",
-        &fleet_operations::secrets::ROTATE,
-        ["Rotate", "Replace the value", "The value is replaced"],
-    )
+    ..Action::new("secret_rotate", &secrets::ROTATE, ["Rotate", "Replace the value", "The value is replaced"])
 };
 const DELETE: Action = Action {
     reversal: Reversal::Final("Jobs that need this secret will fail."),
-    ..Action::new(
-        "secret_delete",
-        &fleet_operations::secrets::DELETE,
-        ["Delete", "Delete the secret", "The secret is deleted"],
-    )
+    ..Action::new("secret_delete", &secrets::DELETE, ["Delete", "Delete the secret", "The secret is deleted"])
 };
 pub(super) const ACTIONS: &[Action] = &[SET, ROTATE, DELETE];
 
@@ -51,18 +40,18 @@ fn trim_value(input: &mut Map<String, Value>) {
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read_json("secret list", json!({})).await?;
-    let rows = extended(found.items("secrets"), |secret| {
-        let is_for_all = secret["namespaces"][0] == "*";
-        json!({ "usedBy": if is_for_all { "all".to_owned() } else { plain(&secret["namespaces"]) } })
-    });
+    let rows = visit.read(secrets::LIST, Nothing {}).await?.secrets;
+    let used_by = |secret: &Secret| match secret.namespaces.first() {
+        Some(first) if first == "*" => "all".to_owned(),
+        _ => secret.namespaces.join(", "),
+    };
     let columns = vec![
-        Column::new("Name", "name").cell(|secret| text::name(secret.text("name"))),
-        Column::new("Namespaces", "usedBy"),
-        Column::time("Changed", "changedAt", &visit),
-        Column::time("Created", "createdAt", &visit).wide(),
-        Column::buttons(|secret| {
-            let fixed = [("name", secret.text("name"))];
+        Column::new("Name", "name", |secret: &Secret| json!(secret.name)),
+        Column::new("Namespaces", "usedBy", |secret: &Secret| json!(used_by(secret))),
+        Column::time("Changed", "changedAt", &visit, |secret: &Secret| json!(secret.changed_at)),
+        Column::time("Created", "createdAt", &visit, |secret: &Secret| json!(secret.created_at)).wide(),
+        Column::buttons(|secret: &Secret| {
+            let fixed = [("name", secret.name.as_str())];
             html! { (ROTATE.button(&visit, &fixed, Look::Small)) (DELETE.button(&visit, &fixed, Look::Small)) }
         }),
     ];

@@ -3,36 +3,44 @@
 mod actions;
 
 use fleet_core::Error;
+use fleet_operations::views::{Caller, Policy, Subscription, Token};
+use fleet_operations::{Declaration, Nothing, Operation, events, keys, policies, tokens, users};
+use fleet_protocol::scope::Scope;
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::json;
 
 pub(super) use self::actions::ACTIONS;
 use self::actions::{DELETE_POLICY, REVOKE_TOKEN, SET_POLICY, SIGN_OUT, SUBSCRIBE, UNSUBSCRIBE};
 use super::only_here;
 use crate::action::{self, Look};
-use crate::fields::{Fields, plain};
+use crate::fields::milliseconds;
 use crate::page::Page;
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, text, time};
 use crate::visit::Visit;
 
 /// Label, path and operation.
-const TABS: [[&str; 3]; 3] =
-    [["General", "/settings", "whoami"], ["API keys", "/keys", "key list"], ["Users and roles", "/users", "role list"]];
+const TABS: [(&str, &str, &Declaration); 3] = [
+    ("General", "/settings", &users::WHOAMI.declaration),
+    ("API keys", "/keys", &keys::LIST.declaration),
+    ("Users and roles", "/users", &users::ROLE_LIST.declaration),
+];
 
 /// The heading and the tabs.
 pub(super) fn top(visit: &Visit, title: &str, buttons: Markup) -> Markup {
-    let (here, allowed) = (visit.here(), TABS.into_iter().filter(|[.., operation]| visit.may_json(operation)));
+    let (here, allowed) = (visit.here(), TABS.into_iter().filter(|(.., operation)| visit.may(operation)));
     html! {
         (parts::heading(title, html! {}, buttons))
-        (parts::tabs("Settings", allowed.map(|[label, path, _]| (label, visit.to(path), here.path() == path))))
+        (parts::tabs("Settings", allowed.map(|(label, path, _)| (label, visit.to(path), here.path() == path))))
     }
 }
 
 /// What the `scope` of a caller includes.
-pub(super) fn scope(scope: &Value) -> String {
-    let limited = ["namespaces", "queues", "sites"].into_iter().filter(|kind| !scope.items(kind).is_empty());
-    let limits: Vec<_> = limited.map(|kind| format!("{kind}: {}", plain(&scope[kind]))).collect();
+pub(super) fn scope(scope: &Scope) -> String {
+    let lists = [("namespaces", &scope.namespaces), ("queues", &scope.queues), ("sites", &scope.sites)];
+    let limited = lists.into_iter().filter(|(_, names)| !names.is_empty());
+    let limits: Vec<_> = limited.map(|(kind, names)| format!("{kind}: {}", names.join(", "))).collect();
     if limits.is_empty() { "everything".to_owned() } else { limits.join("; ") }
 }
 
@@ -46,13 +54,13 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         return Ok(page);
     }
     let (caller, tokens, policies, subscriptions) = tokio::join!(
-        Box::pin(visit.call_json("whoami", json!({}))),
+        Box::pin(visit.call(users::WHOAMI, Nothing {})),
         Box::pin(tokens(&visit)),
         Box::pin(policies(&visit)),
         Box::pin(subscriptions(&visit)),
     );
     let caller = caller?;
-    let has_session = caller["kind"] == "user" || !visit.token().is_empty();
+    let has_session = caller.kind == "user" || !visit.token().is_empty();
     let sign_out = html! { @if has_session { (SIGN_OUT.button(&visit, &[], Look::Plain)) } };
     let content = html! {
         (top(&visit, "Settings", sign_out))
@@ -64,8 +72,8 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new("Settings", content).live(&[]))
 }
 
-fn visitor(visit: &Visit, caller: &Value) -> Markup {
-    let access = match caller.text("kind") {
+fn visitor(visit: &Visit, caller: &Caller) -> Markup {
+    let access = match caller.kind.as_str() {
         "user" => "a user's session",
         "key" => "an API key",
         "certificate" => "a certificate",
@@ -73,85 +81,108 @@ fn visitor(visit: &Visit, caller: &Value) -> Markup {
         other => other,
     };
     parts::facts([
-        ("Name", text::name(caller.text("name"))),
-        ("Role", text::name(caller.text("role"))),
-        ("Applies to", text::name(&scope(&caller["scope"]))),
+        ("Name", text::name(&caller.name)),
+        ("Role", text::name(&caller.role)),
+        ("Applies to", text::name(&scope(&caller.scope))),
         ("Access with", html! { (access) }),
-        ("Expires", time::relative(caller.time("expiresAt"), visit.now_ms())),
+        ("Expires", time::relative(caller.expires_at.as_deref().and_then(milliseconds), visit.now_ms())),
     ])
 }
 
 fn node(visit: &Visit) -> Markup {
-    let facts = [("Name", "node"), ("Site", "/site/name"), ("Version", "version"), ("Fleet", "fleetId")];
+    let status = visit.status().cloned().unwrap_or_default();
+    let (site, fleet) = (status.site.unwrap_or_default().name, status.fleet_id.unwrap_or_default());
+    let facts = [("Name", status.node), ("Site", site), ("Version", status.version), ("Fleet", fleet)];
     html! {
-        (parts::facts(facts.map(|(label, key)| (label, text::name(visit.status_json().text(key))))))
+        (parts::facts(facts.map(|(label, value)| (label, text::name(&value)))))
         div.foot { a href="/api/v1/docs" { "HTTP API" } a href="/ui/parts" { "Components of these pages" } }
     }
 }
 
 /// The result of an operation without input; `None` if the visitor may not read it.
-async fn read(visit: &Visit, operation: &str) -> Option<Result<Value, Error>> {
-    if visit.may_json(operation) { Some(visit.read_json(operation, json!({})).await) } else { None }
+async fn read<Output: 'static>(visit: &Visit, operation: Operation<Nothing, Output>) -> Option<Result<Output, Error>> {
+    if visit.may(&operation) { Some(visit.read(operation, Nothing {}).await) } else { None }
 }
 
-/// The table `name` for the member of that name, or why it could not be read.
-fn table(visit: &Visit, name: &str, columns: Vec<Column<'_>>, found: &Result<Value, Error>, none: &str) -> Markup {
-    match found {
-        Ok(found) => Table::new(visit, name, columns)
-            .without_search()
-            .empty(html! { p.quiet { (none) } })
-            .render(found.items(name)),
-        Err(error) => notice::error(error, html! {}),
+/// The table `name`, or why its rows could not be read.
+fn table<Row: Serialize>(
+    visit: &Visit,
+    name: &str,
+    columns: Vec<Column<'_, Row>>,
+    rows: Result<Vec<Row>, Error>,
+    none: &str,
+) -> Markup {
+    match rows {
+        Ok(rows) => Table::new(visit, name, columns).without_search().empty(html! { p.quiet { (none) } }).render(&rows),
+        Err(error) => notice::error(&error, html! {}),
     }
 }
 
 async fn tokens(visit: &Visit) -> Markup {
-    let Some(found) = read(visit, "token list").await else { return html! {} };
+    let Some(found) = read(visit, tokens::LIST).await else { return html! {} };
     let columns = vec![
-        Column::new("Token", "tokenId"),
-        Column::new("Site", "site").wide(),
-        Column::number("Uses left", "usesLeft"),
-        Column::time("Expires", "expiresAt", visit),
-        Column::buttons(|token| REVOKE_TOKEN.button(visit, &[("token", token.text("tokenId"))], Look::Small)),
+        Column::new("Token", "tokenId", |token: &Token| json!(token.token_id)),
+        Column::new("Site", "site", |token: &Token| json!(token.site)).wide(),
+        Column::number("Uses left", "usesLeft", |token: &Token| json!(token.uses_left)),
+        Column::time("Expires", "expiresAt", visit, |token: &Token| json!(token.expires_at)),
+        Column::buttons(|token: &Token| REVOKE_TOKEN.button(visit, &[("token", &token.token_id)], Look::Small)),
     ];
-    let table = table(visit, "tokens", columns, &found, "No token is valid. A machine needs one to join the fleet.");
+    let table = table(
+        visit,
+        "tokens",
+        columns,
+        found.map(|found| found.tokens),
+        "No token is valid. A machine needs one to join the fleet.",
+    );
     section("Join tokens", action::button_of("add_machine", visit, &[], Look::Small), table)
 }
 
 /// The limits of a policy in words.
-fn limits(policy: &Value) -> String {
-    let quota = policy["quota"].as_u64();
-    let quota =
-        quota.map(|most| format!("{} in {}", text::count(most, "start"), time::took(policy.number("periodMs"))));
-    let calendar = policy["calendar"].is_object().then(|| format!("calendar {}", policy["calendar"]));
-    let slots = policy["slots"].as_u64().map(|most| text::count(most, "slot"));
-    let priority = policy["maxPriority"].as_u64().map(|highest| format!("priority up to {highest}"));
+fn limits(policy: &Policy) -> String {
+    let period = time::took(policy.period_ms.unwrap_or_default());
+    let quota = policy.quota.map(|most| format!("{} in {period}", text::count(most, "start")));
+    let calendar = policy.calendar.is_object().then(|| format!("calendar {}", policy.calendar));
+    let slots = policy.slots.map(|most| text::count(most, "slot"));
+    let priority = policy.max_priority.map(|highest| format!("priority up to {highest}"));
     quota.into_iter().chain(slots).chain(priority).chain(calendar).collect::<Vec<_>>().join(", ")
 }
 
 async fn policies(visit: &Visit) -> Markup {
-    let Some(found) = read(visit, "policy list").await else { return html! {} };
+    let Some(found) = read(visit, policies::LIST).await else { return html! {} };
     let columns = vec![
-        Column::new("Namespace", "namespace"),
-        Column::new("Capability", "capability"),
-        Column::new("Limit", "quota").cell(|policy| html! { span.whole { (text::name(&limits(policy))) } }),
-        Column::buttons(|policy| {
-            DELETE_POLICY.button(visit, &["namespace", "capability"].map(|key| (key, policy.text(key))), Look::Small)
+        Column::new("Namespace", "namespace", |policy: &Policy| json!(policy.namespace)),
+        Column::new("Capability", "capability", |policy: &Policy| json!(policy.capability)),
+        Column::new("Limit", "quota", |policy: &Policy| json!(policy.quota))
+            .cell(|policy| html! { span.whole { (text::name(&limits(policy))) } }),
+        Column::buttons(|policy: &Policy| {
+            let fixed = [("namespace", policy.namespace.as_str()), ("capability", policy.capability.as_str())];
+            DELETE_POLICY.button(visit, &fixed, Look::Small)
         }),
     ];
     let none = "None. A policy limits how many jobs of a namespace start, and when.";
-    section("Policies", SET_POLICY.button(visit, &[], Look::Small), table(visit, "policies", columns, &found, none))
+    section(
+        "Policies",
+        SET_POLICY.button(visit, &[], Look::Small),
+        table(visit, "policies", columns, found.map(|found| found.policies), none),
+    )
 }
 
 async fn subscriptions(visit: &Visit) -> Markup {
-    let Some(found) = read(visit, "event subscriptions").await else { return html! {} };
+    let Some(found) = read(visit, events::SUBSCRIPTIONS).await else { return html! {} };
     let columns = vec![
-        Column::new("From site", "site"),
-        Column::new("Event types", "types"),
-        Column::buttons(|row| UNSUBSCRIBE.button(visit, &[("from", row.text("site"))], Look::Small)),
+        Column::new("From site", "site", |subscription: &Subscription| json!(subscription.site)),
+        Column::new("Event types", "types", |subscription: &Subscription| json!(subscription.types)),
+        Column::buttons(|subscription: &Subscription| {
+            UNSUBSCRIBE.button(visit, &[("from", &subscription.site)], Look::Small)
+        }),
     ];
-    let table =
-        table(visit, "subscriptions", columns, &found, "None. A subscription brings events of another site here.");
+    let table = table(
+        visit,
+        "subscriptions",
+        columns,
+        found.map(|found| found.subscriptions),
+        "None. A subscription brings events of another site here.",
+    );
     section("Event subscriptions", SUBSCRIBE.button(visit, &[], Look::Small), table)
 }
 
@@ -161,7 +192,8 @@ mod tests {
 
     #[test]
     fn scope_names_only_its_limits() {
-        assert_eq!(scope(&json!({ "namespaces": [], "queues": [] })), "everything");
-        assert_eq!(scope(&json!({ "namespaces": ["a", "b"], "sites": ["hq"] })), "namespaces: a, b; sites: hq");
+        assert_eq!(scope(&Scope::default()), "everything");
+        let limited = Scope { namespaces: vec!["a".into(), "b".into()], queues: Vec::new(), sites: vec!["hq".into()] };
+        assert_eq!(scope(&limited), "namespaces: a, b; sites: hq");
     }
 }

@@ -6,12 +6,16 @@ mod outbox;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::sites::{LIST, RECOVER};
+use fleet_operations::status::{DOCTOR, STATUS};
+use fleet_operations::views::{Node, Site};
+use fleet_operations::{Nothing, nodes, tokens};
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
-use crate::action::{Action, Look, Reversal, Then};
+use crate::action::{Action, Look, Open, Reversal};
 use crate::address::Address;
-use crate::fields::{Fields, plain};
+use crate::fields::plain;
 use crate::page::Page;
 use crate::pages::{overview, sites};
 use crate::parts::{self, notice, state, text, time};
@@ -24,13 +28,16 @@ const REMOVE: Action = Action {
     reversal: Reversal::Final(
         "All nodes of the site lose access to the fleet. Remove a site only if it is lost, stolen or no longer needed.",
     ),
-    then: Then::Open(|_, _| Address::new("/sites")),
-    ..Action::new("site_remove", &fleet_operations::sites::REMOVE, ["Remove", "Remove the site", "The site is removed"])
+    ..Action::new(
+        "site_remove",
+        &Open(fleet_operations::sites::REMOVE, |_, _| Address::new("/sites")),
+        ["Remove", "Remove the site", "The site is removed"],
+    )
 };
 pub(super) const ACTIONS: &[Action] = &[REMOVE, outbox::ABANDON];
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    visit.check_json("status")?;
+    visit.check(&STATUS)?;
     let all = sites::all(&visit);
     let removed = removed(&visit).await;
     let next_step = html! {
@@ -40,7 +47,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
         p { code { "fleetd join --seed HOST:7000 --token TOKEN --site NAME" } }
     };
     let title = match all[..] {
-        [site] if site["state"] == "alive" => "1 site working".to_owned(),
+        [site] if site.state == "alive" => "1 site working".to_owned(),
         _ => overview::answer(&all),
     };
     let content = html! {
@@ -49,49 +56,49 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
         @if !removed.is_empty() {
             p.quiet {
                 "Removed:"
-                @for site in &removed { " " a href=(Address::new("/sites").below(site.text("name"))) { (text::name(site.text("name"))) } }
+                @for site in &removed { " " a href=(Address::new("/sites").below(&site.name)) { (text::name(&site.name)) } }
             }
         }
-        @if all.len() == 1 && visit.may_json("token create") { (parts::sheet("Add a site", next_step)) }
+        @if all.len() == 1 && visit.may(&tokens::CREATE) { (parts::sheet("Add a site", next_step)) }
     };
     Ok(Page::new("Sites", content).live(&["node"]))
 }
 
 /// The status omits these sites. Jobs may still wait for them.
-async fn removed(visit: &Visit) -> Vec<Value> {
-    let known = visit.glance_json("site list", json!({})).await;
-    known.items("sites").iter().filter(|site| site["state"] == "removed").cloned().collect()
+async fn removed(visit: &Visit) -> Vec<Site> {
+    let known = visit.glance(LIST, Nothing {}).await;
+    known.into_iter().flat_map(|known| known.sites).filter(|site| site.state == "removed").collect()
 }
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
-    visit.check_json("status")?;
-    let (name, status) = (visit.segment("name"), visit.status_json());
-    let site = status.items("otherSites").iter().chain([&status["site"]]).find(|site| site["name"] == name);
+    visit.check(&STATUS)?;
+    let name = visit.segment("name");
+    let site = sites::all(&visit).into_iter().find(|site| site.name == name);
     let removed = if site.is_none() { removed(&visit).await } else { Vec::new() };
-    let site = site.or_else(|| removed.iter().find(|site| site["name"] == name));
+    let site = site.or_else(|| removed.iter().find(|site| site.name == name));
     let site = site.ok_or_else(|| Error::new(ErrorKind::NotFound, format!("site `{name}` does not exist")))?;
-    let (is_own, is_linked) = (site.flag("own"), matches!(site.text("state"), "alive" | "leaderless"));
+    let (is_own, is_linked) = (site.own, matches!(site.state.as_str(), "alive" | "leaderless"));
     let shows_health = is_own && visit.query("tab") == "health";
     let section = |path: &str| Address::new(path).with(SITE, sites::selector(site));
     let buttons = html! {
         @if is_linked { a.button href=(section("/jobs")) { "Jobs" } a.button href=(section("/nodes")) { "Nodes" } }
-        @if !is_own && site["state"] != "removed" { (REMOVE.button(&visit, &[("name", name)], Look::Plain)) }
+        @if !is_own && site.state != "removed" { (REMOVE.button(&visit, &[("name", name)], Look::Plain)) }
     };
     let tabs = [
         ("State", visit.here().without("tab"), !shows_health),
         ("Health checks", visit.here().with("tab", "health"), shows_health),
     ];
     let content = html! {
-        (parts::heading(&format!("Site {name}"), state::badge(site.text("state")), buttons))
+        (parts::heading(&format!("Site {name}"), state::badge(&site.state), buttons))
         (situation(&visit, site))
-        @if is_own && visit.may_json("doctor") { (parts::tabs("Views of the site", tabs)) }
+        @if is_own && visit.may(&DOCTOR) { (parts::tabs("Views of the site", tabs)) }
         @if shows_health { (health::checks(&visit).await) }
         @else {
             div.columns {
                 div.stack {
-                    @if is_linked { (sites::card(&visit, site, nodes(&visit, site).await.items("nodes"))) }
+                    @if is_linked { (sites::card(&visit, site, &nodes_of(&visit, site).await)) }
                     @if !is_own { (outbox::jobs(&visit, site).await) }
-                    @if is_own && site["state"] != "alive" && visit.may_json("site recover") { (health::recovery(name)) }
+                    @if is_own && site.state != "alive" && visit.may(&RECOVER) { (health::recovery(name)) }
                 }
                 (parts::sheet("Details", details(&visit, site)))
             }
@@ -101,14 +108,15 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     Ok(if shows_health { page } else { page.live(&["node", "job"]) })
 }
 
-async fn nodes(visit: &Visit, site: &Value) -> Value {
-    let nodes = tokio::time::timeout(NODES_TIME, visit.call_json("node list", json!({ "site": site["name"] }))).await;
-    nodes.ok().and_then(Result::ok).unwrap_or_default()
+async fn nodes_of(visit: &Visit, site: &Site) -> Vec<Node> {
+    let reading = visit.submit(nodes::LIST, Map::from_iter([(SITE.to_owned(), json!(site.name))]));
+    let found = tokio::time::timeout(NODES_TIME, reading).await;
+    found.ok().and_then(Result::ok).map(|found| found.nodes).unwrap_or_default()
 }
 
-fn situation(visit: &Visit, site: &Value) -> Markup {
-    let heard_ms = site.time("heardAt");
-    let (title, reason) = match site.text("state") {
+fn situation(visit: &Visit, site: &Site) -> Markup {
+    let heard_ms = site.heard_ms;
+    let (title, reason) = match site.state.as_str() {
         "silent" => (
             html! {
                 "Disconnected"
@@ -126,7 +134,7 @@ fn situation(visit: &Visit, site: &Value) -> Markup {
             "Running steps continue. It accepts jobs again when most of its voting nodes are connected.",
         ),
         "removed" => (html! { "The site was removed" }, "Its nodes have no access to the fleet."),
-        _ if site.flag("held") => (
+        _ if site.held => (
             html! { "Jobs are on hold after a recovery" },
             "They start when every remaining node has reported, or after `fleetctl site recover --release-hold`.",
         ),
@@ -135,17 +143,17 @@ fn situation(visit: &Visit, site: &Value) -> Markup {
     notice::warning(title, text::message(reason), html! {})
 }
 
-fn details(visit: &Visit, site: &Value) -> Markup {
-    let member = |key: &str| text::name(&plain(&site[key]));
-    let contacts = html! { @for contact in site.items("contacts") { div { (text::name(&plain(contact))) } } };
+fn details(visit: &Visit, site: &Site) -> Markup {
+    let member = |value: Value| text::name(&plain(&value));
+    let contacts = html! { @for contact in &site.contacts { div { (text::name(contact)) } } };
     parts::facts([
-        ("Name", html! { (member("name")) @if site.flag("own") { " (the site of this node)" } }),
-        ("Last contact", time::relative(site.time("heardAt"), visit.now_ms())),
-        ("Nodes", member("nodes")),
-        ("Leader", member("leader")),
-        ("Voters", member("voters")),
-        ("Other members", member("learners")),
+        ("Name", html! { (member(json!(site.name))) @if site.own { " (the site of this node)" } }),
+        ("Last contact", time::relative(site.heard_ms, visit.now_ms())),
+        ("Nodes", member(json!(site.nodes))),
+        ("Leader", member(json!(site.leader))),
+        ("Voters", member(json!(site.voters))),
+        ("Other members", member(json!(site.learners))),
         (if sites::is_disconnected(site) { "Last known addresses" } else { "Addresses" }, contacts),
-        ("Epoch", member("epoch")),
+        ("Epoch", member(json!(site.epoch))),
     ])
 }

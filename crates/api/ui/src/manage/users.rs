@@ -1,15 +1,16 @@
 //! The users and roles of the site.
 
 use fleet_core::Error;
+use fleet_operations::views::{ChangedUser, Role, User};
+use fleet_operations::{Nothing, users};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use super::{answer, count_in, extended, only_here, settings, shown_once};
-use crate::action::{Action, Look, Reversal, Then};
-use crate::fields::{Fields, plain};
+use super::{answer, only_here, settings, shown_once};
+use crate::action::{Action, Current, Look, Reversal, Show};
 use crate::page::Page;
 use crate::parts::form::Filled;
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{notice, text};
 use crate::visit::Visit;
 
@@ -20,104 +21,80 @@ const CREATE: Action = Action {
         let description = "`viewer`, `approver`, `developer`, `operator`, `admin`, or a role of the site.";
         json!({ "role": { "description": description } })
     },
-    then: Then::Show(password),
-    ..Action::new(
-        "user_create",
-        &fleet_operations::users::CREATE,
-        ["New user", "Create the user", "The user is created"],
-    )
+    ..Action::new("user_create", &Show(users::CREATE, password), ["New user", "Create the user", "The user is created"])
 };
 const CHANGE: Action = Action {
     fields: &["role"],
     more_fields: &["scope"],
     keywords: CREATE.keywords,
-    current_json: Some(("user list", |found, fixed| {
-        found.items("users").iter().find(|user| user["name"] == fixed["user"]).cloned().unwrap_or_default()
+    current: Some(&Current(users::LIST, |found, fixed| {
+        let name = fixed.get("user").and_then(Value::as_str);
+        json!(found.users.iter().find(|user| Some(user.name.as_str()) == name))
     })),
     prepare: |input| super::restore_defaults(input, &json!({ "scope": {} })),
-    ..Action::new("user_set", &fleet_operations::users::SET, ["Change", "Change the user", "The user is changed"])
+    ..Action::new("user_set", &users::SET, ["Change", "Change the user", "The user is changed"])
 };
 const DISABLE: Action = Action {
     prepare: |input| drop(input.insert("disabled".to_owned(), true.into())),
     reversal: Reversal::Undo("user_enable"),
-    ..Action::new(
-        "user_disable",
-        &fleet_operations::users::SET,
-        ["Disable", "Disable the user", "The user cannot sign in"],
-    )
+    ..Action::new("user_disable", &users::SET, ["Disable", "Disable the user", "The user cannot sign in"])
 };
 const ENABLE: Action = Action {
     prepare: |input| drop(input.insert("disabled".to_owned(), false.into())),
     reversal: Reversal::Undo("user_disable"),
-    ..Action::new(
-        "user_enable",
-        &fleet_operations::users::SET,
-        ["Enable", "Enable the user", "The user can sign in again"],
-    )
+    ..Action::new("user_enable", &users::SET, ["Enable", "Enable the user", "The user can sign in again"])
 };
 const RESET: Action = Action {
     reversal: Reversal::Final("The old password stops working, and the user's sessions end."),
-    then: Then::Show(password),
     ..Action::new(
         "user_reset",
-        &fleet_operations::users::RESET,
+        &Show(users::RESET, password),
         ["New password", "Replace the password", "The password is replaced"],
     )
 };
 const SET_ROLE: Action = Action {
     fields: &["name", "actions"],
-    ..Action::new(
-        "role_set",
-        &fleet_operations::users::ROLE_SET,
-        ["Set a role", "Create or replace the role", "The role is set"],
-    )
+    ..Action::new("role_set", &users::ROLE_SET, ["Set a role", "Create or replace the role", "The role is set"])
 };
 const DELETE_ROLE: Action = Action {
     reversal: Reversal::Final("Existing keys keep the role's actions."),
-    ..Action::new(
-        "role_delete",
-        &fleet_operations::users::ROLE_DELETE,
-        ["Delete", "Delete the role", "The role is deleted"],
-    )
+    ..Action::new("role_delete", &users::ROLE_DELETE, ["Delete", "Delete the role", "The role is deleted"])
 };
 pub(super) const ACTIONS: &[Action] = &[CREATE, CHANGE, DISABLE, ENABLE, RESET, SET_ROLE, DELETE_ROLE];
 
-fn password(_: &Visit, user: &Value, _: &Filled) -> Markup {
-    html! { p { "The password of " strong { (text::name(user.text("name"))) } ":" } (shown_once(user.text("password"))) }
+fn password(_: &Visit, ChangedUser { user, password }: &ChangedUser, _: &Filled) -> Markup {
+    let password = password.as_deref().unwrap_or_default();
+    html! { p { "The password of " strong { (text::name(&user.name)) } ":" } (shown_once(password)) }
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     if let Some(page) = only_here(&visit, "Users and roles") {
         return Ok(page);
     }
-    let known = visit.read_json("role list", json!({})).await?;
-    let found = if visit.may_json("user list") { Some(visit.read_json("user list", json!({})).await?) } else { None };
-    let rows = extended(found.as_ref().map_or(&[], |found| found.items("users")), |user| {
-        let state = if user.flag("disabled") { "disabled" } else { "active" };
-        json!({ "state": state, "appliesTo": settings::scope(&user["scope"]) })
-    });
-    let title = match found {
-        Some(_) => answer(rows.len(), "user", &[(count_in(&rows, &["disabled"]), "disabled")]),
-        None => answer(known.items("roles").len(), "role", &[]),
+    let known = visit.read(users::ROLE_LIST, Nothing {}).await?.roles;
+    let found = if visit.may(&users::LIST) { Some(visit.read(users::LIST, Nothing {}).await?.users) } else { None };
+    let title = match &found {
+        Some(rows) => answer(rows.len(), "user", &[(rows.iter().filter(|user| user.disabled).count(), "disabled")]),
+        None => answer(known.len(), "role", &[]),
     };
     let content = html! {
         (settings::top(&visit, &title, CREATE.button(&visit, &[], Look::Main)))
-        @if found.is_some() { section.sheet { (users(&visit, &rows)) } }
-        (settings::section("Roles", SET_ROLE.button(&visit, &[], Look::Small), roles(&visit, known.items("roles"))))
+        @if let Some(rows) = &found { section.sheet { (table(&visit, rows)) } }
+        (settings::section("Roles", SET_ROLE.button(&visit, &[], Look::Small), roles(&visit, &known)))
     };
     Ok(Page::new("Users and roles", content).live(&[]))
 }
 
-fn users(visit: &Visit, rows: &[Value]) -> Markup {
+fn table(visit: &Visit, rows: &[User]) -> Markup {
     let columns = vec![
-        Column::new("User", "name"),
-        Column::new("Role", "role"),
-        Column::new("Applies to", "appliesTo").wide(),
-        Column::state("State", "state"),
-        Column::time("Created", "createdAt", visit).wide(),
-        Column::buttons(|user| {
-            let switch = if user.flag("disabled") { ENABLE } else { DISABLE };
-            html! { @for action in [CHANGE, switch, RESET] { (action.button(visit, &[("user", user.text("name"))], Look::Small)) } }
+        Column::new("User", "name", |user: &User| json!(user.name)),
+        Column::new("Role", "role", |user: &User| json!(user.role)),
+        Column::new("Applies to", "appliesTo", |user: &User| json!(settings::scope(&user.scope))).wide(),
+        Column::state("State", "state", |user: &User| json!(user.state())),
+        Column::time("Created", "createdAt", visit, |user: &User| json!(user.created_at)).wide(),
+        Column::buttons(|user: &User| {
+            let switch = if user.disabled { ENABLE } else { DISABLE };
+            html! { @for action in [CHANGE, switch, RESET] { (action.button(visit, &[("user", &user.name)], Look::Small)) } }
         }),
     ];
     let next_step = "A user signs in to these pages with a password.";
@@ -125,21 +102,21 @@ fn users(visit: &Visit, rows: &[Value]) -> Markup {
     Table::new(visit, "users", columns).empty(empty).render(rows)
 }
 
-fn roles(visit: &Visit, roles: &[Value]) -> Markup {
+fn roles(visit: &Visit, roles: &[Role]) -> Markup {
     html! {
         ul.list {
             @for role in roles {
                 li {
                     details {
                         summary {
-                            strong { (text::name(role.text("name"))) } " "
-                            span.quiet { (text::count(role.items("actions").len(), "action")) }
+                            strong { (text::name(&role.name)) } " "
+                            span.quiet { (text::count(role.actions.len(), "action")) }
                         }
-                        p.quiet { (text::message(&plain(&role["actions"]))) }
+                        p.quiet { (text::message(&role.actions.join(", "))) }
                     }
-                    @if role.flag("builtIn") { span.quiet { "built in" } }
-                    @if role.flag("deployedOnly") { span.quiet { "only deployed workflows" } }
-                    @else { (DELETE_ROLE.button(visit, &[("name", role.text("name"))], Look::Small)) }
+                    @if role.built_in { span.quiet { "built in" } }
+                    @if role.deployed_only { span.quiet { "only deployed workflows" } }
+                    @else { (DELETE_ROLE.button(visit, &[("name", &role.name)], Look::Small)) }
                 }
             }
         }

@@ -1,43 +1,33 @@
 //! The actions about the session, join tokens, policies and subscriptions.
 
+use fleet_operations::{events, policies, tokens, users};
 use maud::html;
 
-use crate::action::{Action, Reversal, Then};
+use crate::action::{Action, Reversal, Show};
 
 /// Its address is [`fleet_protocol::ui::SIGN_OUT`].
-pub(super) const SIGN_OUT: Action = Action {
-    then: Then::Show(|_, _, _| html! { p { "All your sessions have ended." } }),
-    ..Action::new("logout", &fleet_operations::users::LOGOUT, ["Sign out", "Sign out", "You are signed out"])
-};
+pub(super) const SIGN_OUT: Action = Action::new(
+    "logout",
+    &Show(users::LOGOUT, |_, _, _| html! { p { "All your sessions have ended." } }),
+    ["Sign out", "Sign out", "You are signed out"],
+);
 pub(super) const REVOKE_TOKEN: Action = Action {
     reversal: Reversal::Final("No more machines can join with this token. Those that have joined stay."),
-    ..Action::new(
-        "token_revoke",
-        &fleet_operations::tokens::REVOKE,
-        ["Revoke", "Revoke the token", "The token is revoked"],
-    )
+    ..Action::new("token_revoke", &tokens::REVOKE, ["Revoke", "Revoke the token", "The token is revoked"])
 };
 pub(super) const SET_POLICY: Action = Action {
     fields: &["namespace", "capability", "quota", "periodMs", "calendar", "slots", "maxPriority"],
-    ..Action::new(
-        "policy_set",
-        &fleet_operations::policies::SET,
-        ["Set a policy", "Create or replace the policy", "The policy is set"],
-    )
+    ..Action::new("policy_set", &policies::SET, ["Set a policy", "Create or replace the policy", "The policy is set"])
 };
 pub(super) const DELETE_POLICY: Action = Action {
     reversal: Reversal::Final("Jobs that wait because of this policy can start at once."),
-    ..Action::new(
-        "policy_delete",
-        &fleet_operations::policies::DELETE,
-        ["Delete", "Delete the policy", "The policy is deleted"],
-    )
+    ..Action::new("policy_delete", &policies::DELETE, ["Delete", "Delete the policy", "The policy is deleted"])
 };
 pub(super) const SUBSCRIBE: Action = Action {
     fields: &["from", "types"],
     ..Action::new(
         "event_subscribe",
-        &fleet_operations::events::SUBSCRIBE,
+        &events::SUBSCRIBE,
         ["Subscribe", "Subscribe to events", "The site receives these events"],
     )
 };
@@ -47,7 +37,7 @@ pub(super) const UNSUBSCRIBE: Action = Action {
     ),
     ..Action::new(
         "event_unsubscribe",
-        &fleet_operations::events::UNSUBSCRIBE,
+        &events::UNSUBSCRIBE,
         ["End", "End the subscription", "The subscription has ended"],
     )
 };

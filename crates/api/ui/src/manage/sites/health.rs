@@ -1,9 +1,10 @@
 //! The health checks of the site of this node, and how to recover it.
 
+use fleet_operations::Nothing;
+use fleet_operations::status::DOCTOR;
+use fleet_operations::views::Check;
 use maud::{Markup, html};
-use serde_json::{Value, json};
 
-use crate::fields::Fields;
 use crate::manage::answer;
 use crate::parts::{self, notice, state, text};
 use crate::visit::Visit;
@@ -14,17 +15,17 @@ const CHECKS_MAX: usize = 300;
 /// Runs the checks on all nodes, which takes seconds.
 pub(crate) async fn checks(visit: &Visit) -> Markup {
     // Not `read`, which gives up early without a leader. The checks matter most then.
-    match visit.call_json("doctor", json!({})).await {
-        Ok(found) => list(visit, found.items("checks")),
+    match visit.call(DOCTOR, Nothing {}).await {
+        Ok(found) => list(visit, &found.checks),
         Err(error) => notice::error(&error, html! {}),
     }
 }
 
 /// A card with the results of `checks`.
-pub(crate) fn list(visit: &Visit, checks: &[Value]) -> Markup {
-    let mut checks: Vec<&Value> = checks.iter().collect();
-    checks.sort_by_key(|check| (check["result"] != "fail", check["result"] != "warn", check["result"] == "ok"));
-    let count = |result: &str| checks.iter().filter(|check| check["result"] == result).count();
+pub(crate) fn list(visit: &Visit, checks: &[Check]) -> Markup {
+    let mut checks: Vec<&Check> = checks.iter().collect();
+    checks.sort_by_key(|check| (check.result != "fail", check.result != "warn", check.result == "ok"));
+    let count = |result: &str| checks.iter().filter(|check| check.result == result).count();
     let notable = [(count("fail"), "failed"), (count("warn"), "with a warning"), (count("manual"), "manual")];
     let title = answer(checks.len(), "check", &notable);
     let list = html! {
@@ -32,11 +33,11 @@ pub(crate) fn list(visit: &Visit, checks: &[Value]) -> Markup {
             @for check in checks.iter().take(CHECKS_MAX) {
                 li {
                     div {
-                        strong { (text::name(&text::capital(check.text("name")))) } " " span.quiet { (text::name(check.text("node"))) }
-                        div { (text::message(check.text("detail"))) }
-                        div.quiet { (text::message(check.text("nextStep"))) }
+                        strong { (text::name(&text::capital(&check.name))) } " " span.quiet { (text::name(check.node.as_deref().unwrap_or_default())) }
+                        div { (text::message(&check.detail)) }
+                        div.quiet { (text::message(check.next_step.as_deref().unwrap_or_default())) }
                     }
-                    (state::badge(check.text("result")))
+                    (state::badge(&check.result))
                 }
             }
         }

@@ -1,43 +1,52 @@
 //! The jobs that wait for another site or run there.
 
+use fleet_operations::jobs::OUTBOX_ABANDON;
+use fleet_operations::sites::{OUTBOX_LIST, Page};
+use fleet_operations::views::{OutboxJob, Site};
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::action::{self, Action, Look, Reversal};
 use crate::address::Address;
-use crate::fields::Fields;
-use crate::pages::{jobs, sites};
-use crate::parts::json_table::{Column, PAGE_ROWS, Table};
+use crate::pages::sites;
+use crate::parts::table::{Column, PAGE_ROWS, Table};
 use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
 pub(super) const ABANDON: Action = Action {
     reversal: Reversal::Final("The job is queued here again. If the other site has started it, it runs twice."),
-    ..Action::new(
-        "outbox_abandon",
-        &fleet_operations::jobs::OUTBOX_ABANDON,
-        ["Run here", "Run the job here", "The job is queued here"],
-    )
+    ..Action::new("outbox_abandon", &OUTBOX_ABANDON, ["Run here", "Run the job here", "The job is queued here"])
 };
 
-pub(super) async fn jobs(visit: &Visit, site: &Value) -> Markup {
-    let input = json!({ "to": site["name"], "limit": PAGE_ROWS, "page": visit.query("page") });
-    let found = match visit.read_json("outbox list", input).await {
+fn id(job: &OutboxJob) -> &str {
+    job.job_id.as_deref().unwrap_or_default()
+}
+
+fn name(job: &OutboxJob) -> Markup {
+    let workflow = job.workflow.split(':').next().unwrap_or_default();
+    html! { (text::name(workflow)) " " span.quiet.small.wide { (text::name(text::short_id(id(job)))) } }
+}
+
+pub(super) async fn jobs(visit: &Visit, site: &Site) -> Markup {
+    let page = Some(visit.query("page").to_owned()).filter(|page| !page.is_empty());
+    let found = match visit.read(OUTBOX_LIST, Page { to: site.name.clone(), limit: PAGE_ROWS as u32, page }).await {
         Ok(found) => found,
-        Err(_) if !visit.may_json("outbox list") => return html! {},
+        Err(_) if !visit.may(&OUTBOX_LIST) => return html! {},
         Err(error) => return notice::error(&error, html! {}),
     };
-    let is_away = sites::is_disconnected(site) || site["state"] == "removed";
+    let is_away = sites::is_disconnected(site) || site.state == "removed";
     let columns = vec![
-        Column::new("Job", "workflow").cell(jobs::name),
-        Column::new("Id", "jobId").hidden(),
-        Column::state("State", "state"),
-        Column::new("Reason", "reason").cell(|job| html! { span.whole { (text::name(job.text("reason"))) } }).wide(),
-        Column::time("Sent", "since", visit).wide(),
-        Column::buttons(|job| {
-            let fixed = [("job", job.text("jobId"))];
+        Column::new("Job", "workflow", |job: &OutboxJob| json!(job.workflow)).cell(name),
+        Column::new("Id", "jobId", |job: &OutboxJob| json!(job.job_id)).hidden(),
+        Column::state("State", "state", |job: &OutboxJob| json!(job.state)),
+        Column::new("Reason", "reason", |job: &OutboxJob| json!(job.reason))
+            .cell(|job| html! { span.whole { (text::name(job.reason.as_deref().unwrap_or_default())) } })
+            .wide(),
+        Column::time("Sent", "since", visit, |job: &OutboxJob| json!(job.since)).wide(),
+        Column::buttons(|job: &OutboxJob| {
+            let fixed = [("job", id(job))];
             // A recall needs the reply of a site that may have received the job.
-            match job.flag("accepted") || job["wish"].is_string() || site["state"] == "removed" {
+            match job.accepted || job.wish.is_some() || site.state == "removed" {
                 false => action::button_of("job_recall", visit, &fixed, Look::Small),
                 true if is_away => ABANDON.button(visit, &fixed, Look::Small),
                 true => html! {},
@@ -45,9 +54,9 @@ pub(super) async fn jobs(visit: &Visit, site: &Value) -> Markup {
         }),
     ];
     let table = Table::new(visit, "outbox", columns)
-        .link(|job| Address::new("/jobs").below(job.text("jobId")))
+        .link(|job| Address::new("/jobs").below(id(job)))
         .without_search()
-        .next(&found["next"])
+        .next(found.next.as_deref())
         .empty(html! { p.quiet { "No job from here waits for this site or runs there." } });
-    parts::sheet("Jobs for this site", table.render(found.items("jobs")))
+    parts::sheet("Jobs for this site", table.render(&found.jobs))
 }
