@@ -114,8 +114,8 @@ fn roles(visit: &Visit, roles: &[Role]) -> Markup {
                         }
                         p.quiet { (text::message(&role.actions.join(", "))) }
                     }
-                    @if role.built_in { span.quiet { "built in" } }
                     @if role.deployed_only { span.quiet { "only deployed workflows" } }
+                    @if role.built_in { span.quiet { "built in" } }
                     @else { (DELETE_ROLE.button(visit, &[("name", &role.name)], Look::Small)) }
                 }
             }
