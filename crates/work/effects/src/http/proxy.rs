@@ -15,6 +15,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use fleet_workflow::hosts;
+use ipnet::IpNet;
 use reqwest::Url;
 
 use super::nearby;
@@ -151,14 +152,8 @@ fn covers(entry: &str, host: &str) -> bool {
 
 /// Whether `address` is in a `network` such as `10.0.0.0/8`, or equal to it. `None` if `network` is neither.
 fn is_in_network(network: &str, address: IpAddr) -> Option<bool> {
-    let bits = |address| match address {
-        IpAddr::V4(address) => (u128::from(u32::from(address)), 32),
-        IpAddr::V6(address) => (u128::from(address), 128),
-    };
-    let (first, length) = network.split_once('/').map_or((network, None), |(first, length)| (first, Some(length)));
-    let ((first, width), (address, own_width)) = (bits(nearby::address(first)?), bits(address));
-    let free = width - length.map_or(Some(width), |length| length.parse().ok().filter(|length| *length <= width))?;
-    Some(width == own_width && (first ^ address).checked_shr(free).unwrap_or(0) == 0)
+    let Some((first, length)) = network.split_once('/') else { return Some(nearby::address(network)? == address) };
+    Some(IpNet::new(nearby::address(first)?, length.parse().ok()?).ok()?.contains(&address))
 }
 
 #[cfg(test)]
