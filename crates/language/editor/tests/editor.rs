@@ -292,6 +292,8 @@ fn diff_contains_both_texts() {
         let without = |change| -> String {
             lines.iter().filter(|line| line.change != change).map(|line| format!("{}\n", line.text)).collect()
         };
+        assert!(lines.iter().filter_map(|line| line.old).eq(1..=old.lines().count()), "{old:?} {new:?}");
+        assert!(lines.iter().filter_map(|line| line.new).eq(1..=new.lines().count()), "{old:?} {new:?}");
         assert_eq!((without(Change::Added), without(Change::Removed)), (old, new));
     }
     let changes: Vec<Change> = diff("a\nb\nc\nd", "x\nb\nc").iter().map(|line| line.change).collect();
