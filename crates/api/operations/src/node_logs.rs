@@ -1,14 +1,11 @@
 //! The logs of nodes.
 
-use std::time::Duration;
-
 use crate::views::{LogArchives, NodeLogs};
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_protocol::node_logs::{Search, only_site};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::pb::v1::logs_client::LogsClient;
-use jiff::{Span, SpanRelativeTo};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -59,9 +56,7 @@ async fn search(calls: Calls, conditions: Conditions) -> Result<NodeLogs, Error>
 }
 
 fn since_ms(text: &str) -> Result<u64, Error> {
-    let period = text.parse::<Span>().and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours()));
-    let start = period.ok().and_then(|period| Duration::try_from(period).ok());
-    let start = start.map(|period| SystemClock.now().saturating_sub(period).0);
+    let start = fleet_core::duration::parse(text).ok().map(|period| SystemClock.now().saturating_sub(period).0);
     start.or_else(|| serde_json::from_value(text.into()).ok().map(Moment::ms)).ok_or_else(|| {
         Error::new(ErrorKind::InvalidInput, "since: use a time such as 2026-12-24T18:00:00Z, or a period such as 15m")
     })

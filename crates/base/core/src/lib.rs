@@ -3,6 +3,7 @@
 //! Types of one domain belong into the crate of that domain. This crate has no I/O except reading the clock, no async
 //! runtime, and no codec except serde derives.
 
+pub mod duration;
 pub mod error;
 pub mod fence;
 pub mod id;

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_tool_server::Failure;
+use jiff::SignedDuration;
 use tokio::net::TcpListener;
 
 use crate::cli::{note, server_parser};
@@ -99,10 +100,23 @@ fn offered(chosen: &[&'static Offer]) -> Result<Vec<&'static Offer>, Failure> {
     chosen.iter().map(check).collect()
 }
 
+/// This program also runs on Windows, so it cannot use the parser of `fleet-core`.
 fn parse_duration(text: &str) -> Result<Duration, &'static str> {
-    let seconds = [("s", 1), ("m", 60), ("h", 3_600)].into_iter().find_map(|(unit, seconds)| {
-        let count: u32 = text.strip_suffix(unit)?.parse().ok().filter(|count| *count > 0)?;
-        Some(u64::from(count) * seconds)
-    });
-    seconds.map(Duration::from_secs).ok_or("write a positive number and a unit, such as 90s, 30m or 2h")
+    let duration = text.parse().ok().filter(SignedDuration::is_positive).map(SignedDuration::unsigned_abs);
+    duration.ok_or("write a positive number and a unit, such as 90s, 30m or 2h")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn idle_time_is_positive_and_has_a_unit() {
+        for (text, seconds) in [("90s", 90), ("+30m", 1_800), ("02h", 7_200), ("4294967295h", 4_294_967_295 * 3_600)] {
+            assert_eq!(parse_duration(text), Ok(Duration::from_secs(seconds)), "{text}");
+        }
+        for text in ["", "5", "0s", "-1s"] {
+            assert!(parse_duration(text).is_err(), "{text}");
+        }
+    }
 }

@@ -12,7 +12,7 @@ use fleet_workflow::source::{self, Position, SyntaxError};
 use fleet_workflow::text;
 use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
-use jiff::{Span, SpanRelativeTo, Timestamp, Zoned};
+use jiff::{Timestamp, Zoned};
 use serde_json::{Map, Value};
 
 use crate::error::invalid;
@@ -116,9 +116,7 @@ pub(crate) fn read_bounded(path: &str, bytes_max: usize, kind_of_file: &str) -> 
 
 /// A duration such as `30s`, `1h 30m`, `7d` or `PT30S`. A day has 24 hours.
 pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
-    let parsed = text.parse::<Span>().and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours()));
-    let parsed = parsed.map_err(|_| "use a duration such as 500ms, 30s, 5m, 1h30m or 7d".to_owned())?;
-    Duration::try_from(parsed).map_err(|_| "a duration cannot be negative".to_owned())
+    fleet_core::duration::parse(text).map_err(str::to_owned)
 }
 
 /// `duration` in milliseconds, as in requests.

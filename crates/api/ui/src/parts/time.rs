@@ -56,8 +56,10 @@ pub(crate) fn write_duration(ms: u64) -> String {
 
 /// The milliseconds of a text such as `90 s`, `1h 30m` or `PT5M`.
 pub(crate) fn read_duration(text: &str) -> Option<u64> {
-    let span: jiff::Span = if text == "0" { jiff::Span::new() } else { text.to_lowercase().parse().ok()? };
-    span.to_duration(jiff::SpanRelativeTo::days_are_24_hours()).ok()?.as_millis().try_into().ok()
+    if text == "0" {
+        return Some(0);
+    }
+    fleet_core::duration::parse(&text.to_lowercase()).ok()?.as_millis().try_into().ok()
 }
 
 #[cfg(test)]

@@ -9,9 +9,6 @@ use crate::series::unquote;
 /// The signs, the longer ones first.
 const SIGNS: [&str; 21] =
     ["==", "!=", "<=", ">=", "=~", "!~", "<", ">", "=", "+", "-", "*", "/", "%", "(", ")", "{", "}", "[", "]", ","];
-/// The units of durations, milliseconds.
-const UNITS: [(&str, u64); 6] =
-    [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000), ("w", 604_800_000)];
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Token {
@@ -70,18 +67,10 @@ fn word_length(text: &str) -> usize {
     text.char_indices().take_while(is_part).count()
 }
 
-/// Reads a duration such as `5m` or `1h30m`.
+/// Reads a duration such as `5m` or `1h30m`. Zero needs no unit, and is the default.
 pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
-    let read = || {
-        let (mut rest, mut total) = (text.trim(), 0_u64);
-        while !matches!(rest, "" | "0") {
-            let (digits, after) = rest.split_at(rest.find(|sign: char| !sign.is_ascii_digit())?);
-            let (after, length) =
-                UNITS.into_iter().find_map(|(unit, length)| Some((after.strip_prefix(unit)?, length)))?;
-            total = total.checked_add(digits.parse::<u64>().ok()?.checked_mul(length)?)?;
-            rest = after.trim_start();
-        }
-        Some(Duration::from_millis(total))
-    };
-    read().ok_or_else(|| format!("`{text}` is not a duration such as 30s, 5m or 1h30m"))
+    if matches!(text.trim(), "" | "0") {
+        return Ok(Duration::ZERO);
+    }
+    fleet_core::duration::parse(text).map_err(|_| format!("`{text}` is not a duration such as 30s, 5m or 1h30m"))
 }
