@@ -29,26 +29,13 @@ impl Timestamp {
 impl fmt::Display for Timestamp {
     /// RFC 3339 in UTC with milliseconds, such as `2026-11-20T08:30:00.250Z`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (days, millis_of_day) = (self.0 / 86_400_000, self.0 % 86_400_000);
-        let (year, month, day) = civil_from_days(days);
-        let (hour, minute) = (millis_of_day / 3_600_000, millis_of_day / 60_000 % 60);
-        let (second, milli) = (millis_of_day / 1_000 % 60, millis_of_day % 1_000);
-        write!(f, "{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{milli:03}Z")
+        // jiff ends with the year 9999, but the calendar repeats every 400 years.
+        const CYCLE_MS: u64 = 146_097 * 86_400_000;
+        let epoch = jiff::civil::date(1970, 1, 1).at(0, 0, 0, 0);
+        let time = epoch.saturating_add(Duration::from_millis(self.0 % CYCLE_MS));
+        let year = self.0 / CYCLE_MS * 400 + u64::from(time.year().unsigned_abs());
+        write!(f, "{year}-{}", time.strftime("%m-%dT%H:%M:%S%.3fZ"))
     }
-}
-
-/// Year, month and day of the Gregorian calendar for `days` since 1970-01-01. Uses 400-year eras of 146,097 days that
-/// begin on 1 March, so that a leap day is the last day of its year.
-fn civil_from_days(days: u64) -> (u64, u64, u64) {
-    let shifted = days + 719_468;
-    let (era, day_of_era) = (shifted / 146_097, shifted % 146_097);
-    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted_month = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * shifted_month + 2) / 5 + 1;
-    let month = if shifted_month < 10 { shifted_month + 3 } else { shifted_month - 9 };
-    let year = era * 400 + year_of_era + u64::from(month <= 2);
-    (year, month, day)
 }
 
 /// A reading of the monotonic clock that includes suspend (`CLOCK_BOOTTIME`), as time since an arbitrary start.
@@ -113,6 +100,8 @@ mod tests {
             (951_782_400_000, "2000-02-29T00:00:00.000Z"),
             (1_792_483_199_999, "2026-10-20T07:59:59.999Z"),
             (4_107_542_400_000, "2100-03-01T00:00:00.000Z"),
+            (253_402_300_800_050, "10000-01-01T00:00:00.050Z"),
+            (u64::MAX, "584556019-04-03T14:25:51.615Z"),
         ] {
             assert_eq!(Timestamp(millis).to_string(), text);
         }
