@@ -11,6 +11,7 @@
 mod a2a;
 mod effects;
 mod error;
+mod event_stream;
 mod files;
 mod functions;
 mod grpc;

@@ -1,4 +1,4 @@
-//! Messages of JSON-RPC 2.0, as lines or as a stream of events. Pure.
+//! Messages of JSON-RPC 2.0, and the lines that carry them. Pure.
 
 use fleet_workflow::machine::event::ErrorObject;
 use serde_json::{Value, json};
@@ -78,48 +78,16 @@ impl Lines {
         (self.start, self.searched) = (end + 1, end + 1);
         Some(line.strip_suffix(b"\r").unwrap_or(line))
     }
-}
 
-/// Finds the messages in a growing stream of server-sent events.
-#[derive(Debug, Default)]
-pub(crate) struct Events {
-    lines: Lines,
-    /// Data of the incomplete event.
-    data: Vec<u8>,
-}
-
-impl Events {
-    /// The next message of `bytes`. Events without JSON are ignored: they only keep the stream alive.
-    pub(crate) fn next(&mut self, bytes: &[u8]) -> Option<Value> {
-        while let Some(line) = self.lines.next(bytes) {
-            if let Some(data) = line.strip_prefix(b"data:") {
-                self.data.extend_from_slice(data);
-                self.data.push(b'\n');
-            } else if line.is_empty()
-                && let Ok(message) = serde_json::from_slice(&std::mem::take(&mut self.data))
-            {
-                return Some(message);
-            }
-        }
-        None
+    /// The length of the part that was examined. After a complete line, this is the start of the next one.
+    pub(crate) fn position(&self) -> usize {
+        self.searched
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn stream_gives_the_same_events_for_any_chunk_size() {
-        let stream = b": hello\r\nevent: message\r\ndata: {\"a\":\r\ndata: 1}\r\n\r\ndata:\n\ndata: [2]\n\ndata: 3\n";
-        for size in 1..=stream.len() {
-            let (mut events, mut found) = (Events::default(), Vec::new());
-            for end in (size..stream.len()).step_by(size).chain([stream.len()]) {
-                found.extend(std::iter::from_fn(|| events.next(&stream[..end])));
-            }
-            assert_eq!(found, [json!({"a": 1}), json!([2])], "without the incomplete last event; chunks of {size}");
-        }
-    }
 
     #[test]
     fn response_has_the_id_of_its_request() {

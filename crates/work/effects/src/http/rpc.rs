@@ -9,7 +9,8 @@ use serde_json::Value;
 use super::request::{self, Form};
 use super::response::HttpResponse;
 use super::{HttpClient, Purpose, response};
-use crate::rpc::{self, Events};
+use crate::event_stream::Events;
+use crate::rpc;
 use crate::secrets::Mask;
 
 /// A message to a server.
@@ -91,7 +92,7 @@ impl AwaitedResponse {
 
     /// Whether `body` contains the response. `body` must begin with the bytes of the previous call.
     pub(super) fn is_in(&mut self, body: &[u8]) -> bool {
-        std::iter::from_fn(|| self.events.next(body)).any(|message| rpc::is_response(&message, self.id))
+        std::iter::from_fn(|| self.events.next_json(body)).any(|message| rpc::is_response(&message, self.id))
     }
 }
 
@@ -99,7 +100,7 @@ fn messages(response: &HttpResponse) -> Result<Vec<Value>, serde_json::Error> {
     let content_type = response.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     if content_type.starts_with("text/event-stream") {
         let mut events = Events::default();
-        return Ok(std::iter::from_fn(|| events.next(&response.body)).collect());
+        return Ok(std::iter::from_fn(|| events.next_json(&response.body)).collect());
     }
     match response.body.trim_ascii() {
         [] => Ok(Vec::new()),

@@ -14,6 +14,7 @@ use reqwest::{Response, StatusCode};
 
 use super::received::{MESSAGE_BYTES_MAX, Received};
 use super::{Failure, Server, Subscription};
+use crate::event_stream::{Event, Events};
 use crate::http::HttpClient;
 
 const STREAM: &str = "text/event-stream";
@@ -33,14 +34,14 @@ struct Poll {
     /// The response that is being read, and whether it is a stream.
     response: Option<(Response, bool)>,
     input: BytesMut,
-    /// Length of the part of `input` that was already searched for the end of an event.
-    searched: usize,
+    events: Events,
     last_id: Option<String>,
 }
 
 /// Subscribes without a request. Errors of the server appear with the first message.
 pub(super) fn subscribe(http: HttpClient, server: Server) -> Box<dyn Subscription> {
-    Box::new(Poll { http, server, pending: None, response: None, input: BytesMut::new(), searched: 0, last_id: None })
+    let (input, events) = Default::default();
+    Box::new(Poll { http, server, pending: None, response: None, input, events, last_id: None })
 }
 
 impl Poll {
@@ -77,7 +78,7 @@ impl Poll {
                         let media_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
                         let is_stream = media_type.is_some_and(|media_type| media_type.starts_with(STREAM));
                         self.input.clear();
-                        self.searched = 0;
+                        self.events = Events::default();
                         self.response = Some((response, is_stream));
                     }
                     status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => {
@@ -87,7 +88,7 @@ impl Poll {
                 }
                 continue;
             };
-            if *is_stream && let Some((message, id)) = take_event(&mut self.input, &mut self.searched) {
+            if *is_stream && let Some((message, id)) = self.events.take(&mut self.input).map(message_and_id) {
                 self.last_id = id.or(self.last_id.take());
                 if let Some(message) = message {
                     return Ok(message);
@@ -113,36 +114,11 @@ impl Poll {
     }
 }
 
-/// Takes the next complete event of a stream: its message, if it has data, and its `id`. `searched` is the length of
-/// the part of `input` that was already examined.
-fn take_event(input: &mut BytesMut, searched: &mut usize) -> Option<(Option<Received>, Option<String>)> {
-    // An event ends with an empty line.
-    let is_end = |at: &usize| {
-        let before = &input[..*at];
-        input[*at] == b'\n' && (before.ends_with(b"\n") || before.ends_with(b"\n\r"))
-    };
-    let Some(end) = (*searched..input.len()).find(is_end) else {
-        *searched = input.len();
-        return None;
-    };
-    *searched = 0;
-    let event = String::from_utf8_lossy(&input.split_to(end + 1)).into_owned();
-    let (mut data, mut headers, mut id) = (Vec::new(), Vec::new(), None);
-    for line in event.lines() {
-        let (field, value) = line.split_once(':').unwrap_or((line, ""));
-        let value = value.strip_prefix(' ').unwrap_or(value);
-        match field {
-            "data" => data.push(value),
-            "event" => headers.push(("event".to_owned(), value.to_owned())),
-            "id" if !value.contains('\0') => {
-                headers.push(("id".to_owned(), value.to_owned()));
-                id = Some(value.to_owned());
-            }
-            _ => {}
-        }
-    }
-    let message = Received { payload: data.join("\n").into(), headers, correlation_id: None };
-    Some(((!data.is_empty()).then_some(message), id))
+/// The message of an event, if it has data, and its `id`.
+fn message_and_id(Event { data, fields }: Event) -> (Option<Received>, Option<String>) {
+    let id = fields.iter().rfind(|(name, _)| name == "id").map(|(_, id)| id.clone());
+    let payload = data.map(|data| String::from_utf8_lossy(&data).into_owned().into());
+    (payload.map(|payload| Received { payload, headers: fields, correlation_id: None }), id)
 }
 
 impl Subscription for Poll {
@@ -162,12 +138,13 @@ mod tests {
     fn complete_events_are_taken_for_any_chunk_size() {
         let stream = b": hello\n\nid: 7\nevent: tick\ndata: {\"a\":\ndata: 1}\n\ndata: x\r\n\r\ndata: more";
         for size in 1..=stream.len() {
-            let (mut input, mut searched, mut events) = (BytesMut::new(), 0, Vec::new());
+            let (mut input, mut parser, mut events) = (BytesMut::new(), Events::default(), Vec::new());
             for piece in stream.chunks(size) {
                 input.extend_from_slice(piece);
-                events.extend(std::iter::from_fn(|| take_event(&mut input, &mut searched)));
-                assert_eq!(searched, input.len(), "each byte is examined once");
+                events.extend(std::iter::from_fn(|| parser.take(&mut input)).map(message_and_id));
+                assert_eq!(parser.lines.position(), input.len(), "each byte is examined once");
             }
+            assert_eq!(input, "data: more", "only the incomplete event remains");
             let json = |message: Option<Received>| message.map(|message| message.into_json(&Mask::default()));
             let events: Vec<_> = events.into_iter().map(|(message, id)| (json(message), id)).collect();
             let tick = json!({"payload": {"a": 1}, "headers": {"id": "7", "event": "tick"}});
