@@ -24,7 +24,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("http-server", &["core", "protocol", "operations", "workflow"]),
     ("listener", &["core", "protocol", "trust", "http-server"]),
     ("operations", &["core", "protocol"]),
-    ("rest", &["core", "protocol", "operations", "http-server"]),
+    ("rest", &["core", "protocol", "operations", "http-server", "tool-server"]),
     ("diagram", &["core", "workflow"]),
     ("editor", &["core", "workflow"]),
     (

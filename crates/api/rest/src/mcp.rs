@@ -8,6 +8,7 @@ mod message;
 mod tools;
 
 use fleet_core::Error;
+use fleet_tool_server::protocol::agreed_version;
 use serde_json::{Value, json};
 
 use fleet_operations::Calls;
@@ -75,7 +76,7 @@ impl Assistant {
         let server = json!({ "name": "fleet", "title": "Fleet", "version": env!("CARGO_PKG_VERSION") });
         match request.method.as_str() {
             "initialize" => Ok(json!({
-                "protocolVersion": message::agreed(&request.params["protocolVersion"]),
+                "protocolVersion": agreed_version(&request.params["protocolVersion"]),
                 "capabilities": capabilities,
                 "serverInfo": server,
                 "instructions": INSTRUCTIONS,

@@ -15,6 +15,7 @@ mod remote_session;
 pub(crate) use over_http::Server;
 pub(crate) use remote_session::RemoteSession;
 
+use fleet_tool_server::protocol::SESSIONLESS;
 use fleet_workflow::machine::effect::call::McpRequest;
 use fleet_workflow::machine::event::ErrorObject;
 use serde_json::{Map, Value, json};
@@ -25,8 +26,6 @@ use crate::rpc::{self, Lines};
 const INITIALIZE: u64 = 1;
 const CALL: u64 = 2;
 const DISCOVER: u64 = 3;
-/// The first version without sessions.
-const SESSIONLESS: &str = "2026-07-28";
 
 /// The first message: the client and the version of the protocol.
 pub(crate) fn initialize(request: &McpRequest) -> Value {

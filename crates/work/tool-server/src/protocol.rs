@@ -20,8 +20,15 @@ pub const FILE_URI: &str = "fleet-file:";
 /// Largest request, in bytes.
 pub const REQUEST_BYTES_MAX: usize = 16 << 20;
 
-/// Supported versions of the protocol, the newest first.
-const VERSIONS: [&str; 4] = ["2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"];
+/// The versions of the protocol in which a session begins with `initialize`, the latest first.
+pub const VERSIONS_WITH_SESSIONS: [&str; 4] = ["2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"];
+/// The version in which each request names its version. Tool servers have state, so they do not offer it.
+pub const SESSIONLESS: &str = "2026-07-28";
+
+/// The version of a session whose client asks for `wanted`.
+pub fn agreed_version(wanted: &Value) -> &'static str {
+    VERSIONS_WITH_SESSIONS.into_iter().find(|version| wanted == version).unwrap_or(VERSIONS_WITH_SESSIONS[0])
+}
 
 /// The response of the server `name` to `message`; `None` for notifications and responses.
 pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Value> {
@@ -33,14 +40,11 @@ pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Va
     let parameters = request["params"].take();
     let (id, method) = (request.get("id")?, request.get("method")?.as_str().unwrap_or_default());
     let result = match method {
-        "initialize" => {
-            let version = VERSIONS.into_iter().find(|version| parameters["protocolVersion"] == *version);
-            json!({
-                "protocolVersion": version.unwrap_or(VERSIONS[0]),
-                "capabilities": {"tools": {}},
-                "serverInfo": {"name": format!("fleet-tools {name}"), "version": env!("CARGO_PKG_VERSION")},
-            })
-        }
+        "initialize" => json!({
+            "protocolVersion": agreed_version(&parameters["protocolVersion"]),
+            "capabilities": {"tools": {}},
+            "serverInfo": {"name": format!("fleet-tools {name}"), "version": env!("CARGO_PKG_VERSION")},
+        }),
         "ping" => json!({}),
         "tools/list" => json!({"tools": server.tools()}),
         "tools/call" => call(server, &parameters),

@@ -1,14 +1,11 @@
 //! The messages of the protocol (JSON-RPC 2.0) and its versions. Pure.
 
+use fleet_tool_server::protocol::{SESSIONLESS, VERSIONS_WITH_SESSIONS};
 use serde_json::{Value, json};
 
 use super::Reply;
 
-/// Versions in which a connection begins with `initialize`, the latest first.
-const WITH_HANDSHAKE: [&str; 4] = ["2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"];
-/// Versions in which each request names its version, the latest first.
-const STATELESS: [&str; 1] = ["2026-07-28"];
-/// The member of `_meta` with the version of such a request.
+/// The member of `_meta` with the version of a request without a session.
 const VERSION: &str = "io.modelcontextprotocol/protocolVersion";
 
 const NOT_JSON: i32 = -32_700;
@@ -60,12 +57,7 @@ pub(super) fn parse(text: &[u8]) -> Result<Option<Request>, Refusal> {
 
 /// All versions that this server knows, the latest first.
 pub(super) fn versions() -> Vec<&'static str> {
-    STATELESS.into_iter().chain(WITH_HANDSHAKE).collect()
-}
-
-/// The version of a connection whose client asks for `wanted`.
-pub(super) fn agreed(wanted: &Value) -> &'static str {
-    WITH_HANDSHAKE.into_iter().find(|version| wanted == version).unwrap_or(WITH_HANDSHAKE[0])
+    std::iter::once(SESSIONLESS).chain(VERSIONS_WITH_SESSIONS).collect()
 }
 
 impl Request {
@@ -136,6 +128,8 @@ impl Refusal {
 
 #[cfg(test)]
 mod tests {
+    use fleet_tool_server::protocol::agreed_version;
+
     use super::*;
 
     #[test]
@@ -158,8 +152,8 @@ mod tests {
 
     #[test]
     fn client_gets_the_latest_version_that_both_know() {
-        assert_eq!(agreed(&json!("2025-03-26")), "2025-03-26");
-        assert_eq!(agreed(&json!("2024-01-01")), "2025-11-25");
+        assert_eq!(agreed_version(&json!("2025-03-26")), "2025-03-26");
+        assert_eq!(agreed_version(&json!("2024-01-01")), "2025-11-25");
         assert_eq!(check_version("2026-07-28"), Ok(()));
         let refusal = check_version("2031-01-01").expect_err("unknown");
         assert_eq!(refusal.data["supported"][0], "2026-07-28");
