@@ -287,7 +287,10 @@ fn diff_contains_both_texts() {
     };
     let large = |word: &str| (0..20_000).map(|number| format!("{word}{number}\n")).collect::<String>();
     let small = (0..150).flat_map(|old| (0..150).map(move |new| (text(old * 11), text(new * 13))));
-    for (old, new) in small.chain([(large("a"), large("b"))]) {
+    // Few different lines in another order are the worst case of the search.
+    let mixed = |prime: u64| (0..100_000).map(|at| format!("{}\n", at * at % prime % 3)).collect::<String>();
+    let repeated = ("a\n".repeat(100_000), "a\nb\n".repeat(50_000));
+    for (old, new) in small.chain([(large("a"), large("b")), (mixed(99_991), mixed(99_989)), repeated]) {
         let lines = diff(&old, &new);
         let without = |change| -> String {
             lines.iter().filter(|line| line.change != change).map(|line| format!("{}\n", line.text)).collect()
