@@ -25,7 +25,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("http-server", &["core", "protocol", "operations", "journal"]),
     ("listener", &["core", "protocol", "trust", "http-server"]),
     ("operations", &["core", "protocol"]),
-    ("rest", &["core", "protocol", "operations", "http-server"]),
+    ("rest", &["core", "protocol", "operations", "http-server", "tool-server"]),
     ("diagram", &["core", "workflow"]),
     ("editor", &["core", "workflow"]),
     (
