@@ -5,22 +5,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SiteName};
-use fleet_protocol::client::SITE_HEADER;
+use fleet_protocol::FleetClient;
+use fleet_protocol::client::{SITE_HEADER, until_led};
 use fleet_protocol::methods::Method;
-use fleet_protocol::rpc::{Reply, Stub};
+use fleet_protocol::rpc::{self, Reply, Stub};
 use fleet_protocol::scope::Scope;
 use fleet_protocol::status::error_of;
-use tokio::time::Instant;
+use futures_util::FutureExt;
 use tonic::body::Body;
 use tonic::codegen::http::{Request as HttpRequest, Response as HttpResponse};
 use tonic::metadata::AsciiMetadataValue;
 use tonic::{Code, Request, Response, Status};
 use tower::util::BoxCloneSyncService;
 
-/// How long a call is repeated while the site has no leader. A new one is elected within about a second.
+/// How long a call within a node is repeated while the site has no leader. A new one is elected within about a second.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// The pause between two attempts where the site does not name one.
-const PAUSE: Duration = Duration::from_millis(100);
 
 /// Interval at which a stream checks that its caller was not revoked.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
@@ -31,7 +30,9 @@ pub type Transport = BoxCloneSyncService<HttpRequest<Body>, HttpResponse<Body>, 
 /// The calls of one caller. Cheap to clone.
 #[derive(Clone)]
 pub struct Calls {
-    transport: Transport,
+    transport: rpc::Transport,
+    /// How long [`Self::fleet`] waits for a leader. Zero if the transport repeats calls itself.
+    patience: Duration,
     /// The site that must handle the calls. `None` means the site of the node.
     site: Option<AsciiMetadataValue>,
     check: Arc<Check>,
@@ -46,9 +47,16 @@ type Note = dyn Fn(Method, &Error) + Send + Sync;
 type Check = dyn Fn(Method) -> Result<(), Error> + Send + Sync;
 
 impl Calls {
-    /// Calls through `transport`. `check` returns whether the caller may call a method; the services check it again.
+    /// Calls within a node. `check` returns whether the caller may call a method; the services check it again.
     pub fn new(transport: Transport, check: impl Fn(Method) -> Result<(), Error> + Send + Sync + 'static) -> Self {
-        Self { transport, site: None, check: Arc::new(check), scope: Arc::default(), note: None }
+        let (transport, check) = (transport.into(), Arc::new(check));
+        Self { transport, patience: PATIENCE, site: None, check, scope: Arc::default(), note: None }
+    }
+
+    /// Calls from another process. `client` repeats them as the table of methods allows, and the nodes check them.
+    pub fn through(client: FleetClient) -> Self {
+        let (transport, check) = (client.into(), Arc::new(|_: Method| Ok(())));
+        Self { transport, patience: Duration::ZERO, site: None, check, scope: Arc::default(), note: None }
     }
 
     /// The same for a caller with this `scope`. The services apply it to calls, this crate only to live updates.
@@ -116,35 +124,28 @@ impl Calls {
         method: fn(&mut Client, Request<Req>) -> Reply<Res>,
         message: Req,
     ) -> Result<Res, Error> {
-        let until = Instant::now() + PATIENCE;
-        loop {
-            let error = match self.fleet_once(method, message.clone()).await {
-                Err(error) if matches!(error.kind, ErrorKind::Unavailable | ErrorKind::NotLeader) => error,
-                result => return result,
-            };
-            let pause = error.retry_after.unwrap_or(PAUSE);
-            if Instant::now() + pause >= until {
-                return Err(error);
-            }
-            tokio::time::sleep(pause).await;
-        }
+        until_led(self.patience, move || self.send(method, message.clone())).await
     }
 
-    /// Calls a method once.
+    /// Calls a method. Within a node, it does not wait for a leader.
     pub async fn fleet_once<Client: Stub, Req, Res>(
         &self,
         method: fn(&mut Client, Request<Req>) -> Reply<Res>,
         message: Req,
     ) -> Result<Res, Error> {
-        received(method(&mut Client::over(self.transport.clone()), self.request(message)).await)
+        self.send(method, message).await
     }
 
-    fn request<Req>(&self, message: Req) -> Request<Req> {
+    fn send<Client: Stub, Req, Res>(
+        &self,
+        method: fn(&mut Client, Request<Req>) -> Reply<Res>,
+        message: Req,
+    ) -> impl Future<Output = Result<Res, Error>> + use<Client, Req, Res> {
         let mut request = Request::new(message);
         if let Some(site) = &self.site {
             request.metadata_mut().insert(SITE_HEADER, site.clone());
         }
-        request
+        method(&mut Client::over(self.transport.clone()), request).map(received)
     }
 }
 

@@ -38,20 +38,21 @@ fn client(service: &Service) -> String {
 
 fn client_method(service: &Service, method: &Method) -> String {
     let Method { name, input_type, output_type, .. } = method;
-    let (input, output, path) = (rust_path(input_type), rust_path(output_type), path(service, method));
+    let (input, output) = (rust_path(input_type), rust_path(output_type));
+    let variant = format!("crate::methods::Method::{}{}", service.proto_name, method.proto_name);
     let (docs, kind) = (docs(method), kind(method));
     let output = if method.server_streaming { format!("tonic::Streaming<{output}>") } else { output };
     if method.client_streaming {
         return format!(
             "{docs} pub fn {name}(&mut self, request: impl tonic::IntoStreamingRequest<Message = {input}>)
-                -> rpc::Reply<{output}> {{ self.0.{kind}({path:?}, request.into_streaming_request()) }}\n"
+                -> rpc::Reply<{output}> {{ self.0.{kind}({variant}, request.into_streaming_request()) }}\n"
         );
     }
     // The inner function is not generic, so only this crate compiles the encoding of the messages.
     format!(
         "{docs} pub fn {name}(&mut self, request: impl tonic::IntoRequest<{input}>) -> rpc::Reply<{output}> {{
             fn call(client: &rpc::Client, request: tonic::Request<{input}>) -> rpc::Reply<{output}> {{
-                client.{kind}({path:?}, request)
+                client.{kind}({variant}, request)
             }}
             call(&self.0, request.into_request())
         }}\n"

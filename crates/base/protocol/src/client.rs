@@ -3,7 +3,8 @@
 //!
 //! It caches no data. Every failure is a [`fleet_core::Error`].
 //!
-//! Invariants: without a credential, it connects only to loopback. It repeats a call only if that is safe.
+//! Invariants: without a credential, it connects only to loopback. It repeats a call only if the
+//! [table of methods](crate::methods) says that this is safe.
 
 mod access;
 mod attempts;
@@ -13,6 +14,7 @@ mod managing;
 mod outbox;
 mod retry;
 mod watch;
+mod within_node;
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -20,21 +22,24 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SiteName};
+use prost::Message;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
-use tonic::{Request, Status, Streaming};
+use tonic::{Extensions, Request, Response, Status, Streaming};
 
 use crate::api_key::ApiKey;
 use crate::client::attempts::Attempts;
 use crate::connect::{Connector, Established};
 use crate::credential::Credential;
+use crate::methods::Method;
 use crate::pb::v1;
 use crate::pb::v1::fleet_client::FleetClient as Fleet;
-use crate::rpc::{Reply, Stub};
+use crate::rpc::{Client, Reply, Stub};
+use crate::status::{error_of, status_with_cause};
 use crate::tls::{ALPN_CLIENT, ClientTls, Trust};
 
-pub use retry::Repeat;
 pub use watch::JobWatch;
+pub use within_node::until_led;
 
 /// Default timeout of a call, including all retries.
 pub const DEADLINE_DEFAULT: Duration = Duration::from_secs(15);
@@ -46,6 +51,19 @@ pub const ENDPOINT_DEFAULT: &str = "127.0.0.1:7000";
 /// Number of consecutive failures after which the client reconnects to its only endpoint. That may be the address of a
 /// load balancer, and the current node behind it may be cut off from its site.
 const FAILURES_PER_CONNECTION: usize = 4;
+
+/// The first argument of [`FleetClient::ask`], which ignores it: the table of methods decides.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Repeat {
+    /// The call is idempotent.
+    Safe,
+    /// The call is idempotent and only the leader accepts it. Other nodes return a hint instead of forwarding the call.
+    AtLeader,
+    /// The call is not idempotent. Repeat it only if it was refused.
+    OnlyIfRefused,
+    /// The call is not idempotent, and only the leader accepts it.
+    OnceAtLeader,
+}
 
 /// Options of a client.
 #[derive(Clone, Debug)]
@@ -160,18 +178,6 @@ impl FleetClient {
         self.site.as_ref().and_then(|site| site.to_str().ok())
     }
 
-    /// A request with the headers of this client.
-    fn request<Req>(&self, message: Req) -> Request<Req> {
-        let mut request = Request::new(message);
-        if let Some(site) = &self.site {
-            request.metadata_mut().insert(SITE_HEADER, site.clone());
-        }
-        if let Some(key) = &self.shared.api_key {
-            request.metadata_mut().insert("authorization", key.clone());
-        }
-        request
-    }
-
     /// The endpoints in the order of attempts.
     pub fn endpoints(&self) -> &[String] {
         &self.shared.endpoints
@@ -179,117 +185,117 @@ impl FleetClient {
 
     /// Submits a workflow as a job. Safe to repeat: the request has the job's id.
     pub async fn submit(&self, request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::submit, request).await
+        self.call(Fleet::submit, request).await
     }
 
     /// Returns one job, by id or unique prefix.
     pub async fn get_job(&self, request: v1::GetJobRequest) -> Result<v1::Job, Error> {
-        self.ask(Repeat::Safe, Fleet::get_job, request).await
+        self.call(Fleet::get_job, request).await
     }
 
     /// Returns jobs in pages, newest first.
     pub async fn list_jobs(&self, request: v1::ListJobsRequest) -> Result<v1::ListJobsResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::list_jobs, request).await
+        self.call(Fleet::list_jobs, request).await
     }
 
     /// Returns records of a job's journal.
     pub async fn get_journal(&self, request: v1::GetJournalRequest) -> Result<v1::GetJournalResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::get_journal, request).await
+        self.call(Fleet::get_journal, request).await
     }
 
     /// Returns the output of a job's processes.
     pub async fn get_logs(&self, request: v1::GetLogsRequest) -> Result<v1::GetLogsResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::get_logs, request).await
+        self.call(Fleet::get_logs, request).await
     }
 
     /// Returns the output of a job's processes, including running ones.
     pub async fn get_live_logs(&self, request: v1::GetLiveLogsRequest) -> Result<v1::GetLiveLogsResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::get_live_logs, request).await
+        self.call(Fleet::get_live_logs, request).await
     }
 
     /// Returns a page of a job's files.
     pub async fn list_job_files(&self, request: v1::ListJobFilesRequest) -> Result<v1::ListJobFilesResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::list_job_files, request).await
+        self.call(Fleet::list_job_files, request).await
     }
 
     /// Returns a part of a job's file.
     pub async fn get_job_file(&self, request: v1::GetJobFileRequest) -> Result<v1::GetJobFileResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::get_job_file, request).await
+        self.call(Fleet::get_job_file, request).await
     }
 
     /// Cancels, pauses or resumes a job. Safe to repeat: the request has an id.
     pub async fn control_job(&self, request: v1::ControlJobRequest) -> Result<v1::Job, Error> {
-        self.ask(Repeat::Safe, Fleet::control_job, request).await
+        self.call(Fleet::control_job, request).await
     }
 
     /// Submits an ended job again as a new job. Safe to repeat: the request has the new job's id.
     pub async fn retry_job(&self, request: v1::RetryJobRequest) -> Result<v1::SubmitResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::retry_job, request).await
+        self.call(Fleet::retry_job, request).await
     }
 
     /// Returns the nodes of the site.
     pub async fn list_nodes(&self, request: v1::ListNodesRequest) -> Result<v1::ListNodesResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::list_nodes, request).await
+        self.call(Fleet::list_nodes, request).await
     }
 
     /// Stops or resumes the placement of jobs on a node.
     pub async fn drain_node(&self, request: v1::DrainNodeRequest) -> Result<v1::Node, Error> {
-        self.ask(Repeat::Safe, Fleet::drain_node, request).await
+        self.call(Fleet::drain_node, request).await
     }
 
     /// Removes a node from the fleet permanently.
     pub async fn remove_node(&self, request: v1::RemoveNodeRequest) -> Result<v1::RemoveNodeResponse, Error> {
-        self.ask(Repeat::OnlyIfRefused, Fleet::remove_node, request).await
+        self.call(Fleet::remove_node, request).await
     }
 
     /// Removes a site from the fleet permanently.
     pub async fn remove_site(&self, request: v1::RemoveSiteRequest) -> Result<v1::RemoveSiteResponse, Error> {
-        self.ask(Repeat::AtLeader, Fleet::remove_site, request).await
+        self.call(Fleet::remove_site, request).await
     }
 
     /// Returns the sites of the fleet.
     pub async fn list_sites(&self, request: v1::ListSitesRequest) -> Result<v1::ListSitesResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::list_sites, request).await
+        self.call(Fleet::list_sites, request).await
     }
 
     /// Founds a new group after a majority of the voters was lost permanently.
     pub async fn recover_site(&self, request: v1::RecoverSiteRequest) -> Result<v1::RecoverSiteResponse, Error> {
-        self.ask(Repeat::OnlyIfRefused, Fleet::recover_site, request).await
+        self.call(Fleet::recover_site, request).await
     }
 
     /// Creates a join token. A repeat would create a second token, so an unknown result is an error.
     pub async fn create_token(&self, request: v1::CreateTokenRequest) -> Result<v1::CreateTokenResponse, Error> {
-        self.ask(Repeat::OnlyIfRefused, Fleet::create_token, request).await
+        self.call(Fleet::create_token, request).await
     }
 
     /// Returns the join tokens that can still be used.
     pub async fn list_tokens(&self, request: v1::ListTokensRequest) -> Result<v1::ListTokensResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::list_tokens, request).await
+        self.call(Fleet::list_tokens, request).await
     }
 
     /// Revokes a join token.
     pub async fn revoke_token(&self, request: v1::RevokeTokenRequest) -> Result<v1::RevokeTokenResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::revoke_token, request).await
+        self.call(Fleet::revoke_token, request).await
     }
 
     /// Returns the status of fleet, site and queue.
     pub async fn get_status(&self, request: v1::GetStatusRequest) -> Result<v1::Status, Error> {
-        self.ask(Repeat::Safe, Fleet::get_status, request).await
+        self.call(Fleet::get_status, request).await
     }
 
     /// Publishes an event to the jobs of the site. Safe to repeat: the event has an id.
     pub async fn publish_event(&self, request: v1::PublishEventRequest) -> Result<v1::PublishEventResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::publish_event, request).await
+        self.call(Fleet::publish_event, request).await
     }
 
     /// Returns the events that the site keeps.
     pub async fn list_events(&self, request: v1::ListEventsRequest) -> Result<v1::ListEventsResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::list_events, request).await
+        self.call(Fleet::list_events, request).await
     }
 
     /// Changes the subscription to events of another site. Returns all subscriptions.
     pub async fn subscribe(&self, request: v1::SubscribeRequest) -> Result<v1::ListSubscriptionsResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::subscribe, request).await
+        self.call(Fleet::subscribe, request).await
     }
 
     /// Returns the subscriptions to events of other sites.
@@ -297,12 +303,12 @@ impl FleetClient {
         &self,
         request: v1::ListSubscriptionsRequest,
     ) -> Result<v1::ListSubscriptionsResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::list_subscriptions, request).await
+        self.call(Fleet::list_subscriptions, request).await
     }
 
     /// Runs the health checks.
     pub async fn run_doctor(&self, request: v1::RunDoctorRequest) -> Result<v1::RunDoctorResponse, Error> {
-        self.ask(Repeat::Safe, Fleet::run_doctor, request).await
+        self.call(Fleet::run_doctor, request).await
     }
 
     /// Follows a job until it has ended, across broken connections and changes of leader.
@@ -312,33 +318,71 @@ impl FleetClient {
     }
 
     async fn open_watch(&self, request: v1::WatchJobRequest) -> Result<Streaming<v1::JobChange>, Error> {
-        // The timeout applies only to the start of the stream, which then lasts as long as the job.
-        self.run(Repeat::Safe, &|channel, _| Fleet::over(channel).watch_job(self.request(request.clone()))).await
+        self.call(Fleet::watch_job, request).await
+    }
+
+    /// The same as [`Self::call`].
+    pub async fn ask<Service: Stub, Req, Res>(
+        &self,
+        _: Repeat,
+        method: fn(&mut Service, Request<Req>) -> Reply<Res>,
+        request: Req,
+    ) -> Result<Res, Error> {
+        self.call(method, request).await
     }
 
     /// Calls `method` of any service, such as `OutboxClient::list`.
-    pub async fn ask<Client: Stub, Req: Clone + Sync, Res>(
+    pub async fn call<Service: Stub, Req, Res>(
         &self,
-        repeat: Repeat,
-        method: fn(&mut Client, Request<Req>) -> Reply<Res>,
+        method: fn(&mut Service, Request<Req>) -> Reply<Res>,
         request: Req,
     ) -> Result<Res, Error> {
-        let send = |channel: Channel, timeout| {
-            let mut request = self.request(request.clone());
-            request.set_timeout(timeout);
-            method(&mut Client::over(channel), request)
+        let reply = method(&mut Service::over(self.clone()), Request::new(request));
+        reply.await.map(Response::into_inner).map_err(|status| error_of(&status))
+    }
+
+    /// The same client, with the timeouts that this encoded `request` needs.
+    pub(crate) fn timed_for(&self, method: Method, request: &[u8]) -> Self {
+        let retries_jobs = match method {
+            Method::FleetRetryJob | Method::FleetCorrectJobs | Method::FleetPreviewRetries => true,
+            Method::FleetChangeJobs => {
+                v1::ChangeJobsRequest::decode(request).is_ok_and(|change| change.action() == v1::JobsAction::Retry)
+            }
+            _ => false,
         };
-        self.run(repeat, &send).await
+        if retries_jobs { self.for_retries() } else { self.clone() }
+    }
+
+    /// Carries a call of a generated client. `send` makes one attempt, and gets its timeout.
+    pub(crate) fn carry<Req: Clone + Send + Sync + 'static, Res: Send + 'static>(
+        self,
+        method: Method,
+        request: Request<Req>,
+        send: impl Fn(Client, Request<Req>, Duration) -> Reply<Res> + Send + Sync + 'static,
+    ) -> Reply<Res> {
+        let (mut metadata, _, message) = request.into_parts();
+        for (name, value) in [(SITE_HEADER, &self.site), ("authorization", &self.shared.api_key)] {
+            if let Some(value) = value {
+                metadata.insert(name, value.clone());
+            }
+        }
+        Box::pin(async move {
+            let attempt = |channel: Channel, timeout: Duration| {
+                let request = Request::from_parts(metadata.clone(), Extensions::new(), message.clone());
+                send(Client::over(channel), request, timeout)
+            };
+            self.run(method, &attempt).await.map(Response::new).map_err(status_with_cause)
+        })
     }
 
     /// Runs one call with its retries. `send` gets the channel and the timeout of an attempt.
     async fn run<Res>(
         &self,
-        repeat: Repeat,
+        method: Method,
         send: &(dyn Fn(Channel, Duration) -> Reply<Res> + Sync),
     ) -> Result<Res, Error> {
         // Boxed, so that the futures of all callers stay small.
-        let mut attempts = Box::new(Attempts::new(self, repeat)?);
+        let mut attempts = Box::new(Attempts::new(self, method)?);
         loop {
             let (channel, timeout) = Box::pin(attempts.connect()).await?;
             let status = match tokio::time::timeout(timeout, send(channel, timeout)).await {
@@ -382,5 +426,42 @@ impl Shared {
 impl std::fmt::Debug for FleetClient {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("FleetClient").field("endpoints", &self.shared.endpoints).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn client(endpoint: &str) -> FleetClient {
+        FleetClient::new(ClientOptions { endpoints: vec![endpoint.to_owned()], ..ClientOptions::default() }).unwrap()
+    }
+
+    #[test]
+    fn only_retries_of_jobs_get_the_long_deadline() {
+        let deadline = |method, action: v1::JobsAction| {
+            let request = v1::ChangeJobsRequest { action: action.into(), ..Default::default() };
+            client(ENDPOINT_DEFAULT).timed_for(method, &request.encode_to_vec()).deadline
+        };
+        assert_eq!(deadline(Method::FleetChangeJobs, v1::JobsAction::Retry), RETRY_DEADLINE);
+        assert_eq!(deadline(Method::FleetChangeJobs, v1::JobsAction::Cancel), DEADLINE_DEFAULT);
+        assert_eq!(deadline(Method::FleetPreviewRetries, v1::JobsAction::Count), RETRY_DEADLINE);
+        assert_eq!(deadline(Method::FleetSubmit, v1::JobsAction::Retry), DEADLINE_DEFAULT);
+    }
+
+    #[tokio::test]
+    async fn refused_call_and_stream_keep_their_cause() {
+        // The port is reserved, but nothing listens.
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+        let address = socket.local_addr().unwrap().to_string();
+        let client = client(&address).with_refused_max(Duration::ZERO);
+        let call = client.get_status(v1::GetStatusRequest {}).await.unwrap_err();
+        let stream = client.watch_job(v1::WatchJobRequest::default()).await.unwrap_err();
+        for error in [call, stream] {
+            assert_eq!((error.kind, &error.message), (ErrorKind::Unavailable, &format!("connect to {address}")));
+            let cause = std::error::Error::source(&error).and_then(|cause| cause.downcast_ref::<std::io::Error>());
+            assert_eq!(cause.map(std::io::Error::kind), Some(std::io::ErrorKind::ConnectionRefused));
+        }
     }
 }

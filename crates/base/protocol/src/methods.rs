@@ -1,4 +1,5 @@
-//! The table of RPC methods: who may call each, whether other nodes and other sites may, and whether it changes something.
+//! The table of RPC methods: who may call each, whether other nodes and other sites may, whether it changes something,
+//! and how a client repeats it.
 //!
 //! `build/main.rs` generates [`Method`] from `proto/`. So a new RPC does not compile until [`Method::rules`] has a row for it.
 
@@ -19,6 +20,12 @@ pub struct Rules {
     pub is_proven: bool,
     /// Whether a call changes the fleet's data for its caller.
     pub is_mutating: bool,
+    /// Whether a client may repeat a call whose result is unknown. Otherwise it repeats only calls that were refused.
+    pub is_repeatable: bool,
+    /// Whether other nodes may return the address of the leader instead of forwarding a call.
+    pub is_at_leader: bool,
+    /// Whether a command waits for a node that restarts: it brings new work, or is part of the maintenance of a node.
+    pub is_patient: bool,
     /// Whether programs call it so often that the audit log counts its calls instead of listing them.
     pub is_frequent: bool,
     /// What a caller who is limited to namespaces or queues may do with it.
@@ -79,10 +86,11 @@ impl Method {
     }
 }
 
-/// The rules of each method, in the order of the protocol. A row without a flag denies what the flag would allow.
+/// The rules of each method, in the order of the protocol. A row without a flag denies what the flag would allow. A method that
+/// changes something is `idempotent` if a second call with the same request does no harm, and else `mutating`.
 #[rustfmt::skip]
 const RULES: [(Method, Rules); Method::ALL.len()] = [
-    (Method::FleetSubmit, change("job.submit").by_nodes().mutating().frequent().scoped()),
+    (Method::FleetSubmit, change("job.submit").by_nodes().idempotent().frequent().scoped().patient()),
     (Method::FleetGetJob, read("job.get").by_nodes().remote().scoped()),
     (Method::FleetListJobs, read("job.list").by_nodes().remote().scoped()),
     (Method::FleetWatchJob, read("job.watch").by_nodes().scoped()),
@@ -91,98 +99,98 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetGetLiveLogs, read("job.logs").by_nodes().remote().scoped()),
     (Method::FleetListJobFiles, read("job.files").by_nodes().remote().scoped()),
     (Method::FleetGetJobFile, read("job.files").by_nodes().remote().scoped()),
-    (Method::FleetControlJob, change("job.control").by_nodes().remote().mutating().scoped()),
-    (Method::FleetRetryJob, change("job.retry").by_nodes().remote().mutating().scoped()),
+    (Method::FleetControlJob, change("job.control").by_nodes().remote().idempotent().scoped()),
+    (Method::FleetRetryJob, change("job.retry").by_nodes().remote().idempotent().scoped()),
     (Method::FleetListNodes, read("node.list").remote().shared()),
-    (Method::FleetDrainNode, change("node.drain").by_nodes().remote().mutating()),
+    (Method::FleetDrainNode, change("node.drain").by_nodes().remote().idempotent()),
     (Method::FleetRemoveNode, admin("node.remove").by_nodes().decides_membership().mutating()),
     (Method::FleetListSites, read("site.list").shared()),
     // The leader must see the operator's own certificate, so no node forwards the call.
-    (Method::FleetRemoveSite, admin("site.remove").decides_membership().mutating()),
+    (Method::FleetRemoveSite, admin("site.remove").decides_membership().idempotent().at_leader()),
     (Method::FleetRecoverSite, admin("site.recover").decides_membership().mutating()),
     (Method::FleetCreateToken, admin("token.create").by_nodes().decides_membership().mutating()),
     (Method::FleetListTokens, admin("token.list").by_nodes().decides_membership()),
-    (Method::FleetRevokeToken, admin("token.revoke").by_nodes().decides_membership().mutating()),
-    // The leader verifies the caller itself.
-    (Method::FleetCreateKey, admin("key.create").by_nodes().proven().decides_membership().mutating()),
+    (Method::FleetRevokeToken, admin("token.revoke").by_nodes().decides_membership().idempotent()),
+    // The leader verifies the caller itself. A repeat creates a second key, but nobody has the text of the first.
+    (Method::FleetCreateKey, admin("key.create").by_nodes().proven().decides_membership().idempotent()),
     (Method::FleetListKeys, admin("key.list").by_nodes().proven().decides_membership()),
-    (Method::FleetRevokeKey, admin("key.revoke").by_nodes().proven().decides_membership().mutating()),
+    (Method::FleetRevokeKey, admin("key.revoke").by_nodes().proven().decides_membership().idempotent()),
     (Method::FleetRotateKey, admin("key.rotate").by_nodes().proven().decides_membership().mutating()),
-    (Method::FleetPutRole, admin("role.set").by_nodes().proven().decides_membership().mutating()),
+    (Method::FleetPutRole, admin("role.set").by_nodes().proven().decides_membership().idempotent()),
     (Method::FleetListRoles, read("role.list").by_nodes().shared()),
-    (Method::FleetDeleteRole, admin("role.delete").by_nodes().proven().decides_membership().mutating()),
+    (Method::FleetDeleteRole, admin("role.delete").by_nodes().proven().decides_membership().idempotent()),
     (Method::FleetPutUser, admin("user.set").by_nodes().proven().decides_membership().mutating()),
     (Method::FleetListUsers, admin("user.list").by_nodes().proven().decides_membership()),
-    (Method::FleetLogIn, anyone("user.login").by_nodes().mutating()),
-    (Method::FleetLogOut, anyone("user.logout").by_nodes().proven().mutating()),
+    (Method::FleetLogIn, anyone("user.login").by_nodes().idempotent()),
+    (Method::FleetLogOut, anyone("user.logout").by_nodes().proven().idempotent()),
     (Method::FleetGetProvider, anyone("user.login").by_nodes()),
     (Method::FleetGetCaller, anyone("user.whoami")),
-    (Method::FleetPutPolicy, admin("policy.set").by_nodes().proven().decides_membership().mutating()),
+    (Method::FleetPutPolicy, admin("policy.set").by_nodes().proven().decides_membership().idempotent()),
     (Method::FleetListPolicies, read("policy.list").by_nodes()),
-    (Method::FleetDeletePolicy, admin("policy.delete").by_nodes().proven().decides_membership().mutating()),
+    (Method::FleetDeletePolicy, admin("policy.delete").by_nodes().proven().decides_membership().idempotent()),
     (Method::FleetListAudit, admin("audit.list").by_nodes().proven().decides_membership()),
     (Method::FleetVerifyAudit, admin("audit.verify").by_nodes().decides_membership()),
     (Method::FleetGetStatus, read("fleet.status").by_nodes().remote().shared()),
     (Method::FleetRunDoctor, read("fleet.doctor").by_nodes().shared()),
-    (Method::FleetPublishEvent, change("event.publish").by_nodes().mutating().frequent()),
-    (Method::FleetPublishEvents, change("event.publish").by_nodes().mutating().frequent()),
+    (Method::FleetPublishEvent, change("event.publish").by_nodes().idempotent().frequent().patient()),
+    (Method::FleetPublishEvents, change("event.publish").by_nodes().idempotent().frequent()),
     (Method::FleetListEvents, read("event.list").by_nodes().remote()),
-    (Method::FleetSubscribe, change("subscription.set").by_nodes().mutating()),
+    (Method::FleetSubscribe, change("subscription.set").by_nodes().idempotent()),
     (Method::FleetListSubscriptions, read("subscription.list").by_nodes()),
-    (Method::FleetPutQueue, change("queue.set").by_nodes().remote().mutating().scoped()),
+    (Method::FleetPutQueue, change("queue.set").by_nodes().remote().idempotent().scoped()),
     (Method::FleetListQueues, read("queue.list").by_nodes().remote().scoped()),
-    (Method::FleetControlQueue, change("queue.control").by_nodes().remote().mutating().scoped()),
-    (Method::FleetAddJobs, change("queue.add").by_nodes().remote().mutating().frequent().scoped()),
-    (Method::FleetChangeJobs, change("job.change").by_nodes().remote().mutating().scoped()),
+    (Method::FleetControlQueue, change("queue.control").by_nodes().remote().idempotent().scoped()),
+    (Method::FleetAddJobs, change("queue.add").by_nodes().remote().idempotent().frequent().scoped().patient()),
+    (Method::FleetChangeJobs, change("job.change").by_nodes().remote().idempotent().scoped()),
     // An action of its own, because a role that may only retry must not choose the input of a job.
-    (Method::FleetCorrectJobs, change("job.correct").by_nodes().remote().mutating().scoped()),
+    (Method::FleetCorrectJobs, change("job.correct").by_nodes().remote().idempotent().scoped()),
     (Method::FleetPreviewRetries, change("job.retry").by_nodes().remote().scoped()),
-    (Method::FleetPutSchedule, change("schedule.set").by_nodes().remote().mutating().scoped()),
+    (Method::FleetPutSchedule, change("schedule.set").by_nodes().remote().idempotent().scoped()),
     (Method::FleetListSchedules, read("schedule.list").by_nodes().remote().scoped()),
-    (Method::FleetControlSchedule, change("schedule.control").by_nodes().remote().mutating().scoped()),
+    (Method::FleetControlSchedule, change("schedule.control").by_nodes().remote().idempotent().scoped()),
     (Method::FleetListTicks, read("schedule.list").by_nodes().remote().scoped()),
-    (Method::FleetPutTrigger, change("trigger.set").by_nodes().remote().mutating()),
+    (Method::FleetPutTrigger, change("trigger.set").by_nodes().remote().idempotent()),
     (Method::FleetListTriggers, read("trigger.list").by_nodes().remote()),
-    (Method::FleetControlTrigger, change("trigger.control").by_nodes().remote().mutating()),
-    (Method::FleetFireTrigger, change("trigger.fire").by_nodes().mutating().frequent()),
+    (Method::FleetControlTrigger, change("trigger.control").by_nodes().remote().idempotent()),
+    (Method::FleetFireTrigger, change("trigger.fire").by_nodes().idempotent().frequent()),
     (Method::FleetListApprovals, read("approval.list").by_nodes().remote().scoped()),
     // The site that has the approval verifies the caller itself: a stolen node must not decide.
-    (Method::FleetDecideApproval, change("approval.decide").by_nodes().remote().proven().mutating().scoped()),
+    (Method::FleetDecideApproval, change("approval.decide").by_nodes().remote().proven().idempotent().scoped()),
     (Method::FleetClaimJob, change("lease.claim").by_nodes().mutating().frequent().scoped()),
-    (Method::FleetControlLease, change("lease.control").by_nodes().mutating().frequent().scoped()),
+    (Method::FleetControlLease, change("lease.control").by_nodes().idempotent().frequent().scoped()),
     (Method::AdmissionJoin, anyone("node.join").by_nodes().mutating()),
-    (Method::CatalogDeploy, change("workflow.deploy").mutating().scoped()),
+    (Method::CatalogDeploy, change("workflow.deploy").idempotent().scoped()),
     (Method::CatalogListWorkflows, read("workflow.list").scoped()),
     (Method::CatalogGetWorkflow, read("workflow.get").scoped()),
-    (Method::CatalogDeleteWorkflow, change("workflow.delete").mutating().scoped()),
+    (Method::CatalogDeleteWorkflow, change("workflow.delete").idempotent().scoped()),
     (Method::CatalogCheckFiles, read("workflow.check").shared()),
     (Method::OutboxList, read("outbox.list").by_nodes()),
-    (Method::OutboxAbandon, change("outbox.abandon").by_nodes().mutating()),
-    (Method::OutboxRecall, change("outbox.recall").by_nodes().mutating()),
+    (Method::OutboxAbandon, change("outbox.abandon").by_nodes().idempotent()),
+    (Method::OutboxRecall, change("outbox.recall").by_nodes().idempotent()),
 
     // Alerts
     (Method::AlertsListAlerts, read("alert.list").by_nodes().remote()),
     (Method::AlertsListAlertRules, read("alert.list").by_nodes().remote()),
     (Method::AlertsGetAlertSamples, read("alert.list").by_nodes()),
-    (Method::AlertsSilenceAlerts, change("alert.silence").by_nodes().remote().mutating()),
-    (Method::AlertsUnsilenceAlerts, change("alert.silence").by_nodes().remote().mutating()),
+    (Method::AlertsSilenceAlerts, change("alert.silence").by_nodes().remote().idempotent()),
+    (Method::AlertsUnsilenceAlerts, change("alert.silence").by_nodes().remote().idempotent()),
     (Method::AlertsTestAlertReceivers, change("alert.test").by_nodes().remote().mutating()),
-    (Method::AlertsNotify, change("alert.notify").by_nodes().remote().mutating()),
-    (Method::AlertsAnnounce, change("announcement.set").by_nodes().remote().mutating()),
+    (Method::AlertsNotify, change("alert.notify").by_nodes().remote().idempotent()),
+    (Method::AlertsAnnounce, change("announcement.set").by_nodes().remote().idempotent()),
     (Method::AlertsGetAnnouncement, read("announcement.get").by_nodes().remote().shared()),
-    (Method::AlertsOpenIncident, change("incident.open").by_nodes().remote().mutating()),
+    (Method::AlertsOpenIncident, change("incident.open").by_nodes().remote().idempotent()),
     (Method::AlertsListIncidents, read("incident.list").by_nodes().remote()),
-    (Method::AlertsChangeIncident, change("incident.change").by_nodes().remote().mutating()),
+    (Method::AlertsChangeIncident, change("incident.change").by_nodes().remote().idempotent()),
 
     // Backup
-    (Method::BackupCreateBackup, admin("backup.create").by_nodes().decides_membership().mutating()),
+    (Method::BackupCreateBackup, admin("backup.create").by_nodes().decides_membership().idempotent()),
     // The archive has the key of the site's authority, so the leader verifies the caller itself.
-    (Method::BackupExportBackup, admin("backup.export").by_nodes().proven().decides_membership().mutating()),
+    (Method::BackupExportBackup, admin("backup.export").by_nodes().proven().decides_membership().idempotent()),
     (Method::BackupGetBackupPart, admin("backup.export").by_nodes().proven().decides_membership()),
-    (Method::BackupEndBackupExport, admin("backup.export").by_nodes().proven().decides_membership().mutating()),
-    (Method::BackupPutBackupPart, admin("backup.verify").by_nodes().decides_membership().mutating().frequent()),
-    (Method::BackupVerifyBackup, admin("backup.verify").by_nodes().decides_membership().mutating()),
-    (Method::BackupImportBackup, admin("backup.restore").by_nodes().proven().decides_membership().mutating()),
+    (Method::BackupEndBackupExport, admin("backup.export").by_nodes().proven().decides_membership().idempotent()),
+    (Method::BackupPutBackupPart, admin("backup.verify").by_nodes().decides_membership().idempotent().frequent()),
+    (Method::BackupVerifyBackup, admin("backup.verify").by_nodes().decides_membership().idempotent()),
+    (Method::BackupImportBackup, admin("backup.restore").by_nodes().proven().decides_membership().idempotent()),
     (Method::BackupGetBackupTask, read("backup.list").by_nodes()),
     (Method::BackupListBackups, read("backup.list").by_nodes().remote()),
     (Method::BackupListBackupFiles, admin("backup.export").by_nodes().decides_membership()),
@@ -191,23 +199,23 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     // Diagnostics
     (Method::DiagnosticsGetConfig, read("config.get").by_nodes().remote()),
     (Method::DiagnosticsGetConfigDiff, read("config.get").by_nodes().remote()),
-    (Method::DiagnosticsReloadConfig, change("config.reload").by_nodes().remote().mutating()),
+    (Method::DiagnosticsReloadConfig, change("config.reload").by_nodes().remote().idempotent()),
     (Method::DiagnosticsGetNodeDiagnostics, read("fleet.diagnose").by_nodes().remote()),
 
     // Logs
     (Method::LogsListNodeLogs, read("log.list").by_nodes().remote()),
-    (Method::LogsArchiveLogs, change("log.archive").by_nodes().remote().mutating()),
+    (Method::LogsArchiveLogs, change("log.archive").by_nodes().remote().idempotent()),
 
     // Maintenance
-    (Method::MaintenanceGetPause, read("maintenance.status").remote().shared()),
-    (Method::MaintenanceStartPause, change("maintenance.enable").by_nodes().remote().mutating()),
-    (Method::MaintenanceEndPause, change("maintenance.disable").by_nodes().remote().mutating()),
-    (Method::MaintenanceGetNodeProcess, read("node.status").by_nodes().remote().shared()),
-    (Method::MaintenanceGetNodeLoad, read("node.status").by_nodes().remote().shared()),
-    (Method::MaintenanceGetNodeChecks, read("node.status").by_nodes().remote().shared()),
-    (Method::MaintenanceRestartNode, change("node.restart").by_nodes().remote().mutating()),
-    (Method::MaintenanceIsolateNode, change("node.isolate").by_nodes().remote().mutating()),
-    (Method::MaintenanceGetCommandVersions, read("node.list").remote().shared()),
+    (Method::MaintenanceGetPause, read("maintenance.status").remote().shared().patient()),
+    (Method::MaintenanceStartPause, change("maintenance.enable").by_nodes().remote().idempotent().patient()),
+    (Method::MaintenanceEndPause, change("maintenance.disable").by_nodes().remote().idempotent().patient()),
+    (Method::MaintenanceGetNodeProcess, read("node.status").by_nodes().remote().shared().patient()),
+    (Method::MaintenanceGetNodeLoad, read("node.status").by_nodes().remote().shared().patient()),
+    (Method::MaintenanceGetNodeChecks, read("node.status").by_nodes().remote().shared().patient()),
+    (Method::MaintenanceRestartNode, change("node.restart").by_nodes().remote().idempotent().patient()),
+    (Method::MaintenanceIsolateNode, change("node.isolate").by_nodes().remote().idempotent().patient()),
+    (Method::MaintenanceGetCommandVersions, read("node.list").remote().shared().patient()),
 
     // Monitor
     (Method::MonitorGetHealth, read("fleet.health").by_nodes().remote().shared()),
@@ -217,8 +225,8 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::MonitorListStreams, read("event.list").remote()),
 
     // Secrets
-    (Method::SecretsSetSecret, change("secret.set").by_nodes().remote().proven().mutating()),
-    (Method::SecretsRotateSecret, change("secret.rotate").by_nodes().remote().proven().mutating()),
+    (Method::SecretsSetSecret, change("secret.set").by_nodes().remote().proven().idempotent()),
+    (Method::SecretsRotateSecret, change("secret.rotate").by_nodes().remote().proven().idempotent()),
     (Method::SecretsListSecrets, read("secret.list").by_nodes().remote()),
     (Method::SecretsDeleteSecret, change("secret.delete").by_nodes().remote().proven().mutating()),
 
@@ -260,6 +268,9 @@ const fn row(action: &'static str, access: Access) -> Rules {
         remote: Remote::Unsupported,
         is_proven: false,
         is_mutating: false,
+        is_repeatable: true,
+        is_at_leader: false,
+        is_patient: false,
         is_frequent: false,
         scoping: Scoping::Refused,
     }
@@ -298,12 +309,25 @@ impl Rules {
         Self { remote: Remote::DecidesMembership, ..self }
     }
 
+    /// A node cannot forward the certificate of an operator, who must therefore call the leader.
     const fn proven(self) -> Self {
-        Self { is_proven: true, ..self }
+        Self { is_proven: true, ..self.at_leader() }
+    }
+
+    const fn at_leader(self) -> Self {
+        Self { is_at_leader: true, ..self }
     }
 
     const fn mutating(self) -> Self {
+        Self { is_mutating: true, is_repeatable: false, ..self }
+    }
+
+    const fn idempotent(self) -> Self {
         Self { is_mutating: true, ..self }
+    }
+
+    const fn patient(self) -> Self {
+        Self { is_patient: true, ..self }
     }
 
     const fn shared(self) -> Self {

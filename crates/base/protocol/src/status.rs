@@ -5,6 +5,7 @@
 //! causes are not sent.
 
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::text::cut;
@@ -91,6 +92,13 @@ pub fn status_of(error: &Error) -> Status {
         metadata.insert(LEADER, leader);
     }
     Status::with_metadata(code(error.kind), bounded(&error.message), metadata)
+}
+
+/// `error` as a status that stays in this process. [`error_of`] returns it with the text of its causes.
+pub(crate) fn status_with_cause(error: Error) -> Status {
+    let mut status = status_of(&error);
+    status.set_source(Arc::new(error));
+    status
 }
 
 /// The error in `status`. The transport on this side may also have created the status.

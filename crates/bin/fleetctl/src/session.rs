@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use fleet_core::Error;
-use fleet_operations::Transport;
 use fleet_operations::{Calls, Operation};
 use fleet_protocol::credential::{self, Credential};
 use fleet_protocol::{ApiKey, ClientOptions, FleetClient};
@@ -79,12 +78,7 @@ impl Session {
 
     /// The calls for the operations of the HTTP API. The nodes check what the caller may do.
     pub(crate) fn calls(&self) -> Calls {
-        let client = self.patient_client();
-        let transport = Transport::new(tower::service_fn(move |request| {
-            let client = client.clone();
-            async move { Ok(client.forward(request).await) }
-        }));
-        Calls::new(transport, |_| Ok(()))
+        Calls::through(self.patient_client())
     }
 
     /// Runs `operation` at `site`, or at the site of the endpoint.
@@ -94,7 +88,10 @@ impl Session {
         site: Option<&str>,
         input: Input,
     ) -> Result<Output, Error> {
-        let calls = site.into_iter().try_fold(self.calls(), Calls::at_site)?;
+        // The error of `Calls` for a wrong name would name the parameter of the HTTP API.
+        self.client_at(site)?;
+        let client = if operation.method.rules().is_patient { self.patient_client() } else { self.client.clone() };
+        let calls = site.into_iter().try_fold(Calls::through(client), Calls::at_site)?;
         self.call(operation.call(calls, input)).await
     }
 

@@ -12,19 +12,18 @@ use fleet_trust::caller::PeerIdentity;
 use fleet_trust::principal::Requester;
 use fleet_trust::sender::Sender;
 use futures_util::future::{Either, select};
-use tokio::time::Instant;
 use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::transport::Channel;
 use tonic::{Extensions, Request, Response};
 
 use crate::{Purpose, Site};
 
+pub use fleet_protocol::client::until_led;
+
 /// Marks a request that a node forwarded for a client, so that it is forwarded only once.
 const FORWARDED: &str = "fleet-forwarded";
 /// The deadline of a forwarded request, unless the client's own deadline is sooner.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(10);
-/// The pause between two attempts where the site does not name one.
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The header with the caller's deadline.
 pub const TIMEOUT_HEADER: &str = "grpc-timeout";
 
@@ -169,29 +168,6 @@ where
 fn logged(leader: NodeId, status: tonic::Status) -> tonic::Status {
     tracing::debug!(%leader, %status, "forwarded request failed");
     status
-}
-
-/// Repeats `attempt` while the site has no leader, for at most `patience`. Only for requests that are safe to repeat.
-///
-/// # Errors
-/// That of the last attempt.
-pub async fn until_led<Res, Attempt>(patience: Duration, attempt: impl Fn() -> Attempt) -> Result<Res, Error>
-where
-    Attempt: Future<Output = Result<Res, Error>>,
-{
-    let until = Instant::now() + patience;
-    loop {
-        let error = match attempt().await {
-            Ok(response) => return Ok(response),
-            Err(error) => error,
-        };
-        let pause = error.retry_after.unwrap_or(RETRY_PAUSE);
-        let has_no_leader = matches!(error.kind, ErrorKind::Unavailable | ErrorKind::NotLeader);
-        if !has_no_leader || Instant::now() + pause >= until {
-            return Err(error);
-        }
-        tokio::time::sleep(pause).await;
-    }
 }
 
 /// Waits until another node than `asked` leads. The old leader may still execute the request, but its reply may never arrive.

@@ -9,9 +9,10 @@ use tokio::time::Instant;
 use tonic::Status;
 use tonic::transport::Channel;
 
-use super::retry::{Failure, Next, Reach, Repeat, Retries};
+use super::retry::{Failure, Next, Reach, Retries};
 use super::{FleetClient, Shared};
 use crate::connect::needs_credential;
+use crate::methods::Method;
 use crate::status::{error_of, is_from_fleet};
 
 /// The attempts of one call.
@@ -27,10 +28,10 @@ pub(super) struct Attempts<'a> {
 }
 
 impl<'a> Attempts<'a> {
-    pub(super) fn new(client: &'a FleetClient, repeat: Repeat) -> Result<Self, Error> {
+    pub(super) fn new(client: &'a FleetClient, method: Method) -> Result<Self, Error> {
         let shared = &*client.shared;
         let position = shared.preferred.load(Ordering::Relaxed);
-        let retries = Retries::new(shared.endpoints.clone(), position, repeat, client.refused_max);
+        let retries = Retries::new(shared.endpoints.clone(), position, method, client.refused_max);
         let address =
             retries.first().ok_or_else(|| Error::new(ErrorKind::InvalidInput, "the client has no endpoint"))?;
         let (deadline, try_timeout) = (Instant::now() + client.deadline, client.try_timeout);

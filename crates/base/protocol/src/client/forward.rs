@@ -11,16 +11,19 @@ use tonic::transport::Channel;
 use tower::ServiceExt;
 
 use super::FleetClient;
-use super::retry::Repeat;
 use crate::connect::NodeStream;
+use crate::methods::Method;
 use crate::pb::v1::ListNodesRequest;
 use crate::rpc::Reply;
 use crate::status::{failure_in, status_of};
 
 impl FleetClient {
-    /// The response to `request`, whose path names a method. The request must be safe to repeat.
+    /// The response to `request`, whose path names a method.
     pub async fn forward(&self, request: Request<Body>) -> Response<Body> {
         let (mut head, body) = request.into_parts();
+        let Some(method) = Method::of_path(head.uri.path()) else {
+            return Status::unimplemented("the protocol has no such method").into_http();
+        };
         let body = match body.collect().await {
             Ok(body) => body.to_bytes(),
             Err(status) => return status.into_http(),
@@ -34,7 +37,7 @@ impl FleetClient {
                 failure_in(response.headers()).map_or_else(|| Ok(tonic::Response::new(response)), Err)
             })
         };
-        let response = self.run(Repeat::AtLeader, &send).await;
+        let response = self.run(method, &send).await;
         response.unwrap_or_else(|error| status_of(&error).into_http())
     }
 

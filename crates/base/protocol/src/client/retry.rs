@@ -12,6 +12,8 @@ use std::time::Duration;
 
 use fleet_core::ErrorKind;
 
+use crate::methods::Method;
+
 /// Delay after all endpoints failed once.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 /// Maximum delay, unless a node requests a longer one. It limits how late a new leader or a restarted node is noticed.
@@ -20,19 +22,6 @@ const BACKOFF_MAX: Duration = Duration::from_millis(500);
 const HINT_HOPS_MAX: u32 = 3;
 /// Maximum number of attempts per endpoint for one call.
 const ATTEMPTS_MAX: usize = 64;
-
-/// Whether a call may be repeated when the result of the first attempt is unknown.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Repeat {
-    /// The call is idempotent.
-    Safe,
-    /// The call is idempotent and only the leader accepts it. Other nodes return a hint instead of forwarding the call.
-    AtLeader,
-    /// The call is not idempotent. Repeat it only if it was refused.
-    OnlyIfRefused,
-    /// The call is not idempotent, and only the leader accepts it.
-    OnceAtLeader,
-}
 
 /// Whether a failed attempt reached a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,7 +61,7 @@ pub(crate) struct Retries {
     rounds: u32,
     hops: u32,
     tries: usize,
-    repeat: Repeat,
+    method: Method,
     /// How long all endpoints may refuse connections.
     refused_max: Duration,
     /// Number of consecutive refusals, and the remaining time of the call at the first one.
@@ -82,9 +71,9 @@ pub(crate) struct Retries {
 impl Retries {
     /// A call to `endpoints` (not empty) that starts with the one at `position`. It ends if all of them refuse connections
     /// for `refused_max`.
-    pub(crate) fn new(endpoints: Vec<String>, position: usize, repeat: Repeat, refused_max: Duration) -> Self {
+    pub(crate) fn new(endpoints: Vec<String>, position: usize, method: Method, refused_max: Duration) -> Self {
         let (failed_in_round, rounds, hops, tries, refused) = (0, 0, 0, 1, None);
-        Self { endpoints, position, failed_in_round, rounds, hops, tries, repeat, refused_max, refused }
+        Self { endpoints, position, failed_in_round, rounds, hops, tries, method, refused_max, refused }
     }
 
     /// The address of the first attempt. `None` without endpoints.
@@ -141,16 +130,14 @@ impl Retries {
     fn may_try_again(&self, failure: &Failure) -> bool {
         let outcome_unknown = failure.reach == Reach::Sent
             && matches!(failure.kind, ErrorKind::Unavailable | ErrorKind::DeadlineExceeded);
-        let is_safe = matches!(self.repeat, Repeat::Safe | Repeat::AtLeader);
-        failure.kind.is_retryable() && (is_safe || !outcome_unknown)
+        failure.kind.is_retryable() && (self.method.rules().is_repeatable || !outcome_unknown)
     }
 
     /// The address of the leader, if it is a configured endpoint. Other addresses may be reachable only for nodes, and
-    /// a client would time out there. Nodes forward calls to the leader themselves, except [`Repeat::AtLeader`].
+    /// a client would time out there. Nodes forward calls to the leader themselves, unless a method `is_at_leader`.
     fn hint(&self, failure: &Failure) -> Option<String> {
         let hint = failure.leader_hint.clone().filter(|_| failure.kind == ErrorKind::NotLeader)?;
-        let is_usable =
-            matches!(self.repeat, Repeat::AtLeader | Repeat::OnceAtLeader) || self.endpoints.contains(&hint);
+        let is_usable = self.method.rules().is_at_leader || self.endpoints.contains(&hint);
         (is_usable && self.hops < HINT_HOPS_MAX).then_some(hint)
     }
 
@@ -171,8 +158,8 @@ mod tests {
 
     const LEFT: Duration = Duration::from_secs(10);
 
-    fn retries(repeat: Repeat) -> Retries {
-        Retries::new(vec!["a:1".to_owned(), "b:2".to_owned()], 0, repeat, Duration::MAX)
+    fn retries(method: Method) -> Retries {
+        Retries::new(vec!["a:1".to_owned(), "b:2".to_owned()], 0, method, Duration::MAX)
     }
 
     fn failure(kind: ErrorKind, reach: Reach) -> Failure {
@@ -189,7 +176,7 @@ mod tests {
     #[test]
     fn only_retryable_kinds_are_retried() {
         for kind in ErrorKind::ALL {
-            let next = retries(Repeat::Safe).after(&failure(kind, Reach::Sent), LEFT, 0.5);
+            let next = retries(Method::FleetSubmit).after(&failure(kind, Reach::Sent), LEFT, 0.5);
             assert_eq!(matches!(next, Next::Try { .. }), kind.is_retryable(), "{kind}");
         }
     }
@@ -203,14 +190,14 @@ mod tests {
             (ErrorKind::NotLeader, Reach::Sent, true),
             (ErrorKind::ResourceExhausted, Reach::Sent, true),
         ] {
-            let next = retries(Repeat::OnlyIfRefused).after(&failure(kind, reach), LEFT, 0.5);
+            let next = retries(Method::FleetCreateToken).after(&failure(kind, reach), LEFT, 0.5);
             assert_eq!(matches!(next, Next::Try { .. }), again, "{kind} {reach:?}");
         }
     }
 
     #[test]
     fn rounds_over_the_endpoints_have_growing_delays() {
-        let mut retries = retries(Repeat::Safe);
+        let mut retries = retries(Method::FleetSubmit);
         let down = failure(ErrorKind::Unavailable, Reach::NotSent);
         assert_eq!(try_at(retries.after(&down, LEFT, 1.0)), ("b:2".to_owned(), Duration::ZERO));
         assert_eq!(try_at(retries.after(&down, LEFT, 1.0)), ("a:1".to_owned(), BACKOFF_MIN));
@@ -224,7 +211,7 @@ mod tests {
 
     #[test]
     fn consecutive_hints_are_limited() {
-        let mut retries = retries(Repeat::Safe);
+        let mut retries = retries(Method::FleetSubmit);
         let hinted = led_at("b:2");
         for _ in 0..HINT_HOPS_MAX {
             assert_eq!(try_at(retries.after(&hinted, LEFT, 0.0)), ("b:2".to_owned(), Duration::ZERO));
@@ -236,7 +223,7 @@ mod tests {
 
     #[test]
     fn hint_to_an_unknown_address_is_ignored() {
-        let mut retries = Retries::new(vec!["a:1".to_owned()], 0, Repeat::Safe, Duration::MAX);
+        let mut retries = Retries::new(vec!["a:1".to_owned()], 0, Method::FleetSubmit, Duration::MAX);
         for _ in 0..20 {
             assert_eq!(try_at(retries.after(&led_at("10.0.0.7:7000"), LEFT, 0.0)).0, "a:1");
         }
@@ -244,7 +231,7 @@ mod tests {
 
     #[test]
     fn leader_only_call_follows_any_hint() {
-        let mut retries = Retries::new(vec!["a:1".to_owned()], 0, Repeat::AtLeader, Duration::MAX);
+        let mut retries = Retries::new(vec!["a:1".to_owned()], 0, Method::FleetListKeys, Duration::MAX);
         assert_eq!(try_at(retries.after(&led_at("10.0.0.7:7000"), LEFT, 0.0)).0, "10.0.0.7:7000");
     }
 
@@ -252,7 +239,7 @@ mod tests {
     fn retries_continue_twice_a_second_until_the_deadline() {
         for endpoints in [1, 3, 7] {
             let names = (0..endpoints).map(|number| format!("node-{number}:7000")).collect();
-            let mut retries = Retries::new(names, 0, Repeat::Safe, Duration::MAX);
+            let mut retries = Retries::new(names, 0, Method::FleetSubmit, Duration::MAX);
             let mut left = Duration::from_secs(15);
             while let Next::Try { after, .. } =
                 retries.after(&failure(ErrorKind::Unavailable, Reach::NotSent), left, 0.5)
@@ -267,7 +254,7 @@ mod tests {
     /// The remaining time at which a call of 10 s ends whose endpoints all fail like `reaches`, in turn.
     fn ends_with(refused_max: Duration, reaches: &[Reach]) -> Duration {
         let names = (0..reaches.len()).map(|number| format!("node-{number}:7000")).collect();
-        let (mut retries, mut left) = (Retries::new(names, 0, Repeat::Safe, refused_max), LEFT);
+        let (mut retries, mut left) = (Retries::new(names, 0, Method::FleetSubmit, refused_max), LEFT);
         for reach in reaches.iter().cycle() {
             match retries.after(&failure(ErrorKind::Unavailable, *reach), left, 0.5) {
                 Next::Try { after, .. } => left -= after,
@@ -295,15 +282,15 @@ mod tests {
     fn requested_delay_is_kept_within_the_deadline() {
         let mut full = failure(ErrorKind::ResourceExhausted, Reach::Sent);
         full.retry_after = Some(Duration::from_secs(1));
-        assert_eq!(try_at(retries(Repeat::Safe).after(&full, LEFT, 0.0)).1, Duration::from_secs(1));
-        assert_eq!(retries(Repeat::Safe).after(&full, Duration::from_millis(900), 0.0), Next::GiveUp);
+        assert_eq!(try_at(retries(Method::FleetSubmit).after(&full, LEFT, 0.0)).1, Duration::from_secs(1));
+        assert_eq!(retries(Method::FleetSubmit).after(&full, Duration::from_millis(900), 0.0), Next::GiveUp);
     }
 
     #[test]
     fn requested_delay_does_not_grow() {
         let mut electing = failure(ErrorKind::Unavailable, Reach::Sent);
         electing.retry_after = Some(Duration::from_millis(200));
-        let mut retries = retries(Repeat::Safe);
+        let mut retries = retries(Method::FleetSubmit);
         for _ in 0..20 {
             assert_eq!(try_at(retries.after(&electing, LEFT, 1.0)).1, Duration::from_millis(300));
         }
@@ -311,7 +298,7 @@ mod tests {
 
     #[test]
     fn attempts_and_delays_are_bounded() {
-        let mut retries = retries(Repeat::Safe);
+        let mut retries = retries(Method::FleetSubmit);
         let down = failure(ErrorKind::Unavailable, Reach::NotSent);
         let tries = (0..1_000).take_while(|_| retries.after(&down, LEFT, 1.0) != Next::GiveUp).count();
         assert_eq!(tries, 2 * ATTEMPTS_MAX - 1);

@@ -18,24 +18,39 @@ use tower::ServiceExt;
 use tower::util::BoxCloneSyncService;
 
 use super::codec::{Encoded, decode, encode};
+use crate::client::FleetClient;
+use crate::methods::Method;
 
 /// A call. It starts when it is first polled, and dropping it cancels it.
 pub type Reply<Res> = BoxFuture<'static, Result<Response<Res>, Status>>;
 
 type Service<Error> = BoxCloneSyncService<http::Request<Body>, http::Response<Body>, Error>;
 
-/// What carries the calls: a connection, or services in this process.
-pub struct Transport(Service<transport::Error>);
+/// What carries the calls: a connection, services in this process, or a client that chooses a node and repeats calls.
+#[derive(Clone, Debug)]
+pub struct Transport(Route);
+
+#[derive(Clone, Debug)]
+enum Route {
+    Direct(Grpc<Service<transport::Error>>),
+    Nodes(FleetClient),
+}
+
+impl From<FleetClient> for Transport {
+    fn from(nodes: FleetClient) -> Self {
+        Self(Route::Nodes(nodes))
+    }
+}
 
 impl From<Channel> for Transport {
     fn from(channel: Channel) -> Self {
-        Self(Service::new(channel))
+        Self(Route::Direct(Grpc::new(Service::new(channel))))
     }
 }
 
 impl From<Service<Infallible>> for Transport {
     fn from(services: Service<Infallible>) -> Self {
-        Self(Service::new(services.map_err(|never| match never {})))
+        Self(Route::Direct(Grpc::new(Service::new(services.map_err(|never| match never {})))))
     }
 }
 
@@ -50,67 +65,88 @@ pub trait Stub: From<Client> {
 
 impl<Generated: From<Client>> Stub for Generated {}
 
-/// Calls methods by their paths.
+/// Calls any method.
 #[derive(Clone, Debug)]
-pub struct Client(Grpc<Service<transport::Error>>);
+pub struct Client(Route);
 
 impl Client {
     pub(crate) fn new(transport: Transport) -> Self {
-        Self(Grpc::new(transport.0))
+        Self(transport.0)
     }
 
     pub(crate) fn receiving_at_most(self, bytes: usize) -> Self {
-        Self(self.0.max_decoding_message_size(bytes))
+        let Route::Direct(grpc) = self.0 else { return self };
+        Self(Route::Direct(grpc.max_decoding_message_size(bytes)))
     }
 
     pub(crate) fn sending_at_most(self, bytes: usize) -> Self {
-        Self(self.0.max_encoding_message_size(bytes))
+        let Route::Direct(grpc) = self.0 else { return self };
+        Self(Route::Direct(grpc.max_encoding_message_size(bytes)))
     }
 
     pub(crate) fn unary<Req: Message, Res: Message + Default + 'static>(
         &self,
-        path: &'static str,
+        method: Method,
         request: Request<Req>,
     ) -> Reply<Res> {
         let (metadata, extensions, message) = request.into_parts();
-        let reply = self.unary_encoded(path, Request::from_parts(metadata, extensions, encode(&message)));
+        let reply = self.unary_encoded(method, Request::from_parts(metadata, extensions, encode(&message)));
         Box::pin(reply.map(decoded))
     }
 
-    fn unary_encoded(&self, path: &'static str, request: Request<Bytes>) -> Reply<Bytes> {
-        let client = self.clone();
-        Box::pin(async move { client.ready().await?.unary(request, PathAndQuery::from_static(path), Encoded).await })
+    fn unary_encoded(&self, method: Method, request: Request<Bytes>) -> Reply<Bytes> {
+        if let Route::Nodes(nodes) = &self.0 {
+            return nodes.timed_for(method, request.get_ref()).carry(
+                method,
+                request,
+                move |node, mut request, timeout| {
+                    request.set_timeout(timeout);
+                    node.unary_encoded(method, request)
+                },
+            );
+        }
+        let (client, path) = (self.clone(), PathAndQuery::from_static(method.path()));
+        Box::pin(async move { client.ready().await?.unary(request, path, Encoded).await })
     }
 
-    pub(crate) fn server_streaming<Req: Message + 'static, Res: Message + Default + 'static>(
+    pub(crate) fn server_streaming<Req: Message + Clone + 'static, Res: Message + Default + 'static>(
         &self,
-        path: &'static str,
+        method: Method,
         request: Request<Req>,
     ) -> Reply<Streaming<Res>> {
-        self.streaming(path, request.map(|message| futures_util::stream::iter([message])))
+        if let Route::Nodes(nodes) = &self.0 {
+            // The node gets no timeout, because that applies only to the start of a stream.
+            return nodes
+                .clone()
+                .carry(method, request, move |node, request, _| node.server_streaming(method, request));
+        }
+        self.streaming(method, request.map(|message| futures_util::stream::iter([message])))
     }
 
     pub(crate) fn client_streaming<Req: Message + 'static, Res: Message + Default + 'static>(
         &self,
-        path: &'static str,
+        method: Method,
         request: Request<impl Stream<Item = Req> + Send + 'static>,
     ) -> Reply<Res> {
-        let (client, path) = (self.clone(), PathAndQuery::from_static(path));
+        let (client, path) = (self.clone(), PathAndQuery::from_static(method.path()));
         Box::pin(async move { client.ready().await?.client_streaming(request, path, ProstCodec::default()).await })
     }
 
     pub(crate) fn streaming<Req: Message + 'static, Res: Message + Default + 'static>(
         &self,
-        path: &'static str,
+        method: Method,
         request: Request<impl Stream<Item = Req> + Send + 'static>,
     ) -> Reply<Streaming<Res>> {
-        let (client, path) = (self.clone(), PathAndQuery::from_static(path));
+        let (client, path) = (self.clone(), PathAndQuery::from_static(method.path()));
         Box::pin(async move { client.ready().await?.streaming(request, path, ProstCodec::default()).await })
     }
 
-    async fn ready(mut self) -> Result<Grpc<Service<transport::Error>>, Status> {
-        self.0.ready().await.map_err(|error| Status::unknown(format!("Service was not ready: {error}")))?;
-        Ok(self.0)
+    async fn ready(self) -> Result<Grpc<Service<transport::Error>>, Status> {
+        let Route::Direct(mut grpc) = self.0 else {
+            return Err(Status::unimplemented("a stream of requests cannot be repeated"));
+        };
+        grpc.ready().await.map_err(|error| Status::unknown(format!("Service was not ready: {error}")))?;
+        Ok(grpc)
     }
 }
 
