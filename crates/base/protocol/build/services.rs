@@ -2,13 +2,16 @@
 
 use prost_build::{Method, Service, ServiceGenerator};
 
-/// Writes the modules `NAME_client` and `NAME_server`.
+/// Writes the modules `NAME_client` and `NAME_server`, and the methods of the client that repeats calls.
 pub(crate) struct Generator;
 
 impl ServiceGenerator for Generator {
     fn generate(&mut self, service: Service, code: &mut String) {
         code.push_str(&client(&service));
         code.push_str(&server(&service));
+        if service.package == "fleet.v1" {
+            code.extend(service.methods.iter().filter_map(|method| wrapper(&service, method)));
+        }
     }
 }
 
@@ -57,6 +60,26 @@ fn client_method(service: &Service, method: &Method) -> String {
             call(&self.0, request.into_request())
         }}\n"
     )
+}
+
+/// The method of `client::FleetClient` that calls `method`, unless it is written by hand.
+fn wrapper(service: &Service, method: &Method) -> Option<String> {
+    let Method { name, input_type, output_type, .. } = method;
+    let wrapper = match (service.name.as_str(), name.as_str()) {
+        ("Fleet", "change_jobs" | "watch_job") => return None,
+        ("Outbox", "list") => "list_outbox",
+        ("Outbox", "abandon") => "abandon_move",
+        ("Outbox", "recall") => "recall_job",
+        (_, name) => name,
+    };
+    let (docs, module, service) = (docs(method), snake_case(&service.name), &service.name);
+    Some(format!(
+        "impl crate::client::FleetClient {{
+            {docs} pub async fn {wrapper}(&self, request: {input_type}) -> Result<{output_type}, fleet_core::Error> {{
+                self.call({module}_client::{service}Client::{name}, request).await
+            }}
+        }}\n"
+    ))
 }
 
 fn server(service: &Service) -> String {

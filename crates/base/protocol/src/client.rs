@@ -1,17 +1,13 @@
 //! The client for operators and programs. It uses any of several nodes, retries failed calls until a deadline, and
 //! follows hints to the leader. `fleetctl` uses it.
 //!
-//! It caches no data. Every failure is a [`fleet_core::Error`].
+//! It caches no data. Every failure is a [`fleet_core::Error`]. `build/services.rs` generates a method for each RPC.
 //!
 //! Invariants: without a credential, it connects only to loopback. It repeats a call only if the
 //! [table of methods](crate::methods) says that this is safe.
 
-mod access;
 mod attempts;
-mod catalog;
 mod forward;
-mod managing;
-mod outbox;
 mod retry;
 mod watch;
 mod within_node;
@@ -25,7 +21,7 @@ use fleet_core::{Error, ErrorKind, SiteName};
 use prost::Message;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
-use tonic::{Extensions, Request, Response, Status, Streaming};
+use tonic::{Extensions, Request, Response, Status};
 
 use crate::api_key::ApiKey;
 use crate::client::attempts::Attempts;
@@ -183,142 +179,18 @@ impl FleetClient {
         &self.shared.endpoints
     }
 
-    /// Submits a workflow as a job. Safe to repeat: the request has the job's id.
-    pub async fn submit(&self, request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
-        self.call(Fleet::submit, request).await
-    }
-
-    /// Returns one job, by id or unique prefix.
-    pub async fn get_job(&self, request: v1::GetJobRequest) -> Result<v1::Job, Error> {
-        self.call(Fleet::get_job, request).await
-    }
-
-    /// Returns jobs in pages, newest first.
-    pub async fn list_jobs(&self, request: v1::ListJobsRequest) -> Result<v1::ListJobsResponse, Error> {
-        self.call(Fleet::list_jobs, request).await
-    }
-
-    /// Returns records of a job's journal.
-    pub async fn get_journal(&self, request: v1::GetJournalRequest) -> Result<v1::GetJournalResponse, Error> {
-        self.call(Fleet::get_journal, request).await
-    }
-
-    /// Returns the output of a job's processes.
-    pub async fn get_logs(&self, request: v1::GetLogsRequest) -> Result<v1::GetLogsResponse, Error> {
-        self.call(Fleet::get_logs, request).await
-    }
-
-    /// Returns the output of a job's processes, including running ones.
-    pub async fn get_live_logs(&self, request: v1::GetLiveLogsRequest) -> Result<v1::GetLiveLogsResponse, Error> {
-        self.call(Fleet::get_live_logs, request).await
-    }
-
-    /// Returns a page of a job's files.
-    pub async fn list_job_files(&self, request: v1::ListJobFilesRequest) -> Result<v1::ListJobFilesResponse, Error> {
-        self.call(Fleet::list_job_files, request).await
-    }
-
-    /// Returns a part of a job's file.
-    pub async fn get_job_file(&self, request: v1::GetJobFileRequest) -> Result<v1::GetJobFileResponse, Error> {
-        self.call(Fleet::get_job_file, request).await
-    }
-
-    /// Cancels, pauses or resumes a job. Safe to repeat: the request has an id.
-    pub async fn control_job(&self, request: v1::ControlJobRequest) -> Result<v1::Job, Error> {
-        self.call(Fleet::control_job, request).await
-    }
-
-    /// Submits an ended job again as a new job. Safe to repeat: the request has the new job's id.
-    pub async fn retry_job(&self, request: v1::RetryJobRequest) -> Result<v1::SubmitResponse, Error> {
-        self.call(Fleet::retry_job, request).await
-    }
-
-    /// Returns the nodes of the site.
-    pub async fn list_nodes(&self, request: v1::ListNodesRequest) -> Result<v1::ListNodesResponse, Error> {
-        self.call(Fleet::list_nodes, request).await
-    }
-
-    /// Stops or resumes the placement of jobs on a node.
-    pub async fn drain_node(&self, request: v1::DrainNodeRequest) -> Result<v1::Node, Error> {
-        self.call(Fleet::drain_node, request).await
-    }
-
-    /// Removes a node from the fleet permanently.
-    pub async fn remove_node(&self, request: v1::RemoveNodeRequest) -> Result<v1::RemoveNodeResponse, Error> {
-        self.call(Fleet::remove_node, request).await
-    }
-
-    /// Removes a site from the fleet permanently.
-    pub async fn remove_site(&self, request: v1::RemoveSiteRequest) -> Result<v1::RemoveSiteResponse, Error> {
-        self.call(Fleet::remove_site, request).await
-    }
-
-    /// Returns the sites of the fleet.
-    pub async fn list_sites(&self, request: v1::ListSitesRequest) -> Result<v1::ListSitesResponse, Error> {
-        self.call(Fleet::list_sites, request).await
-    }
-
-    /// Founds a new group after a majority of the voters was lost permanently.
-    pub async fn recover_site(&self, request: v1::RecoverSiteRequest) -> Result<v1::RecoverSiteResponse, Error> {
-        self.call(Fleet::recover_site, request).await
-    }
-
-    /// Creates a join token. A repeat would create a second token, so an unknown result is an error.
-    pub async fn create_token(&self, request: v1::CreateTokenRequest) -> Result<v1::CreateTokenResponse, Error> {
-        self.call(Fleet::create_token, request).await
-    }
-
-    /// Returns the join tokens that can still be used.
-    pub async fn list_tokens(&self, request: v1::ListTokensRequest) -> Result<v1::ListTokensResponse, Error> {
-        self.call(Fleet::list_tokens, request).await
-    }
-
-    /// Revokes a join token.
-    pub async fn revoke_token(&self, request: v1::RevokeTokenRequest) -> Result<v1::RevokeTokenResponse, Error> {
-        self.call(Fleet::revoke_token, request).await
-    }
-
-    /// Returns the status of fleet, site and queue.
-    pub async fn get_status(&self, request: v1::GetStatusRequest) -> Result<v1::Status, Error> {
-        self.call(Fleet::get_status, request).await
-    }
-
-    /// Publishes an event to the jobs of the site. Safe to repeat: the event has an id.
-    pub async fn publish_event(&self, request: v1::PublishEventRequest) -> Result<v1::PublishEventResponse, Error> {
-        self.call(Fleet::publish_event, request).await
-    }
-
-    /// Returns the events that the site keeps.
-    pub async fn list_events(&self, request: v1::ListEventsRequest) -> Result<v1::ListEventsResponse, Error> {
-        self.call(Fleet::list_events, request).await
-    }
-
-    /// Changes the subscription to events of another site. Returns all subscriptions.
-    pub async fn subscribe(&self, request: v1::SubscribeRequest) -> Result<v1::ListSubscriptionsResponse, Error> {
-        self.call(Fleet::subscribe, request).await
-    }
-
-    /// Returns the subscriptions to events of other sites.
-    pub async fn list_subscriptions(
-        &self,
-        request: v1::ListSubscriptionsRequest,
-    ) -> Result<v1::ListSubscriptionsResponse, Error> {
-        self.call(Fleet::list_subscriptions, request).await
-    }
-
-    /// Runs the health checks.
-    pub async fn run_doctor(&self, request: v1::RunDoctorRequest) -> Result<v1::RunDoctorResponse, Error> {
-        self.call(Fleet::run_doctor, request).await
+    /// Changes jobs that match a filter. A retry with a correction has an RPC of its own.
+    pub async fn change_jobs(&self, request: v1::ChangeJobsRequest) -> Result<v1::ChangeJobsResponse, Error> {
+        match request.retry.is_some() {
+            true => self.correct_jobs(request).await,
+            false => self.call(Fleet::change_jobs, request).await,
+        }
     }
 
     /// Follows a job until it has ended, across broken connections and changes of leader.
     pub async fn watch_job(&self, request: v1::WatchJobRequest) -> Result<JobWatch, Error> {
-        let stream = self.open_watch(request.clone()).await?;
+        let stream = self.call(Fleet::watch_job, request.clone()).await?;
         Ok(JobWatch::new(self.with_refused_max(Duration::MAX), request, stream))
-    }
-
-    async fn open_watch(&self, request: v1::WatchJobRequest) -> Result<Streaming<v1::JobChange>, Error> {
-        self.call(Fleet::watch_job, request).await
     }
 
     /// The same as [`Self::call`].

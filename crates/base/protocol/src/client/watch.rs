@@ -8,8 +8,8 @@ use fleet_core::{Error, ErrorKind};
 use tokio::time::Instant;
 use tonic::Streaming;
 
-use crate::client::FleetClient;
 use crate::client::retry::backoff;
+use crate::client::{Fleet, FleetClient};
 use crate::pb::v1;
 use crate::status::error_of;
 
@@ -60,7 +60,7 @@ impl JobWatch {
             let stream = match &mut self.stream {
                 Some(stream) => stream,
                 None => {
-                    let opened = self.client.open_watch(self.request.clone()).await?;
+                    let opened = self.client.call(Fleet::watch_job, self.request.clone()).await?;
                     self.opened_at = Instant::now();
                     self.stream.insert(opened)
                 }
