@@ -22,7 +22,7 @@ pub(super) async fn remove(site: &Site, identity: &Identity, name: &str) -> Resu
         return Err(refused(ErrorKind::FailedPrecondition, problem));
     }
     if !identity.keeps_registry() {
-        let next_step = format!("Call a node of site `{}`, with --endpoint.", identity.first_site());
+        let next_step = format!("Call a node of site `{}`, with `--endpoint`.", identity.first_site());
         let problem = "only the site with the fleet's registry can do this";
         return Err(refused(ErrorKind::FailedPrecondition, problem).with_next_step(next_step));
     }

@@ -33,6 +33,8 @@ pub struct Calls {
     transport: rpc::Transport,
     /// How long [`Self::fleet`] waits for a leader. Zero if the transport repeats calls itself.
     patience: Duration,
+    /// Whether the errors of operations keep the flags of `fleetctl`.
+    pub(crate) keeps_flags: bool,
     /// The site that must handle the calls. `None` means the site of the node.
     site: Option<AsciiMetadataValue>,
     check: Arc<Check>,
@@ -50,13 +52,21 @@ impl Calls {
     /// Calls within a node. `check` returns whether the caller may call a method; the services check it again.
     pub fn new(transport: Transport, check: impl Fn(Method) -> Result<(), Error> + Send + Sync + 'static) -> Self {
         let (transport, check) = (transport.into(), Arc::new(check));
-        Self { transport, patience: PATIENCE, site: None, check, scope: Arc::default(), note: None }
+        Self { transport, patience: PATIENCE, keeps_flags: false, site: None, check, scope: Arc::default(), note: None }
     }
 
-    /// Calls from another process. `client` repeats them as the table of methods allows, and the nodes check them.
+    /// The calls of `fleetctl`. `client` repeats them as the table of methods allows, and the nodes check them.
     pub fn through(client: FleetClient) -> Self {
         let (transport, check) = (client.into(), Arc::new(|_: Method| Ok(())));
-        Self { transport, patience: Duration::ZERO, site: None, check, scope: Arc::default(), note: None }
+        Self {
+            transport,
+            patience: Duration::ZERO,
+            keeps_flags: true,
+            site: None,
+            check,
+            scope: Arc::default(),
+            note: None,
+        }
     }
 
     /// The same for a caller with this `scope`. The services apply it to calls, this crate only to live updates.

@@ -3,7 +3,9 @@
 use std::ops::Deref;
 
 use fleet_core::Error;
+use fleet_protocol::flags::without_flags;
 use fleet_protocol::methods::{Method, Remote};
+use futures_util::TryFutureExt;
 use futures_util::future::BoxFuture;
 
 use crate::calls::Calls;
@@ -86,7 +88,8 @@ impl<Input, Output: 'static> Operation<Input, Output> {
     /// Those of a request to its path.
     pub fn call(&self, calls: Calls, input: Input) -> BoxFuture<'static, Result<Output, Error>> {
         match calls.admit(self.method) {
-            Ok(()) => (self.run)(calls, input),
+            Ok(()) if calls.keeps_flags => (self.run)(calls, input),
+            Ok(()) => Box::pin((self.run)(calls, input).map_err(without_flags)),
             Err(refusal) => Box::pin(async { Err(refusal) }),
         }
     }

@@ -68,6 +68,13 @@ mod tests {
     ];
 
     #[test]
+    fn every_rewritten_flag_is_a_parameter() {
+        for (flag, name) in fleet_protocol::flags::PARAMETERS {
+            assert!(all().iter().any(|operation| operation.input["properties"].get(*name).is_some()), "--{flag}");
+        }
+    }
+
+    #[test]
     fn every_method_for_clients_has_an_operation() {
         let operations = all();
         let covered = |method: Method| operations.iter().any(|operation| operation.method == method);

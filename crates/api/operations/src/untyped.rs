@@ -3,6 +3,7 @@
 use std::ops::Deref;
 
 use fleet_core::{Error, ErrorKind};
+use fleet_protocol::flags::without_flags;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use schemars::generate::SchemaSettings;
@@ -82,7 +83,7 @@ impl AnyOperation {
     /// `InvalidInput` if `input` does not fit, and the errors of the services.
     pub async fn run(&self, calls: Calls, mut input: Map<String, Value>) -> Result<String, Error> {
         let calls = self.select_site(calls, &mut input)?;
-        (self.run)(calls, Value::Object(input)).await
+        (self.run)(calls, Value::Object(input)).await.map_err(without_flags)
     }
 
     /// Runs it for code in this process, with the checks of a request to its path.
@@ -118,7 +119,7 @@ impl<Input: DeserializeOwned, Output> Operation<Input, Output> {
         check_names(&AnyOperation::named(self.name)?.input, &input)?;
         let calls = self.select_site(calls, &mut input)?;
         let running = (self.run)(calls, parse(Value::Object(input))?);
-        running.await
+        running.await.map_err(without_flags)
     }
 }
 

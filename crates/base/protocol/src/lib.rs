@@ -15,6 +15,7 @@ pub mod connect;
 pub mod credential;
 pub mod cut;
 pub mod download;
+pub mod flags;
 pub mod identity;
 pub mod methods;
 pub mod node_logs;

@@ -44,7 +44,8 @@ pub(super) fn accept(
     }
     if call.needs_secret && matches!(webhook.auth, WebhookAuth::None) {
         let message = "a job may not call a webhook without a secret on this port; give the trigger a secret with \
-                       `--auth`, call the node's TLS port with an API key, or use `run: workflow`";
+                       `fleetctl trigger set NAME --auth`, call the node's TLS port with an API key, or use \
+                       `run: workflow`";
         return Err(refused(StatusCode::FORBIDDEN, message));
     }
     auth::check(&webhook.auth, &call.headers, &call.body, now)

@@ -460,7 +460,9 @@ impl Refusal {
                 Some("Join again with an empty data directory.")
             }
             Self::NameTaken { .. } => Some("Choose another name with --name."),
-            Self::JobElsewhere { .. } => Some("Use a node of that site with --endpoint. `job cancel` works here too."),
+            Self::JobElsewhere { .. } => {
+                Some("Use a node of that site with `--endpoint`. `job cancel` works here too.")
+            }
             Self::QueueLimited { .. } => {
                 Some("Use another queue, or ask for the namespace in `fleetctl queue set QUEUE --namespaces`.")
             }

@@ -49,7 +49,7 @@ impl Intake {
         let mut job = self.job(definition, request, rules.priority.or(definition.settings.priority))?;
         if let Some(site) = job.site.as_ref().filter(|site| **site != self.site) {
             let message = format!("the job must run at site {site}, but its queue is at site {}", self.site);
-            return Err(refused(message).with_next_step(format!("Use a queue of site {site}, with --endpoint.")));
+            return Err(refused(message).with_next_step(format!("Use a queue of site {site}, with `--endpoint`.")));
         }
         if !definition.has_on_disconnect {
             job.spec.finish_within_ms = rules.lease_ms;

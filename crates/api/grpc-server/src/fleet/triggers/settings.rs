@@ -61,7 +61,7 @@ pub(super) fn stored(name: &str, known: Option<&Trigger>, changes: &v1::TriggerS
     };
     if let Some(flag) = misplaced(changes, is_webhook) {
         let kind = if is_webhook { "file triggers" } else { "webhooks" };
-        return Err(refused(format!("`--{flag}` is a setting of {kind}")));
+        return Err(refused(format!("{flag} is a setting of {kind}")));
     }
     check_limits(changes)?;
     let source = if is_webhook {
@@ -117,22 +117,22 @@ fn merged(base: v1::TriggerSettings, changes: v1::TriggerSettings) -> v1::Trigge
 /// The flag of the first of `changes` that only the other kind of trigger has.
 fn misplaced(changes: &v1::TriggerSettings, is_webhook: bool) -> Option<&'static str> {
     let of_webhooks = [
-        ("method", changes.methods.is_some()),
-        ("auth", changes.auth.is_some()),
-        ("secret", changes.secret.is_some()),
-        ("header", changes.header.is_some()),
-        ("audience", changes.audience.is_some()),
-        ("max-body", changes.body_bytes_max.is_some()),
-        ("wait", changes.wait.is_some()),
-        ("delivery-header", changes.delivery_header.is_some()),
+        ("`--method`", changes.methods.is_some()),
+        ("`--auth`", changes.auth.is_some()),
+        ("`--secret`", changes.secret.is_some()),
+        ("`--header`", changes.header.is_some()),
+        ("`--audience`", changes.audience.is_some()),
+        ("`--max-body`", changes.body_bytes_max.is_some()),
+        ("`--wait`", changes.wait.is_some()),
+        ("`--delivery-header`", changes.delivery_header.is_some()),
     ];
     let of_files = [
-        ("files", changes.directory.is_some()),
-        ("pattern", changes.patterns.is_some()),
-        ("recursive", changes.recursive.is_some()),
-        ("tag", changes.tags.is_some()),
-        ("stable", changes.stable_ms.is_some()),
-        ("shared", changes.shared.is_some()),
+        ("`--files`", changes.directory.is_some()),
+        ("`--pattern`", changes.patterns.is_some()),
+        ("`--recursive`", changes.recursive.is_some()),
+        ("`--tag`", changes.tags.is_some()),
+        ("`--stable`", changes.stable_ms.is_some()),
+        ("`--shared`", changes.shared.is_some()),
     ];
     let others = if is_webhook { of_files.as_slice() } else { of_webhooks.as_slice() };
     others.iter().find(|(_, is_set)| *is_set).map(|(flag, _)| *flag)
@@ -141,18 +141,18 @@ fn misplaced(changes: &v1::TriggerSettings, is_webhook: bool) -> Option<&'static
 /// Refuses texts and times that are too long.
 fn check_limits(changes: &v1::TriggerSettings) -> Result<(), Error> {
     let texts = [
-        ("method", &changes.methods),
-        ("secret", &changes.secret),
-        ("header", &changes.header),
-        ("audience", &changes.audience),
-        ("delivery-header", &changes.delivery_header),
-        ("files", &changes.directory),
-        ("pattern", &changes.patterns),
-        ("tag", &changes.tags),
+        ("`--method`", &changes.methods),
+        ("`--secret`", &changes.secret),
+        ("`--header`", &changes.header),
+        ("`--audience`", &changes.audience),
+        ("`--delivery-header`", &changes.delivery_header),
+        ("`--files`", &changes.directory),
+        ("`--pattern`", &changes.patterns),
+        ("`--tag`", &changes.tags),
     ];
     let is_long = |text: &Option<String>| text.as_ref().is_some_and(|text| text.len() > TEXT_BYTES_MAX);
     if let Some((flag, _)) = texts.into_iter().find(|(_, text)| is_long(text)) {
-        return Err(refused(format!("`--{flag}` has more than {TEXT_BYTES_MAX} bytes")));
+        return Err(refused(format!("{flag} has more than {TEXT_BYTES_MAX} bytes")));
     }
     if changes.cooldown_ms.is_some_and(|cooldown_ms| cooldown_ms > 365 * DAY_MS) {
         return Err(refused("the cooldown can be at most 365 days"));
