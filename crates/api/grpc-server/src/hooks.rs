@@ -76,7 +76,7 @@ impl Hooks {
             return Err(if is_restored { unreleased() } else { unknown() }.into());
         };
         let TriggerSource::Webhook(webhook) = &trigger.source else { return Err(unknown().into()) };
-        let event = match request::accept(&trigger, webhook, &call, SystemClock.now()) {
+        let event = match request::accept(&trigger, webhook, &call, SystemClock.now(), JobId::generate()) {
             Ok(event) => event,
             Err(refusal) => {
                 self.note(&call.name, &trigger, &refusal).await;

@@ -12,6 +12,7 @@ use fleet_site_access::{check_gate, not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Trigger, TriggerSource};
 use fleet_store::state::{schedules, triggers};
+use uuid::Uuid;
 
 use super::FleetService;
 use super::schedules::WorkflowSchedule;
@@ -36,7 +37,7 @@ impl FleetService {
             return Err(unknown(&name));
         }
         let changes = settings.unwrap_or_default();
-        let wanted = settings::stored(&name, known.as_ref().filter(|_| !create), &changes)?;
+        let wanted = settings::stored(Uuid::new_v4().as_u128(), &name, known.as_ref().filter(|_| !create), &changes)?;
         if let Some(known) = known.as_ref().filter(|_| create) {
             self.check_repeated(&reader, &name, known, &wanted, workflow).await?;
             return self.trigger_message(&reader, &name, known);

@@ -29,7 +29,7 @@ fn refused(status: StatusCode, message: impl Into<String>) -> HookRefusal {
     HookRefusal::Content { status, message: message.into() }
 }
 
-/// Checks `call` and returns the event, JSON.
+/// Checks `call` and returns the event, JSON. It gets `new_id` if the delivery has no id.
 ///
 /// # Errors
 /// The first reason to refuse the request.
@@ -38,6 +38,7 @@ pub(super) fn accept(
     webhook: &Webhook,
     call: &HookCall,
     now: Timestamp,
+    new_id: JobId,
 ) -> Result<Vec<u8>, HookRefusal> {
     if !webhook.methods.iter().any(|method| method == call.method.as_str()) {
         return Err(HookRefusal::Method { allowed: webhook.methods.join(", ") });
@@ -69,7 +70,7 @@ pub(super) fn accept(
     }
     let event = json!({
         "specversion": "1.0",
-        "id": delivery_id(&call.headers, webhook).unwrap_or_else(|| JobId::generate().to_string()),
+        "id": delivery_id(&call.headers, webhook).unwrap_or_else(|| new_id.to_string()),
         "source": format!("/triggers/{}", call.name),
         "type": trigger.event_type,
         "time": now.to_string(),
@@ -198,7 +199,8 @@ mod tests {
     }
 
     fn accepted(webhook: &Webhook, call: &HookCall) -> Result<Value, HookRefusal> {
-        accept(&trigger(webhook), webhook, call, NOW).map(|event| serde_json::from_slice(&event).expect("JSON"))
+        accept(&trigger(webhook), webhook, call, NOW, JobId::generate())
+            .map(|event| serde_json::from_slice(&event).expect("JSON"))
     }
 
     /// The HTTP status of a refusal.

@@ -1,4 +1,4 @@
-//! HTTP digest access authentication (RFC 7616): turns a server's challenge into an `Authorization` header. Pure.
+//! HTTP digest access authentication (RFC 7616): turns a server's challenge into an `Authorization` header.
 //!
 //! Texts have one character per byte, because a server may use any encoding and compares bytes. Names and passwords are
 //! sent in UTF-8. Not supported: mutual authentication, and several requests with one nonce.

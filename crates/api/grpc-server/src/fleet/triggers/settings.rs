@@ -6,7 +6,6 @@ use fleet_core::{Digest, Error, ErrorKind, Timestamp};
 use fleet_protocol::pb::v1;
 use fleet_store::record::{FileWatch, Payload, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth};
 use fleet_workflow::cloud_event::{ALERT_TYPES, APPROVAL_TYPES, EVENT_TYPE_BYTES_MAX, TRIGGER_TYPES};
-use uuid::Uuid;
 
 use crate::fleet::{NAME_BYTES_MAX, is_name};
 
@@ -45,7 +44,12 @@ pub(super) fn are_same(one: &Trigger, other: &Trigger) -> bool {
 ///
 /// # Errors
 /// `InvalidInput` that names the setting and a correct value.
-pub(super) fn stored(name: &str, known: Option<&Trigger>, changes: &v1::TriggerSettings) -> Result<Trigger, Error> {
+pub(super) fn stored(
+    id: u128,
+    name: &str,
+    known: Option<&Trigger>,
+    changes: &v1::TriggerSettings,
+) -> Result<Trigger, Error> {
     let (base, auth) = match known {
         Some(known) => (message(known), auth_of(known)),
         None => (v1::TriggerSettings::default(), None),
@@ -70,7 +74,7 @@ pub(super) fn stored(name: &str, known: Option<&Trigger>, changes: &v1::TriggerS
         TriggerSource::Files(files(&settings)?)
     };
     Ok(Trigger {
-        id: Uuid::new_v4().as_u128(),
+        id,
         source,
         event_type: event_type(name, settings.event_type)?,
         schedule: None,
@@ -338,35 +342,35 @@ mod tests {
 
     #[test]
     fn defaults_are_stored_and_shown() {
-        let trigger = stored("orders", None, &webhook("hmac", "key")).unwrap();
+        let trigger = stored(1, "orders", None, &webhook("hmac", "key")).unwrap();
         assert_eq!(trigger.event_type, "io.fleet.trigger.orders");
         let shown = message(&trigger);
         assert_eq!((shown.header.as_deref(), shown.secret), (Some("x-hub-signature-256"), None));
         assert_eq!((shown.methods.as_deref(), shown.body_bytes_max), (Some("POST"), Some(1 << 20)));
-        let trigger = stored("inbox", None, &files()).unwrap();
+        let trigger = stored(1, "inbox", None, &files()).unwrap();
         let shown = message(&trigger);
         assert_eq!((shown.patterns.as_deref(), shown.stable_ms), (Some("*"), Some(STABLE_MS)));
-        let again = stored("inbox", Some(&trigger), &v1::TriggerSettings::default()).unwrap();
+        let again = stored(1, "inbox", Some(&trigger), &v1::TriggerSettings::default()).unwrap();
         assert!(are_same(&trigger, &again));
     }
 
     #[test]
     fn change_without_a_secret_keeps_it() {
         for (auth, secret) in [("basic", "ann:s"), ("header", "s"), ("hmac", "s"), ("jwt", "s")] {
-            let known = stored("a", None, &webhook(auth, secret)).unwrap();
+            let known = stored(1, "a", None, &webhook(auth, secret)).unwrap();
             let slower = v1::TriggerSettings { cooldown_ms: Some(5), ..v1::TriggerSettings::default() };
-            let changed = stored("a", Some(&known), &slower).unwrap();
+            let changed = stored(1, "a", Some(&known), &slower).unwrap();
             assert_eq!((&changed.source, changed.cooldown_ms), (&known.source, 5), "{auth}");
             let renewed = v1::TriggerSettings { secret: text("ann:t"), ..v1::TriggerSettings::default() };
-            assert!(!are_same(&known, &stored("a", Some(&known), &renewed).unwrap()), "{auth}");
+            assert!(!are_same(&known, &stored(1, "a", Some(&known), &renewed).unwrap()), "{auth}");
             let empty = v1::TriggerSettings { secret: text(""), ..v1::TriggerSettings::default() };
-            assert!(stored("a", Some(&known), &empty).is_err(), "{auth}: the old secret would stay");
+            assert!(stored(1, "a", Some(&known), &empty).is_err(), "{auth}: the old secret would stay");
             let open = v1::TriggerSettings { auth: text("none"), ..v1::TriggerSettings::default() };
-            assert_eq!(message(&stored("a", Some(&known), &open).unwrap()).auth.as_deref(), Some("none"));
+            assert_eq!(message(&stored(1, "a", Some(&known), &open).unwrap()).auth.as_deref(), Some("none"));
         }
-        let known = stored("a", None, &webhook("header", "s")).unwrap();
+        let known = stored(1, "a", None, &webhook("header", "s")).unwrap();
         let other = v1::TriggerSettings { auth: text("hmac"), secret: text("s"), ..v1::TriggerSettings::default() };
-        let header = message(&stored("a", Some(&known), &other).unwrap()).header;
+        let header = message(&stored(1, "a", Some(&known), &other).unwrap()).header;
         assert_eq!(header.as_deref(), Some("x-hub-signature-256"), "not that of the former authentication");
     }
 
@@ -397,7 +401,7 @@ mod tests {
             (v1::TriggerSettings { directory: text("in"), ..files() }, "absolute path"),
             (v1::TriggerSettings { patterns: text("a/*.csv"), ..files() }, "*.csv"),
         ] {
-            let error = stored("a", None, &settings).expect_err(part);
+            let error = stored(1, "a", None, &settings).expect_err(part);
             assert!(error.kind == ErrorKind::InvalidInput && error.message.contains(part), "{part}: {error}");
         }
     }
