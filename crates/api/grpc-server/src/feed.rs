@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use fleet_core::{Error, JobId, NodeId};
+use fleet_http_server::feed::{Description, Feed, FeedWriter, Kind, Place, Subject};
 use fleet_membership::{MemberState, View};
 use fleet_operations::views;
 use fleet_replication::AppliedEntry;
 use fleet_replication::fsm::Event;
-use fleet_rest::{Description, Feed, FeedWriter, Kind, Place, Subject};
 use fleet_site_access::{Site, read_failed};
 use fleet_store::record::Content;
 use fleet_store::state::events;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_operations::AnyOperation;
+use fleet_operations::Caller;
 use fleet_protocol::status::http_status;
-use fleet_rest::Caller;
 use fleet_site_access::forward::until_led;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::record::JobSpec;

@@ -1,19 +1,14 @@
 //! All services of a node, for the listener.
 
 use std::sync::Arc;
-use std::time::Instant;
 
-use axum::middleware::{self, Next};
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind};
-use fleet_http_server::EventDoor;
-use fleet_http_server::events::Publisher;
-use fleet_http_server::rate::Rates;
+use fleet_http_server::feed::Feed;
 use fleet_node::catalog::Catalog;
 use fleet_node::decisions::site_rules::SiteRules;
 use fleet_node::ports::{SiteTopic, Sites};
-use fleet_operations::Calls;
-use fleet_operations::Transport;
+use fleet_operations::{Caller, Calls, Transport};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::peer::catalog_sync_server::CatalogSyncServer;
 use fleet_protocol::pb::peer::peer_server::PeerServer;
@@ -21,7 +16,6 @@ use fleet_protocol::pb::v1::admission_server::AdmissionServer;
 use fleet_protocol::pb::v1::catalog_server::CatalogServer;
 use fleet_protocol::pb::v1::fleet_server::FleetServer;
 use fleet_protocol::pb::v1::outbox_server::OutboxServer;
-use fleet_rest::Caller;
 use fleet_site_access::keeper::TrustKeeper;
 use fleet_sites::{Home, SitesService};
 use fleet_store::record::Keyring;
@@ -49,9 +43,6 @@ use crate::output::ProcessOutput;
 use crate::peer::PeerService;
 use crate::scoped::{Scoped, Sources};
 
-/// Requests per minute and address from callers without a credential. They can only sign in.
-const STRANGERS_PER_MINUTE: u32 = 100;
-
 /// The parts of the services.
 pub struct ServiceParts {
     /// The parts of the service for clients; the other services share them.
@@ -64,30 +55,26 @@ pub struct ServiceParts {
     pub catalog: Catalog,
     /// The current gossip keys.
     pub gossip_keys: watch::Receiver<Keyring>,
-    /// Publishes and reads events that are sent over HTTP.
-    pub events: Arc<dyn EventDoor>,
     /// Verifies the API keys of callers.
     pub keys: KeyVerifier,
-    /// Requests to the HTTP API per minute for each caller with a credential. A reload may change it.
-    pub request_rate: Arc<dyn Fn() -> u32 + Send + Sync>,
     /// Whether clients of other sites may make changes here without an API key.
     pub trusts_sites: bool,
     /// The other sites that this one trusts and admits.
     pub site_rules: SiteRules,
     /// Services of other crates. They get the same checks, and calls from other sites.
     pub further: Routes,
-    /// Creates the routes of the web UI.
-    pub pages: Box<dyn FnOnce(Caller) -> axum::Router + Send>,
 }
 
 /// The services by protocol.
 pub struct ServiceRoutes {
     /// For clients.
     pub client: Routes,
-    /// For operators' programs that use HTTP.
-    pub http: axum::Router,
-    /// The HTTP API alone. Requests have the identity of their sender as an extension.
-    pub api: axum::Router,
+    /// The same services for the senders of HTTP requests.
+    pub caller: Caller,
+    /// The changes of the site, for live clients.
+    pub feed: Feed,
+    /// Handles calls of webhooks.
+    pub hooks: Arc<Hooks>,
     /// For nodes.
     pub peer: Routes,
     /// Receives notes about changes by clients.
@@ -102,7 +89,7 @@ impl ServiceParts {
     /// # Errors
     /// If the catalog's service cannot be created.
     pub fn routes(self) -> Result<ServiceRoutes, Error> {
-        let Self { fleet: parts, trust, home, catalog, gossip_keys, events, keys, further, pages, .. } = self;
+        let Self { fleet: parts, trust, home, catalog, gossip_keys, keys, further, .. } = self;
         let audit: Arc<dyn AuditLog> = Arc::new(Auditor::start(parts.site.clone()));
         let (site, node, own_site) = (parts.site.clone(), parts.node.clone(), parts.identity.site.clone());
         let links = parts.other_sites.clone();
@@ -141,14 +128,9 @@ impl ServiceParts {
         let client = common.clone().add_service(Scoped(sources, catalog)).prepare();
         let caller: Caller = Arc::new(calls(client.clone(), keys.clone(), Arc::clone(&audit)));
         let functions = BuiltInFunctions { site, keys, caller: Arc::clone(&caller) };
-        let api = limited(fleet_rest::routes(Arc::clone(&caller), feed, pages(caller)), self.request_rate);
-        // To add an HTTP route for operators that is no part of the API, add its router to this list.
-        let events = counted(named(fleet_http_server::events::routes(events)), Method::FleetPublishEvent, &audit);
-        let hooks = counted(fleet_http_server::hooks::routes(hooks), Method::FleetFireTrigger, &audit);
-        let http = fleet_http_server::service([api.clone(), events, hooks]);
         let sites = SitesService::new(links, home).server();
         let peer = common.add_service(peer).add_service(catalog_sync).add_service(sites);
-        Ok(ServiceRoutes { client, http, api, peer, audit, functions })
+        Ok(ServiceRoutes { client, caller, feed, hooks, peer, audit, functions })
     }
 }
 
@@ -156,68 +138,6 @@ impl ServiceParts {
 fn with_fallback(routes: Routes, fallback: Scoped<ToMeantSite<Routes>>) -> Routes {
     let fallback = fallback.map_request(|request: axum::extract::Request| request.map(Body::new));
     Routes::from(routes.into_axum_router().fallback_service(fallback))
-}
-
-/// `routes` whose requests have the name of their sender.
-fn named(routes: axum::Router) -> axum::Router {
-    routes.layer(middleware::from_fn(|mut request: axum::extract::Request, next: Next| {
-        let sender = Publisher(PeerIdentity::of_request(request.extensions()).to_string());
-        request.extensions_mut().insert(sender);
-        next.run(request)
-    }))
-}
-
-/// `routes` whose requests are noted like calls of `method`, if they change something.
-fn counted(routes: axum::Router, method: Method, audit: &Arc<dyn AuditLog>) -> axum::Router {
-    let audit = Arc::clone(audit);
-    routes.layer(middleware::from_fn(move |request: axum::extract::Request, next: Next| {
-        let caller = PeerIdentity::of_request(request.extensions());
-        let origin = Origin::of_request(request.extensions());
-        let is_noted = method == Method::FleetFireTrigger || !request.method().is_safe();
-        let call = is_noted.then(|| audit::Call::new(Arc::clone(&audit), method, &caller, &origin));
-        async move {
-            let response = next.run(request).await;
-            if let Some(call) = call {
-                let status = response.status();
-                call.end(if status.is_success() { audit::OK } else { status.as_str() }).await;
-            }
-            response
-        }
-    }))
-}
-
-/// `routes` with a limit of requests for each caller: `per_minute` with a credential.
-fn limited(routes: axum::Router, per_minute: Arc<dyn Fn() -> u32 + Send + Sync>) -> axum::Router {
-    let rates = Arc::new(Rates::default());
-    routes.layer(middleware::from_fn(move |request: axum::extract::Request, next: Next| {
-        let origin = Origin::of_request(request.extensions()).address;
-        let (caller, limit) = match PeerIdentity::of_request(request.extensions()) {
-            PeerIdentity::Anonymous => (format!("{origin:?}"), STRANGERS_PER_MINUTE),
-            PeerIdentity::Key(holder) => (holder.key.grant.serial.clone(), per_minute()),
-            known => (known.to_string(), per_minute()),
-        };
-        let taken = rates.take(&caller, limit, Instant::now());
-        async move {
-            let mut response = if taken.is_allowed {
-                next.run(request).await
-            } else {
-                let message = format!("more than {limit} requests per minute");
-                let error = Error::new(ErrorKind::ResourceExhausted, message).with_retry_after(taken.next_after);
-                fleet_http_server::problem(
-                    &error.with_next_step("Send fewer requests, or follow changes with `/api/v1/live`."),
-                )
-            };
-            let numbers = [
-                ("x-ratelimit-limit", u64::from(limit)),
-                ("x-ratelimit-remaining", u64::from(taken.remaining)),
-                ("x-ratelimit-reset", taken.full_after.as_secs_f64().ceil() as u64),
-            ];
-            for (name, number) in numbers {
-                response.headers_mut().insert(name, number.into());
-            }
-            response
-        }
-    }))
 }
 
 /// Creates the calls of the sender of an HTTP request to `routes`. They pass the same access check as gRPC calls.

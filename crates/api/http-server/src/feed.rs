@@ -43,10 +43,10 @@ pub enum Kind {
 
 impl Kind {
     /// All variants.
-    pub(crate) const ALL: [Self; 4] = [Self::Job, Self::Node, Self::Approval, Self::Alert];
+    pub const ALL: [Self; 4] = [Self::Job, Self::Node, Self::Approval, Self::Alert];
 
     /// Its name in events and parameters.
-    pub(crate) const fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Job => "job",
             Self::Node => "node",
@@ -204,7 +204,7 @@ impl Feed {
 
     /// Changes of these `kinds` as server-sent events: those after `last`, or from now on. The first event names the kinds
     /// whose changes the client may have missed.
-    pub(crate) fn follow(
+    pub fn follow(
         &self,
         kinds: Vec<Kind>,
         scope: Arc<Scope>,

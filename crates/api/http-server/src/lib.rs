@@ -5,6 +5,7 @@ mod body;
 mod certificate;
 mod cloud_events;
 pub mod events;
+pub mod feed;
 mod health;
 pub mod hooks;
 mod nearby;

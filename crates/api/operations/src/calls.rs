@@ -13,7 +13,7 @@ use fleet_protocol::scope::Scope;
 use fleet_protocol::status::error_of;
 use futures_util::FutureExt;
 use tonic::body::Body;
-use tonic::codegen::http::{Request as HttpRequest, Response as HttpResponse};
+use tonic::codegen::http::{Extensions, Request as HttpRequest, Response as HttpResponse};
 use tonic::metadata::AsciiMetadataValue;
 use tonic::{Code, Request, Response, Status};
 use tower::util::BoxCloneSyncService;
@@ -26,6 +26,9 @@ const CHECK_EVERY: Duration = Duration::from_secs(1);
 
 /// The services, as one caller sees them. They check what the caller may do.
 pub type Transport = BoxCloneSyncService<HttpRequest<Body>, HttpResponse<Body>, Infallible>;
+
+/// Creates the calls of the sender of a request, from the extensions of the request.
+pub type Caller = Arc<dyn Fn(&Extensions) -> Calls + Send + Sync>;
 
 /// The calls of one caller. Cheap to clone.
 #[derive(Clone)]

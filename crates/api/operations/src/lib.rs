@@ -52,7 +52,7 @@ mod table;
 mod untyped;
 pub mod views;
 
-pub use calls::{Calls, Transport};
+pub use calls::{Caller, Calls, Transport};
 pub use declaration::{Declaration, Operation, Verb};
 pub use input::Nothing;
 pub use table::all;

@@ -24,7 +24,8 @@ use serde::de::IgnoredAny;
 
 use self::request::{Reply, Request};
 use self::route::{Mount, Route};
-use crate::router::{Caller, filter, own};
+use crate::Caller;
+use crate::router::{filter, own};
 use fleet_operations::AnyOperation;
 use fleet_operations::Calls;
 use fleet_operations::input::Parameter;

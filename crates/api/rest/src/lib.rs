@@ -5,7 +5,6 @@
 //! services decide who may call a method, so this crate has no access rules.
 
 mod browser;
-mod feed;
 mod files;
 mod legacy;
 mod live;
@@ -21,10 +20,9 @@ mod sign_in;
 mod socket;
 
 pub use browser::open_in_browser;
-pub use feed::{Description, Feed, FeedWriter, Kind, Place, Subject};
 pub use files::IMAGE_TYPES;
+pub use fleet_operations::Caller;
 pub use mcp::{Assistant, Reply};
 pub use plain::plain_routes;
 pub use relay::Relay;
-pub use router::{Caller, PREFIX, routes};
-pub use sign_in::challenge;
+pub use router::{PREFIX, routes};

@@ -8,6 +8,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use fleet_core::Error;
+use fleet_http_server::feed::{Feed, Kind};
 use fleet_operations::views::{Job, Task};
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
@@ -16,7 +17,6 @@ use futures_util::StreamExt;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::feed::{Feed, Kind};
 use fleet_operations::Calls;
 use fleet_operations::input::Text;
 

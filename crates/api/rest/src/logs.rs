@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_http_server::feed::{Feed, Kind};
 use fleet_operations::views;
 use fleet_protocol::output::Selection;
 use fleet_protocol::pages;
@@ -17,7 +18,6 @@ use futures_util::{FutureExt, StreamExt};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 
-use crate::feed::{Feed, Kind};
 use crate::socket::{NORMAL, closing, code, parts};
 use fleet_operations::Calls;
 

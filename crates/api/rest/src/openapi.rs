@@ -1,12 +1,12 @@
 //! The OpenAPI document of all operations.
 
 use fleet_http_server::PROBLEM_JSON;
+use fleet_http_server::feed::Kind;
 use fleet_protocol::methods::Method;
 use fleet_protocol::roles::Role;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 
-use crate::feed::Kind;
 use crate::files;
 use crate::live;
 use crate::router::PREFIX;

@@ -5,22 +5,22 @@ use std::sync::{Arc, LazyLock};
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::{Query, RawPathParams, Request};
-use axum::http::{Extensions, HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, MethodRouter, get, on, post};
 use fleet_core::{Digest, Error, ErrorKind};
+use fleet_http_server::feed::Feed;
 use fleet_http_server::{problem, read_body, with_status};
 use serde_json::Value;
 
-use crate::feed::Feed;
 use crate::live;
 use crate::origin::other_page;
 use crate::page::{self, Page};
 use crate::{files, legacy, mcp, openapi, sign_in, socket};
-use fleet_operations::Calls;
 use fleet_operations::input::{Parameter, input};
 use fleet_operations::{AnyOperation, Verb, parse, schema};
+use fleet_operations::{Caller, Calls};
 
 /// The start of all paths.
 pub const PREFIX: &str = "/api/v1";
@@ -31,9 +31,6 @@ const IDEMPOTENCY_KEY: (&str, &str) = ("idempotency-key", "idempotencyKey");
 static DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| openapi::document(fleet_operations::all()).to_string().into());
 /// The page for people, made in the same way.
 static PAGE: LazyLock<Page> = LazyLock::new(|| page::page(fleet_operations::all()));
-
-/// Creates the calls of the sender of a request, from the extensions of the request.
-pub type Caller = Arc<dyn Fn(&Extensions) -> Calls + Send + Sync>;
 
 /// All routes. `caller` creates the calls of the sender of a request, from the extensions of the request. `feed` has the
 /// changes for live clients. `pages` get the same protection against other web pages.

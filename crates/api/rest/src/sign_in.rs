@@ -9,17 +9,15 @@ use axum::http::header;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use fleet_core::{Digest, Error, ErrorKind};
-use fleet_http_server::session::{SESSION, cookie, cookie_name, host, is_same, wanted_page};
+use fleet_core::{Error, ErrorKind};
+use fleet_http_server::session::{SESSION, challenge, cookie, cookie_name, host, is_same, wanted_page};
 use fleet_http_server::{Client, is_loopback, problem, read_body};
+use fleet_operations::Caller;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use uuid::Uuid;
 
 use crate::page::{Page, escaped};
-use crate::router::Caller;
 
 const CALLBACK: &str = "/auth/callback";
 /// The cookie with the secret of a sign-in at the provider.
@@ -36,11 +34,6 @@ pub(crate) fn routes(caller: Caller) -> Router {
         .route("/auth/oidc", get(to_provider))
         .route(CALLBACK, get(from_provider))
         .with_state(caller)
-}
-
-/// The PKCE challenge for the secret of a browser.
-pub fn challenge(verifier: &str) -> String {
-    URL_SAFE_NO_PAD.encode(Digest::of(verifier.as_bytes()).0)
 }
 
 /// A new secret with 244 random bits.

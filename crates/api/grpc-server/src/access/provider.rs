@@ -100,7 +100,8 @@ impl Provider {
         fields.extend(basic.is_none().then_some(("client_id", client_id.as_str())));
         let tokens = self.client.call(self.endpoint("token_endpoint").await?, basic, Some(form(&fields))).await;
         let tokens = tokens.map_err(failed)?;
-        let (token, nonce) = (tokens["id_token"].as_str().unwrap_or_default(), fleet_rest::challenge(&code.verifier));
+        let (token, nonce) =
+            (tokens["id_token"].as_str().unwrap_or_default(), fleet_http_server::session::challenge(&code.verifier));
         let mut known = claims::of_token(&self.settings, token, &nonce, SystemClock.now()).map_err(failed)?;
         if !claims::are_complete(&self.settings, &known)
             && let Ok(address) = self.endpoint("userinfo_endpoint").await

@@ -142,15 +142,17 @@ impl Parts {
             home: Arc::clone(&self.home),
             catalog: self.catalog.clone(),
             gossip_keys: self.gossip_keys.subscribe(),
-            events: Arc::new(self.standing.clone()),
             keys: keys.clone(),
-            request_rate: Arc::new(move || current.borrow().http_rate),
             trusts_sites: settings.trusts_sites,
             site_rules: self.site_rules.clone(),
             further,
-            pages: crate::daemon::tasks::documents::pages(settings)?,
         };
-        let ServiceRoutes { client, http, api, peer, audit, functions } = services.routes()?;
+        let documents = crate::daemon::tasks::documents::of_node(settings)?;
+        let services = services.routes()?;
+        let pages = fleet_ui::routes(Arc::clone(&services.caller), documents);
+        let api = super::http_routes::api(&services, pages, Arc::new(move || current.borrow().http_rate));
+        let http = super::http_routes::all(&services, api.clone(), Arc::new(self.standing.clone()));
+        let ServiceRoutes { client, peer, audit, functions, .. } = services;
         let call = move |job, name, arguments| functions.clone().call(job, name, arguments).boxed();
         tasks.spawn(self.functions.clone().serve(call));
         let (actors, links) = mpsc::channel(ACTOR_LINKS_WAITING_MAX);

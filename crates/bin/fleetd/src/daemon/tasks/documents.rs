@@ -10,10 +10,8 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
 use fleet_core::{Error, ErrorKind};
 use fleet_effects::PublicClient;
-use fleet_rest::Caller;
 use fleet_ui::{DocumentKind, Documents};
 use futures_util::future::BoxFuture;
 use tokio::sync::{Mutex, Semaphore};
@@ -32,13 +30,12 @@ const CACHED_MAX: usize = 8;
 /// Files in the list of a directory.
 const LISTED_MAX: usize = 500;
 
-/// Returns the function that creates the routes of the web UI.
-pub(crate) fn pages(settings: &Settings) -> Result<Box<dyn FnOnce(Caller) -> Router + Send>, Error> {
+/// The documents that the web UI of this node may read.
+pub(crate) fn of_node(settings: &Settings) -> Result<Arc<dyn Documents>, Error> {
     let client = PublicClient::new(settings.tls.clone(), &settings.viewer.private_hosts, DOWNLOAD_TIMEOUT)
         .map_err(|source| Error::new(ErrorKind::InvalidInput, "set up the workflow viewer").with_source(source))?;
     let (settings, downloads) = (settings.viewer.clone(), Semaphore::new(DOWNLOADS_MAX));
-    let documents = Arc::new(NodeDocuments { settings, client, downloads, cache: Mutex::default() });
-    Ok(Box::new(|caller| fleet_ui::routes(caller, documents)))
+    Ok(Arc::new(NodeDocuments { settings, client, downloads, cache: Mutex::default() }))
 }
 
 struct NodeDocuments {
