@@ -7,6 +7,7 @@ use std::time::Duration;
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_protocol::FleetClient;
 use fleet_protocol::client::{SITE_HEADER, until_led};
+use fleet_protocol::flags::without_flags;
 use fleet_protocol::methods::Method;
 use fleet_protocol::rpc::{self, Reply, Stub};
 use fleet_protocol::scope::Scope;
@@ -36,7 +37,7 @@ pub struct Calls {
     transport: rpc::Transport,
     /// How long [`Self::fleet`] waits for a leader. Zero if the transport repeats calls itself.
     patience: Duration,
-    /// Whether the errors of operations keep the flags of `fleetctl`.
+    /// Whether errors keep the flags of `fleetctl`.
     pub(crate) keeps_flags: bool,
     /// The site that must handle the calls. `None` means the site of the node.
     site: Option<AsciiMetadataValue>,
@@ -158,7 +159,9 @@ impl Calls {
         if let Some(site) = &self.site {
             request.metadata_mut().insert(SITE_HEADER, site.clone());
         }
-        method(&mut Client::over(self.transport.clone()), request).map(received)
+        // Streams and downloads are no operations, so their errors are rewritten here.
+        let reword: fn(Error) -> Error = if self.keeps_flags { std::convert::identity } else { without_flags };
+        method(&mut Client::over(self.transport.clone()), request).map(move |reply| received(reply).map_err(reword))
     }
 }
 
