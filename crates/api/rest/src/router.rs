@@ -18,9 +18,9 @@ use crate::live;
 use crate::origin::other_page;
 use crate::page::{self, Page};
 use crate::{files, legacy, mcp, openapi, sign_in, socket};
+use fleet_operations::Caller;
 use fleet_operations::input::{Parameter, input};
 use fleet_operations::{AnyOperation, Verb, parse, schema};
-use fleet_operations::{Caller, Calls};
 
 /// The start of all paths.
 pub const PREFIX: &str = "/api/v1";
