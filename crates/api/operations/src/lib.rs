@@ -53,7 +53,7 @@ mod untyped;
 pub mod views;
 pub mod words;
 
-pub use calls::{Calls, Transport};
+pub use calls::{Caller, Calls, Transport};
 pub use declaration::{Declaration, Operation, Verb};
 pub use input::Nothing;
 pub use table::all;

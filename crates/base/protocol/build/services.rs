@@ -2,13 +2,16 @@
 
 use prost_build::{Method, Service, ServiceGenerator};
 
-/// Writes the modules `NAME_client` and `NAME_server`.
+/// Writes the modules `NAME_client` and `NAME_server`, and the methods of the client that repeats calls.
 pub(crate) struct Generator;
 
 impl ServiceGenerator for Generator {
     fn generate(&mut self, service: Service, code: &mut String) {
         code.push_str(&client(&service));
         code.push_str(&server(&service));
+        if service.package == "fleet.v1" {
+            code.extend(service.methods.iter().filter_map(|method| wrapper(&service, method)));
+        }
     }
 }
 
@@ -38,24 +41,45 @@ fn client(service: &Service) -> String {
 
 fn client_method(service: &Service, method: &Method) -> String {
     let Method { name, input_type, output_type, .. } = method;
-    let (input, output, path) = (rust_path(input_type), rust_path(output_type), path(service, method));
+    let (input, output) = (rust_path(input_type), rust_path(output_type));
+    let variant = format!("crate::methods::Method::{}{}", service.proto_name, method.proto_name);
     let (docs, kind) = (docs(method), kind(method));
     let output = if method.server_streaming { format!("tonic::Streaming<{output}>") } else { output };
     if method.client_streaming {
         return format!(
             "{docs} pub fn {name}(&mut self, request: impl tonic::IntoStreamingRequest<Message = {input}>)
-                -> rpc::Reply<{output}> {{ self.0.{kind}({path:?}, request.into_streaming_request()) }}\n"
+                -> rpc::Reply<{output}> {{ self.0.{kind}({variant}, request.into_streaming_request()) }}\n"
         );
     }
     // The inner function is not generic, so only this crate compiles the encoding of the messages.
     format!(
         "{docs} pub fn {name}(&mut self, request: impl tonic::IntoRequest<{input}>) -> rpc::Reply<{output}> {{
             fn call(client: &rpc::Client, request: tonic::Request<{input}>) -> rpc::Reply<{output}> {{
-                client.{kind}({path:?}, request)
+                client.{kind}({variant}, request)
             }}
             call(&self.0, request.into_request())
         }}\n"
     )
+}
+
+/// The method of `client::FleetClient` that calls `method`, unless it is written by hand.
+fn wrapper(service: &Service, method: &Method) -> Option<String> {
+    let Method { name, input_type, output_type, .. } = method;
+    let wrapper = match (service.name.as_str(), name.as_str()) {
+        ("Fleet", "change_jobs" | "watch_job") => return None,
+        ("Outbox", "list") => "list_outbox",
+        ("Outbox", "abandon") => "abandon_move",
+        ("Outbox", "recall") => "recall_job",
+        (_, name) => name,
+    };
+    let (docs, module, service) = (docs(method), snake_case(&service.name), &service.name);
+    Some(format!(
+        "impl crate::client::FleetClient {{
+            {docs} pub async fn {wrapper}(&self, request: {input_type}) -> Result<{output_type}, fleet_core::Error> {{
+                self.call({module}_client::{service}Client::{name}, request).await
+            }}
+        }}\n"
+    ))
 }
 
 fn server(service: &Service) -> String {

@@ -6,7 +6,6 @@ use fleet_core::{Digest, Error, ErrorKind, Timestamp};
 use fleet_protocol::pb::v1;
 use fleet_store::record::{FileWatch, Payload, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth};
 use fleet_workflow::cloud_event::{ALERT_TYPES, APPROVAL_TYPES, EVENT_TYPE_BYTES_MAX, TRIGGER_TYPES};
-use uuid::Uuid;
 
 use crate::fleet::{NAME_BYTES_MAX, is_name};
 
@@ -45,7 +44,12 @@ pub(super) fn are_same(one: &Trigger, other: &Trigger) -> bool {
 ///
 /// # Errors
 /// `InvalidInput` that names the setting and a correct value.
-pub(super) fn stored(name: &str, known: Option<&Trigger>, changes: &v1::TriggerSettings) -> Result<Trigger, Error> {
+pub(super) fn stored(
+    id: u128,
+    name: &str,
+    known: Option<&Trigger>,
+    changes: &v1::TriggerSettings,
+) -> Result<Trigger, Error> {
     let (base, auth) = match known {
         Some(known) => (message(known), auth_of(known)),
         None => (v1::TriggerSettings::default(), None),
@@ -61,7 +65,7 @@ pub(super) fn stored(name: &str, known: Option<&Trigger>, changes: &v1::TriggerS
     };
     if let Some(flag) = misplaced(changes, is_webhook) {
         let kind = if is_webhook { "file triggers" } else { "webhooks" };
-        return Err(refused(format!("`--{flag}` is a setting of {kind}")));
+        return Err(refused(format!("{flag} is a setting of {kind}")));
     }
     check_limits(changes)?;
     let source = if is_webhook {
@@ -70,7 +74,7 @@ pub(super) fn stored(name: &str, known: Option<&Trigger>, changes: &v1::TriggerS
         TriggerSource::Files(files(&settings)?)
     };
     Ok(Trigger {
-        id: Uuid::new_v4().as_u128(),
+        id,
         source,
         event_type: event_type(name, settings.event_type)?,
         schedule: None,
@@ -117,22 +121,22 @@ fn merged(base: v1::TriggerSettings, changes: v1::TriggerSettings) -> v1::Trigge
 /// The flag of the first of `changes` that only the other kind of trigger has.
 fn misplaced(changes: &v1::TriggerSettings, is_webhook: bool) -> Option<&'static str> {
     let of_webhooks = [
-        ("method", changes.methods.is_some()),
-        ("auth", changes.auth.is_some()),
-        ("secret", changes.secret.is_some()),
-        ("header", changes.header.is_some()),
-        ("audience", changes.audience.is_some()),
-        ("max-body", changes.body_bytes_max.is_some()),
-        ("wait", changes.wait.is_some()),
-        ("delivery-header", changes.delivery_header.is_some()),
+        ("`--method`", changes.methods.is_some()),
+        ("`--auth`", changes.auth.is_some()),
+        ("`--secret`", changes.secret.is_some()),
+        ("`--header`", changes.header.is_some()),
+        ("`--audience`", changes.audience.is_some()),
+        ("`--max-body`", changes.body_bytes_max.is_some()),
+        ("`--wait`", changes.wait.is_some()),
+        ("`--delivery-header`", changes.delivery_header.is_some()),
     ];
     let of_files = [
-        ("files", changes.directory.is_some()),
-        ("pattern", changes.patterns.is_some()),
-        ("recursive", changes.recursive.is_some()),
-        ("tag", changes.tags.is_some()),
-        ("stable", changes.stable_ms.is_some()),
-        ("shared", changes.shared.is_some()),
+        ("`--files`", changes.directory.is_some()),
+        ("`--pattern`", changes.patterns.is_some()),
+        ("`--recursive`", changes.recursive.is_some()),
+        ("`--tag`", changes.tags.is_some()),
+        ("`--stable`", changes.stable_ms.is_some()),
+        ("`--shared`", changes.shared.is_some()),
     ];
     let others = if is_webhook { of_files.as_slice() } else { of_webhooks.as_slice() };
     others.iter().find(|(_, is_set)| *is_set).map(|(flag, _)| *flag)
@@ -141,18 +145,18 @@ fn misplaced(changes: &v1::TriggerSettings, is_webhook: bool) -> Option<&'static
 /// Refuses texts and times that are too long.
 fn check_limits(changes: &v1::TriggerSettings) -> Result<(), Error> {
     let texts = [
-        ("method", &changes.methods),
-        ("secret", &changes.secret),
-        ("header", &changes.header),
-        ("audience", &changes.audience),
-        ("delivery-header", &changes.delivery_header),
-        ("files", &changes.directory),
-        ("pattern", &changes.patterns),
-        ("tag", &changes.tags),
+        ("`--method`", &changes.methods),
+        ("`--secret`", &changes.secret),
+        ("`--header`", &changes.header),
+        ("`--audience`", &changes.audience),
+        ("`--delivery-header`", &changes.delivery_header),
+        ("`--files`", &changes.directory),
+        ("`--pattern`", &changes.patterns),
+        ("`--tag`", &changes.tags),
     ];
     let is_long = |text: &Option<String>| text.as_ref().is_some_and(|text| text.len() > TEXT_BYTES_MAX);
     if let Some((flag, _)) = texts.into_iter().find(|(_, text)| is_long(text)) {
-        return Err(refused(format!("`--{flag}` has more than {TEXT_BYTES_MAX} bytes")));
+        return Err(refused(format!("{flag} has more than {TEXT_BYTES_MAX} bytes")));
     }
     if changes.cooldown_ms.is_some_and(|cooldown_ms| cooldown_ms > 365 * DAY_MS) {
         return Err(refused("the cooldown can be at most 365 days"));
@@ -338,35 +342,35 @@ mod tests {
 
     #[test]
     fn defaults_are_stored_and_shown() {
-        let trigger = stored("orders", None, &webhook("hmac", "key")).unwrap();
+        let trigger = stored(1, "orders", None, &webhook("hmac", "key")).unwrap();
         assert_eq!(trigger.event_type, "io.fleet.trigger.orders");
         let shown = message(&trigger);
         assert_eq!((shown.header.as_deref(), shown.secret), (Some("x-hub-signature-256"), None));
         assert_eq!((shown.methods.as_deref(), shown.body_bytes_max), (Some("POST"), Some(1 << 20)));
-        let trigger = stored("inbox", None, &files()).unwrap();
+        let trigger = stored(1, "inbox", None, &files()).unwrap();
         let shown = message(&trigger);
         assert_eq!((shown.patterns.as_deref(), shown.stable_ms), (Some("*"), Some(STABLE_MS)));
-        let again = stored("inbox", Some(&trigger), &v1::TriggerSettings::default()).unwrap();
+        let again = stored(1, "inbox", Some(&trigger), &v1::TriggerSettings::default()).unwrap();
         assert!(are_same(&trigger, &again));
     }
 
     #[test]
     fn change_without_a_secret_keeps_it() {
         for (auth, secret) in [("basic", "ann:s"), ("header", "s"), ("hmac", "s"), ("jwt", "s")] {
-            let known = stored("a", None, &webhook(auth, secret)).unwrap();
+            let known = stored(1, "a", None, &webhook(auth, secret)).unwrap();
             let slower = v1::TriggerSettings { cooldown_ms: Some(5), ..v1::TriggerSettings::default() };
-            let changed = stored("a", Some(&known), &slower).unwrap();
+            let changed = stored(1, "a", Some(&known), &slower).unwrap();
             assert_eq!((&changed.source, changed.cooldown_ms), (&known.source, 5), "{auth}");
             let renewed = v1::TriggerSettings { secret: text("ann:t"), ..v1::TriggerSettings::default() };
-            assert!(!are_same(&known, &stored("a", Some(&known), &renewed).unwrap()), "{auth}");
+            assert!(!are_same(&known, &stored(1, "a", Some(&known), &renewed).unwrap()), "{auth}");
             let empty = v1::TriggerSettings { secret: text(""), ..v1::TriggerSettings::default() };
-            assert!(stored("a", Some(&known), &empty).is_err(), "{auth}: the old secret would stay");
+            assert!(stored(1, "a", Some(&known), &empty).is_err(), "{auth}: the old secret would stay");
             let open = v1::TriggerSettings { auth: text("none"), ..v1::TriggerSettings::default() };
-            assert_eq!(message(&stored("a", Some(&known), &open).unwrap()).auth.as_deref(), Some("none"));
+            assert_eq!(message(&stored(1, "a", Some(&known), &open).unwrap()).auth.as_deref(), Some("none"));
         }
-        let known = stored("a", None, &webhook("header", "s")).unwrap();
+        let known = stored(1, "a", None, &webhook("header", "s")).unwrap();
         let other = v1::TriggerSettings { auth: text("hmac"), secret: text("s"), ..v1::TriggerSettings::default() };
-        let header = message(&stored("a", Some(&known), &other).unwrap()).header;
+        let header = message(&stored(1, "a", Some(&known), &other).unwrap()).header;
         assert_eq!(header.as_deref(), Some("x-hub-signature-256"), "not that of the former authentication");
     }
 
@@ -397,7 +401,7 @@ mod tests {
             (v1::TriggerSettings { directory: text("in"), ..files() }, "absolute path"),
             (v1::TriggerSettings { patterns: text("a/*.csv"), ..files() }, "*.csv"),
         ] {
-            let error = stored("a", None, &settings).expect_err(part);
+            let error = stored(1, "a", None, &settings).expect_err(part);
             assert!(error.kind == ErrorKind::InvalidInput && error.message.contains(part), "{part}: {error}");
         }
     }
