@@ -1,5 +1,8 @@
 //! Queues, and the jobs that are added to them.
 
+mod rules;
+
+use crate::views::queue::AddedJob;
 use crate::views::{AddedJobs, DeletedQueue, Queue, Queues};
 use fleet_core::{Error, ErrorKind, JobId, SiteName};
 use fleet_protocol::pb::v1;
@@ -8,6 +11,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
+pub use self::rules::{Clearable, Rules};
 use super::workflows::Source;
 use crate::Nothing;
 use crate::calls::Calls;
@@ -38,117 +42,6 @@ operations! {
 pub struct Which {
     /// Name of the queue.
     pub queue: String,
-}
-
-/// The rules of a queue, named as in the queue itself. Times are in milliseconds.
-#[derive(Debug, Default, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", default)]
-pub struct Rules {
-    /// Workflow that runs the items: `namespace/name` or `namespace/name:version`.
-    pub workflow: Option<String>,
-    /// Priority of jobs that set none, 0 to 20.
-    pub priority: Option<u32>,
-    /// How often a failed job runs again, 0 to 100.
-    pub retries: Option<u32>,
-    /// Delay before the first retry.
-    pub retry_delay_ms: Option<u64>,
-    /// Factor of each further delay, percent.
-    pub retry_backoff_percent: Option<u32>,
-    /// Longest delay between two attempts.
-    pub retry_max_delay_ms: Option<u64>,
-    /// Largest random change of a delay, percent.
-    pub retry_jitter_percent: Option<u32>,
-    /// Where a retry starts: `failed-task` or `beginning`.
-    pub retry_from: Option<String>,
-    /// Most jobs of the queue that run at the same time.
-    pub concurrency: Option<u32>,
-    /// The same for jobs of one workflow.
-    pub per_workflow: Option<u32>,
-    /// Expression of the input that groups the jobs, such as `${ .customer }`.
-    pub key: Option<String>,
-    /// Most jobs with the same key that run at the same time.
-    pub per_key: Option<u32>,
-    /// Most jobs that start in a period.
-    pub rate_count: Option<u32>,
-    /// The period of `rateCount`.
-    pub rate_per_ms: Option<u64>,
-    /// A waiting job counts as one priority higher after each such time.
-    pub aging_ms: Option<u64>,
-    /// Longest wait of a job for its first start.
-    pub ttl_ms: Option<u64>,
-    /// Longest run time of a job, without the time that it waits.
-    pub max_run_time_ms: Option<u64>,
-    /// Longest time that a disconnected robot may continue a job.
-    pub lease_ms: Option<u64>,
-    /// The only namespaces whose jobs the queue accepts. An empty list means all.
-    pub namespaces: Option<Vec<String>>,
-}
-
-impl From<Rules> for v1::QueueRules {
-    fn from(rules: Rules) -> Self {
-        Self {
-            workflow: rules.workflow,
-            priority: rules.priority,
-            retries: rules.retries,
-            retry_delay_ms: rules.retry_delay_ms,
-            retry_backoff_percent: rules.retry_backoff_percent,
-            retry_delay_max_ms: rules.retry_max_delay_ms,
-            retry_jitter_percent: rules.retry_jitter_percent,
-            retry_from: rules.retry_from,
-            running_max: rules.concurrency,
-            per_workflow_max: rules.per_workflow,
-            key: rules.key,
-            per_key_max: rules.per_key,
-            rate_count: rules.rate_count,
-            rate_per_ms: rules.rate_per_ms,
-            aging_ms: rules.aging_ms,
-            start_within_ms: rules.ttl_ms,
-            run_max_ms: rules.max_run_time_ms,
-            lease_ms: rules.lease_ms,
-            namespaces: rules.namespaces.unwrap_or_default(),
-        }
-    }
-}
-
-/// A rule that can be removed.
-#[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum Clearable {
-    Workflow,
-    Priority,
-    Retries,
-    Concurrency,
-    PerWorkflow,
-    Key,
-    PerKey,
-    Rate,
-    AgingMs,
-    TtlMs,
-    MaxRunTimeMs,
-    LeaseMs,
-    Namespaces,
-}
-
-impl Clearable {
-    /// The name of the rule in messages.
-    fn field(self) -> String {
-        let field = match self {
-            Self::Workflow => "workflow",
-            Self::Priority => "priority",
-            Self::Retries => "retries",
-            Self::Concurrency => "running_max",
-            Self::PerWorkflow => "per_workflow_max",
-            Self::Key => "key",
-            Self::PerKey => "per_key_max",
-            Self::Rate => "rate_count",
-            Self::AgingMs => "aging_ms",
-            Self::TtlMs => "start_within_ms",
-            Self::MaxRunTimeMs => "run_max_ms",
-            Self::LeaseMs => "lease_ms",
-            Self::Namespaces => "namespaces",
-        };
-        field.to_owned()
-    }
 }
 
 async fn list(calls: Calls, _: Nothing) -> Result<Queues, Error> {
@@ -189,8 +82,9 @@ pub struct Change {
 
 async fn set(calls: Calls, change: Change) -> Result<Queue, Error> {
     let is_emptied = change.rules.namespaces.as_ref().is_some_and(Vec::is_empty);
-    let clear =
-        change.clear.into_iter().chain(is_emptied.then_some(Clearable::Namespaces)).map(Clearable::field).collect();
+    let is_cleared = |rule| change.clear.contains(&rule) || (rule == Clearable::Namespaces && is_emptied);
+    let cleared = Clearable::ALL.into_iter().filter(|(rule, ..)| is_cleared(*rule));
+    let clear = cleared.map(|(.., field)| field.to_owned()).collect();
     let request = v1::PutQueueRequest { name: change.queue, rules: Some(change.rules.into()), clear, create: false };
     Ok(Queue::from(&calls.fleet(FleetClient::put_queue, request).await?))
 }
@@ -227,12 +121,12 @@ pub struct Items {
 }
 
 /// A job to add.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Item {
     /// Input of the workflow.
     #[serde(default)]
-    pub input: Value,
+    pub input: Option<Value>,
     /// Unique name of the job in the queue.
     #[serde(default)]
     pub reference: String,
@@ -244,27 +138,49 @@ pub struct Item {
     pub deadline: Moment,
     /// Priority, 0 to 20.
     pub priority: Option<u32>,
+    /// Its line in data that takes several requests. The default is its position in this one.
+    #[serde(skip)]
+    pub line: Option<u64>,
 }
 
-async fn add(calls: Calls, items: Items) -> Result<AddedJobs, Error> {
-    let run = match &items.idempotency_key {
-        Some(Text(key)) => {
-            let queue = format!("{}/{}", calls.site().unwrap_or_default(), items.queue);
-            JobId::from_idempotency_key(&SiteName::default(), &queue, key)
+/// The id from which those of the jobs are derived, so that a repeated request adds no more jobs.
+fn run_id(site: Option<&str>, queue: &str, key: &str) -> JobId {
+    JobId::from_idempotency_key(&SiteName::default(), &format!("{}/{queue}", site.unwrap_or_default()), key)
+}
+
+impl Item {
+    fn message(self, run: JobId, line: u64) -> v1::JobItem {
+        v1::JobItem {
+            job_id: JobId::of_child(run, &line.to_string()).as_bytes().to_vec(),
+            input: self.input.map(|input| input.to_string().into_bytes()).unwrap_or_default(),
+            reference: self.reference,
+            not_before_ms: self.not_before.ms(),
+            deadline_ms: self.deadline.ms(),
+            priority: self.priority,
         }
-        None => JobId::generate(),
-    };
-    let workflow = items.source.optional(&calls).await?;
-    let jobs = items.items.into_iter().zip(1_u64..).map(|(item, number)| v1::JobItem {
-        job_id: JobId::of_child(run, &number.to_string()).as_bytes().to_vec(),
-        input: if item.input.is_null() { Vec::new() } else { item.input.to_string().into_bytes() },
-        reference: item.reference,
-        not_before_ms: item.not_before.ms(),
-        deadline_ms: item.deadline.ms(),
-        priority: item.priority,
-    });
-    let request = v1::AddJobsRequest { queue: items.queue.clone(), workflow, items: jobs.collect() };
-    let response = calls.fleet(FleetClient::add_jobs, request).await?;
-    let results: Vec<(u64, v1::AddedJob)> = (1..).zip(response.jobs).collect();
-    Ok(AddedJobs::new(&items.queue, &results))
+    }
+}
+
+async fn add(calls: Calls, Items { queue, source, items, idempotency_key }: Items) -> Result<AddedJobs, Error> {
+    let run = idempotency_key.map_or_else(JobId::generate, |Text(key)| run_id(calls.site(), &queue, &key));
+    let workflow = source.optional(&calls).await?;
+    let lines: Vec<u64> = items.iter().zip(1..).map(|(item, position)| item.line.unwrap_or(position)).collect();
+    let items = items.into_iter().zip(&lines).map(|(item, line)| item.message(run, *line)).collect();
+    let request = v1::AddJobsRequest { queue: queue.clone(), workflow, items };
+    let added = calls.fleet(FleetClient::add_jobs, request).await?.jobs;
+    Ok(AddedJobs::new(&queue, lines.into_iter().zip(&added).map(|(line, job)| AddedJob::new(line, job)).collect()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn repeated_request_gives_the_same_ids() {
+        let id = |site, key, line| Item::default().message(run_id(site, "orders", key), line).job_id;
+        assert_eq!(id(None, "a", 1), id(None, "a", 1));
+        for other in [id(None, "a", 2), id(None, "b", 1), id(Some("plant"), "a", 1)] {
+            assert_ne!(id(None, "a", 1), other);
+        }
+    }
 }

@@ -25,7 +25,7 @@ operations! {
 }
 
 /// A workflow to run.
-#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Source {
     /// The workflow: a deployed one as `namespace/name` (its latest release) or `namespace/name:version`, or a definition as a
@@ -33,13 +33,16 @@ pub struct Source {
     pub workflow: Value,
     /// The definition as text, JSON or YAML, instead of `workflow`.
     pub file: Option<String>,
+    /// The definition as it was read from a disk, instead of both. The site reports a file that is empty or no text.
+    #[serde(skip)]
+    pub bytes: Option<Vec<u8>>,
 }
 
 impl Source {
     /// The definition. Empty if the request names no workflow.
     pub(super) async fn optional(self, calls: &Calls) -> Result<Vec<u8>, Error> {
         match (self.workflow, self.file) {
-            (Value::Null, None) => Ok(Vec::new()),
+            (Value::Null, None) => Ok(self.bytes.unwrap_or_default()),
             (Value::Null, Some(text)) => Ok(text.into_bytes()),
             (Value::String(name), None) => {
                 let request = named(&name)?;
@@ -53,8 +56,8 @@ impl Source {
 
     /// The definition.
     pub(super) async fn required(self, calls: &Calls) -> Result<Vec<u8>, Error> {
-        let file = self.optional(calls).await?;
-        if file.is_empty() {
+        let (is_read, file) = (self.bytes.is_some(), self.optional(calls).await?);
+        if file.is_empty() && !is_read {
             Err(wrong("name a deployed workflow in `workflow`, or send its text in `file`"))
         } else {
             Ok(file)

@@ -138,8 +138,12 @@ pub(crate) fn wrapped(header: &[&'static str], rows: impl IntoIterator<Item = Ve
 
 /// A time for a table: month, day, hour and minute in UTC. Empty if it is not set. `-o json` has all digits.
 pub(crate) fn minute(milliseconds: u64) -> String {
-    let time = views::time(milliseconds).unwrap_or_default();
-    time.get(5..16).unwrap_or_default().replace('T', " ")
+    minute_of(views::time(milliseconds).as_deref())
+}
+
+/// The same for a time of a view.
+pub(crate) fn minute_of(time: Option<&str>) -> String {
+    time.and_then(|time| time.get(5..16)).unwrap_or_default().replace('T', " ")
 }
 
 /// A duration such as `1h 30m`.

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, counts, job_id, text, time};
+use crate::queues::Rules;
 use fleet_protocol::pb::v1;
 
 /// A queue.
@@ -21,59 +22,6 @@ pub struct Queue {
     pub oldest_at: Option<String>,
     pub rules: Rules,
     pub jobs: BTreeMap<String, u64>,
-}
-
-/// The rules of a queue, named after the flags of `fleetctl queue set`. Times are in milliseconds.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Rules {
-    pub workflow: Option<String>,
-    pub priority: Option<u32>,
-    pub retries: Option<u32>,
-    pub retry_delay_ms: Option<u64>,
-    pub retry_backoff_percent: Option<u32>,
-    pub retry_max_delay_ms: Option<u64>,
-    pub retry_jitter_percent: Option<u32>,
-    pub retry_from: Option<String>,
-    pub concurrency: Option<u32>,
-    pub per_workflow: Option<u32>,
-    pub key: Option<String>,
-    pub per_key: Option<u32>,
-    pub rate_count: Option<u32>,
-    pub rate_per_ms: Option<u64>,
-    pub aging_ms: Option<u64>,
-    pub ttl_ms: Option<u64>,
-    pub max_run_time_ms: Option<u64>,
-    pub lease_ms: Option<u64>,
-    /// The only namespaces whose jobs the queue accepts; absent if it accepts all.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub namespaces: Option<Vec<String>>,
-}
-
-impl From<v1::QueueRules> for Rules {
-    fn from(rules: v1::QueueRules) -> Self {
-        Self {
-            workflow: rules.workflow,
-            priority: rules.priority,
-            retries: rules.retries,
-            retry_delay_ms: rules.retry_delay_ms,
-            retry_backoff_percent: rules.retry_backoff_percent,
-            retry_max_delay_ms: rules.retry_delay_max_ms,
-            retry_jitter_percent: rules.retry_jitter_percent,
-            retry_from: rules.retry_from,
-            concurrency: rules.running_max,
-            per_workflow: rules.per_workflow_max,
-            key: rules.key,
-            per_key: rules.per_key_max,
-            rate_count: rules.rate_count,
-            rate_per_ms: rules.rate_per_ms,
-            aging_ms: rules.aging_ms,
-            ttl_ms: rules.start_within_ms,
-            max_run_time_ms: rules.run_max_ms,
-            lease_ms: rules.lease_ms,
-            namespaces: Some(rules.namespaces).filter(|namespaces| !namespaces.is_empty()),
-        }
-    }
 }
 
 impl From<&v1::Queue> for Queue {
@@ -127,7 +75,7 @@ pub struct AddedJobs {
 }
 
 /// The result of adding one item.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AddedJob {
     /// Line or position of the item in the data, from 1.
@@ -138,9 +86,8 @@ pub struct AddedJob {
 }
 
 impl AddedJobs {
-    /// The results for `queue`, each with the line of its item.
-    pub fn new(queue: &str, results: &[(u64, v1::AddedJob)]) -> Self {
-        let jobs: Vec<AddedJob> = results.iter().map(|(line, added)| AddedJob::new(*line, added)).collect();
+    /// Counts the results for `queue`.
+    pub fn new(queue: &str, jobs: Vec<AddedJob>) -> Self {
         let count = |is_counted: fn(&AddedJob) -> bool| jobs.iter().filter(|job| is_counted(job)).count();
         Self {
             queue: queue.to_owned(),
@@ -153,7 +100,7 @@ impl AddedJobs {
 }
 
 impl AddedJob {
-    fn new(line: u64, added: &v1::AddedJob) -> Self {
+    pub(crate) fn new(line: u64, added: &v1::AddedJob) -> Self {
         Self { line, job_id: job_id(&added.job_id), existing: added.existing, error: text(&added.error) }
     }
 }
@@ -239,11 +186,12 @@ mod tests {
     fn results_name_the_line_of_each_item() {
         let added = |existing| v1::AddedJob { job_id: vec![1; 16], error: String::new(), existing };
         let refused = v1::AddedJob { error: "not JSON".to_owned(), ..v1::AddedJob::default() };
-        let results = [(1, added(false)), (2, refused), (4, added(true))];
+        let results =
+            [(1, added(false)), (2, refused), (4, added(true))].map(|(line, added)| AddedJob::new(line, &added));
         let expected = r#"{"queue":"orders","added":1,"existing":1,"refused":1,"jobs":[{"line":1,"jobId":"01010101-0101-0101-0101-010101010101","existing":false,"error":null},{"line":2,"jobId":null,"existing":false,"error":"not JSON"},{"line":4,"jobId":"01010101-0101-0101-0101-010101010101","existing":true,"error":null}]}"#;
-        assert_eq!(json(&AddedJobs::new("orders", &results)), expected);
+        assert_eq!(json(&AddedJobs::new("orders", results.into())), expected);
         let empty = r#"{"queue":"","added":0,"existing":0,"refused":0,"jobs":[]}"#;
-        assert_eq!(json(&AddedJobs::new("", &[])), empty);
+        assert_eq!(json(&AddedJobs::new("", Vec::new())), empty);
     }
 
     #[test]

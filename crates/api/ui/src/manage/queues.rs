@@ -6,66 +6,70 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use fleet_core::{Error, Timestamp};
+use fleet_operations::Nothing;
+use fleet_operations::filter::Conditions;
+use fleet_operations::input::{Moment, Text};
+use fleet_operations::queues::{self, Rules, Which};
+use fleet_operations::views::{Job, Queue};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
 pub(super) use self::actions::ACTIONS;
 use self::actions::{ADD, CHANGE, CREATE, DELETE, PAUSE, RESUME};
-use super::{answer, count_in, duration, extended, latest_jobs, workflow_link};
+use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
-use crate::fields::{Fields, plain};
+use crate::fields::{milliseconds, plain};
 use crate::page::Page;
-use crate::pages::jobs;
-use crate::parts::json_table::{Column, Table};
+use crate::pages::{jobs, workflow};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
 /// The latest queued jobs, whose reasons are counted.
-const REASONS_READ: usize = 100;
+const REASONS_READ: u32 = 100;
 /// Different reasons that are shown.
 const REASONS_MAX: usize = 5;
 /// The states that are shown also without jobs.
 const MAIN_STATES: [&str; 4] = ["queued", "running", "completed", "dead_lettered"];
 
-fn state_of(queue: &Value) -> &'static str {
-    if queue.flag("paused") { "paused" } else { "active" }
+fn state_of(queue: &Queue) -> &'static str {
+    if queue.paused { "paused" } else { "active" }
+}
+
+fn count(queue: &Queue, state: &str) -> u64 {
+    queue.jobs.get(state).copied().unwrap_or_default()
 }
 
 /// Concurrency and rate limit in words.
-fn limits(rules: &Value) -> String {
-    let concurrency = rules["concurrency"].as_u64().map(|most| format!("{} at a time", text::number(most)));
-    let rate = rules["rateCount"].as_u64();
-    let rate = rate.map(|most| format!("{} in {}", text::count(most, "start"), time::took(rules.number("ratePerMs"))));
+fn limits(rules: &Rules) -> String {
+    let concurrency = rules.concurrency.map(|most| format!("{} at a time", text::number(most.into())));
+    let period = time::took(rules.rate_per_ms.unwrap_or_default());
+    let rate = rules.rate_count.map(|most| format!("{} in {period}", text::count(most, "start")));
     let limits: Vec<_> = concurrency.into_iter().chain(rate).collect();
     if limits.is_empty() { "none".to_owned() } else { limits.join(", ") }
 }
 
-fn switch(visit: &Visit, queue: &Value, look: Look) -> Markup {
-    let action = if queue.flag("paused") { RESUME } else { PAUSE };
-    action.button(visit, &[("queue", queue.text("name"))], look)
+fn switch(visit: &Visit, queue: &Queue, look: Look) -> Markup {
+    let action = if queue.paused { RESUME } else { PAUSE };
+    action.button(visit, &[("queue", queue.name.as_str())], look)
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read_json("queue list", json!({})).await?;
-    let rows = extended(found.items("queues"), |queue| {
-        let running = queue.number("/jobs/running") + queue.number("/jobs/assigned");
-        let queued = queue.number("/jobs/queued");
-        json!({ "state": state_of(queue), "queued": queued, "running": running, "limits": limits(&queue["rules"]) })
-    });
+    let rows = visit.read(queues::LIST, Nothing {}).await?.queues;
     let columns = vec![
-        Column::new("Queue", "name"),
-        Column::state("State", "state"),
-        Column::new("Limits", "limits").wide(),
-        Column::number("Queued", "queued"),
-        Column::number("Running", "running").wide(),
-        Column::time("Oldest queued", "oldestAt", &visit).wide(),
+        Column::new("Queue", "name", |queue: &Queue| json!(queue.name)),
+        Column::state("State", "state", |queue| json!(state_of(queue))),
+        Column::new("Limits", "limits", |queue: &Queue| json!(limits(&queue.rules))).wide(),
+        Column::number("Queued", "queued", |queue| json!(count(queue, "queued"))),
+        Column::number("Running", "running", |queue| json!(count(queue, "running") + count(queue, "assigned"))).wide(),
+        Column::time("Oldest queued", "oldestAt", &visit, |queue: &Queue| json!(queue.oldest_at)).wide(),
         Column::buttons(|queue| switch(&visit, queue, Look::Small)),
     ];
     let next_step = "A queue limits how many jobs run, and runs failed ones again.";
     let table = Table::new(&visit, "queues", columns)
-        .link(|queue| visit.to("/queues").below(queue.text("name")))
+        .link(|queue| visit.to("/queues").below(&queue.name))
         .empty(notice::empty("No queues yet", next_step, CREATE.button(&visit, &[], Look::Plain)));
-    let title = answer(rows.len(), "queue", &[(count_in(&rows, &["paused"]), "paused")]);
+    let title = answer(rows.len(), "queue", &[(rows.iter().filter(|queue| queue.paused).count(), "paused")]);
     let content = html! {
         (parts::heading(&title, html! {}, CREATE.button(&visit, &[], Look::Main)))
         section.sheet { (table.render(&rows)) }
@@ -75,7 +79,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let name = visit.segment("name");
-    let queue = visit.read_json("queue get", json!({ "queue": name })).await?;
+    let queue = visit.read(queues::GET, Which { queue: name.to_owned() }).await?;
     let (latest, waiting) =
         tokio::join!(Box::pin(latest_jobs(&visit, "queue", name)), Box::pin(waiting(&visit, &queue)));
     let fixed = [("queue", name)];
@@ -87,26 +91,26 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     };
     let content = html! {
         (parts::heading(&format!("Queue {name}"), state::badge(state_of(&queue)), buttons))
-        @if queue.flag("paused") {
+        @if queue.paused {
             (notice::warning(html! { "The queue starts no jobs until it is resumed" }, html! { "Running jobs continue." }, html! {}))
         }
         (numbers(&visit, &queue))
         div.columns {
             div.stack { (waiting) (latest) }
-            (parts::sheet("Rules", rules(&visit, &queue["rules"])))
+            (parts::sheet("Rules", rules(&visit, &queue.rules)))
         }
     };
     Ok(Page::new(format!("Queue {name}"), content).live(&["job"]))
 }
 
-fn numbers(visit: &Visit, queue: &Value) -> Markup {
-    let counted = queue["jobs"].as_object().into_iter().flatten().filter(|(_, count)| **count != 0);
+fn numbers(visit: &Visit, queue: &Queue) -> Markup {
+    let counted = queue.jobs.iter().filter(|(_, count)| **count != 0);
     let others = counted.map(|(state, _)| state.as_str()).filter(|state| !MAIN_STATES.contains(state));
     html! {
         nav.numbers aria-label="Jobs by state" {
             @for state in MAIN_STATES.into_iter().chain(others) {
-                a href=(visit.to("/jobs").with("queue", queue.text("name")).with("state", state)) {
-                    strong { (text::number(queue["jobs"].number(state))) } " " (state::badge(state))
+                a href=(visit.to("/jobs").with("queue", queue.name.as_str()).with("state", state)) {
+                    strong { (text::number(count(queue, state))) } " " (state::badge(state))
                 }
             }
         }
@@ -114,10 +118,10 @@ fn numbers(visit: &Visit, queue: &Value) -> Markup {
 }
 
 /// The reasons of `jobs` with their numbers, the most frequent first.
-fn reasons(jobs: &[Value]) -> Vec<(&str, usize)> {
+fn reasons(jobs: &[Job]) -> Vec<(&str, usize)> {
     let mut counts = BTreeMap::new();
     for job in jobs {
-        *counts.entry(job["reason"].as_str().unwrap_or("it is about to start")).or_insert(0) += 1;
+        *counts.entry(job.reason.as_deref().unwrap_or("it is about to start")).or_insert(0) += 1;
     }
     let mut counts: Vec<_> = counts.into_iter().collect();
     counts.sort_by_key(|(_, count)| Reverse(*count));
@@ -125,25 +129,26 @@ fn reasons(jobs: &[Value]) -> Vec<(&str, usize)> {
 }
 
 /// Why jobs are queued, and the oldest of them.
-async fn waiting(visit: &Visit, queue: &Value) -> Markup {
-    let Some(oldest_ms) = queue.time("oldestAt") else { return html! {} };
-    let queued = |limit: usize, until: Option<String>| {
-        let input =
-            json!({ "queue": queue["name"], "state": ["queued"], "limit": limit, "until": until, "partial": true });
-        Box::pin(visit.glance_json("job list", input))
+async fn waiting(visit: &Visit, queue: &Queue) -> Markup {
+    let Some(oldest_ms) = queue.oldest_at.as_deref().and_then(milliseconds) else { return html! {} };
+    let queued = |limit: u32, until_ms: u64| {
+        let (queue, state, until) = (Text(queue.name.clone()), vec!["queued".to_owned()], Moment(Timestamp(until_ms)));
+        let page = workflow::latest(limit, Conditions { queue, state, until, ..Conditions::default() });
+        Box::pin(visit.glance(fleet_operations::jobs::LIST, page))
     };
-    let (latest, oldest) =
-        tokio::join!(queued(REASONS_READ, None), queued(1, Some(Timestamp(oldest_ms + 1).to_string())));
+    let (latest, oldest) = tokio::join!(queued(REASONS_READ, 0), queued(1, oldest_ms + 1));
+    let (latest, next) = latest.map(|found| (found.jobs, found.next)).unwrap_or_default();
+    let oldest = oldest.and_then(|found| Some(jobs::address(visit, &json!(found.jobs.first()?)))); // MERGE
     let content = html! {
         ul.list {
-            @for (reason, count) in reasons(latest.items("jobs")).into_iter().take(REASONS_MAX) {
+            @for (reason, count) in reasons(&latest).into_iter().take(REASONS_MAX) {
                 li { span { (text::message(&text::capital(reason))) } span.quiet { (text::count(count, "job")) } }
             }
         }
         p.quiet {
-            @if latest["next"].is_string() { "These are the reasons of the latest queued jobs. " }
-            @match oldest.items("jobs").first() {
-                Some(job) => a href=(jobs::address(visit, job)) { "The oldest job" },
+            @if next.is_some() { "These are the reasons of the latest queued jobs. " }
+            @match oldest {
+                Some(address) => a href=(address) { "The oldest job" },
                 None => "The oldest job",
             }
             " was submitted " (time::relative(Some(oldest_ms), visit.now_ms())) "."
@@ -152,30 +157,30 @@ async fn waiting(visit: &Visit, queue: &Value) -> Markup {
     parts::sheet("Why jobs wait", content)
 }
 
-fn rules(visit: &Visit, rules: &Value) -> Markup {
-    let member = |key: &str| text::name(&plain(&rules[key]));
-    let percent = |key: &str| html! { @if let Some(percent) = rules[key].as_u64() { (percent) " %" } };
+fn rules(visit: &Visit, rules: &Rules) -> Markup {
+    let (member, retries) = (|value: Value| text::name(&plain(&value)), rules.retries.unwrap_or_default());
+    let percent = |percent: Option<u32>| html! { @if let Some(percent) = percent { (percent) " %" } };
     let mut facts = vec![
-        ("Workflow", workflow_link(visit, rules.text("workflow"))),
-        ("Namespaces", member("namespaces")),
+        ("Workflow", workflow_link(visit, rules.workflow.as_deref().unwrap_or_default())),
+        ("Namespaces", member(json!(rules.namespaces))),
         ("Limits", html! { (limits(rules)) }),
-        ("At a time per workflow", member("perWorkflow")),
-        ("Key", member("key")),
-        ("At a time per key", member("perKey")),
-        ("Priority", member("priority")),
-        ("Priority rises after", duration(rules, "agingMs")),
-        ("Longest wait", duration(rules, "ttlMs")),
-        ("Longest run", duration(rules, "maxRunTimeMs")),
-        ("Lease", duration(rules, "leaseMs")),
-        ("Retries", html! { (rules.number("retries")) }),
+        ("At a time per workflow", member(json!(rules.per_workflow))),
+        ("Key", member(json!(rules.key))),
+        ("At a time per key", member(json!(rules.per_key))),
+        ("Priority", member(json!(rules.priority))),
+        ("Priority rises after", milliseconds_or_nothing(rules.aging_ms)),
+        ("Longest wait", milliseconds_or_nothing(rules.ttl_ms)),
+        ("Longest run", milliseconds_or_nothing(rules.max_run_time_ms)),
+        ("Lease", milliseconds_or_nothing(rules.lease_ms)),
+        ("Retries", html! { (retries) }),
     ];
-    if rules.number("retries") > 0 {
+    if retries > 0 {
         facts.extend([
-            ("First retry after", duration(rules, "retryDelayMs")),
-            ("Each further delay", percent("retryBackoffPercent")),
-            ("Longest delay", duration(rules, "retryMaxDelayMs")),
-            ("Jitter", percent("retryJitterPercent")),
-            ("Retry from", member("retryFrom")),
+            ("First retry after", milliseconds_or_nothing(rules.retry_delay_ms)),
+            ("Each further delay", percent(rules.retry_backoff_percent)),
+            ("Longest delay", milliseconds_or_nothing(rules.retry_max_delay_ms)),
+            ("Jitter", percent(rules.retry_jitter_percent)),
+            ("Retry from", member(json!(rules.retry_from))),
         ]);
     }
     parts::facts(facts)
@@ -183,16 +188,24 @@ fn rules(visit: &Visit, rules: &Value) -> Markup {
 
 #[cfg(test)]
 mod tests {
+    use fleet_protocol::pb::v1;
+
     use super::*;
 
     #[test]
     fn limits_and_reasons_are_put_in_words() {
-        assert_eq!(limits(&json!({})), "none");
+        assert_eq!(limits(&Rules::default()), "none");
         assert_eq!(
-            limits(&json!({ "concurrency": 2, "rateCount": 100, "ratePerMs": 60_000 })),
+            limits(&Rules {
+                concurrency: Some(2),
+                rate_count: Some(100),
+                rate_per_ms: Some(60_000),
+                ..Rules::default()
+            }),
             "2 at a time, 100 starts in 1 min"
         );
-        let jobs = ["a", "b", "b"].map(|reason| json!({ "reason": reason }));
+        let jobs =
+            ["a", "b", "b"].map(|reason| Job::from(&v1::Job { reason: reason.to_owned(), ..v1::Job::default() }));
         assert_eq!(reasons(&jobs), [("b", 2), ("a", 1)]);
     }
 }

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind, JobId};
+use fleet_operations::filter::Conditions;
+use fleet_operations::input::Text;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
@@ -42,6 +44,11 @@ const JOBS_LISTED: usize = 10;
 pub(crate) fn address(visit: &Visit, workflow: &str) -> Address {
     let (namespace, name) = workflow.split_once('/').unwrap_or_default();
     visit.to("/workflows").below(namespace).below(name)
+}
+
+/// The input that lists the latest jobs with `conditions`. The search is short, so it may find fewer than `limit`.
+pub(crate) fn latest(limit: u32, conditions: Conditions) -> fleet_operations::jobs::Page {
+    fleet_operations::jobs::Page { conditions, limit: Some(limit), page: Text::default(), partial: true }
 }
 
 async fn get(visit: &Visit, version: &str) -> Result<Value, Error> {

@@ -5,10 +5,12 @@ mod items;
 mod rules;
 
 use clap::{Args, Subcommand};
-use fleet_operations::views::{self, DeletedQueue, Queues};
-use fleet_protocol::pb::v1;
+use fleet_core::Error;
+use fleet_operations::queues::{self, Change, Clearable, New, Rules};
+use fleet_operations::views::Queue;
+use fleet_operations::{Nothing, Operation};
 
-use self::rules::{CLEARABLE, RuleFlags};
+use self::rules::RuleFlags;
 use crate::commands::confirm;
 use crate::error::{Failure, invalid};
 use crate::render;
@@ -68,7 +70,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         rules: Box<RuleFlags>,
         /// Remove a rule; can be repeated
-        #[arg(long, value_name = "RULE", value_parser = CLEARABLE.map(|(flag, _)| flag))]
+        #[arg(long, value_name = "RULE", value_parser = Clearable::ALL.map(|(_, flag, _)| flag))]
         clear: Vec<String>,
     },
     /// Stop starting jobs of a queue; running jobs continue
@@ -88,79 +90,56 @@ pub(crate) enum Command {
     Add(Box<add::AddFlags>),
 }
 
-pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
-    match command {
-        Command::Create { which, rules } => put(session, which, rules.message(), Vec::new(), true).await,
-        Command::List { site } => {
-            let client = session.client_at(site.as_deref())?;
-            let response = session.call(client.list_queues(v1::ListQueuesRequest::default())).await?;
-            let table = || render::columns(&COLUMNS, response.queues.iter().map(row));
-            Ok(render::data(session.format, &Queues::from(&response), table)?)
-        }
-        Command::Get(which) => {
-            let client = session.client_at(which.site.as_deref())?;
-            let response = session.call(client.list_queues(v1::ListQueuesRequest { name: which.queue })).await?;
-            response.queues.iter().try_for_each(|queue| show(session, queue))
-        }
-        Command::Set { which, rules, clear } => {
-            let rules = rules.message();
-            if clear.is_empty() && rules == v1::QueueRules::default() {
-                return Err(invalid("no change given")
-                    .with_next_step("Run `fleetctl queue set --help` for the rules of a queue.")
-                    .into());
-            }
-            let field = |flag: &String| CLEARABLE.iter().find(|(known, _)| known == flag).map(|(_, field)| *field);
-            let clear = clear.iter().filter_map(field).map(str::to_owned).collect();
-            put(session, which, rules, clear, false).await
-        }
-        Command::Pause(which) => {
-            let queue = control(session, &which, v1::QueueAction::Pause).await?;
-            show(session, &queue)
-        }
-        Command::Resume(which) => {
-            let queue = control(session, &which, v1::QueueAction::Resume).await?;
-            show(session, &queue)
-        }
-        Command::Delete { which, yes } => {
-            confirm(yes, &format!("Delete queue {}?", which.queue))?;
-            let queue = control(session, &which, v1::QueueAction::Delete).await?;
-            render::data(session.format, &DeletedQueue::from(&queue), String::new)?;
-            render::say(&format!("Deleted queue {}. Its ended jobs are still listed.", queue.name));
-            Ok(())
-        }
-        Command::Add(flags) => add::run(session, *flags).await,
+impl Which {
+    async fn run<Output: 'static>(
+        self,
+        session: &Session,
+        operation: Operation<queues::Which, Output>,
+    ) -> Result<Output, Error> {
+        session.run(operation, self.site.as_deref(), queues::Which { queue: self.queue }).await
     }
 }
 
-async fn put(
-    session: &Session,
-    which: Which,
-    rules: v1::QueueRules,
-    clear: Vec<String>,
-    create: bool,
-) -> Result<(), Failure> {
-    let client = session.client_at(which.site.as_deref())?;
-    let request = v1::PutQueueRequest { name: which.queue, rules: Some(rules), clear, create };
-    let queue = session.call(client.put_queue(request)).await?;
-    show(session, &queue)
-}
-
-async fn control(session: &Session, which: &Which, action: v1::QueueAction) -> Result<v1::Queue, Failure> {
-    let client = session.client_at(which.site.as_deref())?;
-    let request = v1::ControlQueueRequest { name: which.queue.clone(), action: action.into() };
-    Ok(session.call(client.control_queue(request)).await?)
-}
-
-fn show(session: &Session, queue: &v1::Queue) -> Result<(), Failure> {
-    Ok(render::data(session.format, &views::Queue::from(queue), || details(queue))?)
+pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+    let queue = match command {
+        Command::Create { which, rules } => {
+            session.run(queues::CREATE, which.site.as_deref(), New { name: which.queue, rules: rules.rules() }).await?
+        }
+        Command::List { site } => {
+            let all = session.run(queues::LIST, site.as_deref(), Nothing {}).await?;
+            return Ok(render::data(session.format, &all, || render::columns(&COLUMNS, all.queues.iter().map(row)))?);
+        }
+        Command::Get(which) => which.run(session, queues::GET).await?,
+        Command::Set { which, rules, clear } => {
+            let cleared = Clearable::ALL.into_iter().filter(|(_, flag, _)| clear.iter().any(|given| given == flag));
+            let change =
+                Change { queue: which.queue, rules: rules.rules(), clear: cleared.map(|(rule, ..)| rule).collect() };
+            if change.clear.is_empty() && change.rules == Rules::default() {
+                let next_step = "Run `fleetctl queue set --help` for the rules of a queue.";
+                return Err(invalid("no change given").with_next_step(next_step).into());
+            }
+            session.run(queues::SET, which.site.as_deref(), change).await?
+        }
+        Command::Pause(which) => which.run(session, queues::PAUSE).await?,
+        Command::Resume(which) => which.run(session, queues::RESUME).await?,
+        Command::Delete { which, yes } => {
+            confirm(yes, &format!("Delete queue {}?", which.queue))?;
+            let deleted = which.run(session, queues::DELETE).await?;
+            render::data(session.format, &deleted, String::new)?;
+            render::say(&format!("Deleted queue {}. Its ended jobs are still listed.", deleted.queue));
+            return Ok(());
+        }
+        Command::Add(flags) => return add::run(session, *flags).await,
+    };
+    Ok(render::data(session.format, &queue, || details(&queue))?)
 }
 
 /// The number of jobs of `queue` in `states`.
-fn count(queue: &v1::Queue, states: &[&str]) -> u64 {
+fn count(queue: &Queue, states: &[&str]) -> u64 {
     states.iter().filter_map(|state| queue.jobs.get(*state)).sum()
 }
 
-fn row(queue: &v1::Queue) -> Vec<String> {
+fn row(queue: &Queue) -> Vec<String> {
     vec![
         queue.name.clone(),
         if queue.paused { "paused" } else { "active" }.to_owned(),
@@ -168,24 +147,23 @@ fn row(queue: &v1::Queue) -> Vec<String> {
         count(queue, &["assigned", "running", "stopping"]).to_string(),
         count(queue, &["waiting", "suspended"]).to_string(),
         count(queue, &["dead_lettered"]).to_string(),
-        render::minute(queue.oldest_ms),
-        queue.rules.as_ref().and_then(|rules| rules.workflow.clone()).unwrap_or_default(),
+        render::minute_of(queue.oldest_at.as_deref()),
+        queue.rules.workflow.clone().unwrap_or_default(),
     ]
 }
 
-fn details(queue: &v1::Queue) -> String {
+fn details(queue: &Queue) -> String {
     let state = if queue.paused {
         format!("paused: its queued jobs start after `fleetctl queue resume {}`", queue.name)
     } else {
         "active".to_owned()
     };
     let mut rows = vec![("queue", queue.name.clone()), ("site", queue.site.clone()), ("state", state)];
-    rows.extend(rules::rows(queue.rules.as_ref().unwrap_or(&v1::QueueRules::default())));
-    let mut states: Vec<(&String, &u64)> = queue.jobs.iter().filter(|(_, count)| **count > 0).collect();
-    states.sort();
-    let jobs: Vec<String> = states.into_iter().map(|(state, count)| format!("{count} {state}")).collect();
+    rows.extend(rules::rows(&queue.rules));
+    let states = queue.jobs.iter().filter(|(_, count)| **count > 0);
+    let jobs: Vec<String> = states.map(|(state, count)| format!("{count} {state}")).collect();
     rows.push(("jobs", if jobs.is_empty() { "none".to_owned() } else { jobs.join(", ") }));
-    rows.extend(views::time(queue.oldest_ms).map(|time| ("oldest queued job", time)));
+    rows.extend(queue.oldest_at.clone().map(|time| ("oldest queued job", time)));
     if count(queue, &["dead_lettered"]) > 0 {
         // The number above includes those that were retried or resolved.
         rows.push(("open dead letters", format!("see `fleetctl deadletter list --queue {}`", queue.name)));
@@ -195,12 +173,14 @@ fn details(queue: &v1::Queue) -> String {
 
 #[cfg(test)]
 mod tests {
+    use fleet_protocol::pb::v1;
+
     use super::*;
     use crate::table::{Long, format};
 
-    fn queue() -> v1::Queue {
+    fn queue() -> Queue {
         let jobs = [("queued", 7), ("running", 2), ("assigned", 1), ("dead_lettered", 3), ("failed", 0)];
-        v1::Queue {
+        Queue::from(&v1::Queue {
             name: "orders".to_owned(),
             site: "plant-07".to_owned(),
             rules: Some(v1::QueueRules {
@@ -211,7 +191,7 @@ mod tests {
             jobs: jobs.into_iter().map(|(state, count)| (state.to_owned(), count)).collect(),
             oldest_ms: 1_797_773_618_250,
             ..v1::Queue::default()
-        }
+        })
     }
 
     #[test]
@@ -224,7 +204,7 @@ mod tests {
 
     #[test]
     fn details_show_rules_jobs_and_the_reason_for_waiting() {
-        let text = details(&v1::Queue { paused: true, ..queue() });
+        let text = details(&Queue { paused: true, ..queue() });
         let lines: Vec<&str> = text.lines().collect();
         assert!(lines[2].ends_with("paused: its queued jobs start after `fleetctl queue resume orders`"), "{text}");
         assert!(text.contains("1 assigned, 3 dead_lettered, 7 queued, 2 running"), "{text}");

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::{self, DeletedWorkflow, DeployedWorkflows, Workflows};
+use fleet_operations::workflows::Source;
 use fleet_protocol::FleetClient;
 use fleet_protocol::pb::v1;
 use serde_json::Value;
@@ -159,6 +160,12 @@ pub(crate) async fn file_of(session: &Session, given: &str) -> Result<Vec<u8>, E
         Ok(name) if !is_file => Ok(session.call(find(&session.patient_client(), &name)).await?.file),
         _ => read_workflow(given),
     }
+}
+
+/// The same as the input of an operation.
+pub(crate) async fn source_of(session: &Session, given: Option<&str>) -> Result<Source, Error> {
+    let Some(given) = given else { return Ok(Source::default()) };
+    Ok(Source { bytes: Some(file_of(session, given).await?), ..Source::default() })
 }
 
 impl Start {

@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use fleet_core::{Error, ErrorKind, limits};
+use fleet_operations::queues::Rules;
 use fleet_protocol::pb::v1;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{DEFAULT_QUEUE, QueueRules, Rate, Retries, RetryStart};
@@ -24,11 +25,11 @@ const NAMESPACES: &str = "namespaces";
 
 /// The retries of a new queue.
 const RETRIES_DEFAULT: Retries = Retries {
-    max: 3,
-    delay_ms: 60 * SECOND_MS,
-    backoff_percent: 200,
-    delay_max_ms: 60 * 60 * SECOND_MS,
-    jitter_percent: 10,
+    max: Rules::RETRIES,
+    delay_ms: Rules::RETRY_DELAY_MS,
+    backoff_percent: Rules::RETRY_BACKOFF_PERCENT,
+    delay_max_ms: Rules::RETRY_MAX_DELAY_MS,
+    jitter_percent: Rules::RETRY_JITTER_PERCENT,
     from: RetryStart::FailedTask,
 };
 

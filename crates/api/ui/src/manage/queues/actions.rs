@@ -1,10 +1,11 @@
 //! The actions about queues.
 
+use fleet_operations::queues::{self, Rules};
+use fleet_operations::views::AddedJobs;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
-use crate::action::{Action, Reversal, Then};
-use crate::fields::Fields;
+use crate::action::{Action, Current, Open, Reversal, Show};
 use crate::manage::{restore_defaults, workflow_field};
 use crate::parts::form::Filled;
 use crate::parts::{notice, text};
@@ -12,21 +13,6 @@ use crate::visit::Visit;
 
 /// Refused items whose errors are shown.
 const ERRORS_MAX: usize = 10;
-/// The rules that `clear` takes by their own name.
-const REMOVABLE: [&str; 12] = [
-    "workflow",
-    "priority",
-    "retries",
-    "concurrency",
-    "perWorkflow",
-    "key",
-    "perKey",
-    "agingMs",
-    "ttlMs",
-    "maxRunTimeMs",
-    "leaseMs",
-    "namespaces",
-];
 const MORE_RULES: &[&str] = &[
     "retryDelayMs",
     "retryBackoffPercent",
@@ -48,10 +34,9 @@ pub(super) const CREATE: Action = Action {
     fields: &["name", "workflow", "concurrency", "rateCount", "ratePerMs", "retries"],
     more_fields: MORE_RULES,
     keywords,
-    then: Then::Open(|visit, queue| visit.to("/queues").below(queue.text("name"))),
     ..Action::new(
         "queue_create",
-        &fleet_operations::queues::CREATE,
+        &Open(queues::CREATE, |visit, queue| visit.to("/queues").below(&queue.name)),
         ["New queue", "Create the queue", "The queue is created"],
     )
 };
@@ -59,21 +44,17 @@ pub(super) const CHANGE: Action = Action {
     fields: &["workflow", "concurrency", "rateCount", "ratePerMs", "retries"],
     more_fields: MORE_RULES,
     keywords,
-    current_json: Some(("queue get", |mut queue, _| queue["rules"].take())),
+    current: Some(&Current(queues::GET, |queue, _| json!(queue.rules))),
     prepare: remove_emptied_rules,
-    ..Action::new("queue_set", &fleet_operations::queues::SET, ["Change", "Change the queue", "The queue is changed"])
+    ..Action::new("queue_set", &queues::SET, ["Change", "Change the queue", "The queue is changed"])
 };
 pub(super) const PAUSE: Action = Action {
     reversal: Reversal::Undo("queue_resume"),
-    ..Action::new("queue_pause", &fleet_operations::queues::PAUSE, ["Pause", "Pause the queue", "The queue is paused"])
+    ..Action::new("queue_pause", &queues::PAUSE, ["Pause", "Pause the queue", "The queue is paused"])
 };
 pub(super) const RESUME: Action = Action {
     reversal: Reversal::Undo("queue_pause"),
-    ..Action::new(
-        "queue_resume",
-        &fleet_operations::queues::RESUME,
-        ["Resume", "Resume the queue", "The queue starts jobs again"],
-    )
+    ..Action::new("queue_resume", &queues::RESUME, ["Resume", "Resume the queue", "The queue starts jobs again"])
 };
 pub(super) const ADD: Action = Action {
     fields: &["items", "workflow"],
@@ -84,15 +65,13 @@ pub(super) const ADD: Action = Action {
         json!({ "items": { "title": "Inputs", "description": description }, "workflow": workflow })
     },
     prepare: inputs_to_items,
-    then: Then::Show(added),
-    ..Action::new("queue_add", &fleet_operations::queues::ADD, ["Add jobs", "Add the jobs", "Adding jobs"])
+    ..Action::new("queue_add", &Show(queues::ADD, added), ["Add jobs", "Add the jobs", "Adding jobs"])
 };
 pub(super) const DELETE: Action = Action {
     reversal: Reversal::Final("The queue's rules are deleted. A queue with unfinished jobs cannot be deleted."),
-    then: Then::Open(|visit, _| visit.to("/queues")),
     ..Action::new(
         "queue_delete",
-        &fleet_operations::queues::DELETE,
+        &Open(queues::DELETE, |visit, _| visit.to("/queues")),
         ["Delete", "Delete the queue", "The queue is deleted"],
     )
 };
@@ -103,23 +82,20 @@ fn keywords() -> Value {
         "concurrency": { "title": "Jobs at a time" },
         "rateCount": { "title": "Rate limit" },
         "ratePerMs": { "title": "Period", "description": "The period of the rate limit." },
-        "retryFrom": { "enum": ["failed-task", "beginning"], "description": "Where a retry starts." },
+        "retryFrom": { "enum": Rules::RETRY_STARTS, "description": "Where a retry starts." },
         "perWorkflow": { "description": "Most jobs of one workflow that run at the same time." },
         "ttlMs": { "title": "Longest wait" },
     })
 }
 
+/// An emptied rule gets its default, or else is removed.
 fn remove_emptied_rules(input: &mut Map<String, Value>) {
-    let is_emptied = |name: &&str| input.get(*name).is_some_and(Value::is_null);
-    let rate = ["rateCount", "ratePerMs"].iter().any(is_emptied).then_some("rate");
-    let clear: Vec<&str> = REMOVABLE.into_iter().filter(is_emptied).chain(rate).collect();
-    let defaults = json!({
-        "retryDelayMs": 60_000, "retryBackoffPercent": 200, "retryMaxDelayMs": 3_600_000, "retryJitterPercent": 10,
-        "retryFrom": "failed-task",
-    });
-    restore_defaults(input, &defaults);
+    restore_defaults(input, &json!(Rules::defaults()));
+    let emptied = input.iter().filter(|(_, value)| value.is_null()).map(|(name, _)| name.as_str());
+    let clear: Value =
+        emptied.map(|name| if matches!(name, "rateCount" | "ratePerMs") { "rate" } else { name }).collect();
     input.retain(|_, value| !value.is_null());
-    input.insert("clear".to_owned(), clear.into());
+    input.insert("clear".to_owned(), clear);
 }
 
 /// A value that is no list is the input of one job.
@@ -131,14 +107,12 @@ fn inputs_to_items(input: &mut Map<String, Value>) {
     input.insert("items".to_owned(), inputs.into_iter().map(|input| json!({ "input": input })).collect());
 }
 
-fn added(_: &Visit, result: &Value, _: &Filled) -> Markup {
-    let refused = result.items("jobs").iter().filter(|job| job["error"].is_string()).take(ERRORS_MAX);
-    let errors = html! { ul { @for job in refused { li { "Input " (job.number("line")) ": " (text::message(job.text("error"))) } } } };
+fn added(_: &Visit, result: &AddedJobs, _: &Filled) -> Markup {
+    let refused = result.jobs.iter().filter_map(|job| Some((job.line, job.error.as_ref()?))).take(ERRORS_MAX);
+    let errors = html! { ul { @for (line, error) in refused { li { "Input " (line) ": " (text::message(error)) } } } };
     html! {
-        p { strong { (text::count(result.number("added"), "job")) } " added." }
-        @if result.number("refused") > 0 {
-            (notice::fault(html! { (text::count(result.number("refused"), "input")) " refused" }, errors, html! {}))
-        }
+        p { strong { (text::count(result.added, "job")) } " added." }
+        @if result.refused > 0 { (notice::fault(html! { (text::count(result.refused, "input")) " refused" }, errors, html! {})) }
     }
 }
 

@@ -6,15 +6,16 @@
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use fleet_core::limits::INPUT_BYTES_MAX;
-use fleet_core::{Error, ErrorKind, JobId, SiteName};
-use fleet_operations::views::{self, AddedJobs};
-use fleet_protocol::FleetClient;
-use fleet_protocol::pb::v1;
+use fleet_core::{Error, ErrorKind, JobId, Timestamp};
+use fleet_operations::input::{Moment, Text};
+use fleet_operations::queues;
+use fleet_operations::views::AddedJobs;
+use fleet_operations::views::queue::AddedJob;
 use serde_json::Value;
 
 use super::items::{Item, Items};
 use crate::commands::selection::quoted;
-use crate::commands::workflow::file_of;
+use crate::commands::workflow::source_of;
 use crate::error::Failure;
 use crate::input::{parse_moment, parse_priority};
 use crate::render::{self, Format};
@@ -69,53 +70,45 @@ pub(crate) struct AddFlags {
 }
 
 pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failure> {
-    let client = session.patient_client();
-    let client = match &flags.site {
-        Some(site) => client.at_site(site)?,
-        None => client,
-    };
-    let workflow = match &flags.workflow {
-        Some(given) => file_of(session, given).await?,
-        None => Vec::new(),
-    };
+    let source = source_of(session, flags.workflow.as_deref()).await?;
     let key = flags.idempotency_key.clone().unwrap_or_else(|| JobId::generate().to_string());
     let mut report = Report { keeps_all: session.format != Format::Table, ..Report::default() };
-    let sent = send_all(session, &client, &flags, workflow, &key, &mut report).await;
+    let send = async |items, report: &mut Report| {
+        let (queue, idempotency_key) = (flags.queue.clone(), Some(Text(key.clone())));
+        let items = queues::Items { queue, source: source.clone(), items, idempotency_key };
+        interruption::advise(how_to_continue(report, &key))?;
+        let added = session.run(queues::ADD, flags.site.as_deref(), items).await?;
+        added.jobs.into_iter().for_each(|job| report.add(job));
+        progress::show(&format!("{} …", report.summary()));
+        interruption::advise(how_to_continue(report, &key))
+    };
+    let sent = send_all(&flags, &mut report, send).await;
     progress::show("");
     sent.map_err(|error| interrupted(error, &report, &key))?;
     report.print(session, &flags.queue)
 }
 
+/// Reads the data, and gives its items to `send` in batches.
 async fn send_all(
-    session: &Session,
-    client: &FleetClient,
     flags: &AddFlags,
-    workflow: Vec<u8>,
-    key: &str,
     report: &mut Report,
+    send: impl AsyncFn(Vec<queues::Item>, &mut Report) -> Result<(), Error>,
 ) -> Result<(), Error> {
-    let (mut items, run) = (Items::open(&flags.data)?, run_id(flags, key));
-    let mut batch = Batch::new(&flags.queue, workflow);
+    let (mut items, mut batch) = (Items::open(&flags.data)?, Batch::default());
     while let Some(Item { line, input }) = items.next()? {
-        match input.and_then(|input| job_item(flags, run, line, &input)) {
-            Ok(item) => batch.push(line, item),
-            Err(reason) => report.add(line, v1::AddedJob { error: reason, ..v1::AddedJob::default() }),
+        match input.and_then(|input| job_item(flags, line, input)) {
+            Ok((item, bytes)) => batch.push(item, bytes),
+            Err(reason) => report.add(AddedJob { line, error: Some(reason), ..AddedJob::default() }),
         }
         if batch.is_full() {
-            batch.send(session, client, key, report).await?;
+            send(std::mem::take(&mut batch).items, report).await?;
         }
     }
-    batch.send(session, client, key, report).await
+    if batch.items.is_empty() { Ok(()) } else { send(batch.items, report).await }
 }
 
-/// The id from which those of the jobs are derived.
-fn run_id(flags: &AddFlags, key: &str) -> JobId {
-    let queue = format!("{}/{}", flags.site.as_deref().unwrap_or_default(), flags.queue);
-    JobId::from_idempotency_key(&SiteName::default(), &queue, key)
-}
-
-/// The item in `line` for a request, or the reason why it cannot be one.
-fn job_item(flags: &AddFlags, run: JobId, line: u64, input: &Value) -> Result<v1::JobItem, String> {
+/// The item in `line` with the size of its input, or the reason why it cannot be one.
+fn job_item(flags: &AddFlags, line: u64, input: Value) -> Result<(queues::Item, usize), String> {
     let reference = match &flags.reference_field {
         None => String::new(),
         Some(field) => match &input[field.as_str()] {
@@ -124,18 +117,13 @@ fn job_item(flags: &AddFlags, run: JobId, line: u64, input: &Value) -> Result<v1
             _ => return Err(format!("the field `{field}` has no text or number for the reference")),
         },
     };
-    let input = input.to_string().into_bytes();
-    if input.len() > INPUT_BYTES_MAX {
-        return Err(format!("the item has {} bytes, at most {INPUT_BYTES_MAX} are allowed", input.len()));
+    let bytes = input.to_string().len();
+    if bytes > INPUT_BYTES_MAX {
+        return Err(format!("the item has {bytes} bytes, at most {INPUT_BYTES_MAX} are allowed"));
     }
-    Ok(v1::JobItem {
-        job_id: JobId::of_child(run, &line.to_string()).as_bytes().to_vec(),
-        input,
-        reference,
-        not_before_ms: flags.not_before.unwrap_or_default(),
-        deadline_ms: flags.deadline.unwrap_or_default(),
-        priority: flags.priority,
-    })
+    let [not_before, deadline] = [flags.not_before, flags.deadline].map(|ms| Moment(Timestamp(ms.unwrap_or_default())));
+    let (input, line) = (Some(input), Some(line));
+    Ok((queues::Item { input, reference, not_before, deadline, priority: flags.priority, line }, bytes))
 }
 
 /// Adds to `error` how to continue, if some of the items may have been added.
@@ -152,50 +140,20 @@ fn how_to_continue(report: &Report, key: &str) -> String {
 }
 
 /// The items of the next request.
+#[derive(Default)]
 struct Batch {
-    request: v1::AddJobsRequest,
-    /// The lines of the items.
-    lines: Vec<u64>,
+    items: Vec<queues::Item>,
     bytes: usize,
 }
 
 impl Batch {
-    fn new(queue: &str, workflow: Vec<u8>) -> Self {
-        let request = v1::AddJobsRequest { queue: queue.to_owned(), workflow, items: Vec::new() };
-        Self { request, lines: Vec::new(), bytes: 0 }
-    }
-
-    fn push(&mut self, line: u64, item: v1::JobItem) {
-        self.bytes += item.input.len();
-        self.lines.push(line);
-        self.request.items.push(item);
+    fn push(&mut self, item: queues::Item, bytes: usize) {
+        self.bytes += bytes;
+        self.items.push(item);
     }
 
     fn is_full(&self) -> bool {
-        self.lines.len() >= ITEMS_MAX || self.bytes >= ITEMS_BYTES
-    }
-
-    /// Sends the items, if there are any, and adds the results to `report`.
-    async fn send(
-        &mut self,
-        session: &Session,
-        client: &FleetClient,
-        key: &str,
-        report: &mut Report,
-    ) -> Result<(), Error> {
-        if self.lines.is_empty() {
-            return Ok(());
-        }
-        let items = std::mem::take(&mut self.request.items);
-        let request = v1::AddJobsRequest { items, ..self.request.clone() };
-        interruption::advise(how_to_continue(report, key))?;
-        let response = session.call(client.add_jobs(request)).await?;
-        self.bytes = 0;
-        for (line, added) in self.lines.drain(..).zip(response.jobs) {
-            report.add(line, added);
-        }
-        progress::show(&format!("{} …", report.summary()));
-        interruption::advise(how_to_continue(report, key))
+        self.items.len() >= ITEMS_MAX || self.bytes >= ITEMS_BYTES
     }
 }
 
@@ -205,14 +163,14 @@ struct Report {
     added: u64,
     existing: u64,
     refused: u64,
-    /// The results with their lines: all of them, or only the first one and some refused ones.
-    results: Vec<(u64, v1::AddedJob)>,
+    /// All results, or only the first one and some refused ones.
+    results: Vec<AddedJob>,
     keeps_all: bool,
 }
 
 impl Report {
-    fn add(&mut self, line: u64, result: v1::AddedJob) {
-        let (is_first, is_refused) = (self.count() == 0, !result.error.is_empty());
+    fn add(&mut self, result: AddedJob) {
+        let (is_first, is_refused) = (self.count() == 0, result.error.is_some());
         let count = match (is_refused, result.existing) {
             (true, _) => &mut self.refused,
             (false, true) => &mut self.existing,
@@ -220,7 +178,7 @@ impl Report {
         };
         *count += 1;
         if self.keeps_all || is_first || (is_refused && self.results.len() < REFUSED_SHOWN_MAX) {
-            self.results.push((line, result));
+            self.results.push(result);
         }
     }
 
@@ -242,20 +200,24 @@ impl Report {
     /// The id of the only job, or the numbers of several items.
     fn text(&self) -> String {
         match self.results.first() {
-            Some((_, only)) if self.added == 1 && self.count() == 1 => views::job_id(&only.job_id).unwrap_or_default(),
+            Some(only) if self.added == 1 && self.count() == 1 => only.job_id.clone().unwrap_or_default(),
             _ => self.summary(),
         }
     }
 
     /// Prints the results. Fails if an item was refused.
     fn print(&self, session: &Session, queue: &str) -> Result<(), Failure> {
-        render::data(session.format, &AddedJobs::new(queue, &self.results), || self.text())?;
+        render::data(session.format, &AddedJobs::new(queue, self.results.clone()), || self.text())?;
         if self.refused == 0 {
             return Ok(());
         }
-        let refused = self.results.iter().filter(|(_, result)| !result.error.is_empty()).take(REFUSED_SHOWN_MAX);
-        for (line, result) in refused {
-            render::say(&render::one_line(&format!("line {line}: {}", result.error)));
+        let refused = self
+            .results
+            .iter()
+            .filter_map(|result| Some((result.line, result.error.as_ref()?)))
+            .take(REFUSED_SHOWN_MAX);
+        for (line, error) in refused {
+            render::say(&render::one_line(&format!("line {line}: {error}")));
         }
         let more = self.refused.saturating_sub(REFUSED_SHOWN_MAX as u64);
         if more > 0 {
@@ -285,21 +247,9 @@ mod tests {
     }
 
     #[test]
-    fn repeated_command_gives_the_same_ids() {
-        let (plain, plant) = (flags(&[]), flags(&["--site", "plant"]));
-        let id = |flags: &AddFlags, key: &str, line| {
-            job_item(flags, run_id(flags, key), line, &json!({})).expect("it is valid").job_id
-        };
-        assert_eq!(id(&plain, "a", 1), id(&plain, "a", 1));
-        for other in [id(&plain, "a", 2), id(&plain, "b", 1), id(&plant, "a", 1)] {
-            assert_ne!(id(&plain, "a", 1), other);
-        }
-    }
-
-    #[test]
     fn reference_is_a_text_or_number_of_the_item() {
         let flags = flags(&["--reference-field", "order"]);
-        let reference = |input: Value| job_item(&flags, JobId::default(), 1, &input).map(|item| item.reference);
+        let reference = |input: Value| job_item(&flags, 1, input).map(|(item, _)| item.reference);
         assert_eq!(reference(json!({"order": "o-1"})), Ok("o-1".to_owned()));
         assert_eq!(reference(json!({"order": 7})), Ok("7".to_owned()));
         for input in [json!({}), json!({"order": null}), json!({"order": ""}), json!({"order": [1]}), json!(7)] {
@@ -309,28 +259,28 @@ mod tests {
 
     #[test]
     fn requests_are_limited_in_number_and_size() {
-        let mut batch = Batch::new("orders", Vec::new());
-        for line in 1..ITEMS_MAX as u64 {
-            batch.push(line, v1::JobItem::default());
+        let mut batch = Batch::default();
+        for _ in 1..ITEMS_MAX {
+            batch.push(queues::Item::default(), 0);
         }
         assert!(!batch.is_full());
-        batch.push(ITEMS_MAX as u64, v1::JobItem::default());
+        batch.push(queues::Item::default(), 0);
         assert!(batch.is_full());
-        let mut batch = Batch::new("orders", Vec::new());
-        batch.push(1, v1::JobItem { input: vec![b' '; ITEMS_BYTES], ..v1::JobItem::default() });
+        let mut batch = Batch::default();
+        batch.push(queues::Item::default(), ITEMS_BYTES);
         assert!(batch.is_full());
     }
 
     #[test]
     fn report_counts_every_item_and_keeps_few() {
-        let added = || v1::AddedJob { job_id: vec![1; 16], ..v1::AddedJob::default() };
-        let refused = || v1::AddedJob { error: "not JSON".to_owned(), ..v1::AddedJob::default() };
+        let added = || AddedJob { job_id: fleet_operations::views::job_id(&[1; 16]), ..AddedJob::default() };
+        let refused = |line| AddedJob { line, error: Some("not JSON".to_owned()), ..AddedJob::default() };
         let mut report = Report::default();
-        report.add(1, added());
+        report.add(added());
         assert_eq!(report.text(), "01010101-0101-0101-0101-010101010101");
-        report.add(2, v1::AddedJob { existing: true, ..added() });
+        report.add(AddedJob { existing: true, ..added() });
         for line in 3..100 {
-            report.add(line, refused());
+            report.add(refused(line));
         }
         assert_eq!(report.text(), "1 job added, 1 already in the queue, 97 refused");
         assert_eq!(report.results.len(), REFUSED_SHOWN_MAX);

@@ -3,27 +3,10 @@
 use std::time::Duration;
 
 use clap::Args;
-use fleet_protocol::pb::v1;
+use fleet_operations::queues::Rules;
 
 use crate::input::{milliseconds, parse_priority, parse_rate, parse_seconds};
 use crate::render::duration;
-
-/// The flags whose rules can be removed, with the field of the protocol.
-pub(super) const CLEARABLE: [(&str, &str); 13] = [
-    ("workflow", "workflow"),
-    ("retries", "retries"),
-    ("concurrency", "running_max"),
-    ("per-workflow", "per_workflow_max"),
-    ("key", "key"),
-    ("per-key", "per_key_max"),
-    ("rate", "rate_count"),
-    ("priority", "priority"),
-    ("aging", "aging_ms"),
-    ("ttl", "start_within_ms"),
-    ("max-run-time", "run_max_ms"),
-    ("lease", "lease_ms"),
-    ("namespaces", "namespaces"),
-];
 
 /// The rules of a queue. A time without a unit is in seconds.
 #[derive(Args, Debug, Default)]
@@ -52,7 +35,7 @@ pub(crate) struct RuleFlags {
     #[arg(long, value_name = "PERCENT")]
     retry_jitter: Option<u32>,
     /// Where a retry starts: with the failed task, or from the beginning
-    #[arg(long, value_parser = ["failed-task", "beginning"], value_name = "TASK")]
+    #[arg(long, value_parser = Rules::RETRY_STARTS, value_name = "TASK")]
     retry_from: Option<String>,
     /// Most jobs of the queue that run at the same time
     #[arg(long, value_name = "COUNT")]
@@ -96,28 +79,28 @@ pub(crate) struct RuleFlags {
 
 impl RuleFlags {
     /// The rules for a request.
-    pub(super) fn message(self) -> v1::QueueRules {
+    pub(super) fn rules(self) -> Rules {
         let ms = |duration: Option<Duration>| duration.map(milliseconds);
-        v1::QueueRules {
+        Rules {
             workflow: self.workflow,
             priority: self.priority,
             retries: self.retries,
             retry_delay_ms: ms(self.retry_delay),
             retry_backoff_percent: self.backoff,
-            retry_delay_max_ms: ms(self.retry_max_delay),
+            retry_max_delay_ms: ms(self.retry_max_delay),
             retry_jitter_percent: self.retry_jitter,
             retry_from: self.retry_from,
-            running_max: self.concurrency,
-            per_workflow_max: self.per_workflow,
+            concurrency: self.concurrency,
+            per_workflow: self.per_workflow,
             key: self.key,
-            per_key_max: self.per_key,
+            per_key: self.per_key,
             rate_count: self.rate.map(|(count, _)| count),
             rate_per_ms: ms(self.rate.map(|(_, period)| period)),
             aging_ms: ms(self.aging),
-            start_within_ms: ms(self.ttl),
-            run_max_ms: ms(self.max_run_time),
+            ttl_ms: ms(self.ttl),
+            max_run_time_ms: ms(self.max_run_time),
             lease_ms: ms(self.lease),
-            namespaces: self.namespaces,
+            namespaces: Some(self.namespaces).filter(|namespaces| !namespaces.is_empty()),
         }
     }
 }
@@ -131,34 +114,34 @@ fn parse_factor(text: &str) -> Result<u32, String> {
 }
 
 /// Names and values of the rules that are set.
-pub(super) fn rows(rules: &v1::QueueRules) -> Vec<(&'static str, String)> {
+pub(super) fn rows(rules: &Rules) -> Vec<(&'static str, String)> {
     let number = |number: Option<u32>| number.map(|number| number.to_string());
     let rate =
         rules.rate_count.zip(rules.rate_per_ms).map(|(count, per)| format!("{count} starts per {}", duration(per)));
     let rows = [
         ("workflow", rules.workflow.clone()),
-        ("namespaces", Some(rules.namespaces.join(", ")).filter(|names| !names.is_empty())),
+        ("namespaces", rules.namespaces.as_ref().map(|names| names.join(", "))),
         ("retries", retries(rules)),
-        ("concurrency", number(rules.running_max)),
-        ("per workflow", number(rules.per_workflow_max)),
+        ("concurrency", number(rules.concurrency)),
+        ("per workflow", number(rules.per_workflow)),
         ("key", rules.key.clone()),
-        ("per key", number(rules.per_key_max)),
+        ("per key", number(rules.per_key)),
         ("rate", rate),
         ("priority", number(rules.priority)),
         ("aging", rules.aging_ms.map(duration)),
-        ("time to live", rules.start_within_ms.map(duration)),
-        ("maximum run time", rules.run_max_ms.map(duration)),
+        ("time to live", rules.ttl_ms.map(duration)),
+        ("maximum run time", rules.max_run_time_ms.map(duration)),
         ("lease", rules.lease_ms.map(duration)),
     ];
     rows.into_iter().filter_map(|(name, value)| value.map(|value| (name, value))).collect()
 }
 
-fn retries(rules: &v1::QueueRules) -> Option<String> {
+fn retries(rules: &Rules) -> Option<String> {
     let count = rules.retries.filter(|count| *count > 0)?;
     let from = if rules.retry_from.as_deref() == Some("beginning") { "the beginning" } else { "the failed task" };
     let delay = duration(rules.retry_delay_ms.unwrap_or_default());
     let factor = f64::from(rules.retry_backoff_percent.unwrap_or(100)) / 100.0;
-    let longest = duration(rules.retry_delay_max_ms.unwrap_or_default());
+    let longest = duration(rules.retry_max_delay_ms.unwrap_or_default());
     Some(format!("{count} from {from}, after {delay}, then each × {factor} up to {longest}"))
 }
 
@@ -175,9 +158,9 @@ mod tests {
         rules: RuleFlags,
     }
 
-    fn parse(flags: &str) -> v1::QueueRules {
+    fn parse(flags: &str) -> Rules {
         let line = std::iter::once("queue").chain(flags.split_whitespace());
-        Line::try_parse_from(line).expect("the flags are valid").rules.message()
+        Line::try_parse_from(line).expect("the flags are valid").rules.rules()
     }
 
     #[test]
@@ -187,26 +170,26 @@ mod tests {
              --retry-from beginning --concurrency 5 --per-workflow 2 --key .customer --per-key 1 --rate 100/min \
              --priority high --aging 10m --ttl 1h --max-run-time 30m --lease 5m --namespaces a,c",
         );
-        let expected = v1::QueueRules {
+        let expected = Rules {
             workflow: Some("a/b".to_owned()),
             priority: Some(15),
             retries: Some(3),
             retry_delay_ms: Some(60_000),
             retry_backoff_percent: Some(150),
-            retry_delay_max_ms: Some(3_600_000),
+            retry_max_delay_ms: Some(3_600_000),
             retry_jitter_percent: Some(10),
             retry_from: Some("beginning".to_owned()),
-            running_max: Some(5),
-            per_workflow_max: Some(2),
+            concurrency: Some(5),
+            per_workflow: Some(2),
             key: Some(".customer".to_owned()),
-            per_key_max: Some(1),
+            per_key: Some(1),
             rate_count: Some(100),
             rate_per_ms: Some(60_000),
             aging_ms: Some(600_000),
-            start_within_ms: Some(3_600_000),
-            run_max_ms: Some(1_800_000),
+            ttl_ms: Some(3_600_000),
+            max_run_time_ms: Some(1_800_000),
             lease_ms: Some(300_000),
-            namespaces: vec!["a".to_owned(), "c".to_owned()],
+            namespaces: Some(vec!["a".to_owned(), "c".to_owned()]),
         };
         assert_eq!(rules, expected);
     }
