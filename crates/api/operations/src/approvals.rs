@@ -78,11 +78,11 @@ pub struct Grant {
     pub decision: Decision,
     /// Data of the form. It becomes the output of the task.
     #[serde(default)]
-    pub data: Value,
+    pub data: Option<Value>,
 }
 
 async fn grant(calls: Calls, grant: Grant) -> Result<DecidedApproval, Error> {
-    let data = if grant.data.is_null() { Vec::new() } else { grant.data.to_string().into_bytes() };
+    let data = grant.data.map(|data| data.to_string().into_bytes()).unwrap_or_default();
     decide(&calls, grant.decision, v1::ApprovalAction::Grant, data).await
 }
 

@@ -34,17 +34,21 @@ pub struct Publication {
     pub event: Map<String, Value>,
 }
 
-async fn publish(calls: Calls, publication: Publication) -> Result<PublishedEvent, Error> {
-    let mut event = publication.event;
+/// Gives the missing attributes of `event` their defaults.
+pub fn complete(event: &mut Map<String, Value>, source: &str) {
     let defaults = [
         ("specversion", "1.0".to_owned()),
         ("id", JobId::generate().to_string()),
-        ("source", SOURCE.to_owned()),
+        ("source", source.to_owned()),
         ("time", SystemClock.now().to_string()),
     ];
     for (name, default) in defaults {
         event.entry(name).or_insert(Value::from(default));
     }
+}
+
+async fn publish(calls: Calls, Publication { mut event }: Publication) -> Result<PublishedEvent, Error> {
+    complete(&mut event, SOURCE);
     let request = v1::PublishEventRequest { event: Value::Object(event).to_string().into_bytes() };
     let response = calls.fleet(FleetClient::publish_event, request.clone()).await?;
     Ok(PublishedEvent::new(&request, &response))

@@ -1,7 +1,7 @@
 //! Schedules and their ticks.
 
 use crate::views::{ControlledSchedule, PutSchedule, Schedule, Schedules, Ticks};
-use fleet_core::{Error, ErrorKind, JobId};
+use fleet_core::{Error, ErrorKind, JobId, limits};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use schemars::JsonSchema;
@@ -43,7 +43,7 @@ pub struct Which {
 
 /// The settings of a schedule, named as in the schedule itself. At most one of `cron`, `everyMs`, `afterMs`, `at` and `on` is
 /// given.
-#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Settings {
     /// Start jobs at the times of this cron expression: five fields, six with seconds first, or an alias such as `@daily`.
@@ -59,7 +59,7 @@ pub struct Settings {
     /// Time zone of the cron expression and the calendar, such as `Europe/Berlin`. The default is UTC.
     pub zone: Option<String>,
     /// Input of the jobs.
-    pub input: Value,
+    pub input: Option<Value>,
     /// Queue of the jobs. The default is `schedules`.
     pub queue: Option<String>,
     /// Priority of the jobs, 0 to 20.
@@ -79,12 +79,31 @@ pub struct Settings {
     /// Stop after this many jobs; 0 removes the limit.
     pub max_runs: Option<u64>,
     /// Days and hours on which jobs start. The default is always.
-    pub calendar: Value,
+    pub calendar: Option<Value>,
+}
+
+impl Settings {
+    /// The values of `overlap`, the default first.
+    pub const OVERLAPS: [&str; 4] = ["queue", "allow", "skip", "cancel-previous"];
+    /// The values of `catch_up`, the default first.
+    pub const CATCH_UPS: [&str; 3] = ["last", "none", "all"];
+    /// By default, older missed ticks are only counted.
+    pub const CATCH_UP_WITHIN_MS: u64 = 24 * 60 * 60 * 1_000;
+
+    /// The input that gives each setting its default again.
+    pub fn defaults() -> Value {
+        let no_time = "1970-01-01T00:00:00Z";
+        json!({
+            "zone": "UTC", "input": {}, "overlap": Self::OVERLAPS[0], "catchUp": Self::CATCH_UPS[0],
+            "catchUpWithinMs": Self::CATCH_UP_WITHIN_MS, "queue": limits::SCHEDULES_QUEUE, "priority": limits::PRIORITY_NORMAL,
+            "jitterMs": 0, "startsAt": no_time, "endsAt": no_time, "maxRuns": 0, "calendar": {},
+        })
+    }
 }
 
 impl From<Settings> for v1::SchedulePlan {
     fn from(settings: Settings) -> Self {
-        let text = |value: Value| (!value.is_null()).then(|| value.to_string());
+        let text = |value: Option<Value>| value.map(|value| value.to_string());
         let on = match settings.on {
             Value::String(event_type) => json!({ "one": { "with": { "type": event_type } } }),
             strategy => strategy,
@@ -94,7 +113,7 @@ impl From<Settings> for v1::SchedulePlan {
             cron: settings.cron,
             after_ms: settings.after_ms,
             at_ms: settings.at.map(Moment::ms),
-            on: text(on),
+            on: text(Some(on).filter(|on| !on.is_null())),
             zone: settings.zone,
             input: text(settings.input).map(String::into_bytes),
             queue: settings.queue,
@@ -111,7 +130,7 @@ impl From<Settings> for v1::SchedulePlan {
     }
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 pub struct Page {
     /// Maximum number of schedules, 1 to 1000. The default is 1000.
     #[serde(default)]
@@ -192,7 +211,7 @@ async fn control(calls: &Calls, which: Which, action: v1::ScheduleAction) -> Res
     Ok(ControlledSchedule::new(&which.schedule, &response))
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Preview {
     /// Name of a schedule, whose settings the others replace. The default is to use only the given settings.

@@ -1,11 +1,14 @@
 //! Webhooks and file triggers.
 
 use crate::views::{Trigger, Triggers};
+use fleet_core::limits::WEBHOOK_BODY_BYTES_MAX;
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use serde_json::{Value, json};
+use uuid::Uuid;
 
 use super::workflows::Source;
 use crate::Nothing;
@@ -37,7 +40,7 @@ pub struct Which {
 }
 
 /// The settings of a trigger.
-#[derive(Default, Deserialize, JsonSchema)]
+#[derive(Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Settings {
     /// Type of the events. The default is `io.fleet.trigger.NAME`.
@@ -72,6 +75,28 @@ pub struct Settings {
     pub stable_ms: Option<u64>,
     /// Files: whether the robots share the directory.
     pub shared: Option<bool>,
+}
+
+/// The defaults.
+impl Settings {
+    pub const METHOD: &str = "POST";
+    pub const DELIVERY_HEADER: &str = "X-Delivery-Id";
+    pub const PATTERN: &str = "*";
+    pub const STABLE_MS: u64 = 2_000;
+
+    /// The input that gives each setting its default again. `event_type` is that of the trigger's name.
+    pub fn defaults(event_type: &str) -> Value {
+        json!({
+            "methods": [Self::METHOD], "maxBodyBytes": WEBHOOK_BODY_BYTES_MAX, "deliveryHeader": Self::DELIVERY_HEADER,
+            "patterns": [Self::PATTERN], "tags": [], "stableMs": Self::STABLE_MS, "cooldownMs": 0, "eventType": event_type,
+        })
+    }
+
+    /// A new secret for a webhook with `auth`, if that needs one.
+    pub fn random_secret(auth: &str) -> Option<String> {
+        let user = if auth == "basic" { "webhook:" } else { "" };
+        (auth != "none").then(|| format!("{user}{}", Uuid::new_v4().simple()))
+    }
 }
 
 impl From<Settings> for v1::TriggerSettings {

@@ -105,27 +105,30 @@ async fn check(calls: Calls, files: Files) -> Result<Validation, Error> {
     Ok(Validation::new(named.map(|(index, file)| FileReport::of(&format!("files[{index}]"), file)).collect()))
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 pub struct List {
     /// Only workflows of this namespace.
     #[serde(default)]
     pub namespace: String,
+    /// Include the files, for an export.
+    #[serde(skip)]
+    pub with_files: bool,
 }
 
-async fn list(calls: Calls, list: List) -> Result<Workflows, Error> {
+async fn list(calls: Calls, List { namespace, with_files }: List) -> Result<Workflows, Error> {
     let (mut workflows, mut page) = (Vec::new(), String::new());
     loop {
-        let request = v1::ListWorkflowsRequest { namespace: list.namespace.clone(), page, limit: 0, with_files: false };
+        let request = v1::ListWorkflowsRequest { namespace: namespace.clone(), page, limit: 0, with_files };
         let response = calls.fleet_once(CatalogClient::list_workflows, request).await?;
         workflows.extend(response.workflows);
         page = response.next;
         if page.is_empty() {
-            return Ok(Workflows::from(&workflows[..]));
+            return Ok(if with_files { Workflows::with_files(&workflows) } else { Workflows::from(&workflows[..]) });
         }
     }
 }
 
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct Which {
     /// Namespace of the workflow.
     pub namespace: String,

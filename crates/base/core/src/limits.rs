@@ -208,6 +208,8 @@ pub const RETRIES_MAX: u32 = 100;
 /// Most jobs of schedules that run at the same time, unless an operator changes the queue `schedules`. Also the most jobs
 /// of one schedule that have not ended.
 pub const SCHEDULED_JOBS_MAX: u64 = 100;
+/// The queue of schedules that name none. The first such schedule creates it, with a limit for running jobs.
+pub const SCHEDULES_QUEUE: &str = "schedules";
 /// Occurrences that a schedule remembers.
 pub const OCCURRENCES_KEPT_MAX: usize = 20;
 /// Most approvals that end or get a reminder in one log entry.

@@ -8,7 +8,7 @@ use super::{all, document, job_id, text, time};
 use fleet_protocol::pb::v1;
 
 /// A task that waits for the decision of a person.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Approval {
     pub approval_id: Option<String>,

@@ -46,11 +46,14 @@ pub struct Events {
     pub events: Vec<Event>,
     /// The place after which the next page begins.
     pub next: u64,
+    /// The place of the site's latest event.
+    #[serde(skip)]
+    pub last: u64,
 }
 
 impl From<&v1::ListEventsResponse> for Events {
     fn from(response: &v1::ListEventsResponse) -> Self {
-        Self { events: all(&response.events), next: response.next }
+        Self { events: all(&response.events), next: response.next, last: response.last }
     }
 }
 

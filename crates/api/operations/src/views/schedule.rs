@@ -8,7 +8,7 @@ use super::{all, document, job_id, text, time};
 use fleet_protocol::pb::v1;
 
 /// A schedule.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Schedule {
     pub name: String,
@@ -32,7 +32,7 @@ pub struct Schedule {
 }
 
 /// The settings of a schedule.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Plan {
     pub every_ms: Option<u64>,
@@ -127,7 +127,7 @@ impl From<&v1::Schedule> for Schedule {
 }
 
 /// A page of schedules.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 pub struct Schedules {
     pub schedules: Vec<Schedule>,
     /// The page after this one.

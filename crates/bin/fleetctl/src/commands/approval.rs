@@ -5,9 +5,8 @@ mod terminal;
 
 use clap::{Args, Subcommand};
 use fleet_core::Error;
-use fleet_operations::views::{self, Approvals, DecidedApproval};
-use fleet_protocol::FleetClient;
-use fleet_protocol::pb::v1;
+use fleet_operations::approvals::{self, Grant, Page, Which};
+use fleet_operations::views::{Approval, DecidedApproval};
 use serde_json::Value;
 
 use self::form::fields;
@@ -37,12 +36,6 @@ pub(crate) struct At {
     /// Site of the approvals [default: the site of the endpoint]
     #[arg(long)]
     site: Option<String>,
-}
-
-impl At {
-    fn client(&self, session: &Session) -> Result<FleetClient, Error> {
-        session.client_at(self.site.as_deref())
-    }
 }
 
 /// Commands of `approval`.
@@ -101,87 +94,78 @@ pub(crate) struct Decision {
     at: At,
 }
 
+impl Decision {
+    fn input(&self) -> approvals::Decision {
+        let (approval, note) = (self.approval.clone(), self.note.clone().unwrap_or_default());
+        approvals::Decision { approval, note, is_override: self.is_override }
+    }
+}
+
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::List { job, limit, page, at } => {
-            let (decided, job, page) = (job.is_some(), job.unwrap_or_default(), page.unwrap_or_default());
-            let request = v1::ListApprovalsRequest { approval: String::new(), job, decided, page, limit };
-            list(session, &at.client(session)?, request).await
+            let page = Page { job: job.unwrap_or_default(), limit, page: page.unwrap_or_default() };
+            let found = session.run(approvals::LIST, at.site.as_deref(), page).await?;
+            render::data(session.format, &found, || render::columns(&COLUMNS, found.approvals.iter().map(row)))?;
+            render::say_next(session.format, "approvals", found.next.as_deref().unwrap_or_default());
+            Ok(())
         }
         Command::Get { approval, at } => {
-            let approval = find(session, &at.client(session)?, &approval).await?;
-            Ok(render::data(session.format, &views::Approval::from(&approval), || details(&approval))?)
+            let approval = session.run(approvals::GET, at.site.as_deref(), Which { approval }).await?;
+            Ok(render::data(session.format, &approval, || details(&approval))?)
         }
         Command::Grant { decision, data } => {
-            let client = decision.at.client(session)?;
             let data = match data {
                 Some(data) => Some(read_input("", Some(&data))?),
-                None if is_interactive() => ask_for_data(session, &client, &decision.approval).await?,
+                None if is_interactive() => ask_for_data(session, &decision).await?,
                 None => None,
             };
-            let data = data.map(|data| data.to_string().into_bytes()).unwrap_or_default();
-            send(session, &client, decision, v1::ApprovalAction::Grant, data).await
+            let grant = Grant { decision: decision.input(), data };
+            show_decided(session, &session.run(approvals::GRANT, decision.at.site.as_deref(), grant).await?)
         }
         Command::Deny { decision } => {
-            let client = decision.at.client(session)?;
-            send(session, &client, decision, v1::ApprovalAction::Deny, Vec::new()).await
+            show_decided(session, &session.run(approvals::DENY, decision.at.site.as_deref(), decision.input()).await?)
         }
     }
 }
 
-async fn list(session: &Session, client: &FleetClient, request: v1::ListApprovalsRequest) -> Result<(), Failure> {
-    let response = session.call(client.list_approvals(request)).await?;
-    render::data(session.format, &Approvals::from(&response), || {
-        render::columns(&COLUMNS, response.approvals.iter().map(row))
-    })?;
-    render::say_next(session.format, "approvals", &response.next);
-    Ok(())
-}
-
-fn row(approval: &v1::Approval) -> Vec<String> {
+fn row(approval: &Approval) -> Vec<String> {
     vec![
-        views::job_id(&approval.approval_id).unwrap_or_default(),
+        approval.approval_id.clone().unwrap_or_default(),
         approval.title.clone(),
         approvers(approval),
         approval.state.clone(),
-        render::minute(approval.due_ms),
-        render::minute(approval.opened_ms),
+        render::minute_of(approval.due_at.as_deref()),
+        render::minute_of(approval.opened_at.as_deref()),
         approval.workflow.clone(),
-        views::job_id(&approval.job_id).unwrap_or_default(),
+        approval.job_id.clone().unwrap_or_default(),
     ]
 }
 
-fn approvers(approval: &v1::Approval) -> String {
-    if approval.by.is_empty() { "any operator".to_owned() } else { approval.by.join(", ") }
-}
-
-async fn find(session: &Session, client: &FleetClient, approval: &str) -> Result<v1::Approval, Error> {
-    let request = v1::ListApprovalsRequest { approval: approval.to_owned(), ..v1::ListApprovalsRequest::default() };
-    let response = session.call(client.list_approvals(request)).await?;
-    let missing = || crate::error::invalid(format!("the node returned no approval for `{approval}`"));
-    response.approvals.into_iter().next().ok_or_else(missing)
+fn approvers(approval: &Approval) -> String {
+    if approval.approvers.is_empty() { "any operator".to_owned() } else { approval.approvers.join(", ") }
 }
 
 /// An approval as text, with the fields of its form.
-fn details(approval: &v1::Approval) -> String {
+fn details(approval: &Approval) -> String {
     let mut rows = vec![
-        ("approval", views::job_id(&approval.approval_id).unwrap_or_default()),
+        ("approval", approval.approval_id.clone().unwrap_or_default()),
         ("title", approval.title.clone()),
-        ("description", approval.description.clone()),
+        ("description", approval.description.clone().unwrap_or_default()),
         ("state", approval.state.clone()),
         ("approvers", approvers(approval)),
-        ("opened", views::time(approval.opened_ms).unwrap_or_default()),
-        ("due", views::time(approval.due_ms).unwrap_or_default()),
-        ("job", views::job_id(&approval.job_id).unwrap_or_default()),
+        ("opened", approval.opened_at.clone().unwrap_or_default()),
+        ("due", approval.due_at.clone().unwrap_or_default()),
+        ("job", approval.job_id.clone().unwrap_or_default()),
         ("workflow", approval.workflow.clone()),
         ("task", approval.task.clone()),
-        ("decided by", approval.decided_by.clone()),
-        ("decided", views::time(approval.decided_ms).unwrap_or_default()),
+        ("decided by", approval.decided_by.clone().unwrap_or_default()),
+        ("decided", approval.decided_at.clone().unwrap_or_default()),
         ("override", if approval.overridden { "yes".to_owned() } else { String::new() }),
-        ("note", approval.note.clone()),
+        ("note", approval.note.clone().unwrap_or_default()),
     ];
     rows.retain(|(_, value)| !value.is_empty());
-    let fields = fields(&views::document(&approval.form));
+    let fields = fields(&approval.form);
     let mut text = render::list(&rows);
     if !fields.is_empty() {
         let rows = fields.into_iter().map(|field| {
@@ -194,41 +178,22 @@ fn details(approval: &v1::Approval) -> String {
 }
 
 /// The data of the approval's form, typed at this terminal. `None` if there is no form, or if it was decided already.
-async fn ask_for_data(session: &Session, client: &FleetClient, approval: &str) -> Result<Option<Value>, Error> {
-    let approval = find(session, client, approval).await?;
-    if approval.form.is_empty() || approval.decided_ms > 0 {
+async fn ask_for_data(session: &Session, decision: &Decision) -> Result<Option<Value>, Error> {
+    let which = Which { approval: decision.approval.clone() };
+    let approval = session.run(approvals::GET, decision.at.site.as_deref(), which).await?;
+    if approval.form.is_null() || approval.decided_at.is_some() {
         return Ok(None);
     }
     render::say(&render::one_line(&approval.title));
-    terminal::read_form(&views::document(&approval.form)).map(Some)
+    terminal::read_form(&approval.form).map(Some)
 }
 
-async fn send(
-    session: &Session,
-    client: &FleetClient,
-    decision: Decision,
-    action: v1::ApprovalAction,
-    data: Vec<u8>,
-) -> Result<(), Failure> {
-    let Decision { approval, note, is_override, .. } = decision;
-    let request = v1::DecideApprovalRequest {
-        approval,
-        action: action.into(),
-        data,
-        note: note.unwrap_or_default(),
-        r#override: is_override,
-    };
-    let response = session.call(client.decide_approval(request)).await?;
-    let approval = response.approval.clone().unwrap_or_default();
-    render::data(session.format, &DecidedApproval::from(&response), || {
-        format!("{} {}", views::job_id(&approval.approval_id).unwrap_or_default(), approval.state)
-    })?;
-    if !response.changed {
-        let at = views::time(approval.decided_ms).unwrap_or_default();
-        render::say(&render::one_line(&format!(
-            "It was already {} by {} at {at}.",
-            approval.state, approval.decided_by
-        )));
+fn show_decided(session: &Session, decided: &DecidedApproval) -> Result<(), Failure> {
+    let Approval { approval_id, state, decided_by, decided_at, .. } = &decided.approval;
+    let [id, by, at] = [approval_id, decided_by, decided_at].map(|text| text.as_deref().unwrap_or_default());
+    render::data(session.format, decided, || format!("{id} {state}"))?;
+    if !decided.changed {
+        render::say(&render::one_line(&format!("It was already {state} by {by} at {at}.")));
     }
     Ok(())
 }

@@ -3,9 +3,11 @@
 use std::path::Path;
 
 use clap::Subcommand;
-use fleet_core::{Clock, Error, JobId, SystemClock};
-use fleet_operations::views::{self, Events, PublishedEvent, Subscriptions};
-use fleet_protocol::pb::v1;
+use fleet_core::Error;
+use fleet_operations::Nothing;
+use fleet_operations::events::{self, Other, Page, Publication, Subscription};
+use fleet_operations::views::Subscriptions;
+use fleet_operations::views::event::EventOrigin;
 use fleet_workflow::cloud_event::CloudEvent;
 use fleet_workflow::machine::{TaskMilestone, event_type};
 use serde_json::{Map, Value, json};
@@ -108,25 +110,21 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             if tasks {
                 types.extend(TaskMilestone::ALL.map(TaskMilestone::type_name));
             }
-            list(session, v1::ListEventsRequest { types, after, limit, own: false }).await
+            list(session, Page { types, after, limit }).await
         }
-        Command::Subscribe { site, types } => subscribe(session, site, types).await,
-        Command::Unsubscribe { site } => subscribe(session, site, Vec::new()).await,
-        Command::Subscriptions => {
-            let answer = session.call(session.client().list_subscriptions(v1::ListSubscriptionsRequest {})).await?;
-            subscriptions(session, &answer)
+        Command::Subscribe { site, types } => {
+            subscriptions(session, &session.run(events::SUBSCRIBE, None, Subscription { from: site, types }).await?)
         }
+        Command::Unsubscribe { site } => {
+            subscriptions(session, &session.run(events::UNSUBSCRIBE, None, Other { from: site }).await?)
+        }
+        Command::Subscriptions => subscriptions(session, &session.run(events::SUBSCRIPTIONS, None, Nothing {}).await?),
     }
 }
 
-async fn subscribe(session: &Session, site: String, types: Vec<String>) -> Result<(), Failure> {
-    let answer = session.call(session.client().subscribe(v1::SubscribeRequest { site, types })).await?;
-    subscriptions(session, &answer)
-}
-
-fn subscriptions(session: &Session, answer: &v1::ListSubscriptionsResponse) -> Result<(), Failure> {
-    Ok(render::data(session.format, &Subscriptions::from(answer), || {
-        let rows = answer.subscriptions.iter().map(|one| {
+fn subscriptions(session: &Session, all: &Subscriptions) -> Result<(), Failure> {
+    Ok(render::data(session.format, all, || {
+        let rows = all.subscriptions.iter().map(|one| {
             let read = one.read.map_or_else(|| "not connected yet".to_owned(), |read| read.to_string());
             vec![one.site.clone(), one.types.join(", "), read]
         });
@@ -134,25 +132,16 @@ fn subscriptions(session: &Session, answer: &v1::ListSubscriptionsResponse) -> R
     })?)
 }
 
-async fn list(session: &Session, request: v1::ListEventsRequest) -> Result<(), Failure> {
-    let response = session.call(session.client().list_events(request)).await?;
-    render::data(session.format, &Events::from(&response), || {
+async fn list(session: &Session, page: Page) -> Result<(), Failure> {
+    let response = session.run(events::LIST, None, page).await?;
+    render::data(session.format, &response, || {
         let rows = response.events.iter().map(|kept| {
-            let event = views::document(&kept.event);
+            let event = &kept.event;
             let text = |name: &str| event[name].as_str().unwrap_or_default().to_owned();
             let data = if event["data"].is_null() { String::new() } else { event["data"].to_string() };
-            let at = views::time(kept.at_ms).unwrap_or_default();
+            let (at, site) = (kept.at.clone().unwrap_or_default(), kept.site.clone().unwrap_or_default());
             let origin = kept.origin.as_ref().map(origin_in_words).unwrap_or_default();
-            vec![
-                kept.place.to_string(),
-                at,
-                kept.site.clone(),
-                origin,
-                text("type"),
-                text("source"),
-                text("subject"),
-                data,
-            ]
+            vec![kept.place.to_string(), at, site, origin, text("type"), text("source"), text("subject"), data]
         });
         render::columns(&COLUMNS, rows)
     })?;
@@ -163,9 +152,9 @@ async fn list(session: &Session, request: v1::ListEventsRequest) -> Result<(), F
 }
 
 /// An origin in a few words, such as `job of shop`.
-fn origin_in_words(origin: &v1::EventOrigin) -> String {
-    match (origin.kind.as_str(), origin.name.as_str()) {
-        ("job", _) => format!("job of {}", origin.namespace),
+fn origin_in_words(origin: &EventOrigin) -> String {
+    match (origin.kind.as_str(), origin.name.as_deref().unwrap_or_default()) {
+        ("job", _) => format!("job of {}", origin.namespace.as_deref().unwrap_or_default()),
         ("trigger", name) => format!("trigger {name}"),
         ("client", name) if !name.is_empty() => name.to_owned(),
         (kind, _) => kind.to_owned(),
@@ -191,11 +180,9 @@ async fn publish(
             members.insert(name.to_owned(), Value::from(text));
         }
     }
-    let event = complete(members)?;
-    let request = v1::PublishEventRequest { event: event.to_json().to_string().into_bytes() };
-    let response = session.call(session.patient_client().publish_event(request.clone())).await?;
-    let published = PublishedEvent::new(&request, &response);
-    Ok(render::data(session.format, &published, || event.id().to_owned())?)
+    let event = complete(members)?.to_json().as_object().cloned().unwrap_or_default();
+    let published = session.run(events::PUBLISH, None, Publication { event }).await?;
+    Ok(render::data(session.format, &published, || published.id.clone())?)
 }
 
 /// Whether `event` names a file rather than a type. A mistyped file name must not become the type of an empty event.
@@ -207,16 +194,7 @@ fn is_file(event: &str, has_data: bool) -> bool {
 
 /// The event, with defaults for missing attributes.
 fn complete(mut members: Map<String, Value>) -> Result<CloudEvent, Error> {
-    let now = views::time(SystemClock.now().0).unwrap_or_default();
-    let defaults = [
-        ("specversion", "1.0".to_owned()),
-        ("id", JobId::generate().to_string()),
-        ("source", SOURCE.to_owned()),
-        ("time", now),
-    ];
-    for (name, default) in defaults {
-        members.entry(name).or_insert(Value::from(default));
-    }
+    events::complete(&mut members, SOURCE);
     CloudEvent::new(members).map_err(|what| invalid(format!("invalid event: {what}")))
 }
 

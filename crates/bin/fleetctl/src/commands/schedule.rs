@@ -3,19 +3,22 @@
 mod settings;
 
 use clap::{Args, Subcommand};
-use fleet_core::{Error, ErrorKind, JobId, Timestamp};
-use fleet_operations::views::{self, ControlledSchedule, PutSchedule, Schedules, Ticks};
-use fleet_protocol::FleetClient;
-use fleet_protocol::pb::v1;
+use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_operations::Operation;
+use fleet_operations::schedules::{self, Change, New, Page, Preview, Settings};
+use fleet_operations::views::schedule::Tick;
+use fleet_operations::views::{ControlledSchedule, PutSchedule, Schedule, Schedules};
+use fleet_operations::workflows::Source;
+use serde_json::Value;
 
 use crate::commands::confirm;
-use crate::commands::workflow::file_of;
+use crate::commands::workflow::source_of;
 use crate::error::{Failure, invalid};
 use crate::render;
 use crate::session::Session;
 use crate::table::Column;
 
-use settings::{Settings, timing};
+use settings::{SettingFlags, timing};
 
 /// Columns of the list.
 const COLUMNS: [Column; 6] = [
@@ -44,7 +47,7 @@ pub(crate) enum Command {
         workflow: String,
         /// The settings
         #[command(flatten)]
-        settings: Settings,
+        settings: SettingFlags,
         /// Site of the schedule [default: that of the workflow, else the site of the endpoint]
         #[arg(long)]
         site: Option<String>,
@@ -67,7 +70,7 @@ pub(crate) enum Command {
         workflow: Option<String>,
         /// The settings
         #[command(flatten)]
-        settings: Settings,
+        settings: SettingFlags,
     },
     /// Start no jobs until the schedule is resumed
     Pause(Which),
@@ -90,7 +93,7 @@ pub(crate) enum Command {
         name: Option<String>,
         /// The settings
         #[command(flatten)]
-        settings: Settings,
+        settings: SettingFlags,
         /// Number of times, 1 to 1000
         #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=1000))]
         count: u32,
@@ -110,77 +113,86 @@ pub(crate) struct Which {
     site: Option<String>,
 }
 
+impl Which {
+    async fn run<Output: 'static>(
+        &self,
+        session: &Session,
+        operation: Operation<schedules::Which, Output>,
+    ) -> Result<Output, Error> {
+        session.run(operation, self.site.as_deref(), schedules::Which { schedule: self.name.clone() }).await
+    }
+}
+
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::Create { name, workflow, settings, site } => {
-            let client = session.client_at(site.as_deref())?;
-            let plan = Some(settings.plan(&workflow)?);
-            let workflow = file_of(session, &workflow).await?;
-            let request = v1::PutScheduleRequest { name, workflow, plan, create: true, deployed: false };
-            put(session, &client, request).await
+            let (settings, source) = (settings.read(&workflow)?, source_of(session, Some(&workflow)).await?);
+            show_put(session, &session.run(schedules::CREATE, site.as_deref(), New { name, source, settings }).await?)
         }
-        Command::List { site } => list(session, &session.client_at(site.as_deref())?).await,
-        Command::Get(which) => get(session, which).await,
-        Command::Set { schedule, workflow, settings } => {
-            let client = session.client_at(schedule.site.as_deref())?;
-            let plan = settings.plan(workflow.as_deref().unwrap_or_default())?;
-            if workflow.is_none() && plan == v1::SchedulePlan::default() {
+        Command::List { site } => list(session, site.as_deref()).await,
+        Command::Get(which) => {
+            let schedule = which.run(session, schedules::GET).await?;
+            Ok(render::data(session.format, &schedule, || details(&schedule))?)
+        }
+        Command::Set { schedule: Which { name, site }, workflow, settings } => {
+            let settings = settings.read(workflow.as_deref().unwrap_or_default())?;
+            if workflow.is_none() && settings == Settings::default() {
                 return Err(invalid("no setting is given, such as `--cron '0 9 * * *'` or `--overlap skip`").into());
             }
-            let workflow = match workflow {
-                Some(workflow) => file_of(session, &workflow).await?,
-                None => Vec::new(),
-            };
-            let request =
-                v1::PutScheduleRequest { name: schedule.name, workflow, plan: Some(plan), ..Default::default() };
-            put(session, &client, request).await
+            let change = Change { schedule: name, source: source_of(session, workflow.as_deref()).await?, settings };
+            show_put(session, &session.run(schedules::SET, site.as_deref(), change).await?)
         }
-        Command::Pause(which) => control(session, which, v1::ScheduleAction::Pause).await,
-        Command::Resume(which) => control(session, which, v1::ScheduleAction::Resume).await,
-        Command::Trigger(which) => control(session, which, v1::ScheduleAction::Trigger).await,
+        Command::Pause(which) => {
+            control(session, &which, schedules::PAUSE).await?;
+            render::say(&render::one_line(&format!("Paused schedule {}.", which.name)));
+            Ok(())
+        }
+        Command::Resume(which) => {
+            if let Some(schedule) = control(session, &which, schedules::RESUME).await? {
+                render::say(&render::one_line(&format!("Resumed schedule {}. {}", which.name, next(&schedule))));
+            }
+            Ok(())
+        }
+        Command::Trigger(which) => control(session, &which, schedules::TRIGGER).await.map(drop),
         Command::Delete { which, yes } => {
             confirm(yes, &format!("Delete schedule {}?", which.name))?;
-            control(session, which, v1::ScheduleAction::Delete).await
+            control(session, &which, schedules::DELETE).await?;
+            render::say(&render::one_line(&format!("Deleted schedule {}. Its jobs continue.", which.name)));
+            Ok(())
         }
         Command::Preview { name, settings, count, site } => {
-            let request = v1::ListTicksRequest {
-                schedule: name.unwrap_or_default(),
-                plan: Some(settings.plan("")?),
-                count,
-                from_ms: 0,
-                local_zone: local_zone(),
-            };
-            preview(session, &session.client_at(site.as_deref())?, request).await
+            let (schedule, settings) = (name.unwrap_or_default(), settings.read("")?);
+            preview(session, site.as_deref(), Preview { schedule, settings, count, local_zone: local_zone() }).await
         }
     }
 }
 
-/// Creates the schedule of `request`, or changes the existing one.
+/// Creates the schedule `name`, or changes the existing one.
 pub(crate) async fn create_or_change(
     session: &Session,
-    request: v1::PutScheduleRequest,
-) -> Result<v1::PutScheduleResponse, Error> {
-    let client = session.client();
-    let created = session.call(client.put_schedule(v1::PutScheduleRequest { create: true, ..request.clone() })).await;
-    match created {
+    name: &str,
+    source: Source,
+    settings: Settings,
+) -> Result<PutSchedule, Error> {
+    let new = New { name: name.to_owned(), source: source.clone(), settings: settings.clone() };
+    match session.run(schedules::CREATE, None, new).await {
         Err(error) if error.kind == ErrorKind::Conflict => {
-            session.call(client.put_schedule(v1::PutScheduleRequest { create: false, ..request })).await
+            session.run(schedules::SET, None, Change { schedule: name.to_owned(), source, settings }).await
         }
         created => created,
     }
 }
 
-async fn put(session: &Session, client: &FleetClient, request: v1::PutScheduleRequest) -> Result<(), Failure> {
-    let response = session.call(client.put_schedule(request)).await?;
-    render::data(session.format, &PutSchedule::from(&response), String::new)?;
-    render::say(&described(&response));
+fn show_put(session: &Session, put: &PutSchedule) -> Result<(), Failure> {
+    render::data(session.format, put, String::new)?;
+    render::say(&described(put));
     Ok(())
 }
 
 /// The result of a change in a sentence.
-pub(crate) fn described(response: &v1::PutScheduleResponse) -> String {
-    let schedule = response.schedule.clone().unwrap_or_default();
-    let result = match response.result.as_str() {
+pub(crate) fn described(put: &PutSchedule) -> String {
+    let schedule = put.schedule.clone().unwrap_or_default();
+    let result = match put.result.as_str() {
         "created" => "Created schedule",
         "changed" => "Changed schedule",
         _ => "Unchanged: schedule",
@@ -188,96 +200,84 @@ pub(crate) fn described(response: &v1::PutScheduleResponse) -> String {
     render::one_line(&format!("{result} {}. {}", schedule.name, next(&schedule)))
 }
 
-fn next(schedule: &v1::Schedule) -> String {
+fn next(schedule: &Schedule) -> String {
     match next_time(schedule) {
         _ if schedule.paused => "It is paused.".to_owned(),
         Some(next) => format!("Next job: {next}."),
-        None if schedule.plan.as_ref().is_some_and(|plan| plan.on.is_some()) => "It waits for events.".to_owned(),
+        None if !schedule.plan.on.is_null() => "It waits for events.".to_owned(),
         None => "It has no next job.".to_owned(),
     }
 }
 
 /// The time of the next job, in the time zone of the schedule.
-fn next_time(schedule: &v1::Schedule) -> Option<String> {
-    let utc = views::time(schedule.next_ms)?;
-    let zone = schedule.plan.as_ref().and_then(|plan| plan.zone.as_deref()).unwrap_or_default();
+fn next_time(schedule: &Schedule) -> Option<String> {
+    let utc = schedule.next_at.clone()?;
+    let zone = schedule.plan.zone.as_deref().unwrap_or_default();
     if matches!(zone, "" | "UTC") {
         return Some(utc);
     }
-    let local = fleet_schedule::format(Timestamp(schedule.next_ms), zone);
+    let ms = utc.parse::<jiff::Timestamp>().ok().map(|time| time.as_millisecond().unsigned_abs());
+    let local = ms.and_then(|ms| fleet_schedule::format(Timestamp(ms), zone).ok());
     Some(local.map_or(utc, |local| format!("{} ({zone})", local.replace('T', " "))))
 }
 
-async fn list(session: &Session, client: &FleetClient) -> Result<(), Failure> {
-    let mut all = v1::ListSchedulesResponse::default();
-    loop {
-        let request = v1::ListSchedulesRequest { page: all.next, ..v1::ListSchedulesRequest::default() };
-        let page = session.call(client.list_schedules(request)).await?;
-        all.schedules.extend(page.schedules);
-        all.next = page.next;
-        if all.next.is_empty() {
-            break;
-        }
+async fn list(session: &Session, site: Option<&str>) -> Result<(), Failure> {
+    let mut all = Schedules { schedules: Vec::new(), next: Some(String::new()) };
+    while let Some(page) = all.next {
+        let found = session.run(schedules::LIST, site, Page { page, limit: 0 }).await?;
+        all.schedules.extend(found.schedules);
+        all.next = found.next;
     }
-    Ok(render::data(session.format, &Schedules::from(&all), || {
+    Ok(render::data(session.format, &all, || {
         let rows = all.schedules.iter().map(|schedule| {
             vec![
                 schedule.name.clone(),
-                timing(&schedule.plan.clone().unwrap_or_default()),
-                render::minute(schedule.next_ms),
+                timing(&schedule.plan),
+                render::minute_of(schedule.next_at.as_deref()),
                 state(schedule).to_owned(),
                 schedule.missed.to_string(),
-                schedule.workflow.clone(),
+                schedule.workflow.clone().unwrap_or_default(),
             ]
         });
         render::columns(&COLUMNS, rows)
     })?)
 }
 
-fn state(schedule: &v1::Schedule) -> &'static str {
-    let waits_for_events = schedule.plan.as_ref().is_some_and(|plan| plan.on.is_some());
+fn state(schedule: &Schedule) -> &'static str {
     if schedule.paused {
         "paused"
     } else if !schedule.running.is_empty() {
         // It has a job that has not ended, and may not have started.
         "active"
-    } else if schedule.next_ms > 0 || waits_for_events {
+    } else if schedule.next_at.is_some() || !schedule.plan.on.is_null() {
         "waiting"
     } else {
         "ended"
     }
 }
 
-async fn get(session: &Session, which: Which) -> Result<(), Failure> {
-    let client = session.client_at(which.site.as_deref())?;
-    let request = v1::ListSchedulesRequest { name: which.name, ..v1::ListSchedulesRequest::default() };
-    let response = session.call(client.list_schedules(request)).await?;
-    let schedule = response.schedules.first().cloned().unwrap_or_default();
-    Ok(render::data(session.format, &views::Schedule::from(&schedule), || details(&schedule))?)
-}
-
-fn details(schedule: &v1::Schedule) -> String {
-    let plan = schedule.plan.clone().unwrap_or_default();
-    let input = String::from_utf8_lossy(plan.input.as_deref().unwrap_or_default()).into_owned();
+fn details(schedule: &Schedule) -> String {
+    let plan = schedule.plan.clone();
+    let json = |value: &Value| if value.is_null() { String::new() } else { value.to_string() };
     let mut rows = vec![
         ("name", schedule.name.clone()),
-        ("workflow", schedule.workflow.clone()),
-        ("principal", schedule.principal.clone()),
+        ("workflow", schedule.workflow.clone().unwrap_or_default()),
+        ("principal", schedule.principal.clone().unwrap_or_default()),
         ("starts jobs", timing(&plan)),
         ("state", state(schedule).to_owned()),
         ("next job", next_time(schedule).unwrap_or_default()),
-        ("input", input),
+        ("input", json(&plan.input)),
         ("queue", plan.queue.unwrap_or_default()),
         ("overlap", plan.overlap.unwrap_or_default()),
         ("catch up", plan.catch_up.unwrap_or_default()),
-        ("calendar", plan.calendar.unwrap_or_default()),
+        ("calendar", json(&plan.calendar)),
         ("jobs", format!("{} started, {} skipped, {} missed", schedule.started, schedule.skipped, schedule.missed)),
     ];
     rows.retain(|(_, value)| !value.is_empty());
     let recent = schedule.recent.iter().map(|one| {
-        let tick = if one.tick_ms == 0 { one.at_ms } else { one.tick_ms };
+        let tick = one.tick.clone().or_else(|| one.at.clone());
         let result = if one.missed > 1 { format!("{} ({})", one.result, one.missed) } else { one.result.clone() };
-        vec![views::time(tick).unwrap_or_default(), result, views::job_id(&one.job_id).unwrap_or_default()]
+        vec![tick.unwrap_or_default(), result, one.job_id.clone().unwrap_or_default()]
     });
     let recent: Vec<_> = recent.collect();
     if recent.is_empty() {
@@ -286,31 +286,24 @@ fn details(schedule: &v1::Schedule) -> String {
     format!("{}\n\n{}", render::list(&rows), render::table(&["TIME", "RESULT", "JOB"], recent))
 }
 
-async fn control(session: &Session, which: Which, action: v1::ScheduleAction) -> Result<(), Failure> {
-    let client = session.client_at(which.site.as_deref())?;
-    let is_trigger = action == v1::ScheduleAction::Trigger;
-    let job_id = if is_trigger { JobId::generate().as_bytes().to_vec() } else { Vec::new() };
-    let request = v1::ControlScheduleRequest { name: which.name.clone(), action: action.into(), job_id };
-    let response = session.call(client.control_schedule(request)).await?;
-    let view = ControlledSchedule::new(&which.name, &response);
-    render::data(session.format, &view, || views::job_id(&response.job_id).unwrap_or_default())?;
-    let name = render::one_line(&which.name);
-    match (action, &response.schedule) {
-        (v1::ScheduleAction::Delete, _) => render::say(&format!("Deleted schedule {name}. Its jobs continue.")),
-        (v1::ScheduleAction::Pause, _) => render::say(&format!("Paused schedule {name}.")),
-        (v1::ScheduleAction::Resume, Some(schedule)) => {
-            render::say(&format!("Resumed schedule {name}. {}", next(schedule)));
-        }
-        _ => {}
-    }
-    Ok(())
+/// Runs `operation`, prints its result, and returns the schedule unless it was deleted.
+async fn control(
+    session: &Session,
+    which: &Which,
+    operation: Operation<schedules::Which, ControlledSchedule>,
+) -> Result<Option<Schedule>, Failure> {
+    let controlled = which.run(session, operation).await?;
+    render::data(session.format, &controlled, || controlled.job_id.clone().unwrap_or_default())?;
+    Ok(controlled.schedule)
 }
 
-async fn preview(session: &Session, client: &FleetClient, request: v1::ListTicksRequest) -> Result<(), Failure> {
-    let response = session.call(client.list_ticks(request.clone())).await?;
-    let local_zone = Some(&request.local_zone).filter(|zone| !zone.is_empty() && **zone != response.zone);
-    render::data(session.format, &Ticks::from(&response), || {
-        let (mut columns, mut rows) = (TICK_COLUMNS.to_vec(), response.ticks.iter().map(tick_row).collect::<Vec<_>>());
+async fn preview(session: &Session, site: Option<&str>, preview: Preview) -> Result<(), Failure> {
+    let local_zone = preview.local_zone.clone();
+    let found = session.run(schedules::PREVIEW, site, preview).await?;
+    let zone = found.zone.as_deref().unwrap_or_default();
+    let local_zone = Some(local_zone).filter(|local| !local.is_empty() && local != zone);
+    render::data(session.format, &found, || {
+        let (mut columns, mut rows) = (TICK_COLUMNS.to_vec(), found.ticks.iter().map(tick_row).collect::<Vec<_>>());
         if local_zone.is_none() {
             columns.remove(1);
             rows.iter_mut().for_each(|row| drop(row.remove(1)));
@@ -318,14 +311,14 @@ async fn preview(session: &Session, client: &FleetClient, request: v1::ListTicks
         render::columns(&columns, rows)
     })?;
     let local = local_zone.map(|zone| format!(", local time in {zone}")).unwrap_or_default();
-    let first = if response.ticks.is_empty() { "No further times. " } else { "" };
-    render::say(&format!("{first}Time in {}{local}.", response.zone));
+    let first = if found.ticks.is_empty() { "No further times. " } else { "" };
+    render::say(&format!("{first}Time in {zone}{local}."));
     Ok(())
 }
 
-fn tick_row(tick: &v1::Tick) -> Vec<String> {
-    let readable = |time: &str| time.replace('T', " ");
-    vec![readable(&tick.time), readable(&tick.local), tick.note.clone()]
+fn tick_row(tick: &Tick) -> Vec<String> {
+    let readable = |time: &Option<String>| time.as_deref().unwrap_or_default().replace('T', " ");
+    vec![readable(&tick.time), readable(&tick.local), tick.note.clone().unwrap_or_default()]
 }
 
 /// The time zone of this machine or of `TZ`; empty if it has no IANA name.
@@ -335,6 +328,8 @@ fn local_zone() -> String {
 
 #[cfg(test)]
 mod tests {
+    use fleet_protocol::pb::v1;
+
     use super::*;
     use crate::table::{Long, format};
 
@@ -346,7 +341,7 @@ mod tests {
             note: "02:30 is skipped by the clock change".to_owned(),
             ..v1::Tick::default()
         };
-        let text = format(&TICK_COLUMNS, vec![tick_row(&tick)], Long::Cut, Some(80));
+        let text = format(&TICK_COLUMNS, vec![tick_row(&Tick::from(&tick))], Long::Cut, Some(80));
         assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
         assert!(text.contains("2026-03-29 03:00:00+02:00") && text.contains("02:30 is skipped"), "{text}");
     }
@@ -355,7 +350,7 @@ mod tests {
     fn next_job_is_shown_in_the_zone_of_the_schedule() {
         let next = |zone: Option<&str>, next_ms| {
             let plan = Some(v1::SchedulePlan { zone: zone.map(str::to_owned), ..v1::SchedulePlan::default() });
-            next_time(&v1::Schedule { plan, next_ms, ..v1::Schedule::default() })
+            next_time(&Schedule::from(&v1::Schedule { plan, next_ms, ..v1::Schedule::default() }))
         };
         let local = next(Some("Europe/Berlin"), 1_797_773_618_000);
         assert_eq!(local.as_deref(), Some("2026-12-20 14:33:38+01:00 (Europe/Berlin)"));
@@ -365,6 +360,7 @@ mod tests {
 
     #[test]
     fn schedule_without_further_jobs_has_ended() {
+        let state = |schedule: &v1::Schedule| state(&schedule.into());
         let mut schedule = v1::Schedule { next_ms: 5, ..v1::Schedule::default() };
         assert_eq!(state(&schedule), "waiting");
         schedule.next_ms = 0;

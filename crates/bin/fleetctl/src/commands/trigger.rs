@@ -3,13 +3,15 @@
 mod settings;
 
 use clap::{Args, Subcommand};
-use fleet_operations::views::{self, Triggers};
-use fleet_protocol::pb::v1;
-use uuid::Uuid;
+use fleet_core::Error;
+use fleet_operations::triggers::{self, Change, New, Settings};
+use fleet_operations::views::Trigger;
+use fleet_operations::views::trigger::Webhook;
+use fleet_operations::{Nothing, Operation, nodes};
 
-use self::settings::Settings;
+use self::settings::SettingFlags;
 use crate::commands::confirm;
-use crate::commands::workflow::file_of;
+use crate::commands::workflow::source_of;
 use crate::error::{Failure, invalid};
 use crate::render;
 use crate::session::Session;
@@ -46,7 +48,7 @@ pub(crate) enum Command {
         files: Option<String>,
         /// The settings
         #[command(flatten)]
-        settings: Box<Settings>,
+        settings: Box<SettingFlags>,
         /// Site of the trigger [default: the site of the endpoint]
         #[arg(long)]
         site: Option<String>,
@@ -69,7 +71,7 @@ pub(crate) enum Command {
         files: Option<String>,
         /// The new settings
         #[command(flatten)]
-        settings: Box<Settings>,
+        settings: Box<SettingFlags>,
     },
     /// Create events again; files that arrived in between are reported now
     Enable(Which),
@@ -96,8 +98,18 @@ pub(crate) struct Which {
     site: Option<String>,
 }
 
+impl Which {
+    async fn run<Output: 'static>(
+        &self,
+        session: &Session,
+        operation: Operation<triggers::Which, Output>,
+    ) -> Result<Output, Error> {
+        session.run(operation, self.site.as_deref(), triggers::Which { trigger: self.name.clone() }).await
+    }
+}
+
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
-    match command {
+    let trigger = match command {
         Command::Create { name, webhook, files, settings, site } => {
             if webhook && settings.auth.is_none() {
                 let error = invalid("a webhook needs `--auth`: how its callers identify themselves");
@@ -105,118 +117,80 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
                     "Add `--auth header`, `basic`, `hmac` or `jwt`, or `--auth none` to accept every caller.";
                 return Err(error.with_next_step(next_step).into());
             }
-            let message = v1::TriggerSettings {
-                source: Some(if webhook { "webhook" } else { "files" }.to_owned()),
-                directory: files,
-                ..settings.message()?
-            };
-            create(session, &Which { name, site }, message, settings.workflow.as_deref()).await
+            let (workflow, settings) = (&settings.workflow, settings.read(files)?);
+            let new = New { name, source: source_of(session, workflow.as_deref()).await?, settings };
+            return create(session, site.as_deref(), new).await;
         }
         Command::List { site } => {
-            let client = session.client_at(site.as_deref())?;
-            let response = session.call(client.list_triggers(v1::ListTriggersRequest::default())).await?;
-            let table = || render::columns(&COLUMNS, response.triggers.iter().map(row));
-            Ok(render::data(session.format, &Triggers::from(&response), table)?)
+            let all = session.run(triggers::LIST, site.as_deref(), Nothing {}).await?;
+            return Ok(render::data(session.format, &all, || render::columns(&COLUMNS, all.triggers.iter().map(row)))?);
         }
-        Command::Get(which) => {
-            let client = session.client_at(which.site.as_deref())?;
-            let response = session.call(client.list_triggers(v1::ListTriggersRequest { name: which.name })).await?;
-            response.triggers.iter().try_for_each(|trigger| show(session, trigger))
-        }
+        Command::Get(which) => which.run(session, triggers::GET).await?,
         Command::Set { which, files, settings } => {
-            let message = v1::TriggerSettings { directory: files, ..settings.message()? };
-            if settings.workflow.is_none() && message == v1::TriggerSettings::default() {
+            let (workflow, settings) = (&settings.workflow, settings.read(files)?);
+            if workflow.is_none() && settings == Settings::default() {
                 let error = invalid("no change given");
                 return Err(error.with_next_step("Run `fleetctl trigger set --help` for the settings.").into());
             }
-            let trigger = put(session, &which, message, settings.workflow.as_deref(), false).await?;
-            show(session, &trigger)
+            let change =
+                Change { trigger: which.name, source: source_of(session, workflow.as_deref()).await?, settings };
+            session.run(triggers::SET, which.site.as_deref(), change).await?
         }
-        Command::Enable(which) => show(session, &control(session, which, v1::TriggerAction::Enable).await?),
-        Command::Disable(which) => show(session, &control(session, which, v1::TriggerAction::Disable).await?),
+        Command::Enable(which) => which.run(session, triggers::ENABLE).await?,
+        Command::Disable(which) => which.run(session, triggers::DISABLE).await?,
         Command::Delete { which, yes } => {
             confirm(yes, &format!("Delete trigger {}?", which.name))?;
-            let trigger = control(session, which, v1::TriggerAction::Delete).await?;
-            render::data(session.format, &views::Trigger::from(&trigger), String::new)?;
+            let trigger = which.run(session, triggers::DELETE).await?;
+            render::data(session.format, &trigger, String::new)?;
             render::say(&format!("Deleted trigger {}.", trigger.name));
-            Ok(())
+            return Ok(());
         }
-    }
+    };
+    Ok(render::data(session.format, &trigger, || details(&trigger))?)
 }
 
-async fn create(
-    session: &Session,
-    which: &Which,
-    mut message: v1::TriggerSettings,
-    workflow: Option<&str>,
-) -> Result<(), Failure> {
-    let generated = match message.auth.as_deref() {
-        None | Some("none") => None,
-        Some(_) if message.secret.is_some() => None,
-        Some("basic") => Some(format!("webhook:{}", Uuid::new_v4().simple())),
-        Some(_) => Some(Uuid::new_v4().simple().to_string()),
+async fn create(session: &Session, site: Option<&str>, mut new: New) -> Result<(), Failure> {
+    let has_secret = new.settings.secret.is_some();
+    let generated = new.settings.auth.as_deref().filter(|_| !has_secret).and_then(Settings::random_secret);
+    new.settings.secret = new.settings.secret.or_else(|| generated.clone());
+    let trigger = session.run(triggers::CREATE, site, new).await?;
+    let url = match &trigger.webhook {
+        Some(webhook) => url(session, site, webhook).await,
+        None => String::new(),
     };
-    if generated.is_some() {
-        message.secret.clone_from(&generated);
-    }
-    let (is_webhook, has_secret) = (message.directory.is_none(), message.secret.is_some());
-    let trigger = put(session, which, message, workflow, true).await?;
-    let url = if is_webhook { url(session, which).await } else { String::new() };
-    render::data(session.format, &views::Trigger::from(&trigger), || url.clone())?;
+    render::data(session.format, &trigger, || url.clone())?;
     render::say(&format!("Created trigger {}.", trigger.name));
-    if is_webhook {
+    if let Some(webhook) = &trigger.webhook {
         render::say("Call it on the machine of a node:");
         match generated {
             Some(secret) => render::say(&format!("  SECRET='{secret}'  # shown only now")),
             None if has_secret => render::say("  SECRET='…'  # the given secret"),
             None => {}
         }
-        render::say(&format!("  {}", curl(&trigger.settings.unwrap_or_default(), &url)));
+        render::say(&format!("  {}", curl(webhook, &url)));
     }
     Ok(())
 }
 
-async fn put(
-    session: &Session,
-    which: &Which,
-    settings: v1::TriggerSettings,
-    workflow: Option<&str>,
-    create: bool,
-) -> Result<v1::Trigger, Failure> {
-    let workflow = match workflow {
-        Some(workflow) => file_of(session, workflow).await?,
-        None => Vec::new(),
-    };
-    let client = session.client_at(which.site.as_deref())?;
-    let request = v1::PutTriggerRequest { name: which.name.clone(), settings: Some(settings), create, workflow };
-    Ok(session.call(client.put_trigger(request)).await?)
-}
-
-async fn control(session: &Session, which: Which, action: v1::TriggerAction) -> Result<v1::Trigger, Failure> {
-    let client = session.client_at(which.site.as_deref())?;
-    let request = v1::ControlTriggerRequest { name: which.name, action: action.into() };
-    Ok(session.call(client.control_trigger(request)).await?)
-}
-
 /// The address of a webhook for programs on the machine of a node.
-async fn url(session: &Session, which: &Which) -> String {
-    let client = session.client();
-    let nodes = match which.site {
-        None => session.call(client.list_nodes(v1::ListNodesRequest {})).await.unwrap_or_default().nodes,
+async fn url(session: &Session, site: Option<&str>, webhook: &Webhook) -> String {
+    let nodes = match site {
+        None => session.run(nodes::LIST, None, Nothing {}).await.map(|found| found.nodes).unwrap_or_default(),
         Some(_) => Vec::new(),
     };
-    let called = nodes.iter().find(|node| client.endpoints().contains(&node.address)).or(nodes.first());
-    let port = called.and_then(|node| node.http_address.rsplit_once(':')).map_or(HTTP_PORT, |(_, port)| port);
-    format!("http://127.0.0.1:{port}/hooks/{}", which.name)
+    let is_called = |address: &String| session.client().endpoints().contains(address);
+    let called = nodes.iter().find(|node| node.address.as_ref().is_some_and(is_called)).or(nodes.first());
+    let port = called.and_then(|node| node.http_address.as_ref()?.rsplit_once(':')).map_or(HTTP_PORT, |(_, port)| port);
+    format!("http://127.0.0.1:{port}{}", webhook.path)
 }
 
 /// A command that calls the webhook. The secret is in the variable `SECRET`.
-fn curl(settings: &v1::TriggerSettings, url: &str) -> String {
-    let method = settings.methods.as_deref().unwrap_or_default().split(',').next().unwrap_or_default();
+fn curl(webhook: &Webhook, url: &str) -> String {
+    let method = webhook.methods.first().map_or("", String::as_str);
     let method = if method == "POST" { String::new() } else { format!(" -X {method}") };
-    let header = settings.header.as_deref().unwrap_or_default();
+    let header = webhook.header.as_deref().unwrap_or_default();
     let body = r#"{"order": 7}"#;
-    let auth = match settings.auth.as_deref().unwrap_or_default() {
+    let auth = match webhook.auth.as_deref().unwrap_or_default() {
         "basic" => r#" -u "$SECRET""#.to_owned(),
         "header" => format!(r#" -H "{header}: $SECRET""#),
         "hmac" => {
@@ -229,84 +203,89 @@ fn curl(settings: &v1::TriggerSettings, url: &str) -> String {
     format!("curl{method}{auth} -H 'Content-Type: application/json' -d '{body}' {url}")
 }
 
-fn show(session: &Session, trigger: &v1::Trigger) -> Result<(), Failure> {
-    Ok(render::data(session.format, &views::Trigger::from(trigger), || details(trigger))?)
-}
-
 /// The source of the events in a few words.
-fn source(settings: &v1::TriggerSettings) -> String {
-    let text = |text: &Option<String>| text.clone().unwrap_or_default();
-    match &settings.directory {
-        Some(directory) => format!("files {} in {directory}", text(&settings.patterns)),
-        None => format!("webhook, auth {}", text(&settings.auth)),
+fn source(trigger: &Trigger) -> String {
+    let auth = trigger.webhook.as_ref().and_then(|webhook| webhook.auth.as_deref()).unwrap_or_default();
+    match &trigger.files {
+        Some(files) => {
+            format!("files {} in {}", files.patterns.join(","), files.directory.as_deref().unwrap_or_default())
+        }
+        None => format!("webhook, auth {auth}"),
     }
 }
 
-fn state(trigger: &v1::Trigger) -> &'static str {
+fn state(trigger: &Trigger) -> &'static str {
     if trigger.enabled { "enabled" } else { "disabled" }
 }
 
-fn row(trigger: &v1::Trigger) -> Vec<String> {
+fn row(trigger: &Trigger) -> Vec<String> {
     vec![
         trigger.name.clone(),
-        source(&trigger.settings.clone().unwrap_or_default()),
+        source(trigger),
         state(trigger).to_owned(),
         trigger.fired.to_string(),
-        render::minute(trigger.last_ms),
-        trigger.workflow.clone(),
-        trigger.error.clone(),
+        render::minute_of(trigger.last_at.as_deref()),
+        trigger.workflow.clone().unwrap_or_default(),
+        trigger.error.clone().unwrap_or_default(),
     ]
 }
 
-fn details(trigger: &v1::Trigger) -> String {
-    let settings = trigger.settings.clone().unwrap_or_default();
+fn details(trigger: &Trigger) -> String {
     let time = |milliseconds: Option<u64>| milliseconds.filter(|time| *time > 0).map(render::duration);
-    let flag = |flag: Option<bool>| flag.map(|flag| if flag { "yes" } else { "no" }.to_owned());
-    let path = settings.directory.is_none().then(|| format!("/hooks/{}", trigger.name));
-    let rows = [
+    let flag = |flag: bool| Some(if flag { "yes" } else { "no" }.to_owned());
+    let mut rows = vec![
         ("trigger", Some(trigger.name.clone())),
-        ("site", Some(trigger.site.clone())),
+        ("site", trigger.site.clone()),
         ("state", Some(state(trigger).to_owned())),
-        ("source", Some(source(&settings))),
-        ("path", path),
-        ("methods", settings.methods),
-        ("header", settings.header),
-        ("audience", settings.audience),
-        ("largest body", settings.body_bytes_max.map(|bytes| format!("{bytes} bytes"))),
-        ("waits for the job", flag(settings.wait)),
-        ("delivery header", settings.delivery_header),
-        ("recursive", flag(settings.recursive)),
-        ("tags", settings.tags),
-        ("stable for", time(settings.stable_ms)),
-        ("shared", flag(settings.shared)),
-        ("cooldown", time(settings.cooldown_ms)),
-        ("event type", settings.event_type),
-        ("workflow", Some(trigger.workflow.clone())),
-        ("principal", Some(trigger.principal.clone())),
-        ("events", Some(trigger.fired.to_string())),
-        ("last event", views::time(trigger.last_ms)),
-        ("last error", Some(trigger.error.clone())),
+        ("source", Some(source(trigger))),
     ];
+    if let Some(webhook) = trigger.webhook.clone() {
+        rows.extend([
+            ("path", Some(webhook.path)),
+            ("methods", Some(webhook.methods.join(","))),
+            ("header", webhook.header),
+            ("audience", webhook.audience),
+            ("largest body", webhook.max_body_bytes.map(|bytes| format!("{bytes} bytes"))),
+            ("waits for the job", flag(webhook.wait)),
+            ("delivery header", webhook.delivery_header),
+        ]);
+    }
+    if let Some(files) = &trigger.files {
+        rows.extend([("recursive", flag(files.recursive)), ("tags", Some(files.tags.join(",")))]);
+        rows.extend([("stable for", time(files.stable_ms)), ("shared", flag(files.shared))]);
+    }
+    rows.extend([
+        ("cooldown", time(trigger.cooldown_ms)),
+        ("event type", trigger.event_type.clone()),
+        ("workflow", trigger.workflow.clone()),
+        ("principal", trigger.principal.clone()),
+        ("events", Some(trigger.fired.to_string())),
+        ("last event", trigger.last_at.clone()),
+        ("last error", trigger.error.clone()),
+    ]);
     let rows = rows.into_iter().filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)));
     render::list(&rows.collect::<Vec<_>>())
 }
 
 #[cfg(test)]
 mod tests {
+    use fleet_protocol::pb::v1;
+
     use super::*;
     use crate::table::{Long, format};
 
-    fn trigger(settings: v1::TriggerSettings) -> v1::Trigger {
-        v1::Trigger {
+    fn trigger(settings: v1::TriggerSettings) -> Trigger {
+        let source = text(if settings.directory.is_some() { "files" } else { "webhook" });
+        Trigger::from(&v1::Trigger {
             name: "orders".to_owned(),
-            settings: Some(settings),
+            settings: Some(v1::TriggerSettings { source, ..settings }),
             enabled: true,
             fired: 7,
             last_ms: 1_797_773_618_250,
             error: "node-1: cannot read /data/in: No such file or directory (os error 2)".to_owned(),
             workflow: "shop/import:1.0.0".to_owned(),
             ..v1::Trigger::default()
-        }
+        })
     }
 
     fn text(text: &str) -> Option<String> {
@@ -342,7 +321,7 @@ mod tests {
                 header: text("x-api-key"),
                 ..v1::TriggerSettings::default()
             };
-            curl(&settings, "http://a")
+            curl(&trigger(settings).webhook.expect("it is a webhook"), "http://a")
         };
         let end = r#"-H 'Content-Type: application/json' -d '{"order": 7}' http://a"#;
         assert_eq!(curl("none", "POST,PUT"), format!("curl {end}"));

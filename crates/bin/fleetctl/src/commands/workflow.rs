@@ -8,10 +8,9 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views::{self, DeletedWorkflow, DeployedWorkflows, Workflows};
-use fleet_operations::workflows::Source;
-use fleet_protocol::FleetClient;
-use fleet_protocol::pb::v1;
+use fleet_operations::schedules::{self, Preview, Settings};
+use fleet_operations::views::{DeployedWorkflow, DeployedWorkflows};
+use fleet_operations::workflows::{self, Deployment, List, Source, Which};
 use serde_json::Value;
 
 use crate::commands::schedule::{create_or_change, described};
@@ -106,16 +105,14 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let deployed = deploy(session, files.clone()).await?;
             print_deployed(session, &deployed)?;
             match plan {
-                Some(plan) => schedule(session, &plan, &deployed, files).await,
+                Some(plan) => schedule(session, &plan, &deployed.workflows, files).await,
                 None => Ok(()),
             }
         }
         Command::List { namespace } => list(session, namespace.unwrap_or_default()).await,
         Command::Get { workflow } => {
-            let name = Name::parse(&workflow)?;
-            let found = session.call(find(session.client(), &name)).await?;
-            let text = String::from_utf8_lossy(&found.file);
-            Ok(render::file(session.format, &views::Workflow::with_file(&found), &text)?)
+            let found = session.run(workflows::GET, None, parse_name(&workflow)?).await?;
+            Ok(render::file(session.format, &found, found.file.as_deref().unwrap_or_default())?)
         }
         Command::Delete { workflow } => delete(session, &workflow).await,
         Command::Convert(flags) => converting::run(&flags, session.format),
@@ -124,40 +121,27 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
     }
 }
 
-/// The name of a workflow, with or without a version.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Name {
-    namespace: String,
-    name: String,
-    /// Empty means the latest release.
-    version: String,
-}
-
-impl Name {
-    /// Reads `namespace/name[:version]`.
-    fn parse(text: &str) -> Result<Self, Error> {
-        let refused = || invalid(format!("`{text}` is not NAMESPACE/NAME or NAMESPACE/NAME:VERSION"));
-        let (namespace, rest) = text.split_once('/').ok_or_else(refused)?;
-        let (name, version) = rest.split_once(':').unwrap_or((rest, ""));
-        let is_part = |part: &str| !part.is_empty() && !part.contains(['/', ':']);
-        if !is_part(namespace) || !is_part(name) || rest.ends_with(':') || version.contains(['/', ':']) {
-            return Err(refused());
-        }
-        Ok(Self { namespace: namespace.to_owned(), name: name.to_owned(), version: version.to_owned() })
+/// Reads `namespace/name[:version]`.
+fn parse_name(text: &str) -> Result<Which, Error> {
+    let refused = || invalid(format!("`{text}` is not NAMESPACE/NAME or NAMESPACE/NAME:VERSION"));
+    let (namespace, rest) = text.split_once('/').ok_or_else(refused)?;
+    let (name, version) = rest.split_once(':').unwrap_or((rest, ""));
+    let is_part = |part: &str| !part.is_empty() && !part.contains(['/', ':']);
+    if !is_part(namespace) || !is_part(name) || rest.ends_with(':') || version.contains(['/', ':']) {
+        return Err(refused());
     }
-}
-
-/// The workflow called `name`, with its file.
-async fn find(client: &FleetClient, name: &Name) -> Result<v1::Workflow, Error> {
-    let Name { namespace, name, version } = name.clone();
-    client.get_workflow(v1::GetWorkflowRequest { namespace, name, version }).await
+    Ok(Which { namespace: namespace.to_owned(), name: name.to_owned(), version: version.to_owned() })
 }
 
 /// The workflow file `given`, or the deployed workflow with that name if there is no such file.
 pub(crate) async fn file_of(session: &Session, given: &str) -> Result<Vec<u8>, Error> {
     let is_file = given == STDIN || Path::new(given).exists();
-    match Name::parse(given) {
-        Ok(name) if !is_file => Ok(session.call(find(&session.patient_client(), &name)).await?.file),
+    match parse_name(given) {
+        Ok(name) if !is_file => {
+            // This is part of new work, so it also waits for a node that restarts.
+            let found = session.call(workflows::GET.call(session.calls(), name)).await?;
+            Ok(found.file.unwrap_or_default().into_bytes())
+        }
         _ => read_workflow(given),
     }
 }
@@ -183,14 +167,15 @@ impl Start {
     }
 
     /// The settings of the schedules, if there are any. The fleet has checked them.
-    async fn plan(self, session: &Session) -> Result<Option<v1::SchedulePlan>, Error> {
+    async fn plan(self, session: &Session) -> Result<Option<Settings>, Error> {
         let Some(cron) = self.cron else { return Ok(None) };
         if self.trigger.as_deref() != Some("schedule") {
             return Err(invalid("`--cron` needs `--trigger schedule`"));
         }
-        let plan = v1::SchedulePlan { cron: Some(cron), zone: self.timezone, ..v1::SchedulePlan::default() };
-        let request = v1::ListTicksRequest { plan: Some(plan.clone()), count: 1, ..v1::ListTicksRequest::default() };
-        session.call(session.client().list_ticks(request)).await?;
+        let plan = Settings { cron: Some(cron), zone: self.timezone, ..Settings::default() };
+        session
+            .run(schedules::PREVIEW, None, Preview { settings: plan.clone(), count: 1, ..Preview::default() })
+            .await?;
         Ok(Some(plan))
     }
 }
@@ -198,14 +183,14 @@ impl Start {
 /// Creates or changes schedules with the names of the `deployed` workflows. `files` are theirs.
 async fn schedule(
     session: &Session,
-    plan: &v1::SchedulePlan,
-    deployed: &[v1::DeployedWorkflow],
+    plan: &Settings,
+    deployed: &[DeployedWorkflow],
     files: Vec<Vec<u8>>,
 ) -> Result<(), Failure> {
     for (one, workflow) in deployed.iter().zip(files) {
-        let name = one.workflow.split(':').next().unwrap_or_default().to_owned();
-        let request = v1::PutScheduleRequest { name, workflow, plan: Some(plan.clone()), ..Default::default() };
-        render::say(&described(&create_or_change(session, request).await?));
+        let name = one.workflow.split(':').next().unwrap_or_default();
+        let source = Source { bytes: Some(workflow), ..Source::default() };
+        render::say(&described(&create_or_change(session, name, source, plan.clone()).await?));
     }
     Ok(())
 }
@@ -225,37 +210,40 @@ fn check(files: &[(&str, Vec<u8>)]) -> Result<(), Failure> {
 }
 
 /// Deploys `files` in as many requests as needed.
-async fn deploy(session: &Session, files: Vec<Vec<u8>>) -> Result<Vec<v1::DeployedWorkflow>, Error> {
+async fn deploy(session: &Session, files: Vec<Vec<u8>>) -> Result<DeployedWorkflows, Error> {
     let mut deployed = Vec::new();
-    let mut piece: Vec<Vec<u8>> = Vec::new();
+    let mut piece: Vec<String> = Vec::new();
     let mut files = files.into_iter().peekable();
     while let Some(file) = files.next() {
-        piece.push(file);
-        let bytes: usize = piece.iter().map(Vec::len).sum();
+        piece.push(String::from_utf8(file).map_err(|source| invalid("a workflow is not UTF-8").with_source(source))?);
+        let bytes: usize = piece.iter().map(String::len).sum();
         let is_full = files.peek().is_none_or(|next| bytes + next.len() > DEPLOYMENT_BYTES_MAX);
         if is_full || piece.len() >= DEPLOYMENT_FILES_MAX {
             let count = deployed.len();
             interruption::advise(format!("{count} workflows were deployed. Check `fleetctl workflow list`."))?;
-            let request = v1::DeployRequest { files: std::mem::take(&mut piece) };
-            deployed.extend(session.call(session.client().deploy(request)).await?.workflows);
+            let deployment = Deployment { files: std::mem::take(&mut piece) };
+            deployed.extend(session.run(workflows::DEPLOY, None, deployment).await?.workflows);
         }
     }
-    Ok(deployed)
+    Ok(DeployedWorkflows { workflows: deployed })
 }
 
-fn print_deployed(session: &Session, deployed: &[v1::DeployedWorkflow]) -> Result<(), Failure> {
-    render::data(session.format, &DeployedWorkflows::from(deployed), || {
-        let line = |one: &v1::DeployedWorkflow| {
-            let note = if one.is_new { "" } else { " (already deployed)" };
+fn print_deployed(session: &Session, all: &DeployedWorkflows) -> Result<(), Failure> {
+    let deployed = &all.workflows;
+    render::data(session.format, all, || {
+        let line = |one: &DeployedWorkflow| {
+            let note = if one.new { "" } else { " (already deployed)" };
             render::one_line(&format!("{}{note}", one.workflow))
         };
         deployed.iter().map(line).collect::<Vec<_>>().join("\n")
     })?;
-    for one in deployed.iter().filter(|one| !matches!(one.schedule.as_str(), "" | "unchanged")) {
-        render::say(&render::one_line(&format!("Schedule of {}: {}.", one.workflow, one.schedule)));
+    for one in deployed {
+        if let Some(change) = one.schedule.as_ref().filter(|change| *change != "unchanged") {
+            render::say(&render::one_line(&format!("Schedule of {}: {change}.", one.workflow)));
+        }
     }
-    let failed = deployed.iter().filter(|one| !one.schedule_error.is_empty());
-    let errors: Vec<String> = failed.map(|one| format!("{}: {}", one.workflow, one.schedule_error)).collect();
+    let failure = |one: &DeployedWorkflow| Some(format!("{}: {}", one.workflow, one.schedule_error.as_ref()?));
+    let errors: Vec<String> = deployed.iter().filter_map(failure).collect();
     if errors.is_empty() {
         return Ok(());
     }
@@ -265,56 +253,39 @@ fn print_deployed(session: &Session, deployed: &[v1::DeployedWorkflow]) -> Resul
 }
 
 async fn list(session: &Session, namespace: String) -> Result<(), Failure> {
-    let workflows = session.call(all(session.client(), namespace, false)).await?;
-    render::data(session.format, &Workflows::from(&workflows[..]), || {
-        let rows = workflows.iter().map(|one| {
-            let deployed = views::time(one.deployed_ms).unwrap_or_default();
+    let all = session.run(workflows::LIST, None, List { namespace, with_files: false }).await?;
+    render::data(session.format, &all, || {
+        let rows = all.workflows.iter().map(|one| {
+            let deployed = one.deployed_at.clone().unwrap_or_default();
             let name = format!("{}/{}", one.namespace, one.name);
-            let by = format!("{}{}", one.deployed_by, if one.untrusted { " (untrusted)" } else { "" });
-            vec![name, one.version.clone(), one.file_bytes.to_string(), deployed, by]
+            let by = one.deployed_by.clone().unwrap_or_default() + if one.trusted { "" } else { " (untrusted)" };
+            vec![name, one.version.clone(), one.bytes.to_string(), deployed, by]
         });
         render::table(&["WORKFLOW", "VERSION", "BYTES", "DEPLOYED", "BY"], rows)
     })?;
     Ok(())
 }
 
-/// All workflows of `namespace`, or of every namespace if it is empty.
-async fn all(client: &FleetClient, namespace: String, with_files: bool) -> Result<Vec<v1::Workflow>, Error> {
-    let mut workflows = Vec::new();
-    let mut page = String::new();
-    loop {
-        let request = v1::ListWorkflowsRequest { namespace: namespace.clone(), page, limit: 0, with_files };
-        let response = client.list_workflows(request).await?;
-        workflows.extend(response.workflows);
-        if response.next.is_empty() {
-            return Ok(workflows);
-        }
-        page = response.next;
-    }
-}
-
 async fn delete(session: &Session, workflow: &str) -> Result<(), Failure> {
-    let Name { namespace, name, version } = Name::parse(workflow)?;
-    if version.is_empty() {
+    let which = parse_name(workflow)?;
+    if which.version.is_empty() {
         let error = invalid(format!("`{workflow}` has no version; only single versions can be deleted"));
         return Err(error.with_next_step("Run `fleetctl workflow list` for the versions.").into());
     }
-    let request = v1::DeleteWorkflowRequest { namespace, name, version };
-    session.call(session.client().delete_workflow(request.clone())).await?;
-    render::data(session.format, &DeletedWorkflow::from(&request), String::new)?;
+    render::data(session.format, &session.run(workflows::DELETE, None, which).await?, String::new)?;
     render::say(&format!("Deleted {workflow}. Jobs that run it continue."));
     Ok(())
 }
 
 async fn export(session: &Session, file: &str) -> Result<(), Failure> {
-    let workflows = session.call(all(session.client(), String::new(), true)).await?;
-    let text = format!("{}\n", render::json(&Workflows::with_files(&workflows))?);
+    let all = session.run(workflows::LIST, None, List { namespace: String::new(), with_files: true }).await?;
+    let text = format!("{}\n", render::json(&all)?);
     if file == STDIN {
         render::line(&text)?;
     } else {
         write(Path::new(file), &text)?;
     }
-    render::say(&format!("Exported {} workflows.", workflows.len()));
+    render::say(&format!("Exported {} workflows.", all.workflows.len()));
     Ok(())
 }
 
@@ -355,7 +326,7 @@ async fn import(session: &Session, file: &str, on_conflict: Option<Conflict>) ->
     check(&named)?;
     let mut files: Vec<Vec<u8>> = files.into_iter().map(|(_, bytes)| bytes).collect();
     if let Some(action) = on_conflict {
-        let deployed = session.call(all(session.client(), String::new(), false)).await?;
+        let deployed = session.run(workflows::LIST, None, List::default()).await?.workflows;
         let resolved = resolve(files, &deployed, action)?;
         resolved.notes.iter().for_each(|note| render::say(&render::one_line(note)));
         files = resolved.files;
@@ -370,15 +341,15 @@ mod tests {
 
     #[test]
     fn version_in_a_workflow_name_is_optional() {
-        let name = |namespace: &str, name: &str, version: &str| Name {
+        let name = |namespace: &str, name: &str, version: &str| Which {
             namespace: namespace.to_owned(),
             name: name.to_owned(),
             version: version.to_owned(),
         };
-        assert_eq!(Name::parse("a/b").unwrap(), name("a", "b", ""));
-        assert_eq!(Name::parse("a/b:1.0.0-rc.1+x").unwrap(), name("a", "b", "1.0.0-rc.1+x"));
+        assert_eq!(parse_name("a/b").unwrap(), name("a", "b", ""));
+        assert_eq!(parse_name("a/b:1.0.0-rc.1+x").unwrap(), name("a", "b", "1.0.0-rc.1+x"));
         for text in ["", "a", "a/", "/b", "a/b:", "a/b/c", "a/b:1:2", "a:b/c", "a/:1"] {
-            assert_eq!(Name::parse(text).unwrap_err().kind, ErrorKind::InvalidInput, "{text}");
+            assert_eq!(parse_name(text).unwrap_err().kind, ErrorKind::InvalidInput, "{text}");
         }
     }
 }

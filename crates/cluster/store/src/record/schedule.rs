@@ -8,8 +8,7 @@ use super::content::Content;
 use super::event::EventPlace;
 use super::job::JobSpec;
 
-/// The queue of schedules that name none. The first such schedule creates it, with a limit for running jobs.
-pub const SCHEDULES_QUEUE: &str = "schedules";
+pub use fleet_core::limits::SCHEDULES_QUEUE;
 
 /// A schedule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

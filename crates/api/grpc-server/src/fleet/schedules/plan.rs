@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, Timestamp, limits};
+use fleet_operations::schedules::Settings;
 use fleet_protocol::pb::v1;
 use fleet_schedule::Recurrence;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
@@ -18,8 +19,6 @@ use fleet_workflow::dsl::schedule::Schedule;
 use serde_json::{Value, json};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
-/// Missed ticks before this time are only counted.
-const CATCH_UP_WITHIN_MS: u64 = DAY_MS;
 /// Largest random delay of a job.
 const JITTER_MS_MAX: u64 = DAY_MS;
 
@@ -129,7 +128,7 @@ pub(super) fn stored(plan: &v1::SchedulePlan, spec: JobSpec, input: Content) -> 
         queue: text(&plan.queue).unwrap_or_else(|| SCHEDULES_QUEUE.to_owned()),
         overlap: named(&OVERLAPS, plan.overlap.as_deref(), "overlap policy")?,
         catch_up: named(&CATCH_UPS, plan.catch_up.as_deref(), "catch-up policy")?,
-        catch_up_within_ms: plan.catch_up_within_ms.unwrap_or(CATCH_UP_WITHIN_MS),
+        catch_up_within_ms: plan.catch_up_within_ms.unwrap_or(Settings::CATCH_UP_WITHIN_MS),
         jitter_ms: plan.jitter_ms.unwrap_or_default(),
         starts_at: time(plan.starts_ms),
         ends_at: time(plan.ends_ms),

@@ -3,6 +3,7 @@
 use axum::http::HeaderName;
 use fleet_core::limits::WEBHOOK_BODY_BYTES_MAX;
 use fleet_core::{Digest, Error, ErrorKind, Timestamp};
+use fleet_operations::triggers::Settings;
 use fleet_protocol::pb::v1;
 use fleet_store::record::{FileWatch, Payload, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth};
 use fleet_workflow::cloud_event::{ALERT_TYPES, APPROVAL_TYPES, EVENT_TYPE_BYTES_MAX, TRIGGER_TYPES};
@@ -12,8 +13,6 @@ use crate::fleet::{NAME_BYTES_MAX, is_name};
 
 /// Longest text of another setting, bytes.
 const TEXT_BYTES_MAX: usize = 4_096;
-/// Default time for which a file must stay the same, milliseconds.
-const STABLE_MS: u64 = 2_000;
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 /// The types of the site's own events begin with these.
@@ -192,7 +191,7 @@ fn webhook(settings: &v1::TriggerSettings, known: Option<&WebhookAuth>) -> Resul
     let mut methods: Vec<String> =
         items(settings.methods.as_deref()).iter().map(|method| method.to_ascii_uppercase()).collect();
     if methods.is_empty() {
-        methods.push("POST".to_owned());
+        methods.push(Settings::METHOD.to_owned());
     }
     if let Some(method) = methods.iter().find(|method| !METHODS.contains(&method.as_str())) {
         return Err(refused(format!("`{method}` is not one of {}", METHODS.join(", "))));
@@ -207,7 +206,7 @@ fn webhook(settings: &v1::TriggerSettings, known: Option<&WebhookAuth>) -> Resul
         auth: auth(settings, known)?,
         body_bytes_max,
         waits: settings.wait.unwrap_or_default(),
-        delivery_header: header_name(settings.delivery_header.as_deref().unwrap_or("x-delivery-id"))?,
+        delivery_header: header_name(settings.delivery_header.as_deref().unwrap_or(Settings::DELIVERY_HEADER))?,
     })
 }
 
@@ -255,7 +254,7 @@ fn files(settings: &v1::TriggerSettings) -> Result<FileWatch, Error> {
     }
     let mut patterns = items(settings.patterns.as_deref());
     if patterns.is_empty() {
-        patterns.push("*".to_owned());
+        patterns.push(Settings::PATTERN.to_owned());
     }
     let is_wrong = |character: char| character == '/' || character.is_control();
     if let Some(pattern) = patterns.iter().find(|pattern| pattern.contains(is_wrong)) {
@@ -269,7 +268,7 @@ fn files(settings: &v1::TriggerSettings) -> Result<FileWatch, Error> {
         patterns,
         is_recursive: settings.recursive.unwrap_or_default(),
         tags,
-        stable_ms: settings.stable_ms.unwrap_or(STABLE_MS),
+        stable_ms: settings.stable_ms.unwrap_or(Settings::STABLE_MS),
         is_shared: settings.shared.unwrap_or_default(),
     })
 }
@@ -345,7 +344,7 @@ mod tests {
         assert_eq!((shown.methods.as_deref(), shown.body_bytes_max), (Some("POST"), Some(1 << 20)));
         let trigger = stored("inbox", None, &files()).unwrap();
         let shown = message(&trigger);
-        assert_eq!((shown.patterns.as_deref(), shown.stable_ms), (Some("*"), Some(STABLE_MS)));
+        assert_eq!((shown.patterns.as_deref(), shown.stable_ms), (Some("*"), Some(Settings::STABLE_MS)));
         let again = stored("inbox", Some(&trigger), &v1::TriggerSettings::default()).unwrap();
         assert!(are_same(&trigger, &again));
     }

@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use clap::Args;
-use fleet_core::Error;
-use fleet_protocol::pb::v1;
-use serde_json::{Value, json};
+use fleet_core::{Error, Timestamp};
+use fleet_operations::input::Moment;
+use fleet_operations::schedules::Settings;
+use fleet_operations::views::schedule::Plan;
+use serde_json::Value;
 
 use crate::error::invalid;
 use crate::input::{milliseconds, parse_duration, parse_moment, parse_priority, read_flag};
@@ -13,7 +15,7 @@ use crate::render::duration;
 
 /// The settings of a schedule. At most one of the first five is given.
 #[derive(Debug, Args)]
-pub(crate) struct Settings {
+pub(crate) struct SettingFlags {
     /// Start jobs at these times: five fields (minute, hour, day, month, weekday), six with seconds first, or an alias
     /// such as @daily
     #[arg(long, group = "timing", value_name = "EXPRESSION")]
@@ -44,10 +46,10 @@ pub(crate) struct Settings {
     priority: Option<u32>,
     /// If the previous job is still running: start the next one after it, start both, skip the next one, or cancel the
     /// previous one [default: queue]
-    #[arg(long, value_parser = ["queue", "allow", "skip", "cancel-previous"])]
+    #[arg(long, value_parser = Settings::OVERLAPS)]
     overlap: Option<String>,
     /// Times that were missed, such as during a power failure: start a job for the last one, none or all [default: last]
-    #[arg(long, value_parser = ["last", "none", "all"])]
+    #[arg(long, value_parser = Settings::CATCH_UPS)]
     catch_up: Option<String>,
     /// Do not catch up on times that are older than this [default: 1 day]
     #[arg(long, value_parser = parse_duration, value_name = "DURATION")]
@@ -69,54 +71,53 @@ pub(crate) struct Settings {
     max_runs: Option<u64>,
 }
 
-impl Settings {
-    /// The settings as a message. `workflow` is the workflow's file, because only one file can come from standard input.
-    pub(crate) fn plan(self, workflow: &str) -> Result<v1::SchedulePlan, Error> {
+impl SettingFlags {
+    /// The settings, with the content of files. `workflow` is the workflow's file, because only one file can come from standard input.
+    pub(crate) fn read(self, workflow: &str) -> Result<Settings, Error> {
         let input = self.input.map(|input| read_flag("input", workflow, &input)).transpose()?;
         let calendar = self.calendar.map(|calendar| read_flag("calendar", workflow, &calendar)).transpose()?;
-        Ok(v1::SchedulePlan {
+        let moment = |ms: Option<u64>| ms.map(|ms| Moment(Timestamp(ms)));
+        Ok(Settings {
             every_ms: self.every.map(milliseconds),
             cron: self.cron,
             after_ms: self.after.map(milliseconds),
-            at_ms: self.at,
-            on: self.on.as_deref().map(strategy).transpose()?,
+            at: moment(self.at),
+            on: self.on.as_deref().map(strategy).transpose()?.unwrap_or_default(),
             zone: self.timezone,
-            input: input.map(|input| input.to_string().into_bytes()),
+            input,
             queue: self.queue,
             priority: self.priority,
             overlap: self.overlap,
             catch_up: self.catch_up,
             catch_up_within_ms: self.catch_up_within.map(milliseconds),
             jitter_ms: self.jitter.map(milliseconds),
-            starts_ms: self.start,
-            ends_ms: self.end,
-            runs_max: self.max_runs,
-            calendar: calendar.map(|calendar| calendar.to_string()),
+            starts_at: moment(self.start),
+            ends_at: moment(self.end),
+            max_runs: self.max_runs,
+            calendar,
         })
     }
 }
 
-/// The event strategy for a type, or the given one.
-fn strategy(on: &str) -> Result<String, Error> {
+/// The type of an event, or a strategy as JSON.
+fn strategy(on: &str) -> Result<Value, Error> {
     if !on.trim_start().starts_with('{') {
-        return Ok(json!({ "one": { "with": { "type": on } } }).to_string());
+        return Ok(on.into());
     }
-    let strategy =
-        serde_json::from_str::<Value>(on).map_err(|error| invalid(format!("`--on` is not JSON: {error}")))?;
-    Ok(strategy.to_string())
+    serde_json::from_str(on).map_err(|error| invalid(format!("`--on` is not JSON: {error}")))
 }
 
 /// When a schedule starts jobs, in words.
-pub(super) fn timing(plan: &v1::SchedulePlan) -> String {
+pub(super) fn timing(plan: &Plan) -> String {
     if let Some(expression) = &plan.cron {
         format!("{expression} ({})", plan.zone.as_deref().unwrap_or("UTC"))
     } else if let Some(interval_ms) = plan.every_ms {
         format!("every {}", duration(interval_ms))
     } else if let Some(delay_ms) = plan.after_ms {
         format!("{} after the previous job", duration(delay_ms))
-    } else if plan.at_ms.is_some() {
+    } else if plan.at.is_some() {
         "once".to_owned()
-    } else if plan.on.is_some() {
+    } else if !plan.on.is_null() {
         "for events".to_owned()
     } else {
         String::new()
@@ -126,19 +127,20 @@ pub(super) fn timing(plan: &v1::SchedulePlan) -> String {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
+    use fleet_protocol::pb::v1;
 
     use super::*;
 
     #[derive(Debug, Parser)]
     struct Flags {
         #[command(flatten)]
-        settings: Settings,
+        settings: SettingFlags,
     }
 
     fn plan(flags: &[&str]) -> Result<v1::SchedulePlan, String> {
         let flags =
             Flags::try_parse_from([&["schedule"] as &[&str], flags].concat()).map_err(|error| error.to_string())?;
-        flags.settings.plan("").map_err(|error| error.message)
+        flags.settings.read("").map(v1::SchedulePlan::from).map_err(|error| error.message)
     }
 
     #[test]
@@ -166,7 +168,7 @@ mod tests {
 
     #[test]
     fn timings_are_shown_in_words() {
-        let shown = |flags: &[&str]| timing(&plan(flags).unwrap());
+        let shown = |flags: &[&str]| timing(&plan(flags).unwrap().into());
         assert_eq!(shown(&["--cron", "@daily"]), "@daily (UTC)");
         assert_eq!(shown(&["--every", "90m"]), "every 1h 30m");
         assert_eq!(shown(&["--after", "30s"]), "30s after the previous job");

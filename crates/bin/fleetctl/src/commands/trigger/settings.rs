@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::{Error, text};
-use fleet_protocol::pb::v1;
+use fleet_operations::triggers::Settings;
 
 use crate::error::invalid;
 use crate::input::{STDIN, milliseconds, parse_duration, read_bounded};
@@ -14,7 +14,7 @@ const SECRET_FILE_BYTES_MAX: usize = 9 * 1024;
 
 /// The settings of a trigger.
 #[derive(Args, Debug, Default)]
-pub(crate) struct Settings {
+pub(crate) struct SettingFlags {
     /// Run this workflow for each event: a file, or the name of a deployed workflow
     #[arg(long, value_name = "FILE|NAMESPACE/NAME[:VERSION]")]
     pub(super) workflow: Option<String>,
@@ -88,11 +88,11 @@ pub(crate) struct Settings {
     shared: Option<bool>,
 }
 
-impl Settings {
-    /// The message with these settings. Reads the secret if it is in a file.
-    pub(super) fn message(&self) -> Result<v1::TriggerSettings, Error> {
-        let list = |items: &[String]| (!items.is_empty()).then(|| items.join(","));
-        Ok(v1::TriggerSettings {
+impl SettingFlags {
+    /// The settings, with the `directory` of a file trigger. Reads the secret if it is in a file.
+    pub(super) fn read(&self, directory: Option<String>) -> Result<Settings, Error> {
+        let list = |items: &[String]| (!items.is_empty()).then(|| items.to_vec());
+        Ok(Settings {
             event_type: self.event_type.clone(),
             cooldown_ms: self.cooldown.map(milliseconds),
             methods: list(&self.methods),
@@ -100,7 +100,7 @@ impl Settings {
             secret: self.secret.as_deref().map(read_secret).transpose()?,
             header: self.header.clone(),
             audience: self.audience.clone(),
-            body_bytes_max: self.max_body,
+            max_body_bytes: self.max_body,
             wait: self.wait,
             delivery_header: self.delivery_header.clone(),
             patterns: list(&self.patterns),
@@ -108,7 +108,7 @@ impl Settings {
             tags: list(&self.tags),
             stable_ms: self.stable.map(milliseconds),
             shared: self.shared,
-            ..v1::TriggerSettings::default()
+            directory,
         })
     }
 }

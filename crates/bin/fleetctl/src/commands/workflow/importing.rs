@@ -2,7 +2,7 @@
 //! another version or name. Pure.
 
 use fleet_core::{Digest, Error, ErrorKind};
-use fleet_protocol::pb::v1;
+use fleet_operations::views::Workflow;
 use fleet_workflow::source::portable;
 use serde_json::Value;
 
@@ -28,7 +28,7 @@ pub(super) struct Resolved {
 }
 
 /// Resolves the conflicts between valid `files` and `deployed` workflows.
-pub(super) fn resolve(files: Vec<Vec<u8>>, deployed: &[v1::Workflow], action: Conflict) -> Result<Resolved, Error> {
+pub(super) fn resolve(files: Vec<Vec<u8>>, deployed: &[Workflow], action: Conflict) -> Result<Resolved, Error> {
     let mut resolved = Resolved { files: Vec::with_capacity(files.len()), notes: Vec::new() };
     // Names and versions that are in use: deployed, or imported before.
     let mut used: Vec<(String, String, String)> =
@@ -37,10 +37,10 @@ pub(super) fn resolve(files: Vec<Vec<u8>>, deployed: &[v1::Workflow], action: Co
         let parsed = fleet_workflow::parse(&file).map_err(|_| invalid("an imported workflow is invalid"))?;
         let document = &parsed.workflow.document;
         let (namespace, name, version) = (&document.namespace, &document.name, &document.version);
-        let digest = Digest::of(&portable(file.clone()));
-        let has_conflict = deployed.iter().any(|one| {
-            (&one.namespace, &one.name, &one.version) == (namespace, name, version) && one.digest != digest.0
-        });
+        let digest = Some(Digest::of(&portable(file.clone())).to_string());
+        let has_conflict = deployed
+            .iter()
+            .any(|one| (&one.namespace, &one.name, &one.version) == (namespace, name, version) && one.digest != digest);
         if !has_conflict {
             used.push((namespace.clone(), name.clone(), version.clone()));
             resolved.files.push(file);
@@ -93,6 +93,8 @@ fn renamed(mut definition: Value, name: &str, version: &str) -> Result<Vec<u8>, 
 
 #[cfg(test)]
 mod tests {
+    use fleet_protocol::pb::v1;
+
     use super::*;
 
     fn file(name: &str, version: &str, value: u32) -> Vec<u8> {
@@ -100,9 +102,15 @@ mod tests {
         format!("{document}\ndo: [{{s: {{set: {{x: {value}}}}}}}]\n").into_bytes()
     }
 
-    fn deployed(name: &str, version: &str, file: &[u8]) -> v1::Workflow {
+    fn deployed(name: &str, version: &str, file: &[u8]) -> Workflow {
         let (namespace, name, version) = ("a".to_owned(), name.to_owned(), version.to_owned());
-        v1::Workflow { namespace, name, version, digest: Digest::of(file).0.to_vec(), ..v1::Workflow::default() }
+        Workflow::from(&v1::Workflow {
+            namespace,
+            name,
+            version,
+            digest: Digest::of(file).0.to_vec(),
+            ..v1::Workflow::default()
+        })
     }
 
     #[test]
