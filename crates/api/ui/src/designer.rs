@@ -16,20 +16,23 @@ use axum::body::Body;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use fleet_core::{Error, ErrorKind};
-use serde_json::{Value, json};
+use fleet_operations::filter::Conditions;
+use fleet_operations::input::Text;
+use fleet_operations::{jobs, workflows};
+use serde_json::json;
 
+use self::data::Data;
 use self::draft::Draft;
 use self::request::{Command, Request, Tab};
 use self::view::{Facts, View};
 use crate::fields::Fields;
 use crate::heavy;
 use crate::page::{Page, Routes, show};
+use crate::pages::workflow::latest;
 use crate::visit::Visit;
 
-/// The operation that a visitor must be allowed to run.
-const READ: &str = "workflow get";
 /// The earlier runs to choose from.
-const JOBS_MAX: usize = 20;
+const JOBS_MAX: u32 = 20;
 
 const NEW_WORKFLOW: &str = "# Add tasks from the palette, or type here.
 document:
@@ -48,15 +51,15 @@ pub(crate) fn routes() -> Routes {
 }
 
 async fn page(visit: Visit) -> Result<Page, Error> {
-    visit.check_json(READ)?;
+    visit.check(&workflows::GET)?;
     let (source, data) = (opened_file(&visit).await?, visit.query("job").to_owned());
-    let job = if data.is_empty() { Value::Null } else { visit.glance_json("job get", json!({ "job": data })).await };
-    let selected = job.text("/error/instance").to_owned();
+    let job = if data.is_empty() { None } else { visit.glance(jobs::GET, jobs::Which { job: data.clone() }).await };
+    let selected = job.map(|job| job.error.text("instance").to_owned()).unwrap_or_default();
     let request = Request { source: source.clone(), data, selected, ..Request::default() };
     let view = respond(&visit, request).await?;
-    let deployed = visit.glance_json("workflow list", json!({})).await;
-    Ok(Page::new("Designer", frame::render(&visit, &source, &view, deployed.items("workflows")))
-        .with_script("designer.js"))
+    let deployed = visit.glance(workflows::LIST, workflows::List::default()).await;
+    let deployed = deployed.map(|found| found.workflows).unwrap_or_default();
+    Ok(Page::new("Designer", frame::render(&visit, &source, &view, &deployed)).with_script("designer.js"))
 }
 
 /// The file that the address names. A job whose workflow is not deployed provides its own definition.
@@ -67,21 +70,19 @@ async fn opened_file(visit: &Visit) -> Result<String, Error> {
     let Some((namespace, name)) = visit.query("workflow").split_once('/') else {
         return Err(Error::new(ErrorKind::InvalidInput, "name the workflow as `namespace/name`"));
     };
-    match visit
-        .read_json(READ, json!({ "namespace": namespace, "name": name, "version": visit.query("version") }))
-        .await
-    {
+    let [namespace, name, version] = [namespace, name, visit.query("version")].map(str::to_owned);
+    match visit.read(workflows::GET, workflows::Which { namespace, name, version }).await {
         Err(error) if error.kind == ErrorKind::NotFound && !visit.query("job").is_empty() => {
-            let job = visit.read_json("job definition", json!({ "job": visit.query("job") })).await?;
-            if job["definition"].is_null() { Err(error) } else { Ok(format!("{:#}\n", job["definition"])) }
+            let job = visit.read(jobs::DEFINITION, jobs::Which { job: visit.query("job").to_owned() }).await?;
+            if job.definition.is_null() { Err(error) } else { Ok(format!("{:#}\n", job.definition)) }
         }
-        workflow => Ok(workflow?.text("file").to_owned()),
+        workflow => Ok(workflow?.file.unwrap_or_default()),
     }
 }
 
 async fn update(visit: Visit, body: Body) -> Response {
     let view = async {
-        visit.check_json(READ)?;
+        visit.check(&workflows::GET)?;
         let request = serde_json::from_slice(&fleet_http_server::read_body(body).await?)
             .map_err(|error| Error::new(ErrorKind::InvalidInput, format!("cannot read the request: {error}")))?;
         respond(&visit, request).await
@@ -104,19 +105,16 @@ async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
     };
     let data = outcome.job.clone().unwrap_or_else(|| draft.request.data.clone());
     let job = match data.as_str() {
-        "" | request::DRY_RUN => Ok(Value::Null),
-        job => visit.read_json("job get", json!({ "job": job })).await,
+        "" | request::DRY_RUN => Ok(Data::default()),
+        job => visit.read(jobs::GET, jobs::Which { job: job.to_owned() }).await.map(Data::of_job),
     };
-    let (mut jobs, mut deployed) = (Value::Null, Ok(Value::Null));
+    let (mut jobs, mut deployed) = (Vec::new(), Ok(None));
     if let Some(name) = &draft.name {
         match draft.request.tab {
             Tab::Test => {
-                jobs = visit
-                    .glance_json(
-                        "job list",
-                        json!({ "workflow": name.to_string(), "limit": JOBS_MAX, "partial": true }),
-                    )
-                    .await
+                let conditions = Conditions { workflow: Text(name.to_string()), ..Conditions::default() };
+                let found = visit.glance(jobs::LIST, latest(conditions, JOBS_MAX)).await;
+                jobs = found.map(|found| found.jobs).unwrap_or_default();
             }
             Tab::Changes => deployed = publish::deployed(visit, name).await,
             Tab::Task | Tab::Add => {}

@@ -1,6 +1,7 @@
 //! Loads the document that a request names, and shows the page on which a visitor chooses one.
 
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::{Declaration, workflows};
 use maud::html;
 use serde_json::Value;
 
@@ -11,7 +12,7 @@ use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
 /// A caller needs the right to run this operation. Robots may get a workflow, but must not make the node download files.
-pub(super) const READ_RIGHT: &str = "workflow list";
+pub(super) const READ_RIGHT: &Declaration = &workflows::LIST.declaration;
 
 /// A parsed file.
 pub(super) struct Document {
@@ -32,7 +33,7 @@ pub(super) fn parameters(kind: DocumentKind) -> [&'static str; 2] {
 
 /// The document in the address of `visit`.
 pub(super) async fn of_visit(visit: &Visit, documents: &dyn Documents, kind: DocumentKind) -> Result<Document, Error> {
-    visit.check_json(READ_RIGHT)?;
+    visit.check(READ_RIGHT)?;
     load(documents, kind, parameters(kind).map(|name| visit.query(name))).await
 }
 
@@ -91,7 +92,7 @@ pub(super) async fn choice(
     kind: DocumentKind,
     error: &Error,
 ) -> Result<Page, Error> {
-    visit.check_json(READ_RIGHT)?;
+    visit.check(READ_RIGHT)?;
     let ([local, remote], names) = (parameters(kind), local_names(documents, kind).await);
     let error = Some(error).filter(|_| !visit.query(local).is_empty() || !visit.query(remote).is_empty());
     let (title, label, setting) = match kind {

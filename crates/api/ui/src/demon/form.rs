@@ -4,11 +4,12 @@ use axum::Extension;
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::events::PUBLISH;
 use maud::html;
 use serde_json::{Value, json};
 
 use super::document::{self, Document};
-use super::submission::{self, EVENT_TYPE, PUBLISH};
+use super::submission::{self, EVENT_TYPE};
 use super::{DocumentKind, Documents, Port};
 use crate::address::Address;
 use crate::fields::Fields;
@@ -116,7 +117,7 @@ fn show(visit: &Visit, schema: &Document, filled: &Filled, error: Option<&Error>
                     (visit.token_field())
                     @if !description.is_empty() { p { (text::message(description)) } }
                     (fields(&schema.content).render("form", filled))
-                    @if visit.may_json(PUBLISH) {
+                    @if visit.may(&PUBLISH) {
                         div.buttons { button.main { "Submit" } }
                         p.hint { "Publishes the data as the event " code { (EVENT_TYPE) } ". This is final." }
                     } @else {

@@ -2,10 +2,14 @@
 
 use axum::response::Response;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
-use serde_json::{Value, json};
+use fleet_operations::filter::Conditions;
+use fleet_operations::input::Text;
+use fleet_operations::views::{Job, Task};
+use fleet_operations::{jobs, workflows};
+use serde_json::json;
 
 use super::document::READ_RIGHT;
-use crate::fields::Fields;
+use crate::pages::workflow::{latest, without_version};
 use crate::visit::Visit;
 
 /// The newest jobs, among which a name without a namespace is searched unless it is deployed.
@@ -14,20 +18,22 @@ const JOBS_SEARCHED: u32 = 200;
 pub(super) async fn current(visit: Visit) -> Response {
     let id = visit.query("workflowId");
     let found = async {
-        visit.check_json(READ_RIGHT)?;
+        visit.check(READ_RIGHT)?;
         if id.is_empty() {
             return Err(Error::new(ErrorKind::InvalidInput, "workflowId must be provided"));
         }
         match full_name(&visit, id).await? {
             Some(name) => newest_job(&visit, &name).await,
-            None => Ok(Value::Null),
+            None => Ok(None),
         }
     };
     super::reply(found.await.map(|job| {
-        let is_current = |task: &&Value| matches!(task.text("state"), "running" | "waiting" | "suspended");
-        let tasks: Vec<&str> = job.items("tasks").iter().filter(is_current).map(|task| task.text("name")).collect();
+        let is_current = |task: &&Task| matches!(task.state.as_str(), "running" | "waiting" | "suspended");
+        let tasks: Vec<&str> =
+            job.iter().flat_map(|job| &job.tasks).filter(is_current).map(|task| &*task.name).collect();
+        let (state, run) = (job.as_ref().map_or("pending", word), job.as_ref().map(|job| &job.job_id));
         let now = SystemClock.now().to_string();
-        json!({ "workflowId": id, "currentState": word(&job), "currentTasks": tasks, "timestamp": now, "runId": job["jobId"] })
+        json!({ "workflowId": id, "currentState": state, "currentTasks": tasks, "timestamp": now, "runId": run })
     }))
 }
 
@@ -36,32 +42,30 @@ async fn full_name(visit: &Visit, id: &str) -> Result<Option<String>, Error> {
     if id.contains('/') {
         return Ok((!id.contains("://")).then(|| id.to_owned()));
     }
-    let among = |list: &[Value]| {
-        let mut names = list.iter().filter_map(|entry| entry.text("workflow").split(':').next());
-        names.find(|name| name.split_once('/').is_some_and(|(_, name)| name == id)).map(str::to_owned)
+    let named = |workflow: &str| {
+        let name = without_version(workflow);
+        name.split_once('/').is_some_and(|(_, name)| name == id).then(|| name.to_owned())
     };
-    match among(visit.read_json("job list", json!({ "limit": JOBS_SEARCHED, "partial": true })).await?.items("jobs")) {
-        Some(name) => Ok(Some(name)),
-        None => Ok(among(visit.read_json("workflow list", json!({})).await?.items("workflows"))),
+    let found = visit.read(jobs::LIST, latest(Conditions::default(), JOBS_SEARCHED)).await?;
+    if let Some(name) = found.jobs.iter().find_map(|job| named(&job.workflow)) {
+        return Ok(Some(name));
     }
+    let deployed = visit.read(workflows::LIST, workflows::List::default()).await?;
+    Ok(deployed.workflows.iter().find_map(|version| named(&version.workflow)))
 }
 
-/// The newest job of a workflow with its tasks; `null` if there is none.
-pub(super) async fn newest_job(visit: &Visit, workflow: &str) -> Result<Value, Error> {
-    let jobs = visit.read_json("job list", json!({ "workflow": workflow, "limit": 1, "partial": true })).await?;
-    match jobs.field("/jobs/0/jobId").as_str() {
-        Some(id) => visit.read_json("job get", json!({ "job": id })).await,
-        None => Ok(Value::Null),
+/// The newest job of a workflow with its tasks.
+pub(super) async fn newest_job(visit: &Visit, workflow: &str) -> Result<Option<Job>, Error> {
+    let conditions = Conditions { workflow: Text(workflow.to_owned()), ..Conditions::default() };
+    match visit.read(jobs::LIST, latest(conditions, 1)).await?.jobs.into_iter().next().and_then(|job| job.job_id) {
+        Some(job) => visit.read(jobs::GET, jobs::Which { job }).await.map(Some),
+        None => Ok(None),
     }
-}
-
-pub(super) fn is_active(job: &Value) -> bool {
-    job["endedAt"].is_null()
 }
 
 /// The state of a job in the words of Demon's viewer.
-fn word(job: &Value) -> &'static str {
-    match job.text("state") {
+fn word(job: &Job) -> &'static str {
+    match job.state.as_str() {
         "running" | "stopping" => "running",
         "waiting" => "waiting",
         "suspended" => "suspended",

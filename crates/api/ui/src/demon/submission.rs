@@ -4,7 +4,9 @@ use axum::Extension;
 use axum::body::Body;
 use axum::response::Response;
 use fleet_core::{Error, ErrorKind};
-use serde_json::{Value, json};
+use fleet_operations::events::{PUBLISH, Publication};
+use fleet_operations::views::PublishedEvent;
+use serde_json::{Map, Value, json};
 
 use super::document::{self, READ_RIGHT};
 use super::{DocumentKind, Documents, Port};
@@ -12,13 +14,11 @@ use crate::fields::Fields;
 use crate::parts::form::validate;
 use crate::visit::Visit;
 
-/// The operation that a submission runs.
-pub(super) const PUBLISH: &str = "event publish";
 pub(super) const EVENT_TYPE: &str = "form.submitted";
 
 pub(super) async fn submit(Extension(documents): Port, visit: Visit, body: Body) -> Response {
     let submitted = async {
-        visit.check_json(PUBLISH)?;
+        visit.check(&PUBLISH)?;
         let payload: Value = serde_json::from_slice(&fleet_http_server::read_body(body).await?).unwrap_or_default();
         let (Some(id), Some(data)) = (payload["schemaId"].as_str(), payload.get("data")) else {
             return Err(Error::new(
@@ -29,13 +29,13 @@ pub(super) async fn submit(Extension(documents): Port, visit: Visit, body: Body)
         let schema = match document::parameters(DocumentKind::Schema).map(|name| payload.text(name)) {
             ["", ""] => local_schema(&*documents, id).await?,
             names => {
-                visit.check_json(READ_RIGHT)?;
+                visit.check(READ_RIGHT)?;
                 Some(document::load(&*documents, DocumentKind::Schema, names).await?.content)
             }
         };
         let is_validated = schema.is_some();
         let event = publish(&visit, id, schema, data.clone()).await?;
-        Ok(json!({ "status": "received", "data": payload, "validated": is_validated, "eventId": event["id"] }))
+        Ok(json!({ "status": "received", "data": payload, "validated": is_validated, "eventId": event.id }))
     };
     super::reply(submitted.await)
 }
@@ -61,11 +61,19 @@ async fn local_schema(documents: &dyn Documents, id: &str) -> Result<Option<Valu
 }
 
 /// Checks `data` if there is a schema, and publishes it.
-pub(super) async fn publish(visit: &Visit, id: &str, schema: Option<Value>, data: Value) -> Result<Value, Error> {
-    visit.check_json(PUBLISH)?;
+pub(super) async fn publish(
+    visit: &Visit,
+    id: &str,
+    schema: Option<Value>,
+    data: Value,
+) -> Result<PublishedEvent, Error> {
+    visit.check(&PUBLISH)?;
     let content = json!({ "schemaId": id, "validated": schema.is_some(), "data": data });
     if let Some(schema) = schema {
         validate(schema, data).await?;
     }
-    visit.call_json(PUBLISH, json!({ "event": { "type": EVENT_TYPE, "source": "/ui/form", "data": content } })).await
+    let members = [("type", EVENT_TYPE.into()), ("source", "/ui/form".into()), ("data", content)];
+    visit
+        .call(PUBLISH, Publication { event: Map::from_iter(members.map(|(name, value)| (name.to_owned(), value))) })
+        .await
 }

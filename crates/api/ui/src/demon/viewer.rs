@@ -3,8 +3,8 @@
 use axum::Extension;
 use axum::response::Response;
 use fleet_diagram::Graph;
+use fleet_operations::views::Job;
 use maud::html;
-use serde_json::Value;
 
 use super::document::{self, Document};
 use super::{DocumentKind, Port, state};
@@ -27,20 +27,21 @@ pub(super) async fn page(Extension(documents): Port, visit: Visit) -> Response {
             let head = workflow.content.field("document");
             let name = format!("{}/{}:{}", head.text("namespace"), head.text("name"), head.text("version"));
             // The file is worth showing also without a job, or while the site has no leader.
-            let job = if head.is_object() { state::newest_job(&visit, &name).await.ok() } else { None };
+            let job = if head.is_object() { state::newest_job(&visit, &name).await.ok().flatten() } else { None };
             let visit = visit.clone();
-            heavy::run(move || show(&visit, &workflow, &job.unwrap_or_default())).await
+            heavy::run(move || show(&visit, &workflow, job.as_ref())).await
         }
         Err(error) => document::choice(&visit, &*documents, DocumentKind::Workflow, &error).await,
     };
     respond(&visit, page).await
 }
 
-fn show(visit: &Visit, workflow: &Document, job: &Value) -> Page {
+fn show(visit: &Visit, workflow: &Document, job: Option<&Job>) -> Page {
     let content = &workflow.content;
     let first = |keys: &[&str]| keys.iter().map(|key| plain(content.field(key))).find(|text| !text.is_empty());
     let name = first(&["/document/name", "name", "id"]).unwrap_or_else(|| workflow.id.clone());
-    let marks = graph::marks(job);
+    let marks = job.map(|job| graph::marks(&serde_json::json!(job))).unwrap_or_default(); // MERGE
+    let found = job.and_then(|job| Some((job.job_id.as_ref()?, job)));
     let selected = Some(visit.query("task")).filter(|task| task.starts_with('/') && content.pointer(task).is_some());
     let is_paused = !visit.query(PAUSED).is_empty();
     let buttons = html! {
@@ -49,9 +50,9 @@ fn show(visit: &Visit, workflow: &Document, job: &Value) -> Page {
         }
         a.button href=(visit.to("/ui/workflow")) { "Open another file" }
     };
-    let newest = match job["jobId"].as_str() {
-        Some(id) => {
-            html! { a href=(visit.to("/jobs").below(id)) { (text::short_id(id)) } " " (parts::state::badge(job.text("state"))) }
+    let newest = match found {
+        Some((id, job)) => {
+            html! { a href=(visit.to("/jobs").below(id)) { (text::short_id(id)) } " " (parts::state::badge(&job.state)) }
         }
         None => html! { span.quiet { "None found" } },
     };
@@ -74,9 +75,9 @@ fn show(visit: &Visit, workflow: &Document, job: &Value) -> Page {
         }
     };
     let page = Page::new(name, body);
-    match job["jobId"].as_str() {
+    match found {
         _ if is_paused => page,
-        Some(id) if state::is_active(job) => page.following(Some(format!("/api/v1/jobs/{id}/live")), 10_000),
+        Some((id, job)) if job.ended_at.is_none() => page.following(Some(format!("/api/v1/jobs/{id}/live")), 10_000),
         _ => page.live(&["job"]),
     }
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use fleet_editor::{OutlinedTask, palette};
+use fleet_operations::views::Workflow;
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::fields::Fields;
 use crate::parts::text;
 
 /// Deployed workflows in the palette.
@@ -29,7 +29,7 @@ pub(super) fn places(selected: Option<&OutlinedTask>) -> Markup {
     }
 }
 
-pub(super) fn palette(deployed: &[Value]) -> Markup {
+pub(super) fn palette(deployed: &[Workflow]) -> Markup {
     let entries = [palette::entries(), palette::tools()].concat();
     let group = |entry: &palette::Entry| match entry.kind {
         "call" if entry.word.contains('.') => "Tools",
@@ -37,8 +37,7 @@ pub(super) fn palette(deployed: &[Value]) -> Markup {
         "run" => "Programs",
         _ => "Flow and data",
     };
-    let names: BTreeSet<_> =
-        deployed.iter().map(|one| format!("{}/{}", one.text("namespace"), one.text("name"))).collect();
+    let names: BTreeSet<_> = deployed.iter().map(|one| format!("{}/{}", one.namespace, one.name)).collect();
     html! {
         @for title in ["Flow and data", "Calls", "Programs", "Tools"] {
             section {

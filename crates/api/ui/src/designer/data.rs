@@ -1,4 +1,4 @@
-//! The run whose states and data the designer shows: an earlier job or a dry run. Both have the JSON of a job.
+//! The run whose states and data the designer shows: an earlier job or a dry run. Both have the view of a job.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 use fleet_diagram::Mark;
 use fleet_editor::dry_run::{self, End, Samples};
 use fleet_editor::{OutlinedTask, evaluate};
+use fleet_operations::views::{Job, Task};
+use fleet_protocol::pb::v1;
 use fleet_workflow::dsl::task::TaskKind;
 use fleet_workflow::machine::TaskReport;
 use maud::{Markup, html};
@@ -13,7 +15,7 @@ use serde_json::{Map, Value, json};
 
 use super::draft::Draft;
 use super::request::DRY_RUN;
-use crate::fields::Fields;
+use crate::fields::{Fields, milliseconds, plain};
 use crate::parts::{notice, state, text, time};
 use crate::visit::Visit;
 
@@ -22,66 +24,86 @@ const DRY_RUN_TIME_MAX: Duration = Duration::from_secs(2);
 /// Characters of a value that are shown.
 const CHARACTERS_MAX: usize = 20_000;
 
-/// A job; `null` if none is selected.
-#[derive(Default)]
-pub(super) struct Data(pub(super) Value);
+pub(super) struct Data {
+    /// A dry run has no id. If nothing is selected, there is also no state.
+    pub(super) run: Job,
+    /// The waits that a dry run has skipped.
+    waited_ms: u64,
+}
+
+impl Default for Data {
+    fn default() -> Self {
+        Self::of_job(Job::from(&v1::Job::default()))
+    }
+}
 
 impl Data {
+    pub(super) fn of_job(run: Job) -> Self {
+        Self { run, waited_ms: 0 }
+    }
+
     pub(super) fn of_dry_run(draft: &Draft, input: &Value, samples: &str, now_ms: u64) -> Result<Self, String> {
         let workflow = draft.workflow.as_ref().ok_or("the dry run continues when the source has no errors")?;
         let began = Instant::now();
         let is_late = || began.elapsed() > DRY_RUN_TIME_MAX;
         let run = Samples::parse(samples).and_then(|samples| dry_run::run(workflow, input, samples, now_ms, &is_late));
         let run = run.map_err(|error| error.to_string())?;
-        let mut job = match run.end {
-            End::Completed(output) => json!({ "state": "completed", "output": output }),
-            End::Failed(error) => json!({ "state": "failed", "error": error }),
-            End::Waiting => {
-                json!({ "state": "waiting", "reason": "A task waits for an event. Add one to its samples." })
+        let mut job = Job { input: input.clone(), ..Self::default().run };
+        let (state, reason) = match run.end {
+            End::Completed(output) => {
+                job.output = output;
+                ("completed", None)
             }
-            End::Stopped => {
-                json!({ "state": "stopped", "reason": "It took too many steps. Check the loops, or use less input." })
+            End::Failed(error) => {
+                job.error = json!(error);
+                ("failed", None)
             }
+            End::Waiting => ("waiting", Some("A task waits for an event. Add one to its samples.")),
+            End::Stopped => ("stopped", Some("It took too many steps. Check the loops, or use less input.")),
         };
-        let task = |task: &TaskReport| {
-            let mut fields = json!(task);
-            fields["task"] = json!(task.pointer);
-            fields
+        let task = |task: &TaskReport| Task {
+            task: task.pointer.clone(),
+            name: task.name.clone(),
+            state: plain(&json!(task.state)),
+            runs: task.runs.try_into().unwrap_or(u32::MAX),
+            input: json!(task.input),
+            output: json!(task.output),
+            error: json!(task.error),
+            ..Task::from(&v1::Task::default())
         };
-        job["tasks"] = run.tasks.iter().map(task).collect();
-        (job["input"], job["waitedMs"]) = (input.clone(), json!(run.waited_ms));
-        Ok(Self(job))
+        let (state, reason, tasks) =
+            (state.to_owned(), reason.map(str::to_owned), run.tasks.iter().map(task).collect());
+        Ok(Self { run: Job { state, reason, tasks, ..job }, waited_ms: run.waited_ms })
     }
 
     /// The report of a task. An edit may have moved the task since the run, so a unique name is enough.
-    pub(super) fn task(&self, pointer: &str, name: &str) -> Option<&Value> {
-        let tasks = self.0.items("tasks");
-        let mut named = tasks.iter().filter(|task| task.text("name") == name);
+    pub(super) fn task(&self, pointer: &str, name: &str) -> Option<&Task> {
+        let tasks = &self.run.tasks;
+        let mut named = tasks.iter().filter(|task| task.name == name);
         let unique = named.next().filter(|_| named.next().is_none());
-        unique.or_else(|| tasks.iter().find(|task| task.text("task") == pointer))
+        unique.or_else(|| tasks.iter().find(|task| task.task == pointer))
     }
 
     pub(super) fn marks(&self, tasks: &[OutlinedTask]) -> BTreeMap<String, Mark> {
         let mark = |task: &OutlinedTask| {
             let report = self.task(&task.pointer, &task.name)?;
-            let runs = u32::try_from(report.number("runs")).unwrap_or(u32::MAX);
-            Some((task.pointer.clone(), Mark { state: report.text("state").to_owned(), runs }))
+            Some((task.pointer.clone(), Mark { state: report.state.clone(), runs: report.runs }))
         };
         tasks.iter().filter_map(mark).collect()
     }
 
     pub(super) fn is_unfinished_job(&self) -> bool {
-        !self.0.text("jobId").is_empty() && self.0.text("endedAt").is_empty()
+        self.run.job_id.is_some() && self.run.ended_at.is_none()
     }
 
     /// The origin and the state of the run, in one line.
     pub(super) fn summary(&self, visit: &Visit) -> Markup {
-        let (id, waited_ms) = (self.0.text("jobId"), self.0.number("waitedMs"));
+        let (id, waited_ms) = (self.run.job_id.as_deref().unwrap_or_default(), self.waited_ms);
         html! {
-            @if !self.0.is_null() {
+            @if !self.run.state.is_empty() {
                 p {
                     @if id.is_empty() { "Dry run" } @else { a href=(visit.to("/jobs").below(id)) { "Job " (text::short_id(id)) } }
-                    " " (state::badge(self.0.text("state")))
+                    " " (state::badge(&self.run.state))
                     @if waited_ms > 0 { span.quiet { " after " (time::took(waited_ms)) " of skipped waits" } }
                 }
             }
@@ -92,23 +114,24 @@ impl Data {
     pub(super) fn result(&self, visit: &Visit) -> Markup {
         html! {
             (self.summary(visit))
-            @if !self.0.text("reason").is_empty() { p { (text::message(self.0.text("reason"))) } }
-            (error(&self.0["error"]))
-            @if self.0.text("state") == "completed" { (value("Output of the workflow", &self.0["output"])) }
+            @if let Some(reason) = &self.run.reason { p { (text::message(reason)) } }
+            (error(&self.run.error))
+            @if self.run.state == "completed" { (value("Output of the workflow", &self.run.output)) }
         }
     }
 
     /// The choices of [`Request::data`](super::request::Request::data).
-    pub(super) fn choices(&self, visit: &Visit, chosen: &str, jobs: &[Value]) -> Markup {
-        let is_listed = jobs.iter().any(|job| job["jobId"] == self.0["jobId"]);
-        let own = Some(&self.0).filter(|job| !is_listed && !job.text("jobId").is_empty());
+    pub(super) fn choices(&self, visit: &Visit, chosen: &str, jobs: &[Job]) -> Markup {
+        let is_listed = jobs.iter().any(|job| job.job_id == self.run.job_id);
+        let own = Some(&self.run).filter(|job| !is_listed && job.job_id.is_some());
         html! {
             option value="" selected[chosen.is_empty()] { "Nothing" }
             option value=(DRY_RUN) selected[chosen == DRY_RUN] { "A dry run" }
             @for job in own.into_iter().chain(jobs) {
-                @let age = Duration::from_millis(visit.now_ms().saturating_sub(job.time("createdAt").unwrap_or_default()));
-                option value=(job.text("jobId")) selected[job["jobId"] == self.0["jobId"]] {
-                    "Job " (text::short_id(job.text("jobId"))) ", " (state::word(job.text("state"))) ", "
+                @let age = Duration::from_millis(visit.now_ms().saturating_sub(job.created_at.as_deref().and_then(milliseconds).unwrap_or_default()));
+                @let id = job.job_id.as_deref().unwrap_or_default();
+                option value=(id) selected[job.job_id == self.run.job_id] {
+                    "Job " (text::short_id(id)) ", " (state::word(&job.state)) ", "
                     (fleet_core::time::age(age)) " ago"
                 }
             }
@@ -117,13 +140,15 @@ impl Data {
 
     /// Evaluates the expression of the request on the input of the selected task, or of the workflow.
     pub(super) fn evaluation(&self, draft: &Draft, now_ms: u64) -> Markup {
-        let input = if self.0.is_null() { draft.input.clone().unwrap_or_default() } else { self.0["input"].clone() };
-        let mut variables = Map::from_iter([("workflow".to_owned(), json!({ "id": self.0["jobId"], "input": input }))]);
+        let input =
+            if self.run.state.is_empty() { draft.input.clone().unwrap_or_default() } else { self.run.input.clone() };
+        let mut variables = Map::from_iter([("workflow".to_owned(), json!({ "id": self.run.job_id, "input": input }))]);
         let report = draft.selected().and_then(|task| self.task(&task.pointer, &task.name));
-        let report = report.filter(|report| report.text("state") != "pending");
+        let report = report.filter(|report| report.state != "pending");
         let mut is_in_loop = false;
         if let Some(report) = report {
-            variables.extend(["input", "output"].map(|key| (key.to_owned(), report[key].clone())));
+            variables
+                .extend([("input".to_owned(), report.input.clone()), ("output".to_owned(), report.output.clone())]);
             let before = variables.len();
             self.add_loop_variables(draft, &mut variables, now_ms);
             is_in_loop = variables.len() > before;
@@ -137,7 +162,7 @@ impl Data {
                 @if is_in_loop { " Loop variables have the first item." }
             }
             @if !expression.is_empty() {
-                @match evaluate(expression, report.map_or(&input, |report| &report["input"]), &variables, now_ms) {
+                @match evaluate(expression, report.map_or(&input, |report| &report.input), &variables, now_ms) {
                     Ok(result) => (value("Result", &result)),
                     Err(error) => p.refusal { (text::message(&text::capital(&error.to_string()))) },
                 }
@@ -152,7 +177,7 @@ impl Data {
         for task in tasks.filter(|task| draft.request.selected.starts_with(&format!("{}/", task.pointer))) {
             let TaskKind::For(each) = &task.kind else { continue };
             let Some(report) = self.task(&task.pointer, &task.name) else { continue };
-            if let Ok(items) = evaluate(&each.collection, &report["input"], variables, now_ms) {
+            if let Ok(items) = evaluate(&each.collection, &report.input, variables, now_ms) {
                 variables.extend([(each.each.clone(), items[0].clone()), (each.at.clone(), json!(0))]);
             }
         }

@@ -1,7 +1,9 @@
 //! The page of the designer around the parts that change.
 
+use fleet_operations::jobs::SUBMIT;
+use fleet_operations::views::Workflow;
+use fleet_operations::workflows;
 use maud::{Markup, html};
-use serde_json::Value;
 
 use super::adding;
 use super::view::View;
@@ -10,15 +12,15 @@ use crate::visit::Visit;
 
 const TABS: [(&str, &str); 4] = [("task", "Task"), ("add", "Add"), ("test", "Test"), ("changes", "Changes")];
 
-pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Value]) -> Markup {
+pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Workflow]) -> Markup {
     html! {
         header {
             div #title { (view.part("title")) }
             span #saved.quiet.small {}
             div.buttons.end.scripted {
                 button #dry-run type="button" data-do="dryRun" { "Dry run" }
-                @if visit.may_json("submit") { button #run type="button" data-do="run" { "Run" } }
-                @if visit.may_json("workflow deploy") { button #deploy.main type="button" data-do="deploy" { "Deploy" } }
+                @if visit.may(&SUBMIT) { button #run type="button" data-do="run" { "Run" } }
+                @if visit.may(&workflows::DEPLOY) { button #deploy.main type="button" data-do="deploy" { "Deploy" } }
             }
         }
         noscript { (notice::warning(html! { "The designer needs JavaScript" }, html! { "Without it, this page only shows the workflow." }, html! {})) }
@@ -59,7 +61,7 @@ pub(super) fn render(visit: &Visit, source: &str, view: &View, deployed: &[Value
     }
 }
 
-fn side(view: &View, deployed: &[Value]) -> Markup {
+fn side(view: &View, deployed: &[Workflow]) -> Markup {
     let panel = |id: &str, content: Markup| {
         html! { div id={ "panel-" (id) } role="tabpanel" aria-labelledby={ "tab-" (id) } hidden[id != "task"] { (content) } }
     };

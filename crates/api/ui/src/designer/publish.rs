@@ -1,12 +1,13 @@
 //! Runs and deploys the text of the designer.
 
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::jobs::SUBMIT;
+use fleet_operations::views::Workflow;
+use fleet_operations::workflows::{self, Deployment, List, Which};
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::{Map, json};
 
-use super::READ;
 use super::draft::{Draft, Name};
-use crate::fields::Fields;
 use crate::parts::{notice, text};
 use crate::visit::Visit;
 
@@ -41,15 +42,12 @@ pub(super) async fn run(visit: &Visit, draft: &Draft) -> Outcome {
         (_, Err(reason)) => return Outcome::failed(&Error::new(ErrorKind::InvalidInput, reason)),
         (_, Ok(input)) => input,
     };
-    match visit.call_json("submit", json!({ "file": draft.request.source, "input": input })).await {
+    let members = [("file".to_owned(), json!(draft.request.source)), ("input".to_owned(), input.clone())];
+    match visit.submit(SUBMIT, Map::from_iter(members)).await {
         Ok(job) => {
-            let id = job.text("jobId");
+            let id = &job.job_id;
             let link = html! { a href=(visit.to("/jobs").below(id)) { "Open job " (text::short_id(id)) } };
-            Outcome {
-                notice: success(html! { "The job is submitted." }, link),
-                job: Some(id.to_owned()),
-                deployed: None,
-            }
+            Outcome { notice: success(html! { "The job is submitted." }, link), job: Some(job.job_id), deployed: None }
         }
         Err(error) => Outcome::failed(&error),
     }
@@ -57,23 +55,25 @@ pub(super) async fn run(visit: &Visit, draft: &Draft) -> Outcome {
 
 pub(super) async fn deploy(visit: &Visit, draft: &Draft) -> Outcome {
     let (Some(name), Some(_)) = (&draft.name, &draft.workflow) else { return Outcome::invalid("deploy") };
-    let result = match visit.call_json("workflow deploy", json!({ "files": [draft.request.source] })).await {
-        Ok(result) => result,
+    let result = match visit.call(workflows::DEPLOY, Deployment { files: vec![draft.request.source.clone()] }).await {
+        Ok(mut deployed) => deployed.workflows.pop(),
         Err(error) if error.kind == ErrorKind::Conflict => return version_exists(visit, name).await,
         Err(error) => return Outcome::failed(&error),
     };
-    let result = result.field("/workflows/0");
+    let Some(result) = result else {
+        return Outcome::failed(&Error::new(ErrorKind::Internal, "the site has deployed no workflow"));
+    };
     let title = html! {
-        (text::name(result.text("workflow"))) @if result.flag("new") { " is deployed." } @else { " was already deployed." }
+        (text::name(&result.workflow)) @if result.new { " is deployed." } @else { " was already deployed." }
     };
     let details = html! {
-        @if !result.text("schedule").is_empty() { "Schedule: " (result.text("schedule")) ". " }
+        @if let Some(change) = &result.schedule { "Schedule: " (change) ". " }
         a href=(visit.to("/workflows").below(&name.namespace).below(&name.name)) { "Open the workflow" }
     };
     let notice = html! {
         (success(title, details))
-        @if !result.text("scheduleError").is_empty() {
-            (notice::warning(html! { "The schedule is unchanged" }, text::message(result.text("scheduleError")), html! {}))
+        @if let Some(error) = &result.schedule_error {
+            (notice::warning(html! { "The schedule is unchanged" }, text::message(error), html! {}))
         }
     };
     let address = visit.to("/designer").with("workflow", name).with("version", &name.version);
@@ -81,9 +81,9 @@ pub(super) async fn deploy(visit: &Visit, draft: &Draft) -> Outcome {
 }
 
 async fn version_exists(visit: &Visit, name: &Name) -> Outcome {
-    let all = visit.glance_json("workflow list", json!({ "namespace": name.namespace })).await;
-    let others = all.items("workflows").iter().filter(|other| other.text("name") == name.name);
-    let next = next_version(others.map(|other| other.text("version")).chain([name.version.as_str()]));
+    let all = visit.glance(workflows::LIST, List { namespace: name.namespace.clone(), with_files: false }).await;
+    let others = all.iter().flat_map(|all| &all.workflows).filter(|other| other.name == name.name);
+    let next = next_version(others.map(|other| other.version.as_str()).chain([name.version.as_str()]));
     let buttons = html! {
         button.main type="button" data-deploy-as=(next) { "Deploy as " (next) }
         button type="button" data-open="changes" { "Show the changes" }
@@ -103,16 +103,16 @@ fn next_version<'a>(versions: impl Iterator<Item = &'a str>) -> String {
     format!("{major}.{minor}.{}", patch.saturating_add(1))
 }
 
-/// The deployed file of this version, or else of the latest one; `null` if there is none.
-pub(super) async fn deployed(visit: &Visit, name: &Name) -> Result<Value, Error> {
+/// The deployed file of this version, or else of the latest one.
+pub(super) async fn deployed(visit: &Visit, name: &Name) -> Result<Option<Workflow>, Error> {
     for version in [name.version.as_str(), ""] {
-        match visit.read_json(READ, json!({ "namespace": name.namespace, "name": name.name, "version": version })).await
-        {
+        let which = Which { namespace: name.namespace.clone(), name: name.name.clone(), version: version.to_owned() };
+        match visit.read(workflows::GET, which).await {
             Err(error) if matches!(error.kind, ErrorKind::NotFound | ErrorKind::InvalidInput) => {}
-            result => return result,
+            result => return result.map(Some),
         }
     }
-    Ok(Value::Null)
+    Ok(None)
 }
 
 #[cfg(test)]

@@ -5,7 +5,6 @@ use maud::{Markup, html};
 
 use super::data::{self, Data};
 use super::draft::Draft;
-use crate::fields::Fields;
 use crate::parts::{notice, state, text};
 
 pub(super) fn form(draft: &Draft) -> Markup {
@@ -77,11 +76,11 @@ pub(super) fn data(draft: &Draft, data: &Data) -> Markup {
     html! {
         @if let Some(report) = report {
             details open {
-                summary { "Latest run of " (text::name(report.text("name"))) " " (state::badge(report.text("state"))) }
-                (data::error(&report["error"]))
+                summary { "Latest run of " (text::name(&report.name)) " " (state::badge(&report.state)) }
+                (data::error(&report.error))
                 div.values {
-                    @if report.text("state") != "pending" { div { (data::value("Input", &report["input"])) } }
-                    @if report.text("state") == "completed" { div { (data::value("Output", &report["output"])) } }
+                    @if report.state != "pending" { div { (data::value("Input", &report.input)) } }
+                    @if report.state == "completed" { div { (data::value("Output", &report.output)) } }
                 }
             }
         }

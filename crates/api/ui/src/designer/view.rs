@@ -4,17 +4,16 @@ use std::collections::BTreeMap;
 
 use fleet_core::Error;
 use fleet_editor::dry_run;
+use fleet_operations::views::{Job, Workflow};
 use fleet_workflow::{Problem, Severity};
 use maud::{Markup, PreEscaped, html};
 use serde::Serialize;
-use serde_json::Value;
 
 use super::data::Data;
 use super::draft::Draft;
 use super::publish::Outcome;
 use super::request::{Command, DRY_RUN, Tab};
 use super::{adding, task};
-use crate::fields::Fields;
 use crate::parts::{self, diff, notice, text};
 use crate::visit::Visit;
 
@@ -26,9 +25,9 @@ pub(super) struct Facts {
     pub(super) outcome: Outcome,
     /// The new value of [`Request::data`](super::request::Request::data).
     pub(super) data: String,
-    pub(super) job: Result<Value, Error>,
-    pub(super) jobs: Value,
-    pub(super) deployed: Result<Value, Error>,
+    pub(super) job: Result<Data, Error>,
+    pub(super) jobs: Vec<Job>,
+    pub(super) deployed: Result<Option<Workflow>, Error>,
 }
 
 #[derive(Default, Serialize)]
@@ -99,20 +98,21 @@ impl View {
         if request.tab == Tab::Changes {
             set("changes", changes(&request.source, &facts.deployed));
         }
-        view.parts.insert("data", data.choices(visit, &view.data, facts.jobs.items("jobs")).0);
+        view.parts.insert("data", data.choices(visit, &view.data, &facts.jobs).0);
         view
     }
 
     /// The selected run. A new dry run takes missing input and samples from the job that was selected before.
-    fn run(&mut self, draft: &Draft, job: Result<Value, Error>, now_ms: u64) -> Result<Data, String> {
+    fn run(&mut self, draft: &Draft, job: Result<Data, Error>, now_ms: u64) -> Result<Data, String> {
         let mut input = draft.input.clone();
         if matches!(draft.request.command, Some(Command::DryRun)) {
-            let job = Data(job.as_ref().cloned().unwrap_or_default());
-            if self.input.trim().is_empty() && !job.0["input"].is_null() {
-                (self.input, input) = (format!("{:#}", job.0["input"]), Ok(job.0["input"].clone()));
+            let none = Data::default();
+            let job = job.as_ref().unwrap_or(&none);
+            if self.input.trim().is_empty() && !job.run.input.is_null() {
+                (self.input, input) = (format!("{:#}", job.run.input), Ok(job.run.input.clone()));
             }
             let known =
-                |name: &str| job.task("", name).map(|task| task["output"].clone()).filter(|output| !output.is_null());
+                |name: &str| job.task("", name).map(|task| task.output.clone()).filter(|output| !output.is_null());
             let completed =
                 draft.workflow.as_ref().and_then(|workflow| dry_run::complete(&self.samples, workflow, &known).ok());
             self.samples = completed.unwrap_or_else(|| self.samples.clone());
@@ -121,7 +121,7 @@ impl View {
         if self.data == DRY_RUN {
             return Data::of_dry_run(draft, &input?, &self.samples, now_ms);
         }
-        job.map(Data).map_err(|error| error.message)
+        job.map_err(|error| error.message)
     }
 
     pub(super) fn part(&self, id: &str) -> PreEscaped<&str> {
@@ -155,14 +155,12 @@ fn problems(problems: &[Problem]) -> Markup {
     }
 }
 
-fn changes(source: &str, deployed: &Result<Value, Error>) -> Markup {
+fn changes(source: &str, deployed: &Result<Option<Workflow>, Error>) -> Markup {
     match deployed {
-        Ok(Value::Null) => {
-            notice::empty("No version is deployed", "Deploy the workflow to run it by its name.", html! {})
-        }
-        Ok(deployed) => html! {
-            p { "Compared with the deployed " (text::name(deployed.text("workflow"))) }
-            (diff::diff(deployed.text("file"), source))
+        Ok(None) => notice::empty("No version is deployed", "Deploy the workflow to run it by its name.", html! {}),
+        Ok(Some(deployed)) => html! {
+            p { "Compared with the deployed " (text::name(&deployed.workflow)) }
+            (diff::diff(deployed.file.as_deref().unwrap_or_default(), source))
         },
         Err(error) => notice::error(error, html! {}),
     }

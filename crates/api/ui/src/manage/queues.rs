@@ -133,7 +133,7 @@ async fn waiting(visit: &Visit, queue: &Queue) -> Markup {
     let Some(oldest_ms) = queue.oldest_at.as_deref().and_then(milliseconds) else { return html! {} };
     let queued = |limit: u32, until_ms: u64| {
         let (queue, state, until) = (Text(queue.name.clone()), vec!["queued".to_owned()], Moment(Timestamp(until_ms)));
-        let page = workflow::latest(limit, Conditions { queue, state, until, ..Conditions::default() });
+        let page = workflow::latest(Conditions { queue, state, until, ..Conditions::default() }, limit);
         Box::pin(visit.glance(fleet_operations::jobs::LIST, page))
     };
     let (latest, oldest) = tokio::join!(queued(REASONS_READ, 0), queued(1, oldest_ms + 1));

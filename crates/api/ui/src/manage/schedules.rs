@@ -4,72 +4,77 @@ mod actions;
 mod words;
 
 use fleet_core::Error;
+use fleet_operations::schedules::{self, Preview, Which};
+use fleet_operations::views::{Schedule, Ticks};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
 pub(super) use self::actions::ACTIONS;
 use self::actions::{CHANGE, CREATE, DELETE, PAUSE, RESUME, RUN};
-use super::{answer, count_in, duration, extended, latest_jobs, workflow_link};
+use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
-use crate::fields::{Fields, plain};
+use crate::fields::{milliseconds, plain};
 use crate::page::Page;
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
 /// The next times that are shown.
 const NEXT_TIMES: u32 = 5;
 
-fn switch(visit: &Visit, schedule: &Value, look: Look) -> Markup {
-    let action = if schedule.flag("paused") { RESUME } else { PAUSE };
-    action.button(visit, &[("schedule", schedule.text("name"))], look)
+fn switch(visit: &Visit, schedule: &Schedule, look: Look) -> Markup {
+    let action = if schedule.paused { RESUME } else { PAUSE };
+    action.button(visit, &[("schedule", &schedule.name)], look)
+}
+
+fn next_time(visit: &Visit, schedule: &Schedule) -> Markup {
+    time::relative(schedule.next_at.as_deref().and_then(milliseconds), visit.now_ms())
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read_json("schedule list", json!({ "page": visit.query("page") })).await?;
-    let rows = extended(
-        found.items("schedules"),
-        |schedule| json!({ "state": words::state(schedule, visit.now_ms()), "when": words::when(schedule) }),
-    );
+    let found = visit.read(schedules::LIST, schedules::Page { page: visit.query("page").to_owned(), limit: 0 }).await?;
+    let (rows, state_of) = (&found.schedules, |schedule: &Schedule| words::state(schedule, visit.now_ms()));
     let columns = vec![
-        Column::new("Schedule", "name"),
-        Column::new("Workflow", "workflow").hidden(),
-        Column::new("When", "when").wide(),
-        Column::state("State", "state").wide(),
-        Column::number("Skipped", "skipped").wide(),
-        Column::number("Missed", "missed").wide(),
-        Column::time("Next", "nextAt", &visit).cell(|row| match row.text("state") {
-            "active" => time::relative(row.time("nextAt"), visit.now_ms()),
+        Column::new("Schedule", "name", |row: &Schedule| json!(row.name)),
+        Column::new("Workflow", "workflow", |row: &Schedule| json!(row.workflow)).hidden(),
+        Column::new("When", "when", |row: &Schedule| json!(words::when(&row.plan))).wide(),
+        Column::state("State", "state", |row| json!(state_of(row))).wide(),
+        Column::number("Skipped", "skipped", |row: &Schedule| json!(row.skipped)).wide(),
+        Column::number("Missed", "missed", |row: &Schedule| json!(row.missed)).wide(),
+        Column::time("Next", "nextAt", &visit, |row: &Schedule| json!(row.next_at)).cell(|row| match state_of(row) {
+            "active" => next_time(&visit, row),
             other => html! { span.phone { (state::badge(other)) } },
         }),
-        Column::buttons(|row| {
+        Column::buttons(|row: &Schedule| {
             html! {
                 div.wide { (switch(&visit, row, Look::Small)) }
-                (CHANGE.button(&visit, &[("schedule", row.text("name"))], Look::Small))
+                (CHANGE.button(&visit, &[("schedule", &row.name)], Look::Small))
             }
         }),
     ];
     let next_step = "A schedule starts jobs of a deployed workflow at certain times.";
     let table = Table::new(&visit, "schedules", columns)
-        .link(|schedule| visit.to("/schedules").below(schedule.text("name")))
-        .next(&found["next"])
+        .link(|schedule| visit.to("/schedules").below(&schedule.name))
+        .next(found.next.as_deref())
         .empty(notice::empty("No job is scheduled", next_step, CREATE.button(&visit, &[], Look::Plain)));
-    let title = answer(rows.len(), "schedule", &["paused", "late"].map(|state| (count_in(&rows, &[state]), state)));
-    let is_partial = found["next"].is_string() || !visit.query("page").is_empty();
+    let notable = ["paused", "late"].map(|state| (rows.iter().filter(|row| state_of(row) == state).count(), state));
+    let title = answer(rows.len(), "schedule", &notable);
+    let is_partial = found.next.is_some() || !visit.query("page").is_empty();
     let details = html! { @if is_partial { span.quiet { "in this part of the list" } } };
     let content = html! {
         (parts::heading(&title, details, CREATE.button(&visit, &[], Look::Main)))
-        section.sheet { (table.render(&rows)) }
+        section.sheet { (table.render(rows)) }
     };
     Ok(Page::new("Schedules", content).live(&[]))
 }
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let name = visit.segment("name");
-    let schedule = visit.read_json("schedule get", json!({ "schedule": name })).await?;
+    let schedule = visit.read(schedules::GET, Which { schedule: name.to_owned() }).await?;
+    let preview = Preview { schedule: name.to_owned(), count: NEXT_TIMES, ..Preview::default() };
     let (latest, next) = tokio::join!(
         Box::pin(latest_jobs(&visit, "schedule", name)),
-        Box::pin(visit.glance_json("schedule preview", json!({ "schedule": name, "count": NEXT_TIMES }))),
+        Box::pin(visit.glance(schedules::PREVIEW, preview)),
     );
     let (fixed, state) = ([("schedule", name)], words::state(&schedule, visit.now_ms()));
     let buttons = html! {
@@ -78,14 +83,14 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         (switch(&visit, &schedule, Look::Plain))
         (DELETE.button(&visit, &fixed, Look::Plain))
     };
-    let details = html! { (state::badge(state)) span.quiet { (text::name(&words::when(&schedule))) } };
+    let details = html! { (state::badge(state)) span.quiet { (text::name(&words::when(&schedule.plan))) } };
     let content = html! {
         (parts::heading(&format!("Schedule {name}"), details, buttons))
         (problem(&visit, &schedule, state))
         div.columns {
             div.stack { (parts::sheet("Latest times", recent(&visit, &schedule))) (latest) }
             div.stack {
-                @if state != "finished" { (next_times(&visit, &next, state == "paused")) }
+                @if let Some(next) = next.filter(|_| state != "finished") { (next_times(&visit, &next, state == "paused")) }
                 (parts::sheet("Settings", settings(&visit, &schedule)))
             }
         }
@@ -93,13 +98,13 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     Ok(Page::new(format!("Schedule {name}"), content).live(&["job"]))
 }
 
-fn problem(visit: &Visit, schedule: &Value, state: &str) -> Markup {
+fn problem(visit: &Visit, schedule: &Schedule, state: &str) -> Markup {
     let (title, reason) = match state {
         "paused" => {
             (html! { "The schedule starts no jobs until it is resumed" }, "Times during the pause are skipped.")
         }
         "late" => (
-            html! { "A job was due " (time::relative(schedule.time("nextAt"), visit.now_ms())) " and has not started" },
+            html! { "A job was due " (next_time(visit, schedule)) " and has not started" },
             "The site's leader starts scheduled jobs. Check the site with `fleetctl doctor`.",
         ),
         _ => return html! {},
@@ -107,17 +112,17 @@ fn problem(visit: &Visit, schedule: &Value, state: &str) -> Markup {
     notice::warning(title, text::message(reason), html! {})
 }
 
-fn recent(visit: &Visit, schedule: &Value) -> Markup {
-    let counts = ["started", "skipped", "missed"].map(|key| format!("{} {key}", text::number(schedule.number(key))));
+fn recent(visit: &Visit, schedule: &Schedule) -> Markup {
+    let [started, skipped, missed] = [schedule.started, schedule.skipped, schedule.missed].map(text::number);
     html! {
-        p.quiet { "So far: " (counts.join(", ")) "." }
+        p.quiet { "So far: " (started) " started, " (skipped) " skipped, " (missed) " missed." }
         ul.list {
-            @for occurrence in schedule.items("recent") {
+            @for occurrence in &schedule.recent {
                 @let (state, remark) = words::outcome(occurrence);
-                @let at = time::exact(occurrence.time("tick").or(occurrence.time("at")));
+                @let at = time::exact(occurrence.tick.as_deref().or(occurrence.at.as_deref()).and_then(milliseconds));
                 li {
                     div {
-                        @match occurrence["jobId"].as_str() {
+                        @match &occurrence.job_id {
                             Some(job) => a href=(visit.to("/jobs").below(job)) { (at) },
                             None => (at),
                         }
@@ -130,45 +135,45 @@ fn recent(visit: &Visit, schedule: &Value) -> Markup {
     }
 }
 
-fn next_times(visit: &Visit, preview: &Value, is_paused: bool) -> Markup {
-    let ticks = preview.items("ticks");
+fn next_times(visit: &Visit, preview: &Ticks, is_paused: bool) -> Markup {
+    let ticks = &preview.ticks;
     let list = html! {
         ul.list {
             @for tick in ticks {
                 li {
-                    div { (words::clock_time(tick.text("time"))) div.small.quiet { (text::name(tick.text("note"))) } }
-                    span.quiet { (time::relative(tick.time("at"), visit.now_ms())) }
+                    div { (words::clock_time(tick.time.as_deref().unwrap_or_default())) div.small.quiet { (text::name(tick.note.as_deref().unwrap_or_default())) } }
+                    span.quiet { (time::relative(tick.at.as_deref().and_then(milliseconds), visit.now_ms())) }
                 }
             }
         }
-        p.hint { "Time zone: " (text::name(preview["zone"].as_str().unwrap_or("UTC"))) }
+        p.hint { "Time zone: " (text::name(preview.zone.as_deref().unwrap_or("UTC"))) }
     };
     html! { @if !ticks.is_empty() { (parts::sheet(if is_paused { "Next times, if resumed" } else { "Next times" }, list)) } }
 }
 
-fn settings(visit: &Visit, schedule: &Value) -> Markup {
-    let member = |key: &str| text::name(&plain(&schedule[key]));
-    let code =
-        |key: &str| html! { @if !schedule[key].is_null() && schedule[key] != json!({}) { code { (member(key)) } } };
-    let queue = schedule.text("queue");
+fn settings(visit: &Visit, schedule: &Schedule) -> Markup {
+    let (plan, member) = (&schedule.plan, |value: &Value| text::name(&plain(value)));
+    let code = |value: &Value| html! { @if !value.is_null() && *value != json!({}) { code { (member(value)) } } };
+    let [workflow, queue, overlap, catch_up] = [&schedule.workflow, &plan.queue, &plan.overlap, &plan.catch_up]
+        .map(|text| text.as_deref().unwrap_or_default());
     html! {
         (parts::facts([
-            ("Workflow", workflow_link(visit, schedule.text("workflow"))),
-            ("Principal", text::name(schedule.text("principal"))),
-            ("Cron", code("cron")),
-            ("Events", code("on")),
-            ("Input", code("input")),
-            ("Calendar", html! { @if words::has_calendar(schedule) { (code("calendar")) } }),
+            ("Workflow", workflow_link(visit, workflow)),
+            ("Principal", member(&json!(schedule.principal))),
+            ("Cron", code(&json!(plan.cron))),
+            ("Events", code(&plan.on)),
+            ("Input", code(&plan.input)),
+            ("Calendar", html! { @if words::has_calendar(plan) { (code(&plan.calendar)) } }),
             ("Queue", html! { @if !queue.is_empty() { a href=(visit.to("/queues").below(queue)) { (text::name(queue)) } } }),
-            ("Priority", member("priority")),
-            ("While a job runs", html! { (words::overlap(schedule.text("overlap"))) }),
-            ("After an outage", html! { @if schedule["on"].is_null() { (words::catch_up(schedule.text("catchUp"))) } }),
-            ("Random delay", duration(schedule, "jitterMs")),
-            ("Starts", time::exact(schedule.time("startsAt"))),
-            ("Ends", time::exact(schedule.time("endsAt"))),
-            ("Most jobs", member("maxRuns")),
+            ("Priority", member(&json!(plan.priority))),
+            ("While a job runs", html! { (words::overlap(overlap)) }),
+            ("After an outage", html! { @if plan.on.is_null() { (words::catch_up(catch_up)) } }),
+            ("Random delay", milliseconds_or_nothing(plan.jitter_ms)),
+            ("Starts", time::exact(plan.starts_at.as_deref().and_then(milliseconds))),
+            ("Ends", time::exact(plan.ends_at.as_deref().and_then(milliseconds))),
+            ("Most jobs", member(&json!(plan.max_runs))),
         ]))
-        @if schedule.flag("deployed") {
+        @if schedule.deployed {
             p.hint { "The workflow defines this schedule. Deploying a newer version replaces changes that are made here." }
         }
     }

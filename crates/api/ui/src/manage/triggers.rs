@@ -3,54 +3,58 @@
 mod actions;
 
 use fleet_core::Error;
+use fleet_operations::triggers::{self, Which};
+use fleet_operations::views::Trigger;
+use fleet_operations::views::trigger::{Files, Webhook};
+use fleet_operations::{Nothing, nodes};
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::json;
 
 pub(super) use self::actions::ACTIONS;
 use self::actions::{CHANGE_FILES, CHANGE_WEBHOOK, CREATE_FILES, CREATE_WEBHOOK, DELETE, DISABLE, ENABLE, SECRET};
-use super::{answer, count_in, duration, extended, latest_jobs, workflow_link};
+use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
-use crate::fields::{Fields, plain};
+use crate::fields::milliseconds;
 use crate::page::Page;
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;
 
-fn state_of(trigger: &Value) -> &'static str {
-    if trigger.flag("enabled") { "active" } else { "disabled" }
+fn state_of(trigger: &Trigger) -> &'static str {
+    if trigger.enabled { "active" } else { "disabled" }
 }
 
-fn switch(visit: &Visit, trigger: &Value, look: Look) -> Markup {
-    let action = if trigger.flag("enabled") { DISABLE } else { ENABLE };
-    action.button(visit, &[("trigger", trigger.text("name"))], look)
+fn switch(visit: &Visit, trigger: &Trigger, look: Look) -> Markup {
+    let action = if trigger.enabled { DISABLE } else { ENABLE };
+    action.button(visit, &[("trigger", &trigger.name)], look)
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read_json("trigger list", json!({})).await?;
-    let rows = extended(found.items("triggers"), |trigger| {
-        let (kind, source) =
-            if trigger["webhook"].is_object() { ("webhook", "/webhook/path") } else { ("files", "/files/directory") };
-        json!({ "state": state_of(trigger), "kind": kind, "source": trigger.field(source) })
-    });
+    let rows = visit.read(triggers::LIST, Nothing {}).await?.triggers;
+    let source = |row: &Trigger| match &row.webhook {
+        Some(webhook) => json!(webhook.path),
+        None => json!(row.files.as_ref().map(|files| &files.directory)),
+    };
+    let kind = |row: &Trigger| json!(if row.webhook.is_some() { "webhook" } else { "files" });
     let columns = vec![
-        Column::new("Trigger", "name"),
-        Column::state("State", "state"),
-        Column::new("Kind", "kind").narrow().wide(),
-        Column::new("Address or folder", "source").wide(),
-        Column::new("Last error", "error").wide(),
-        Column::number("Events", "fired"),
-        Column::time("Last event", "lastAt", &visit).wide(),
+        Column::new("Trigger", "name", |row: &Trigger| json!(row.name)),
+        Column::state("State", "state", |row| json!(state_of(row))),
+        Column::new("Kind", "kind", kind).narrow().wide(),
+        Column::new("Address or folder", "source", source).wide(),
+        Column::new("Last error", "error", |row: &Trigger| json!(row.error)).wide(),
+        Column::number("Events", "fired", |row: &Trigger| json!(row.fired)),
+        Column::time("Last event", "lastAt", &visit, |row: &Trigger| json!(row.last_at)).wide(),
         Column::buttons(|trigger| switch(&visit, trigger, Look::Small)),
     ];
     let create =
         |look| html! { (CREATE_WEBHOOK.button(&visit, &[], look)) (CREATE_FILES.button(&visit, &[], Look::Plain)) };
     let next_step = "A trigger starts a job when a program calls a webhook, or when a file arrives in a folder.";
     let table = Table::new(&visit, "triggers", columns)
-        .link(|trigger| visit.to("/triggers").below(trigger.text("name")))
+        .link(|trigger| visit.to("/triggers").below(&trigger.name))
         .empty(notice::empty("Nothing starts jobs from outside", next_step, create(Look::Plain)));
-    let failing = rows.iter().filter(|trigger| trigger["error"].is_string()).count();
-    let title =
-        answer(rows.len(), "trigger", &[(failing, "with an error"), (count_in(&rows, &["disabled"]), "disabled")]);
+    let failing = rows.iter().filter(|trigger| trigger.error.is_some()).count();
+    let disabled = rows.iter().filter(|trigger| !trigger.enabled).count();
+    let title = answer(rows.len(), "trigger", &[(failing, "with an error"), (disabled, "disabled")]);
     let content =
         html! { (parts::heading(&title, html! {}, create(Look::Main))) section.sheet { (table.render(&rows)) } };
     Ok(Page::new("Triggers", content).live(&[]))
@@ -58,67 +62,69 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let name = visit.segment("name");
-    let trigger = visit.read_json("trigger get", json!({ "trigger": name })).await?;
-    let (fixed, is_webhook) = ([("trigger", name)], trigger["webhook"].is_object());
+    let trigger = visit.read(triggers::GET, Which { trigger: name.to_owned() }).await?;
+    let (fixed, is_webhook) = ([("trigger", name)], trigger.webhook.is_some());
     let change = if is_webhook { CHANGE_WEBHOOK } else { CHANGE_FILES };
     let buttons = html! {
         (change.button(&visit, &fixed, Look::Main))
         (switch(&visit, &trigger, Look::Plain))
         (DELETE.button(&visit, &fixed, Look::Plain))
     };
-    let source = if is_webhook {
-        parts::sheet("Webhook", webhook(&visit, name, &trigger["webhook"]).await)
-    } else {
-        parts::sheet("Files", files(&trigger["files"]))
+    let source = html! {
+        @if let Some(own) = &trigger.webhook { (parts::sheet("Webhook", webhook(&visit, name, own).await)) }
+        @if let Some(own) = &trigger.files { (parts::sheet("Files", files(own))) }
     };
     let content = html! {
         (parts::heading(&format!("Trigger {name}"), state::badge(state_of(&trigger)), buttons))
-        @if let Some(error) = trigger["error"].as_str() {
+        @if let Some(error) = &trigger.error {
             (notice::fault(html! { "The last attempt failed" }, text::message(&text::capital(error)), html! {}))
         }
         div.columns {
-            div.stack { (source) @if trigger["workflow"].is_string() { (latest_jobs(&visit, "schedule", name).await) } }
+            div.stack { (source) @if trigger.workflow.is_some() { (latest_jobs(&visit, "schedule", name).await) } }
             (parts::sheet("Events", events(&visit, &trigger)))
         }
     };
     Ok(Page::new(format!("Trigger {name}"), content).live(&["job"]))
 }
 
-fn events(visit: &Visit, trigger: &Value) -> Markup {
-    let (name, has_workflow) = (trigger.text("name"), trigger["workflow"].is_string());
+fn events(visit: &Visit, trigger: &Trigger) -> Markup {
+    let (name, has_workflow) = (&trigger.name, trigger.workflow.is_some());
     parts::facts([
-        ("So far", html! { (text::number(trigger.number("fired"))) }),
-        ("Last", time::relative(trigger.time("lastAt"), visit.now_ms())),
-        ("Type", text::name(trigger.text("eventType"))),
-        ("Cooldown", duration(trigger, "cooldownMs")),
+        ("So far", html! { (text::number(trigger.fired)) }),
+        ("Last", time::relative(trigger.last_at.as_deref().and_then(milliseconds), visit.now_ms())),
+        ("Type", text::name(trigger.event_type.as_deref().unwrap_or_default())),
+        ("Cooldown", milliseconds_or_nothing(trigger.cooldown_ms)),
         (
             "Workflow",
-            html! { (workflow_link(visit, trigger.text("workflow"))) @if !has_workflow { "none; it only publishes events" } },
+            html! { (workflow_link(visit, trigger.workflow.as_deref().unwrap_or_default())) @if !has_workflow { "none; it only publishes events" } },
         ),
-        ("Principal", text::name(trigger.text("principal"))),
+        ("Principal", text::name(trigger.principal.as_deref().unwrap_or_default())),
         ("Schedule", html! { @if has_workflow { a href=(visit.to("/schedules").below(name)) { (text::name(name)) } } }),
     ])
 }
 
-async fn webhook(visit: &Visit, name: &str, webhook: &Value) -> Markup {
-    let nodes = visit.glance_json("node list", json!({})).await;
-    let node = nodes.items("nodes").iter().find(|node| node["state"] == "alive" && node["httpAddress"].is_string());
-    let (member, auth) = (|key: &str| text::name(&plain(&webhook[key])), webhook.text("auth"));
+async fn webhook(visit: &Visit, name: &str, webhook: &Webhook) -> Markup {
+    let nodes = visit.glance(nodes::LIST, Nothing {}).await.map(|found| found.nodes).unwrap_or_default();
+    let address = nodes.into_iter().filter(|node| node.state == "alive").find_map(|node| node.http_address);
+    let (member, auth) = (
+        |value: &Option<String>| text::name(value.as_deref().unwrap_or_default()),
+        webhook.auth.as_deref().unwrap_or_default(),
+    );
     html! {
-        (parts::copyable(webhook.text("path")))
+        (parts::copyable(&webhook.path))
         p.quiet {
             "Every node of the site accepts this path at its HTTP address"
-            @if let Some(node) = node { ", such as " code { (text::name(node.text("httpAddress"))) } }
+            @if let Some(address) = &address { ", such as " code { (text::name(address)) } }
             ". Callers on other machines need HTTPS and an API key."
         }
         (parts::facts([
-            ("Methods", member("methods")),
-            ("Authentication", member("auth")),
-            ("Header", member("header")),
-            ("Audience", member("audience")),
-            ("Largest body", html! { @if let Some(bytes) = webhook["maxBodyBytes"].as_u64() { (text::count(bytes, "byte")) } }),
-            ("Response", html! { @if webhook.flag("wait") { "the job's output" } @else { "the job's id" } }),
-            ("Delivery header", member("deliveryHeader")),
+            ("Methods", text::name(&webhook.methods.join(", "))),
+            ("Authentication", member(&webhook.auth)),
+            ("Header", member(&webhook.header)),
+            ("Audience", member(&webhook.audience)),
+            ("Largest body", html! { @if let Some(bytes) = webhook.max_body_bytes { (text::count(bytes, "byte")) } }),
+            ("Response", html! { @if webhook.wait { "the job's output" } @else { "the job's id" } }),
+            ("Delivery header", member(&webhook.delivery_header)),
         ]))
         div.buttons.below {
             @if auth != "none" { (SECRET.labelled(visit, "New secret", &[("trigger", name), ("auth", auth)], Look::Small)) }
@@ -127,19 +133,19 @@ async fn webhook(visit: &Visit, name: &str, webhook: &Value) -> Markup {
     }
 }
 
-fn files(files: &Value) -> Markup {
-    let listed = |key: &str, all: &str| html! { @if files.items(key).is_empty() { (all) } @else { (text::name(&plain(&files[key]))) } };
+fn files(files: &Files) -> Markup {
+    let listed = |items: &[String], all: &str| html! { @if items.is_empty() { (all) } @else { (text::name(&items.join(", "))) } };
     parts::facts([
         (
             "Folder",
-            html! { code { (text::name(files.text("directory"))) } @if files.flag("recursive") { " and the folders below" } },
+            html! { code { (text::name(files.directory.as_deref().unwrap_or_default())) } @if files.recursive { " and the folders below" } },
         ),
-        ("Names", listed("patterns", "all")),
-        ("Robot tags", listed("tags", "any")),
-        ("Unchanged for", duration(files, "stableMs")),
+        ("Names", listed(&files.patterns, "all")),
+        ("Robot tags", listed(&files.tags, "any")),
+        ("Unchanged for", milliseconds_or_nothing(files.stable_ms)),
         (
             "Shared",
-            html! { @if files.flag("shared") { "yes, each file counts once" } @else { "no, each robot has its own folder" } },
+            html! { @if files.shared { "yes, each file counts once" } @else { "no, each robot has its own folder" } },
         ),
     ])
 }

@@ -3,60 +3,57 @@
 use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind};
+use fleet_operations::approvals::{self, Decision, Grant, Which};
+use fleet_operations::views::{Approval, Caller};
+use fleet_operations::{Nothing, users};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use super::jobs::{self, workflow_of};
+use super::workflow::without_version;
 use crate::action::{Action, BACK, back};
-use crate::fields::{Fields, plain};
+use crate::fields::milliseconds;
 use crate::page::{Page, respond};
 use crate::parts::form::{self, Filled, Form};
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::{DONE, Visit};
 
-const GRANT: Action = Action::new(
-    "approval_grant",
-    &fleet_operations::approvals::GRANT,
-    ["Grant", "Grant the approval", "The approval is granted"],
-);
-const DENY: Action = Action::new(
-    "approval_deny",
-    &fleet_operations::approvals::DENY,
-    ["Deny", "Deny the approval", "The approval is denied"],
-);
+const GRANT: Action =
+    Action::new("approval_grant", &approvals::GRANT, ["Grant", "Grant the approval", "The approval is granted"]);
+const DENY: Action =
+    Action::new("approval_deny", &approvals::DENY, ["Deny", "Deny the approval", "The approval is denied"]);
 pub(super) const ACTIONS: [Action; 2] = [GRANT, DENY];
 
 /// Approvals that one page reads.
 const READ_MAX: u32 = 500;
 
 /// Whether `approval` names `caller` or its role. Holders of certificates may decide all approvals.
-fn is_for(approval: &Value, caller: &Value) -> bool {
-    let approvers = approval.items("approvers");
-    let is_named = approvers.contains(&caller["name"]) || approvers.contains(&caller["role"]);
-    approvers.is_empty() || is_named || !matches!(caller.text("kind"), "key" | "user")
+fn is_for(approval: &Approval, caller: &Caller) -> bool {
+    let is_named = approval.approvers.contains(&caller.name) || approval.approvers.contains(&caller.role);
+    approval.approvers.is_empty() || is_named || !matches!(caller.kind.as_str(), "key" | "user")
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read_json("approval list", json!({ "limit": READ_MAX, "page": visit.query("page") })).await?;
-    let caller = visit.glance_json("whoami", json!({})).await;
-    let shows_all = !visit.query("all").is_empty() || !visit.may_json("approval grant");
-    let approvals: Vec<Value> =
-        found.items("approvals").iter().filter(|approval| shows_all || is_for(approval, &caller)).cloned().collect();
+    let page = approvals::Page { job: String::new(), limit: READ_MAX, page: visit.query("page").to_owned() };
+    let found = visit.read(approvals::LIST, page).await?;
+    let caller = visit.glance(users::WHOAMI, Nothing {}).await;
+    let shows_all = !visit.query("all").is_empty() || !visit.may(&approvals::GRANT);
+    let mut approvals = found.approvals.clone();
+    approvals.retain(|approval| shows_all || caller.as_ref().is_none_or(|caller| is_for(approval, caller)));
     let columns = vec![
-        Column::new("Question", "title"),
-        Column::new("Workflow", "workflow").wide(),
-        Column::new("Approvers", "approvers").wide(),
-        Column::time("Asked", "openedAt", &visit).wide(),
-        Column::time("Due", "dueAt", &visit),
+        Column::new("Question", "title", |row: &Approval| json!(row.title)),
+        Column::new("Workflow", "workflow", |row: &Approval| json!(row.workflow)).wide(),
+        Column::new("Approvers", "approvers", |row: &Approval| json!(row.approvers)).wide(),
+        Column::time("Asked", "openedAt", &visit, |row: &Approval| json!(row.opened_at)).wide(),
+        Column::time("Due", "dueAt", &visit, |row: &Approval| json!(row.due_at)),
     ];
     let empty = notice::empty("Nothing to decide", "A workflow asks a person with `call: approval`.", html! {});
-    let link = |approval: &Value| visit.to("/approvals").below(approval.text("approvalId"));
-    let others = found.items("approvals").len() - approvals.len();
+    let link = |approval: &Approval| visit.to("/approvals").below(approval.approval_id.as_deref().unwrap_or_default());
+    let others = found.approvals.len() - approvals.len();
     let title = match approvals.len() {
         count if others > 0 => format!("{} for you, {others} for others", text::count(count, "open approval")),
         0 => "No open approvals".to_owned(),
-        _ if found["next"].is_string() => "Open approvals".to_owned(),
+        _ if found.next.is_some() => "Open approvals".to_owned(),
         count => text::count(count, "open approval"),
     };
     let views = [
@@ -66,63 +63,63 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&title, html! {}, html! {}))
         section.sheet {
-            @if visit.may_json("approval grant") { (parts::tabs("Whose approvals", views)) }
-            (Table::new(&visit, "approvals", columns).link(link).next(&found["next"]).empty(empty).render(&approvals))
+            @if visit.may(&approvals::GRANT) { (parts::tabs("Whose approvals", views)) }
+            (Table::new(&visit, "approvals", columns).link(link).next(found.next.as_deref()).empty(empty).render(&approvals))
         }
     };
     Ok(Page::new("Approvals", content).live(&["approval"]))
 }
 
 pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
-    let approval = visit.read_json("approval get", json!({ "approval": visit.segment("approval") })).await?;
+    let approval = visit.read(approvals::GET, Which { approval: visit.segment("approval").to_owned() }).await?;
     Ok(page(&visit, &approval, None).live(&["approval"]))
 }
 
-fn page(visit: &Visit, approval: &Value, refused: Option<(&Filled, &Error)>) -> Page {
-    let job = html! { a.button href=(jobs::address(visit, approval)) { "Open the job" } };
+fn page(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Error)>) -> Page {
+    let job = html! { a.button href=(visit.to("/jobs").below(approval.job_id.as_deref().unwrap_or_default())) { "Open the job" } };
     let content = html! {
-        (parts::heading(workflow_of(approval), state::badge(approval.text("state")), job))
-        @if approval["state"] == "open" { (card(visit, approval, refused)) }
+        (parts::heading(without_version(&approval.workflow), state::badge(&approval.state), job))
+        @if approval.state == "open" { (card(visit, approval, refused)) }
         @else {
             @if let Some((_, error)) = refused { (notice::error(error, html! {})) }
             section.sheet { (decision(visit, approval)) }
         }
     };
-    Page::new(approval.text("title"), content)
+    Page::new(&approval.title, content)
 }
 
 /// The result of an approval that is no longer open.
-pub(super) fn decision(visit: &Visit, approval: &Value) -> Markup {
+pub(super) fn decision(visit: &Visit, approval: &Approval) -> Markup {
     html! {
-        (text::name(approval.text("title"))) " " (state::badge(approval.text("state")))
-        @if let Some(person) = approval["decidedBy"].as_str() { " by " (text::name(person)) }
-        @if approval.flag("override") { " as an override" }
-        " " span.quiet { (time::relative(approval.time("decidedAt"), visit.now_ms())) }
-        @if let Some(note) = approval["note"].as_str() { ": " (text::name(note)) }
+        (text::name(&approval.title)) " " (state::badge(&approval.state))
+        @if let Some(person) = &approval.decided_by { " by " (text::name(person)) }
+        @if approval.overridden { " as an override" }
+        " " span.quiet { (time::relative(approval.decided_at.as_deref().and_then(milliseconds), visit.now_ms())) }
+        @if let Some(note) = &approval.note { ": " (text::name(note)) }
     }
 }
 
 /// An open approval with its form. `refused` has the fields and the error of the visitor's last attempt.
-pub(super) fn card(visit: &Visit, approval: &Value, refused: Option<(&Filled, &Error)>) -> Markup {
-    let (id, form) = (approval.text("approvalId"), Form::new(&approval["form"], "data", "Data"));
+pub(super) fn card(visit: &Visit, approval: &Approval, refused: Option<(&Filled, &Error)>) -> Markup {
+    let (id, form) = (approval.approval_id.as_deref().unwrap_or_default(), Form::new(&approval.form, "data", "Data"));
     let filled = refused.map_or_else(|| form.filled(&Value::Null), |(filled, _)| filled.clone());
     let return_to = if refused.is_some() { back(visit) } else { visit.here() };
     let target = |decision: &str| visit.to("/approvals").below(id).below(decision).with(BACK, &return_to);
     let may_override = refused.is_some_and(|(_, error)| error.kind == ErrorKind::PermissionDenied);
     html! {
         section.notice.waiting.approval #{ "approval-" (id) } {
-            h2 { (text::message(approval.text("title"))) }
-            @if let Some(description) = approval["description"].as_str() { p.lines { (text::short(description, 10_000)) } }
+            h2 { (text::message(&approval.title)) }
+            @if let Some(description) = &approval.description { p.lines { (text::short(description, 10_000)) } }
             p.quiet {
-                "Asked " (time::relative(approval.time("openedAt"), visit.now_ms()))
-                @if let Some(due) = approval.time("dueAt") { " · due " (time::relative(Some(due), visit.now_ms())) }
-                @if !approval.items("approvers").is_empty() { " · for " (text::name(&plain(&approval["approvers"]))) }
+                "Asked " (time::relative(approval.opened_at.as_deref().and_then(milliseconds), visit.now_ms()))
+                @if let Some(due) = approval.due_at.as_deref().and_then(milliseconds) { " · due " (time::relative(Some(due), visit.now_ms())) }
+                @if !approval.approvers.is_empty() { " · for " (text::name(&approval.approvers.join(", "))) }
             }
             @if let Some((_, error)) = refused { (notice::error(error, html! {})) }
-            @if visit.may_json("approval grant") {
+            @if visit.may(&approvals::GRANT) {
                 form.fields method="post" action=(target("grant")) data-deliberate {
                     (visit.token_field())
-                    @if !approval["form"].is_null() { (form.render(&format!("form-{id}"), &filled)) }
+                    @if !approval.form.is_null() { (form.render(&format!("form-{id}"), &filled)) }
                     label.field { "Note" input name="note" maxlength="4096" value=[filled.get("note")]; }
                     @if may_override { label.choice { input type="checkbox" name="override"; " Decide in place of the approvers (emergency)" } }
                     div.buttons {
@@ -144,18 +141,29 @@ pub(super) async fn decide(visit: Visit, body: Body) -> Response {
             _ => return Err(Error::new(ErrorKind::NotFound, "an approval is either granted or denied")),
         };
         let filled = form::posted(&fleet_http_server::read_body(body).await?);
-        Ok((action, filled, visit.read_json("approval get", json!({ "approval": visit.segment("approval") })).await?))
+        Ok((
+            action,
+            filled,
+            visit.read(approvals::GET, Which { approval: visit.segment("approval").to_owned() }).await?,
+        ))
     };
     let (action, filled, approval) = match read.await {
         Ok(read) => read,
         Err(error) => return respond(&visit, Err(error)).await,
     };
     let decided = async {
-        let mut input = json!({ "approval": approval["approvalId"], "note": filled.get("note"), "override": filled.contains_key("override") });
-        if action.id == GRANT.id && !approval["form"].is_null() {
-            input["data"] = Form::new(&approval["form"], "data", "Data").read(&filled)?;
+        let (id, note) =
+            (approval.approval_id.clone().unwrap_or_default(), filled.get("note").cloned().unwrap_or_default());
+        let decision = Decision { approval: id, note, is_override: filled.contains_key("override") };
+        if action.id == DENY.id {
+            return visit.call(approvals::DENY, decision).await;
         }
-        visit.call_json(action.operation().name, input).await
+        let data = if approval.form.is_null() {
+            Value::Null
+        } else {
+            Form::new(&approval.form, "data", "Data").read(&filled)?
+        };
+        visit.call(approvals::GRANT, Grant { decision, data: Some(data).filter(|data| !data.is_null()) }).await
     };
     match decided.await {
         Ok(_) => Redirect::to(&back(&visit).with(DONE, action.id).to_string()).into_response(),
@@ -165,12 +173,24 @@ pub(super) async fn decide(visit: Visit, body: Body) -> Response {
 
 #[cfg(test)]
 mod tests {
+    use fleet_protocol::pb::v1;
+
     use super::*;
 
     #[test]
     fn list_has_the_approvals_of_name_or_role() {
-        let caller = |kind: &str| json!({ "kind": kind, "name": "ann", "role": "approver" });
-        let by = |approvers: &[&str]| json!({ "approvers": approvers });
+        let caller = |kind: &str| {
+            Caller::from(&v1::Caller {
+                kind: kind.into(),
+                name: "ann".into(),
+                role: "approver".into(),
+                ..v1::Caller::default()
+            })
+        };
+        let by = |approvers: &[&str]| Approval {
+            approvers: approvers.iter().map(|name| (*name).to_owned()).collect(),
+            ..Approval::default()
+        };
         assert!([&[][..], &["ann"], &["bob", "approver"]].iter().all(|names| is_for(&by(names), &caller("user"))));
         assert!(!is_for(&by(&["bob"]), &caller("user")) && is_for(&by(&["bob"]), &caller("certificate")));
     }

@@ -1,11 +1,12 @@
 //! What a fleet without jobs offers: example workflows, and how to add a machine.
 
+use fleet_operations::views::CreatedToken;
+use fleet_operations::{jobs, tokens};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
-use super::job;
-use crate::action::{Action, Look, Then};
-use crate::fields::Fields;
+use crate::action::{Action, Look, Open, Show};
+use crate::fields::milliseconds;
 use crate::parts::form::Filled;
 use crate::parts::{self, time};
 use crate::visit::Visit;
@@ -38,15 +39,17 @@ const SECOND_NODE: &str = "--name extra --data-dir ./fleet-extra --listen 127.0.
 const RUN_EXAMPLE: Action = Action {
     fixable: &["example"],
     prepare: example,
-    then: Then::Open(job::address_of_new),
-    ..Action::new("example", &fleet_operations::jobs::SUBMIT, ["Run", "Run the example", "The job is submitted"])
+    ..Action::new(
+        "example",
+        &Open(jobs::SUBMIT, |visit, job| visit.to("/jobs").below(&job.job_id)),
+        ["Run", "Run the example", "The job is submitted"],
+    )
 };
 pub(super) const ADD_MACHINE: Action = Action {
     fields: &["uses", "ttlMs"],
-    then: Then::Show(join_command),
     ..Action::new(
         "add_machine",
-        &fleet_operations::tokens::CREATE,
+        &Show(tokens::CREATE, join_command),
         ["Add a machine", "Create a join command", "Start the new node with this command"],
     )
 };
@@ -63,15 +66,16 @@ fn example(input: &mut Map<String, Value>) {
     }
 }
 
-fn join_command(visit: &Visit, token: &Value, _: &Filled) -> Markup {
-    let seed = visit.status_json()["site"].items("contacts").first().and_then(Value::as_str).unwrap_or("HOST:7000");
+fn join_command(visit: &Visit, token: &CreatedToken, _: &Filled) -> Markup {
+    let seed =
+        visit.status().and_then(|status| status.site.as_ref()?.contacts.first()).map_or("HOST:7000", String::as_str);
     html! {
-        @if visit.status_json().flag("dev") {
+        @if visit.status().is_some_and(|status| status.dev) {
             p { "This is a development fleet. It accepts only nodes on this machine, and they need no token:" }
             (parts::copyable(&format!("fleetd join --dev --seed {seed} {SECOND_NODE}")))
         } @else {
-            (parts::copyable(&format!("fleetd join --seed {seed} --token {}", token.text("token"))))
-            p { "The token is shown only now. It expires " (time::relative(token.time("expiresAt"), visit.now_ms())) "." }
+            (parts::copyable(&format!("fleetd join --seed {seed} --token {}", token.token)))
+            p { "The token is shown only now. It expires " (time::relative(token.expires_at.as_deref().and_then(milliseconds), visit.now_ms())) "." }
         }
     }
 }

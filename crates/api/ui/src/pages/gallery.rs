@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::page::Page;
 use crate::parts::chart::{self, Bar};
 use crate::parts::form::Form;
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::timeline::{self, Row, Span};
 use crate::parts::{self, diff, graph, json, notice, state};
 use crate::visit::Visit;
@@ -54,8 +54,11 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 
 fn table(visit: &Visit) -> Markup {
     let row = |(position, state): (usize, &&str)| json!({ "name": format!("sample-{position}"), "state": state, "tookMs": 700 << position });
-    let columns =
-        vec![Column::new("Name", "name"), Column::state("State", "state"), Column::duration("Took", "tookMs")];
+    let columns = vec![
+        Column::new("Name", "name", |row: &Value| row["name"].clone()),
+        Column::state("State", "state", |row: &Value| row["state"].clone()),
+        Column::duration("Took", "tookMs", |row: &Value| row["tookMs"].clone()),
+    ];
     Table::new(visit, "samples", columns).render(&STATES.iter().enumerate().map(row).collect::<Vec<_>>())
 }
 

@@ -1,5 +1,6 @@
 //! The playbooks that come with Fleet, as cards on the page of workflows.
 
+use fleet_operations::{nodes, workflows};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
@@ -44,7 +45,7 @@ const INSTALL: Action = Action {
     prepare: file,
     ..Action::new(
         "playbook_install",
-        &fleet_operations::workflows::DEPLOY,
+        &workflows::DEPLOY,
         ["Install", "Install the playbook", "The playbook is installed"],
     )
 };
@@ -58,9 +59,9 @@ fn file(input: &mut Map<String, Value>) {
     }
 }
 
-/// The cards, for visitors who operate the fleet. `deployed` has a row with the `name` of each workflow.
-pub(super) fn sheet(visit: &Visit, deployed: &[Value]) -> Markup {
-    if !visit.may_json("node drain") {
+/// The cards, for visitors who operate the fleet.
+pub(super) fn sheet(visit: &Visit, is_deployed: impl Fn(&str) -> bool) -> Markup {
+    if !visit.may(&nodes::DRAIN) {
         return html! {};
     }
     let cards = html! {
@@ -70,7 +71,7 @@ pub(super) fn sheet(visit: &Visit, deployed: &[Value]) -> Markup {
                 article.card {
                     h3 { (name) }
                     p.quiet { (description) }
-                    @if deployed.iter().any(|row| row["name"] == name) {
+                    @if is_deployed(name) {
                         a.button href=(workflow::address(visit, name)) { "Show" }
                     } @else {
                         (INSTALL.button(visit, &[("playbook", name)], Look::Plain))

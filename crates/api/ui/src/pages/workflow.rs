@@ -7,28 +7,30 @@ use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
+use fleet_operations::jobs::{LIST, SUBMIT};
+use fleet_operations::schedules;
+use fleet_operations::views::Workflow;
+use fleet_operations::workflows::{self, List, Which};
 use maud::{Markup, html};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
-use super::activity;
-use super::jobs::{self, workflow_of};
-use crate::action::{Action, Look, Reversal, Then};
+use super::{activity, jobs};
+use crate::action::{Action, Look, Open, Reversal};
 use crate::address::Address;
-use crate::fields::Fields;
+use crate::fields::{Fields, milliseconds};
 use crate::heavy;
 use crate::page::{Page, respond};
 use crate::parts::form::{self, Filled, Form};
-use crate::parts::json_table::{Column, Table};
+use crate::parts::table::{Column, Table};
 use crate::parts::{self, diff, graph, notice, state, text, time};
 use crate::visit::Visit;
 
 const DELETE: Action = Action {
     fixable: &["version"],
     reversal: Reversal::Final("This version is deleted at all sites. Its jobs continue."),
-    then: Then::Open(|visit, _| visit.to("/workflows")),
     ..Action::new(
         "workflow_delete",
-        &fleet_operations::workflows::DELETE,
+        &Open(workflows::DELETE, |visit, _| visit.to("/workflows")),
         ["Delete", "Delete the version", "The version is deleted"],
     )
 };
@@ -46,14 +48,24 @@ pub(crate) fn address(visit: &Visit, workflow: &str) -> Address {
     visit.to("/workflows").below(namespace).below(name)
 }
 
+/// `namespace/name` of `namespace/name:version`.
+pub(crate) fn without_version(workflow: &str) -> &str {
+    workflow.split(':').next().unwrap_or_default()
+}
+
+fn file_of(workflow: &Workflow) -> &str {
+    workflow.file.as_deref().unwrap_or_default()
+}
+
 /// The input that lists the latest jobs with `conditions`. The search is short, so it may find fewer than `limit`.
-pub(crate) fn latest(limit: u32, conditions: Conditions) -> fleet_operations::jobs::Page {
+// MERGE: this is `jobs::Page::latest`.
+pub(crate) fn latest(conditions: Conditions, limit: u32) -> fleet_operations::jobs::Page {
     fleet_operations::jobs::Page { conditions, limit: Some(limit), page: Text::default(), partial: true }
 }
 
-async fn get(visit: &Visit, version: &str) -> Result<Value, Error> {
-    let which = json!({ "namespace": visit.segment("namespace"), "name": visit.segment("name"), "version": version });
-    visit.call_json("workflow get", which).await.map_err(|error| match error.kind {
+async fn get(visit: &Visit, version: &str) -> Result<Workflow, Error> {
+    let [namespace, name, version] = [visit.segment("namespace"), visit.segment("name"), version].map(str::to_owned);
+    visit.call(workflows::GET, Which { namespace, name, version }).await.map_err(|error| match error.kind {
         ErrorKind::NotFound => {
             error.with_next_step("Jobs can also run files that are not deployed. Their pages show the graph.")
         }
@@ -62,14 +74,14 @@ async fn get(visit: &Visit, version: &str) -> Result<Value, Error> {
 }
 
 /// The file of `workflow` as JSON.
-async fn document(workflow: &Value) -> Result<Value, Error> {
-    let file = workflow.text("file").to_owned();
+async fn document(workflow: &Workflow) -> Result<Value, Error> {
+    let file = file_of(workflow).to_owned();
     let parse = |file: String| fleet_workflow::source::parse(file.as_bytes()).map(|tree| tree.root.to_value());
     heavy::if_large(file.len(), move || parse(file).unwrap_or_default()).await
 }
 
-async fn drawing(visit: &Visit, workflow: &Value) -> Result<Markup, Error> {
-    let (visit, file) = (visit.clone(), workflow.text("file").to_owned());
+async fn drawing(visit: &Visit, workflow: &Workflow) -> Result<Markup, Error> {
+    let (visit, file) = (visit.clone(), file_of(workflow).to_owned());
     heavy::if_large(file.len(), move || graph::graph(&visit, file.as_bytes(), BTreeMap::new(), None, false)).await
 }
 
@@ -84,21 +96,22 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 
 async fn build(visit: &Visit, refused: Option<(&Filled, &Error)>) -> Result<Page, Error> {
     let workflow = get(visit, visit.query("version")).await?;
-    let (name, tab, document) = (workflow_of(&workflow), visit.query("tab"), document(&workflow).await?);
+    let (name, tab, document) = (without_version(&workflow.workflow), visit.query("tab"), document(&workflow).await?);
     let drawn = drawing(visit, &workflow).await?;
     let view = match tab {
         "source" => {
-            let file = visit.offer("workflow.yaml", "text/plain; charset=utf-8", || workflow.text("file").to_owned());
-            html! { pre.source tabindex="0" { (workflow.text("file")) } div.foot { a.end href=(file) { "Download" } } }
+            let file = visit.offer("workflow.yaml", "text/plain; charset=utf-8", || file_of(&workflow).to_owned());
+            html! { pre.source tabindex="0" { (file_of(&workflow)) } div.foot { a.end href=(file) { "Download" } } }
         }
         "versions" => versions(visit, &workflow).await?,
         _ => html! { (run_form(visit, &document, refused)) (runs(visit, name).await) },
     };
     let base = address(visit, name).with("version", visit.query("version"));
-    let details = html! { span.quiet { (text::name(workflow.text("version"))) " " (text::name(document.text("/document/title"))) } };
-    let designer = visit.to("/designer").with("workflow", name).with("version", workflow.text("version"));
+    let details =
+        html! { span.quiet { (text::name(&workflow.version)) " " (text::name(document.text("/document/title"))) } };
+    let designer = visit.to("/designer").with("workflow", name).with("version", &workflow.version);
     let content = html! {
-        (parts::heading(name, details, html! { @if visit.may_json("workflow deploy") { a.button href=(designer) { "Edit" } } }))
+        (parts::heading(name, details, html! { @if visit.may(&workflows::DEPLOY) { a.button href=(designer) { "Edit" } } }))
         div.columns {
             section.sheet {
                 (parts::tabs("Views of the workflow", TABS.map(|(other, label)| (label, base.clone().with("tab", other), other == tab))))
@@ -118,7 +131,7 @@ fn run_form(visit: &Visit, document: &Value, refused: Option<(&Filled, &Error)>)
     let filled = refused.map_or_else(|| form.filled(&Value::Null), |(filled, _)| filled.clone());
     html! {
         @if let Some(summary) = document.field("/document/summary").as_str() { p.lines { (text::short(summary, 2_000)) } }
-        @if visit.may_json("submit") {
+        @if visit.may(&SUBMIT) {
             form.fields #run method="post" action=(visit.here()) {
                 (visit.token_field())
                 // A form that is sent twice starts one job.
@@ -144,16 +157,13 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
             form::validate(input_schema(&document).clone(), if input.is_null() { json!({}) } else { input.clone() })
                 .await?;
         }
-        visit
-            .call_json(
-                "submit",
-                json!({ "workflow": workflow["workflow"], "input": input, "idempotencyKey": filled.get("key") }),
-            )
-            .await
+        let members =
+            [("workflow", json!(workflow.workflow)), ("input", input), ("idempotencyKey", json!(filled.get("key")))];
+        visit.submit(SUBMIT, Map::from_iter(members.map(|(name, value)| (name.to_owned(), value)))).await
     };
     match submitted.await {
         // This site knows the job also while it is on its way to another one.
-        Ok(job) => Redirect::to(&jobs::address(&visit, &job).without("site").to_string()).into_response(),
+        Ok(job) => Redirect::to(&Address::new("/jobs").below(&job.job_id).to_string()).into_response(),
         Err(error) => {
             respond(&visit, build(&visit, Some((&filled, &error))).await.map(|page| page.failing(&error))).await
         }
@@ -161,16 +171,16 @@ pub(super) async fn run(visit: Visit, body: Body) -> Response {
 }
 
 async fn runs(visit: &Visit, name: &str) -> Markup {
-    if !visit.may_json("job list") {
+    if !visit.may(&LIST) {
         return html! {};
     }
-    let found =
-        match visit.read_json("job list", json!({ "workflow": name, "limit": JOBS_READ, "partial": true })).await {
-            Ok(found) => found,
-            Err(error) => return notice::error(&error, html! {}),
-        };
-    let all = found.items("jobs");
-    let none = if found["next"].is_string() { "It is not among the latest 10,000 jobs." } else { "It has no jobs." };
+    let conditions = Conditions { workflow: Text(name.to_owned()), ..Conditions::default() };
+    let found = match visit.read(LIST, latest(conditions, JOBS_READ)).await {
+        Ok(found) => found,
+        Err(error) => return notice::error(&error, html! {}),
+    };
+    let all: &[Value] = &found.jobs.iter().map(|job| json!(job)).collect::<Vec<_>>(); // MERGE: `&found.jobs`, and no `jobs::rows` below
+    let none = if found.next.is_some() { "It is not among the latest 10,000 jobs." } else { "It has no jobs." };
     html! {
         h2.later { "Jobs" }
         (activity::durations(visit, all))
@@ -180,17 +190,18 @@ async fn runs(visit: &Visit, name: &str) -> Markup {
 }
 
 async fn schedules(visit: &Visit, name: &str) -> Markup {
-    let found = visit.glance_json("schedule list", json!({})).await;
-    let own: Vec<&Value> = found.items("schedules").iter().filter(|schedule| workflow_of(schedule) == name).collect();
+    let Some(found) = visit.glance(schedules::LIST, schedules::Page::default()).await else { return html! {} };
+    let mut own = found.schedules;
+    own.retain(|schedule| schedule.workflow.as_deref().map(without_version) == Some(name));
     let list = html! {
         ul.list {
             @for schedule in &own {
                 li {
-                    a href=(visit.to("/schedules").below(schedule.text("name"))) { (text::name(schedule.text("name"))) }
+                    a href=(visit.to("/schedules").below(&schedule.name)) { (text::name(&schedule.name)) }
                     span.quiet {
-                        @if schedule.flag("paused") { (state::badge("paused")) } @else { (time::relative(schedule.time("nextAt"), visit.now_ms())) }
+                        @if schedule.paused { (state::badge("paused")) } @else { (time::relative(schedule.next_at.as_deref().and_then(milliseconds), visit.now_ms())) }
                     }
-                    (crate::action::button_of("schedule_set", visit, &[("schedule", schedule.text("name"))], Look::Small))
+                    (crate::action::button_of("schedule_set", visit, &[("schedule", &schedule.name)], Look::Small))
                 }
             }
             @if own.is_empty() {
@@ -198,42 +209,42 @@ async fn schedules(visit: &Visit, name: &str) -> Markup {
             }
         }
     };
-    html! { @if found.is_object() { (parts::sheet("Schedules", list)) } }
+    parts::sheet("Schedules", list)
 }
 
 /// All versions, and the differences between the shown one and another: by default the one that was deployed before it.
-async fn versions(visit: &Visit, shown: &Value) -> Result<Markup, Error> {
-    let found = visit.call_json("workflow list", json!({ "namespace": shown["namespace"] })).await?;
-    let mut all: Vec<Value> =
-        found.items("workflows").iter().filter(|other| other["name"] == shown["name"]).cloned().collect();
-    all.sort_by(|one, other| other.text("deployedAt").cmp(one.text("deployedAt")));
+async fn versions(visit: &Visit, shown: &Workflow) -> Result<Markup, Error> {
+    let mut all =
+        visit.call(workflows::LIST, List { namespace: shown.namespace.clone(), with_files: false }).await?.workflows;
+    all.retain(|other| other.name == shown.name);
+    all.sort_by(|one, other| other.deployed_at.cmp(&one.deployed_at));
     let earlier =
-        all.iter().skip_while(|other| other["version"] != shown["version"]).nth(1).map(|other| other.text("version"));
+        all.iter().skip_while(|other| other.version != shown.version).nth(1).map(|other| other.version.as_str());
     let other = match Some(visit.query("compare")).filter(|version| !version.is_empty()).or(earlier) {
         Some(version) => Some(get(visit, version).await?),
         None => None,
     };
-    let buttons = |row: &Value| {
-        let which = ["namespace", "name", "version"].map(|key| (key, row.text(key)));
+    let buttons = |row: &Workflow| {
+        let which = [("namespace", &*row.namespace), ("name", &row.name), ("version", &row.version)];
         html! {
-            @if row["version"] != shown["version"] { a.button.small href=(visit.here().with("compare", row.text("version"))) data-stay { "Compare" } }
+            @if row.version != shown.version { a.button.small href=(visit.here().with("compare", &row.version)) data-stay { "Compare" } }
             (DELETE.button(visit, &which, Look::Small))
         }
     };
     let columns = vec![
-        Column::new("Version", "version"),
-        Column::new("Deployed on", "deployedBy").wide(),
-        Column::new("Trusted", "trusted")
-            .cell(|version| html! { @if version.flag("trusted") { "yes" } @else { "no" } }),
-        Column::time("Deployed", "deployedAt", visit).wide(),
+        Column::new("Version", "version", |row: &Workflow| json!(row.version)),
+        Column::new("Deployed on", "deployedBy", |row: &Workflow| json!(row.deployed_by)).wide(),
+        Column::new("Trusted", "trusted", |row: &Workflow| json!(row.trusted))
+            .cell(|row| html! { @if row.trusted { "yes" } @else { "no" } }),
+        Column::time("Deployed", "deployedAt", visit, |row: &Workflow| json!(row.deployed_at)).wide(),
         Column::buttons(buttons),
     ];
-    let link = |row: &Value| visit.here().with("version", row.text("version")).without("compare");
+    let link = |row: &Workflow| visit.here().with("version", &row.version).without("compare");
     Ok(html! {
         (Table::new(visit, "versions", columns).link(link).without_search().render(&all))
         @if let Some(other) = other {
-            h2.later { "Changes from " (text::name(other.text("version"))) " to " (text::name(shown.text("version"))) }
-            (diff::diff(other.text("file"), shown.text("file")))
+            h2.later { "Changes from " (text::name(&other.version)) " to " (text::name(&shown.version)) }
+            (diff::diff(file_of(&other), file_of(shown)))
         }
     })
 }

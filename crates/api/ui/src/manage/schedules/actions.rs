@@ -1,13 +1,11 @@
 //! The actions about schedules.
 
+use fleet_operations::schedules::{self, Settings};
 use serde_json::{Map, Value, json};
 
-use crate::action::{Action, Reversal, Then};
-use crate::fields::Fields;
+use crate::action::{Action, Current, Open, Reversal};
 use crate::manage::{restore_defaults, workflow_field};
 
-/// The API reads this time as "none".
-const NO_TIME: &str = "1970-01-01T00:00:00Z";
 const MORE_SETTINGS: &[&str] = &[
     "afterMs",
     "at",
@@ -30,10 +28,11 @@ pub(super) const CREATE: Action = Action {
     fields: &["name", "workflow", "cron", "zone", "everyMs"],
     more_fields: MORE_SETTINGS,
     keywords,
-    then: Then::Open(|visit, created| visit.to("/schedules").below(created.text("/schedule/name"))),
     ..Action::new(
         "schedule_create",
-        &fleet_operations::schedules::CREATE,
+        &Open(schedules::CREATE, |visit, created| {
+            visit.to("/schedules").below(created.schedule.as_ref().map_or("", |schedule| &schedule.name))
+        }),
         ["New schedule", "Create the schedule", "The schedule is created"],
     )
 };
@@ -41,47 +40,35 @@ pub(super) const CHANGE: Action = Action {
     fields: &["cron", "zone", "everyMs", "workflow"],
     more_fields: MORE_SETTINGS,
     keywords,
-    current_json: Some(("schedule get", |schedule, _| schedule)),
+    current: Some(&Current(schedules::GET, |schedule, _| json!(schedule))),
     prepare: reset_emptied_settings,
-    ..Action::new(
-        "schedule_set",
-        &fleet_operations::schedules::SET,
-        ["Change", "Change the schedule", "The schedule is changed"],
-    )
+    ..Action::new("schedule_set", &schedules::SET, ["Change", "Change the schedule", "The schedule is changed"])
 };
 pub(super) const PAUSE: Action = Action {
     reversal: Reversal::Undo("schedule_resume"),
-    ..Action::new(
-        "schedule_pause",
-        &fleet_operations::schedules::PAUSE,
-        ["Pause", "Pause the schedule", "The schedule is paused"],
-    )
+    ..Action::new("schedule_pause", &schedules::PAUSE, ["Pause", "Pause the schedule", "The schedule is paused"])
 };
 pub(super) const RESUME: Action = Action {
     reversal: Reversal::Undo("schedule_pause"),
     ..Action::new(
         "schedule_resume",
-        &fleet_operations::schedules::RESUME,
+        &schedules::RESUME,
         ["Resume", "Resume the schedule", "The schedule starts jobs again"],
     )
 };
-pub(super) const RUN: Action = Action {
-    then: Then::Open(|visit, started| match started["jobId"].as_str() {
+pub(super) const RUN: Action = Action::new(
+    "schedule_trigger",
+    &Open(schedules::TRIGGER, |visit, started| match &started.job_id {
         Some(job) => visit.to("/jobs").below(job),
-        None => visit.to("/schedules").below(started.text("name")),
+        None => visit.to("/schedules").below(&started.name),
     }),
-    ..Action::new(
-        "schedule_trigger",
-        &fleet_operations::schedules::TRIGGER,
-        ["Run now", "Start a job now", "The job is submitted"],
-    )
-};
+    ["Run now", "Start a job now", "The job is submitted"],
+);
 pub(super) const DELETE: Action = Action {
     reversal: Reversal::Final("The schedule starts no more jobs. Those that it has started continue."),
-    then: Then::Open(|visit, _| visit.to("/schedules")),
     ..Action::new(
         "schedule_delete",
-        &fleet_operations::schedules::DELETE,
+        &Open(schedules::DELETE, |visit, _| visit.to("/schedules")),
         ["Delete", "Delete the schedule", "The schedule is deleted"],
     )
 };
@@ -100,19 +87,15 @@ fn keywords() -> Value {
         "afterMs": { "title": "Or this long after the previous job", "description": "" },
         "at": { "title": "Or once, at this time", "description": "", "type": "string", "format": "date-time" },
         "on": { "title": "Or for events" },
-        "overlap": { "enum": ["queue", "allow", "skip", "cancel-previous"] },
-        "catchUp": { "enum": ["last", "none", "all"] },
+        "overlap": { "enum": Settings::OVERLAPS },
+        "catchUp": { "enum": Settings::CATCH_UPS },
         "startsAt": { "type": "string", "format": "date-time" },
         "endsAt": { "type": "string", "format": "date-time" },
     })
 }
 
 fn reset_emptied_settings(input: &mut Map<String, Value>) {
-    let defaults = json!({
-        "zone": "UTC", "input": {}, "overlap": "queue", "catchUp": "last", "catchUpWithinMs": 86_400_000, "queue": "schedules",
-        "priority": 10, "jitterMs": 0, "startsAt": NO_TIME, "endsAt": NO_TIME, "maxRuns": 0, "calendar": {},
-    });
-    restore_defaults(input, &defaults);
+    restore_defaults(input, &Settings::defaults());
     // A new way to start replaces the old one.
     let ways = ["cron", "everyMs", "afterMs", "at", "on"];
     if ways.iter().any(|way| input.get(*way).is_some_and(|value| !value.is_null())) {

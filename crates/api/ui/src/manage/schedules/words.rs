@@ -1,8 +1,9 @@
 //! Schedules in words. Pure.
 
-use serde_json::Value;
+use fleet_operations::views::Schedule;
+use fleet_operations::views::schedule::{Occurrence, Plan};
 
-use crate::fields::Fields;
+use crate::fields::{Fields, milliseconds};
 use crate::parts::{text, time};
 
 /// A shorter delay is normal, milliseconds.
@@ -10,38 +11,40 @@ const LATE_MS: u64 = 5_000;
 const WEEKDAYS: [&str; 8] = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 
 /// `active`, `paused`, `late` or `finished`.
-pub(super) fn state(schedule: &Value, now_ms: u64) -> &'static str {
-    let waits_for_job = schedule["afterMs"].is_u64() && !schedule.items("running").is_empty();
-    match schedule.time("nextAt") {
-        _ if schedule.flag("paused") => "paused",
-        Some(next_ms) if now_ms.saturating_sub(next_ms) > LATE_MS + schedule.number("jitterMs") => "late",
-        None if schedule["on"].is_null() && !waits_for_job => "finished",
+pub(super) fn state(schedule: &Schedule, now_ms: u64) -> &'static str {
+    let waits_for_job = schedule.plan.after_ms.is_some() && !schedule.running.is_empty();
+    match schedule.next_at.as_deref().and_then(milliseconds) {
+        _ if schedule.paused => "paused",
+        Some(next_ms) if now_ms.saturating_sub(next_ms) > LATE_MS + schedule.plan.jitter_ms.unwrap_or_default() => {
+            "late"
+        }
+        None if schedule.plan.on.is_null() && !waits_for_job => "finished",
         _ => "active",
     }
 }
 
-/// When `schedule` starts jobs.
-pub(super) fn when(schedule: &Value) -> String {
-    let words = if let Some(expression) = schedule["cron"].as_str() {
+/// When a schedule starts jobs.
+pub(super) fn when(plan: &Plan) -> String {
+    let words = if let Some(expression) = &plan.cron {
         let words = cron(expression).unwrap_or_else(|| format!("cron {expression}"));
-        format!("{words} ({})", schedule["zone"].as_str().unwrap_or("UTC"))
-    } else if let Some(ms) = schedule["everyMs"].as_u64() {
+        format!("{words} ({})", plan.zone.as_deref().unwrap_or("UTC"))
+    } else if let Some(ms) = plan.every_ms {
         format!("every {}", time::took(ms))
-    } else if let Some(ms) = schedule["afterMs"].as_u64() {
+    } else if let Some(ms) = plan.after_ms {
         format!("{} after the previous job", time::took(ms))
-    } else if let Some(ms) = schedule.time("at") {
+    } else if let Some(ms) = plan.at.as_deref().and_then(milliseconds) {
         format!("once, at {}", time::utc(ms))
-    } else if let Some(kind) = schedule.field("/on/one/with/type").as_str() {
+    } else if let Some(kind) = plan.on.field("/one/with/type").as_str() {
         format!("for each event {kind}")
     } else {
         "for events".to_owned()
     };
-    text::capital(&words) + if has_calendar(schedule) { ", within its calendar" } else { "" }
+    text::capital(&words) + if has_calendar(plan) { ", within its calendar" } else { "" }
 }
 
 /// Whether a calendar excludes any times.
-pub(super) fn has_calendar(schedule: &Value) -> bool {
-    schedule["calendar"].as_object().is_some_and(|parts| parts.keys().any(|key| key != "zone"))
+pub(super) fn has_calendar(plan: &Plan) -> bool {
+    plan.calendar.as_object().is_some_and(|parts| parts.keys().any(|key| key != "zone"))
 }
 
 /// A time in RFC 3339 as the clocks of its own zone show it.
@@ -92,16 +95,15 @@ fn weekdays(field: &str) -> Option<String> {
 }
 
 /// The state of a time that has passed, and why it started no job or how late it was.
-pub(super) fn outcome(occurrence: &Value) -> (&str, String) {
-    let late_ms = occurrence.time("tick").zip(occurrence.time("at")).map_or(0, |(tick, at)| at.saturating_sub(tick));
-    match occurrence.text("result") {
+pub(super) fn outcome(occurrence: &Occurrence) -> (&str, String) {
+    let [tick, at] = [&occurrence.tick, &occurrence.at].map(|time| time.as_deref().and_then(milliseconds));
+    let late_ms = tick.zip(at).map_or(0, |(tick, at)| at.saturating_sub(tick));
+    match occurrence.result.as_str() {
         "started" if late_ms > LATE_MS => ("started", format!("{} late.", time::took(late_ms))),
         "pending" => ("waiting", "The job starts after the previous one.".to_owned()),
         "overlapped" => ("skipped", "The previous job had not ended.".to_owned()),
         "limit-reached" => ("skipped", "Too many jobs of the schedule or the site had not ended.".to_owned()),
-        "missed" => {
-            ("missed", format!("The site was down: {}.", text::count(occurrence.number("missed").max(1), "time")))
-        }
+        "missed" => ("missed", format!("The site was down: {}.", text::count(occurrence.missed.max(1), "time"))),
         "refused" => ("skipped", "The site refused the job.".to_owned()),
         other => (other, String::new()),
     }
@@ -128,8 +130,6 @@ pub(super) fn catch_up(setting: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
@@ -158,9 +158,12 @@ mod tests {
 
     #[test]
     fn schedule_is_late_only_after_its_jitter() {
-        let due = json!({ "nextAt": "1970-01-01T00:00:00Z", "jitterMs": 60_000 });
+        let with = |plan| Schedule { plan, ..Schedule::default() };
+        let next_at = Some("1970-01-01T00:00:00Z".to_owned());
+        let due = Schedule { next_at, ..with(Plan { jitter_ms: Some(60_000), ..Plan::default() }) };
         assert_eq!([state(&due, 65_000), state(&due, 65_001)], ["active", "late"]);
-        assert_eq!(state(&json!({ "everyMs": 1 }), 0), "finished");
-        assert_eq!(state(&json!({ "afterMs": 1, "running": ["a"] }), 0), "active");
+        assert_eq!(state(&with(Plan { every_ms: Some(1), ..Plan::default() }), 0), "finished");
+        let after = with(Plan { after_ms: Some(1), ..Plan::default() });
+        assert_eq!(state(&Schedule { running: vec!["a".to_owned()], ..after }, 0), "active");
     }
 }

@@ -1,11 +1,12 @@
 //! The actions about triggers.
 
+use fleet_operations::triggers::{self, Settings};
+use fleet_operations::views::Trigger;
+use fleet_workflow::cloud_event::TRIGGER_TYPES;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
-use uuid::Uuid;
 
-use crate::action::{Action, Reversal, Then};
-use crate::fields::Fields;
+use crate::action::{Action, Current, Open, Reversal, Show};
 use crate::manage::{restore_defaults, shown_once, workflow_field};
 use crate::parts::form::Filled;
 use crate::parts::{self, text};
@@ -27,10 +28,9 @@ pub(super) const CREATE_WEBHOOK: Action = Action {
     ],
     keywords,
     prepare: complete_secret,
-    then: Then::Show(how_to_call),
     ..Action::new(
         "webhook_create",
-        &fleet_operations::triggers::CREATE,
+        &Show(triggers::CREATE, how_to_call),
         ["New webhook", "Create the webhook", "The webhook is created"],
     )
 };
@@ -38,10 +38,9 @@ pub(super) const CREATE_FILES: Action = Action {
     fields: &["name", "workflow", "directory", "patterns"],
     more_fields: MORE_OF_FILES,
     keywords,
-    then: Then::Open(|visit, trigger| visit.to("/triggers").below(trigger.text("name"))),
     ..Action::new(
         "files_create",
-        &fleet_operations::triggers::CREATE,
+        &Open(triggers::CREATE, |visit, trigger| visit.to("/triggers").below(&trigger.name)),
         ["Watch a folder", "Create the file trigger", "The trigger is created"],
     )
 };
@@ -49,13 +48,9 @@ pub(super) const CHANGE_WEBHOOK: Action = Action {
     fields: &["workflow", "methods", "wait"],
     more_fields: &["maxBodyBytes", "deliveryHeader", "cooldownMs", "eventType"],
     keywords,
-    current_json: Some(("trigger get", |trigger, _| settings(trigger))),
+    current: Some(&Current(triggers::GET, |trigger, _| settings(&trigger))),
     prepare: reset_emptied_settings,
-    ..Action::new(
-        "webhook_set",
-        &fleet_operations::triggers::SET,
-        ["Change", "Change the trigger", "The trigger is changed"],
-    )
+    ..Action::new("webhook_set", &triggers::SET, ["Change", "Change the trigger", "The trigger is changed"])
 };
 pub(super) const CHANGE_FILES: Action = Action {
     id: "files_set",
@@ -70,35 +65,25 @@ pub(super) const SECRET: Action = Action {
     keywords,
     reversal: Reversal::Final("The current secret stops working at once."),
     prepare: complete_secret,
-    then: Then::Show(how_to_call),
     ..Action::new(
         "webhook_secret",
-        &fleet_operations::triggers::SET,
+        &Show(triggers::SET, how_to_call),
         ["Change authentication", "Replace the secret", "The webhook is changed"],
     )
 };
 pub(super) const DISABLE: Action = Action {
     reversal: Reversal::Undo("trigger_enable"),
-    ..Action::new(
-        "trigger_disable",
-        &fleet_operations::triggers::DISABLE,
-        ["Disable", "Disable the trigger", "The trigger is disabled"],
-    )
+    ..Action::new("trigger_disable", &triggers::DISABLE, ["Disable", "Disable the trigger", "The trigger is disabled"])
 };
 pub(super) const ENABLE: Action = Action {
     reversal: Reversal::Undo("trigger_disable"),
-    ..Action::new(
-        "trigger_enable",
-        &fleet_operations::triggers::ENABLE,
-        ["Enable", "Enable the trigger", "The trigger is enabled"],
-    )
+    ..Action::new("trigger_enable", &triggers::ENABLE, ["Enable", "Enable the trigger", "The trigger is enabled"])
 };
 pub(super) const DELETE: Action = Action {
     reversal: Reversal::Final("The trigger and its schedule are deleted. Jobs that it has started continue."),
-    then: Then::Open(|visit, _| visit.to("/triggers")),
     ..Action::new(
         "trigger_delete",
-        &fleet_operations::triggers::DELETE,
+        &Open(triggers::DELETE, |visit, _| visit.to("/triggers")),
         ["Delete", "Delete the trigger", "The trigger is deleted"],
     )
 };
@@ -122,46 +107,38 @@ fn keywords() -> Value {
 }
 
 /// The settings of both kinds, named as in the input.
-fn settings(mut trigger: Value) -> Value {
-    for kind in ["webhook", "files"] {
-        if let (Value::Object(own), Some(all)) = (trigger[kind].take(), trigger.as_object_mut()) {
-            all.extend(own);
-        }
-    }
-    trigger
+fn settings(trigger: &Trigger) -> Value {
+    let parts = [json!(trigger), json!(trigger.webhook), json!(trigger.files)];
+    Value::Object(parts.iter().filter_map(Value::as_object).flat_map(Map::clone).collect())
 }
 
 fn reset_emptied_settings(input: &mut Map<String, Value>) {
     let name = input.get("trigger").and_then(Value::as_str).unwrap_or_default();
-    let defaults = json!({
-        "methods": ["POST"], "maxBodyBytes": 1 << 20, "deliveryHeader": "X-Delivery-Id", "patterns": ["*"], "tags": [],
-        "stableMs": 2_000, "cooldownMs": 0, "eventType": format!("io.fleet.trigger.{name}"),
-    });
+    let defaults = Settings::defaults(&format!("{TRIGGER_TYPES}{name}"));
     restore_defaults(input, &defaults);
 }
 
 /// Adds a random secret if the webhook needs one and the visitor has entered none.
 fn complete_secret(input: &mut Map<String, Value>) {
-    let user = match input.get("auth").and_then(Value::as_str) {
-        None | Some("none") => return,
-        Some("basic") => "webhook:",
-        Some(_) => "",
-    };
-    input.entry("secret").or_insert_with(|| format!("{user}{}", Uuid::new_v4().simple()).into());
+    if let Some(secret) = input.get("auth").and_then(Value::as_str).and_then(Settings::random_secret) {
+        input.entry("secret").or_insert(secret.into());
+    }
 }
 
-fn how_to_call(visit: &Visit, trigger: &Value, filled: &Filled) -> Markup {
-    let member = |key: &str| text::name(trigger["webhook"].text(key));
+fn how_to_call(visit: &Visit, trigger: &Trigger, filled: &Filled) -> Markup {
+    let webhook = trigger.webhook.clone().map(|webhook| [Some(webhook.path), webhook.auth, webhook.header]);
+    let [path, auth, header] = webhook.unwrap_or_default().map(|value| text::name(&value.unwrap_or_default()));
     html! {
-        (parts::facts([("Path", member("path")), ("Authentication", member("auth")), ("Header", member("header"))]))
+        (parts::facts([("Path", path), ("Authentication", auth), ("Header", header)]))
         @if let Some(secret) = filled.get("secret") { h2 { "Secret" } (shown_once(secret)) }
-        p { a href=(visit.to("/triggers").below(trigger.text("name"))) { "Open the trigger" } }
+        p { a href=(visit.to("/triggers").below(&trigger.name)) { "Open the trigger" } }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fields::Fields;
 
     #[test]
     fn secret_is_generated_only_if_one_is_missing() {
