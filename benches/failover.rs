@@ -11,7 +11,7 @@ mod support;
 use std::time::{Duration, Instant};
 
 use fleet_core::JobId;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use harness::cluster::{Cluster, START_BOUND};
 use harness::recorder::Recorder;
@@ -33,7 +33,7 @@ const ROUND_BOUND: Duration = Duration::from_secs(30);
 
 /// Waits until every node is healthy, sees all others and reports the same leader. Returns the leader.
 async fn until_healthy(cluster: &Cluster) -> usize {
-    let clients: Vec<FleetClient> = (0..NODES).map(|index| cluster.client_of(&[index])).collect();
+    let clients: Vec<FleetConnection> = (0..NODES).map(|index| cluster.client_of(&[index])).collect();
     until("every node to be healthy", START_BOUND, || {
         let clients = clients.clone();
         async move {
@@ -73,7 +73,7 @@ async fn leader_round(cluster: &mut Cluster) -> Duration {
 
 /// Running jobs, each with one long effect and the name of its step.
 struct Running {
-    client: FleetClient,
+    client: FleetConnection,
     jobs: Vec<(String, String)>,
 }
 

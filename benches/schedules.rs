@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fleet_core::{Clock, SystemClock};
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use harness::cluster::Cluster;
 use harness::jobs::create_schedule;
@@ -72,7 +72,7 @@ fn plans() -> Vec<(v1::SchedulePlan, Ticks)> {
 }
 
 /// Creates all schedules. Returns their ticks by name.
-async fn create(client: &FleetClient) -> BTreeMap<String, Ticks> {
+async fn create(client: &FleetConnection) -> BTreeMap<String, Ticks> {
     let mut schedules = BTreeMap::new();
     for (number, (plan, ticks)) in plans().into_iter().enumerate() {
         let schedule = create_schedule(client, &format!("schedule-{number}"), plan).await;
@@ -82,7 +82,7 @@ async fn create(client: &FleetClient) -> BTreeMap<String, Ticks> {
 }
 
 /// Waits until all ticks before `end_ms` were processed.
-async fn until_processed(client: &FleetClient, end_ms: u64) {
+async fn until_processed(client: &FleetConnection, end_ms: u64) {
     until("the last ticks", TICKS_BOUND, || async {
         let mut page = String::new();
         loop {
@@ -101,7 +101,7 @@ async fn until_processed(client: &FleetClient, end_ms: u64) {
 }
 
 /// The jobs created since `from_ms`.
-async fn jobs_since(client: &FleetClient, from_ms: u64) -> Vec<v1::Job> {
+async fn jobs_since(client: &FleetConnection, from_ms: u64) -> Vec<v1::Job> {
     let (mut jobs, mut page) = (Vec::new(), String::new());
     loop {
         let filter = Some(v1::JobFilter { since_ms: from_ms, ..v1::JobFilter::default() });

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use fleet_core::JobId;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
@@ -50,7 +50,7 @@ impl Accepted {
 
 /// Clients of one fleet with open connections.
 pub(crate) struct Load {
-    connections: Vec<FleetClient>,
+    connections: Vec<FleetConnection>,
     clients: usize,
 }
 
@@ -65,7 +65,7 @@ impl Load {
         let leader = cluster.leader(own).await;
         let mut order = own.to_vec();
         order.rotate_left(own.iter().position(|node| *node == leader).expect("a site's leader is a node of it"));
-        let connections: Vec<FleetClient> =
+        let connections: Vec<FleetConnection> =
             (0..clients.min(CONNECTIONS_MAX)).map(|_| cluster.client_of(&order)).collect();
         for connection in &connections {
             connection.get_status(v1::GetStatusRequest {}).await.expect("the fleet responds");
@@ -74,7 +74,7 @@ impl Load {
     }
 
     /// One of the connections, for other calls.
-    pub(crate) fn connection(&self) -> &FleetClient {
+    pub(crate) fn connection(&self) -> &FleetConnection {
         &self.connections[0]
     }
 
@@ -124,7 +124,7 @@ impl Load {
 }
 
 async fn closed_loop(
-    client: FleetClient,
+    client: FleetConnection,
     request: v1::SubmitRequest,
     left: Arc<AtomicUsize>,
     deadline: Option<Instant>,

@@ -7,7 +7,7 @@ use fleet_core::{Clock, Error, SystemClock};
 use fleet_protocol::connect::{Connector, Established};
 use fleet_protocol::pb::v1;
 use fleet_protocol::tls::{ALPN_ACTORS, ALPN_CLIENT, ALPN_PEER, CertificateCell, ClientTls};
-use fleet_protocol::{ClientOptions, FleetClient};
+use fleet_protocol::{ClientOptions, FleetConnection};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair, SanType};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 
@@ -108,6 +108,6 @@ pub(crate) async fn check(fixture: &mut Fixture) {
         fixture.expect_error(&name, response, PermissionDenied, "may not call").await;
     }
     let bare = ClientOptions { endpoints: vec![fixture.endpoint()], ..ClientOptions::default() };
-    let response = FleetClient::new(bare).expect("loopback").get_status(v1::GetStatusRequest {}).await;
+    let response = FleetConnection::new(bare).expect("loopback").get_status(v1::GetStatusRequest {}).await;
     fixture.expect_error("certificate: none, calling as an operator", response, Unauthenticated, "admin.json").await;
 }

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_protocol::pb::v1;
 use fleet_protocol::tls::ClientTls;
-use fleet_protocol::{Credential, FleetClient};
+use fleet_protocol::{Credential, FleetConnection};
 
 use crate::harness::cluster::Cluster;
 use crate::harness::history::History;
@@ -56,7 +56,7 @@ pub(crate) struct Fixture {
     /// A second fleet, whose credentials are invalid here.
     pub(crate) other_fleet: Cluster,
     /// An operator's client for the fleet under test.
-    pub(crate) operator: FleetClient,
+    pub(crate) operator: FleetConnection,
     /// A completed job.
     pub(crate) ended_job: JobId,
     /// An unused token for one node.
@@ -180,13 +180,13 @@ impl Fixture {
     }
 }
 
-async fn run_job(operator: &FleetClient) -> JobId {
+async fn run_job(operator: &FleetConnection) -> JobId {
     let (job, _) = History::default().submit(operator, workflows::set_only(), Vec::new()).await;
     until_state(operator, job, "completed").await;
     job
 }
 
-async fn state(cluster: &Cluster, operator: &FleetClient) -> State {
+async fn state(cluster: &Cluster, operator: &FleetConnection) -> State {
     let (code, health) = raw::http_get(cluster.nodes[0].http_port, "/health").await.expect("the node responds");
     let status = operator.get_status(v1::GetStatusRequest {}).await.expect("the node responds");
     let nodes = operator.list_nodes(v1::ListNodesRequest {}).await.expect("the node responds").nodes;

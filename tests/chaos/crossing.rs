@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use crate::chaos::crossing_judge::judge_places;
@@ -267,7 +267,7 @@ pub(crate) async fn sites_alive(testbed: &Testbed, sites: &[Vec<usize>; 2]) -> D
 
 /// Waits until `node` reports an outbox that `is_wanted` accepts.
 async fn until_outbox(testbed: &Testbed, node: usize, is_wanted: fn(&v1::ListOutboxResponse) -> bool) {
-    let client: FleetClient = testbed.cluster.client_with(&[node], CALL_TIMEOUT, CALL_TIMEOUT);
+    let client: FleetConnection = testbed.cluster.client_with(&[node], CALL_TIMEOUT, CALL_TIMEOUT);
     until(&format!("the outbox of node-{}", node + 1), FINISH_BOUND, || async {
         let answer = client.list_outbox(v1::ListOutboxRequest::default()).await;
         let outbox = answer.map_err(|error| error.to_string())?;

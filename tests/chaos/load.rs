@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use fleet_core::{ErrorKind, JobId, SiteName};
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use crate::harness::history::{History, SubmitResult};
@@ -53,7 +53,7 @@ struct Shared {
     /// The target site of all jobs, if it is another one.
     target: Option<SiteName>,
     /// One client for each node of the site.
-    nodes: Vec<FleetClient>,
+    nodes: Vec<FleetConnection>,
     recorder: String,
     history: Mutex<History>,
     parking: Mutex<HashSet<JobId>>,
@@ -78,7 +78,7 @@ pub(crate) struct Clients<'a> {
     /// The target site of all their jobs; empty for their own site.
     pub(crate) target: &'a str,
     /// One client for each node of their site.
-    pub(crate) nodes: Vec<FleetClient>,
+    pub(crate) nodes: Vec<FleetConnection>,
     /// The address of the recorder.
     pub(crate) recorder: String,
     /// Number of clients.

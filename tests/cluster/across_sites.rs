@@ -1,7 +1,7 @@
 //! Requests about jobs and nodes of another site: the node forwards them, or refuses with a clear error.
 
 use fleet_core::{ErrorKind, JobId};
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use crate::cluster::transfers::{submit_to, two_sites};
@@ -10,19 +10,19 @@ use crate::harness::jobs::{JOB_BOUND, read, until_state};
 use crate::harness::recorder::Recorder;
 use crate::harness::{wait, workflows};
 
-async fn control(client: &FleetClient, job: &str, action: v1::JobAction) -> v1::Job {
+async fn control(client: &FleetConnection, job: &str, action: v1::JobAction) -> v1::Job {
     let request_id = JobId::generate().as_bytes().to_vec();
     let request = v1::ControlJobRequest { job: job.to_owned(), action: action.into(), request_id };
     client.control_job(request).await.unwrap_or_else(|error| panic!("{action:?} of {job}: {error}"))
 }
 
-async fn journal(client: &FleetClient, job: &str) -> Result<Vec<v1::JournalRecord>, fleet_core::Error> {
+async fn journal(client: &FleetConnection, job: &str) -> Result<Vec<v1::JournalRecord>, fleet_core::Error> {
     let request = v1::GetJournalRequest { job: job.to_owned(), from: 0 };
     Ok(client.get_journal(request).await?.records)
 }
 
 /// Follows `job` to its end and returns the reported states and tasks.
-async fn follow(client: &FleetClient, job: &str) -> (Vec<String>, Vec<String>) {
+async fn follow(client: &FleetConnection, job: &str) -> (Vec<String>, Vec<String>) {
     let request = v1::WatchJobRequest { job: job.to_owned(), tasks: true };
     let mut watch = client.watch_job(request).await.expect("it can be followed");
     let (mut states, mut tasks) = (Vec::new(), Vec::new());
@@ -110,7 +110,7 @@ async fn requests_that_name_a_site_are_handled_there() {
 async fn idempotency_key_is_one_job_per_site_at_any_node() {
     let cluster = two_sites("across-keys").await;
     let (here, there) = (cluster.client_of(&[0]), cluster.client_of(&[1]));
-    let keyed = |client: FleetClient, key: &'static str, input: &'static [u8]| async move {
+    let keyed = |client: FleetConnection, key: &'static str, input: &'static [u8]| async move {
         let request = v1::SubmitRequest {
             workflow: workflows::set_only(),
             input: input.to_vec(),

@@ -2,7 +2,7 @@
 //! a job waits.
 
 use fleet_core::{Error, ErrorKind, JobId};
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
@@ -19,7 +19,7 @@ async fn submit_example(operator: &Operator, name: &str, input: &Value) -> Strin
 }
 
 /// Waits until `job` has an open approval, and returns the approval.
-async fn until_asked(client: &FleetClient, job: &str) -> v1::Approval {
+async fn until_asked(client: &FleetConnection, job: &str) -> v1::Approval {
     until(&format!("job {job} to wait for an approval"), JOB_BOUND, || async {
         let request = v1::ListApprovalsRequest { job: job.to_owned(), ..v1::ListApprovalsRequest::default() };
         let found = client.list_approvals(request).await.map_err(|error| error.to_string())?;
@@ -32,7 +32,11 @@ fn id_of(approval: &v1::Approval) -> String {
     JobId::from_slice(&approval.approval_id).expect("an id").to_string()
 }
 
-async fn decide(client: &FleetClient, approval: &str, is_granted: bool) -> Result<v1::DecideApprovalResponse, Error> {
+async fn decide(
+    client: &FleetConnection,
+    approval: &str,
+    is_granted: bool,
+) -> Result<v1::DecideApprovalResponse, Error> {
     let action = if is_granted { v1::ApprovalAction::Grant } else { v1::ApprovalAction::Deny };
     let request = v1::DecideApprovalRequest {
         approval: approval.to_owned(),

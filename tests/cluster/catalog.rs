@@ -4,7 +4,7 @@ use std::io::Write;
 use std::time::Duration;
 
 use fleet_core::ErrorKind;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
@@ -22,11 +22,11 @@ fn workflow(version: &str, answer: u32) -> Vec<u8> {
     format!("{document}\ndo:\n  - it:\n      set:\n        answer: {answer}\n").into_bytes()
 }
 
-async fn deploy(client: &FleetClient, version: &str, answer: u32) -> Result<v1::DeployResponse, fleet_core::Error> {
+async fn deploy(client: &FleetConnection, version: &str, answer: u32) -> Result<v1::DeployResponse, fleet_core::Error> {
     client.deploy(v1::DeployRequest { files: vec![workflow(version, answer)] }).await
 }
 
-async fn delete(client: &FleetClient, version: &str) {
+async fn delete(client: &FleetConnection, version: &str) {
     let part = |text: &str| text.to_owned();
     let request = v1::DeleteWorkflowRequest { namespace: part("shop"), name: part("count"), version: part(version) };
     client.delete_workflow(request).await.expect("it is there");

@@ -1,7 +1,7 @@
 //! Jobs that run other workflows as child jobs: each child runs once and has one result, whichever robot is killed.
 
 use fleet_core::JobId;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
@@ -11,7 +11,7 @@ use crate::harness::recorder::Recorder;
 use crate::harness::workflows;
 
 /// The child jobs of `parent`, the latest first.
-async fn children(client: &FleetClient, parent: &str) -> Vec<v1::Job> {
+async fn children(client: &FleetConnection, parent: &str) -> Vec<v1::Job> {
     let page = client.list_jobs(v1::ListJobsRequest::default()).await.expect("any node responds");
     let is_child = |job: &v1::Job| JobId::from_slice(&job.parent).is_some_and(|id| id.to_string() == parent);
     page.jobs.into_iter().filter(is_child).collect()

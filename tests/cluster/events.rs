@@ -1,6 +1,6 @@
 //! Events: listeners get each event once and in order, whichever nodes are killed.
 
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
@@ -11,7 +11,7 @@ use crate::harness::seed::sized;
 use crate::harness::wait::until;
 use crate::harness::{raw, workflows};
 
-async fn publish(client: &FleetClient, type_name: &str, number: usize) -> u64 {
+async fn publish(client: &FleetConnection, type_name: &str, number: usize) -> u64 {
     let id = format!("{type_name}-{number}");
     let event =
         json!({ "specversion": "1.0", "id": id, "source": "/test", "type": type_name, "data": { "number": number } });
@@ -128,7 +128,7 @@ async fn readings(cluster: &Cluster, index: usize) -> Vec<String> {
 }
 
 /// Subscribes the site of `client` to the readings of `site` and waits until that site was reached.
-async fn subscribe(client: &FleetClient, site: &str) {
+async fn subscribe(client: &FleetConnection, site: &str) {
     until("the subscription", JOB_BOUND, || async {
         let request = v1::SubscribeRequest { site: site.to_owned(), types: vec!["reading".to_owned()] };
         client.subscribe(request).await.map_err(|error| error.to_string())

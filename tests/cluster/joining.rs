@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
@@ -48,7 +48,7 @@ async fn five_voters_accept_jobs_after_two_deaths() {
 struct JoinTest {
     cluster: Cluster,
     joiner: usize,
-    operator: FleetClient,
+    operator: FleetConnection,
 }
 
 impl JoinTest {

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use fleet_core::ErrorKind;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use tokio::net::{TcpSocket, UdpSocket};
 
@@ -17,7 +17,7 @@ use crate::harness::{wait, workflows};
 const BOUND: Duration = Duration::from_secs(60);
 
 /// The nodes of `site` as `client` lists them.
-async fn names(client: &FleetClient, site: &str) -> Result<Vec<String>, fleet_core::Error> {
+async fn names(client: &FleetConnection, site: &str) -> Result<Vec<String>, fleet_core::Error> {
     let nodes = client.at_site(site).expect("it is a name").list_nodes(v1::ListNodesRequest {}).await?.nodes;
     Ok(nodes.into_iter().map(|node| node.name).collect())
 }

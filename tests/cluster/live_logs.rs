@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
@@ -126,7 +126,7 @@ async fn followed_output_continues_after_a_lost_node() {
     assert_eq!(texts, [&expected[3], &expected[5], &expected[1]], "the journal, then the lost node");
 }
 
-async fn read(client: &FleetClient, job: &str) -> Result<v1::GetLiveLogsResponse, String> {
+async fn read(client: &FleetConnection, job: &str) -> Result<v1::GetLiveLogsResponse, String> {
     let request = v1::GetLiveLogsRequest { job: job.to_owned(), from: None };
     client.get_live_logs(request).await.map_err(|error| error.to_string())
 }

@@ -90,7 +90,7 @@ async fn recovered_site_holds_its_jobs_until_lost_voters_return() {
 }
 
 /// Waits until the recovered site has a leader and meets the condition `what`.
-async fn until_site(client: &fleet_protocol::FleetClient, what: &str, is_met: impl Fn(&v1::Site) -> bool) {
+async fn until_site(client: &fleet_protocol::FleetConnection, what: &str, is_met: impl Fn(&v1::Site) -> bool) {
     wait::until(&format!("the site to be {what}"), BOUND * 2, || async {
         let site = client.get_status(v1::GetStatusRequest {}).await.map_err(|error| error.to_string())?.site;
         let site = site.ok_or_else(|| "no site".to_owned())?;

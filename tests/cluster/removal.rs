@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use fleet_core::ErrorKind;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
@@ -125,7 +125,7 @@ fn copy_directory(from: &Path, to: &Path) {
 }
 
 /// Recovers the group from its only node, and removes `removed` again, which that node's copy has as a member.
-async fn recover_from(client: &FleetClient, removed: &str) {
+async fn recover_from(client: &FleetConnection, removed: &str) {
     wait::until("the recovery to be accepted", JOB_BOUND, || async {
         let request = v1::RecoverSiteRequest { site: "default".to_owned(), accept_loss: true, release_hold: false };
         client.recover_site(request).await.map_err(|error| error.to_string())
@@ -137,11 +137,11 @@ async fn recover_from(client: &FleetClient, removed: &str) {
     .await;
 }
 
-async fn remove(client: &FleetClient, name: &str) -> Result<(), fleet_core::Error> {
+async fn remove(client: &FleetConnection, name: &str) -> Result<(), fleet_core::Error> {
     client.remove_node(v1::RemoveNodeRequest { node: name.to_owned() }).await.map(drop)
 }
 
-async fn until_node_state(client: &FleetClient, name: &str, state: &str) {
+async fn until_node_state(client: &FleetConnection, name: &str, state: &str) {
     wait::until(&format!("{name} to be {state}"), JOB_BOUND, || async {
         let nodes = client.list_nodes(v1::ListNodesRequest {}).await.map_err(|error| error.to_string())?.nodes;
         let is_so = nodes.iter().any(|node| node.name == name && node.state == state);

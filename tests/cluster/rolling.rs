@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
@@ -22,7 +22,7 @@ const CLIENTS: usize = 3;
 const JOBS_MIN: usize = 3;
 
 /// Submits at least [`JOBS_MIN`] jobs, until `stop` is set, each after the end of the previous one.
-async fn keep_submitting(client: FleetClient, recorder: Recorder, number: usize, stop: Arc<AtomicBool>) -> History {
+async fn keep_submitting(client: FleetConnection, recorder: Recorder, number: usize, stop: Arc<AtomicBool>) -> History {
     let mut history = History::default();
     for round in 0.. {
         if round >= JOBS_MIN && stop.load(Ordering::Relaxed) {

@@ -1,6 +1,6 @@
 //! Schedules: the examples of the manual on real nodes, and the schedules of deployed workflows.
 
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 
@@ -20,7 +20,7 @@ async fn start(name: &str, slots: u32) -> (Cluster, Operator) {
 }
 
 /// The output of a job that the schedule `name` has started.
-async fn output_by(client: &FleetClient, operator: &Operator, name: &str) -> Value {
+async fn output_by(client: &FleetConnection, operator: &Operator, name: &str) -> Value {
     let job = until(&format!("schedule {name} to start a job"), JOB_BOUND, || async {
         let schedule = operator.json(&["schedule", "get", name]).await;
         let mut recent = schedule["recent"].as_array().into_iter().flatten();

@@ -10,7 +10,7 @@ use fleet_protocol::pb::peer::{GetKeyringRequest, RenewCertificateRequest};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient as FleetStub;
 use fleet_protocol::tls::{ALPN_PEER, ClientTls, Trust};
-use fleet_protocol::{CertificateFacts, FleetClient};
+use fleet_protocol::{CertificateFacts, FleetConnection};
 use rustls_pki_types::CertificateDer;
 
 use crate::harness::cluster::Cluster;
@@ -46,12 +46,12 @@ async fn run_job(cluster: &Cluster, nodes: &[usize], recorder: &Recorder, prefix
     ended
 }
 
-async fn names(client: &FleetClient) -> Vec<String> {
+async fn names(client: &FleetConnection) -> Vec<String> {
     let nodes = client.list_nodes(v1::ListNodesRequest {}).await.expect("it responds").nodes;
     nodes.into_iter().map(|node| node.name).collect()
 }
 
-async fn sites(client: &FleetClient) -> Vec<v1::Site> {
+async fn sites(client: &FleetConnection) -> Vec<v1::Site> {
     client.list_sites(v1::ListSitesRequest {}).await.expect("it responds").sites
 }
 
@@ -258,7 +258,7 @@ async fn site_of_two_nodes_needs_its_voter_or_a_recovery() {
     let plant = grow_plant(&mut cluster, 2).await;
     let (voter, other) = (plant[0], plant[1]);
     run_job(&cluster, &[other], &recorder, "both").await;
-    let own = |client: FleetClient| async move { sites(&client).await.into_iter().find(|site| site.own) };
+    let own = |client: FleetConnection| async move { sites(&client).await.into_iter().find(|site| site.own) };
     let seen = own(cluster.client_of(&[voter])).await.expect("its own");
     assert_eq!((seen.voters, seen.learners), (vec!["node-2".to_owned()], vec!["node-3".to_owned()]));
 

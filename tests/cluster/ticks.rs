@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fleet_core::{Clock, SystemClock};
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
@@ -36,7 +36,7 @@ impl Seen {
 }
 
 /// Creates the schedule `name` with ticks at `anchor_ms` and each [`INTERVAL_MS`] after it.
-async fn create(client: &FleetClient, name: &str, anchor_ms: u64) -> Seen {
+async fn create(client: &FleetConnection, name: &str, anchor_ms: u64) -> Seen {
     let plan = v1::SchedulePlan {
         every_ms: Some(INTERVAL_MS),
         starts_ms: Some(anchor_ms),
@@ -48,7 +48,7 @@ async fn create(client: &FleetClient, name: &str, anchor_ms: u64) -> Seen {
 }
 
 /// Waits until a leader has processed the tick at `tick_ms` for all schedules, and returns them.
-async fn until_processed(client: &FleetClient, tick_ms: u64) -> Vec<v1::Schedule> {
+async fn until_processed(client: &FleetConnection, tick_ms: u64) -> Vec<v1::Schedule> {
     until("all schedules to pass the tick", JOB_BOUND, || async {
         let listed = client.list_schedules(v1::ListSchedulesRequest::default()).await;
         let schedules = listed.map_err(|error| error.to_string())?.schedules;
@@ -59,14 +59,14 @@ async fn until_processed(client: &FleetClient, tick_ms: u64) -> Vec<v1::Schedule
 }
 
 /// Pauses the schedule `name` and returns it.
-async fn pause(client: &FleetClient, name: &str) -> v1::Schedule {
+async fn pause(client: &FleetConnection, name: &str) -> v1::Schedule {
     let action = v1::ScheduleAction::Pause.into();
     let request = v1::ControlScheduleRequest { name: name.to_owned(), action, ..v1::ControlScheduleRequest::default() };
     client.control_schedule(request).await.expect("a schedule can be paused").schedule.expect("it still exists")
 }
 
 /// Waits until all jobs of the schedule `name` have completed, and returns their ids.
-async fn until_completed(client: &FleetClient, name: &str) -> Vec<Vec<u8>> {
+async fn until_completed(client: &FleetConnection, name: &str) -> Vec<Vec<u8>> {
     until("all jobs to complete", JOB_BOUND, || async {
         let filter = v1::JobFilter { schedule: name.to_owned(), ..v1::JobFilter::default() };
         let request = v1::ListJobsRequest { filter: Some(filter), limit: 1_000, ..v1::ListJobsRequest::default() };

@@ -2,7 +2,7 @@
 //! for.
 
 use fleet_core::JobId;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
@@ -34,7 +34,7 @@ pub(crate) async fn two_sites(name: &str) -> Cluster {
 }
 
 /// Submits a job for `site`, or for any site whose robots have `tags`, and returns its id.
-pub(crate) async fn submit_to(client: &FleetClient, workflow: Vec<u8>, site: &str, tags: &[&str]) -> String {
+pub(crate) async fn submit_to(client: &FleetConnection, workflow: Vec<u8>, site: &str, tags: &[&str]) -> String {
     let request = v1::SubmitRequest {
         job_id: JobId::generate().as_bytes().to_vec(),
         workflow,

@@ -1,6 +1,6 @@
 //! Watchers of a job whose leader dies: whichever node they use, they see the job end.
 
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde_json::json;
 
@@ -9,7 +9,7 @@ use crate::harness::jobs::{JOB_BOUND, submit, until_state};
 use crate::harness::workflows;
 
 /// Follows `job` to its end and returns its last state.
-async fn last_state(client: FleetClient, job: String) -> Result<String, fleet_core::Error> {
+async fn last_state(client: FleetConnection, job: String) -> Result<String, fleet_core::Error> {
     let mut watch = client.watch_job(v1::WatchJobRequest { job, ..v1::WatchJobRequest::default() }).await?;
     let mut last = String::new();
     while let Some(change) = watch.next().await? {

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use fleet_core::timing::Timing;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use crate::harness::cluster::Cluster;
@@ -17,17 +17,17 @@ const JOB_BOUND: Duration = Duration::from_secs(60);
 const OBSERVED: Duration = Timing::LAN.group_lease.saturating_mul(6);
 const WIPED: usize = 2;
 
-async fn nodes(client: &FleetClient) -> Result<Vec<v1::Node>, String> {
+async fn nodes(client: &FleetConnection) -> Result<Vec<v1::Node>, String> {
     Ok(client.list_nodes(v1::ListNodesRequest {}).await.map_err(|error| error.to_string())?.nodes)
 }
 
-async fn leader_seen_by(client: &FleetClient) -> Result<String, String> {
+async fn leader_seen_by(client: &FleetConnection) -> Result<String, String> {
     let status = client.get_status(v1::GetStatusRequest {}).await.map_err(|error| error.to_string())?;
     Ok(status.site.map(|site| site.leader).unwrap_or_default())
 }
 
 /// Waits until exactly the three nodes vote, and returns the id of the node `name`.
-async fn id_once_all_vote(client: &FleetClient, name: &str) -> Vec<u8> {
+async fn id_once_all_vote(client: &FleetConnection, name: &str) -> Vec<u8> {
     wait::until("exactly the three nodes to vote", JOB_BOUND, || async {
         let nodes = nodes(client).await?;
         let site = client.get_status(v1::GetStatusRequest {}).await.map_err(|error| error.to_string())?.site;
@@ -42,7 +42,7 @@ async fn id_once_all_vote(client: &FleetClient, name: &str) -> Vec<u8> {
     .await
 }
 
-async fn wait_until_down(client: &FleetClient, name: &str) {
+async fn wait_until_down(client: &FleetConnection, name: &str) {
     wait::until(&format!("{name} to be down"), JOB_BOUND, || async {
         let nodes = nodes(client).await?;
         let is_down = nodes.iter().any(|node| node.name == name && node.state == "down");

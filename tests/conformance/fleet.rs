@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use fleet_core::JobId;
 use fleet_core::error::chain;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde_json::Value;
 
@@ -27,7 +27,7 @@ const KILL_WITHIN_MS: usize = 400;
 /// A fleet that runs scenarios.
 pub(crate) struct Fleet {
     cluster: Cluster,
-    client: FleetClient,
+    client: FleetConnection,
     stub: Stub,
     runs: usize,
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use fleet_core::ErrorKind;
 use fleet_protocol::pb::v1;
-use fleet_protocol::{ClientOptions, Credential, FleetClient};
+use fleet_protocol::{ClientOptions, Credential, FleetConnection};
 
 use super::node::{Machine, TestNode};
 use super::wait::until;
@@ -229,7 +229,7 @@ impl Cluster {
 
     /// The leader's index, once all of `nodes` report the same leader.
     pub(crate) async fn leader(&self, nodes: &[usize]) -> usize {
-        let clients: Vec<FleetClient> = nodes.iter().map(|index| self.client_of(&[*index])).collect();
+        let clients: Vec<FleetConnection> = nodes.iter().map(|index| self.client_of(&[*index])).collect();
         let name = until("an agreed leader", START_BOUND, || {
             let clients = clients.clone();
             async move {
@@ -247,23 +247,23 @@ impl Cluster {
     }
 
     /// A client with the addresses of all nodes.
-    pub(crate) fn client(&self) -> FleetClient {
+    pub(crate) fn client(&self) -> FleetConnection {
         self.client_of(&(0..self.nodes.len()).collect::<Vec<_>>())
     }
 
     /// A client with the addresses of these nodes only.
-    pub(crate) fn client_of(&self, indices: &[usize]) -> FleetClient {
+    pub(crate) fn client_of(&self, indices: &[usize]) -> FleetConnection {
         self.client_with(indices, Duration::from_secs(20), Duration::from_secs(3))
     }
 
     /// A client of one node for a recovery, which waits for the lost voters and then for the audit log.
-    pub(crate) fn patient_client_of(&self, index: usize) -> FleetClient {
+    pub(crate) fn patient_client_of(&self, index: usize) -> FleetConnection {
         self.client_with(&[index], Duration::from_secs(20), Duration::from_secs(10))
     }
 
     /// Like [`Self::client_of`], with time limits for a whole call and for each attempt.
-    pub(crate) fn client_with(&self, indices: &[usize], deadline: Duration, try_timeout: Duration) -> FleetClient {
-        FleetClient::new(ClientOptions {
+    pub(crate) fn client_with(&self, indices: &[usize], deadline: Duration, try_timeout: Duration) -> FleetConnection {
+        FleetConnection::new(ClientOptions {
             endpoints: indices.iter().map(|index| self.nodes[*index].endpoint()).collect(),
             credential: self.credential.clone(),
             api_key: None,

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use fleet_core::{Clock, ErrorKind, JobId, SystemClock};
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use super::recorder::Recorder;
@@ -82,7 +82,7 @@ impl History {
     /// Submits `workflow`, whose effects are the calls `steps` in this order, and records the result.
     pub(crate) async fn submit(
         &mut self,
-        client: &FleetClient,
+        client: &FleetConnection,
         workflow: Vec<u8>,
         steps: Vec<String>,
     ) -> (JobId, SubmitResult) {
@@ -108,7 +108,7 @@ impl History {
     /// milliseconds.
     pub(crate) async fn submit_calls(
         &mut self,
-        client: &FleetClient,
+        client: &FleetConnection,
         recorder: &Recorder,
         prefix: &str,
         steps: usize,
@@ -119,7 +119,7 @@ impl History {
     }
 
     /// Records which of its jobs run on which nodes now.
-    pub(crate) async fn record_running_jobs(&mut self, client: &FleetClient) {
+    pub(crate) async fn record_running_jobs(&mut self, client: &FleetConnection) {
         for (job, row) in read_jobs(client, self).await {
             if row.state == "running" {
                 self.running_jobs.push(RunningJob::now(job, row.node, row.attempt));
@@ -149,13 +149,13 @@ impl History {
 }
 
 /// Reads the jobs of `history`; unknown ones are left out.
-pub(crate) async fn read_jobs(client: &FleetClient, history: &History) -> BTreeMap<JobId, v1::Job> {
+pub(crate) async fn read_jobs(client: &FleetConnection, history: &History) -> BTreeMap<JobId, v1::Job> {
     read_jobs_by_id(client, history.submits.iter().map(|(job_id, _, _)| *job_id)).await
 }
 
 /// Reads these jobs; unknown ones are left out.
 pub(crate) async fn read_jobs_by_id(
-    client: &FleetClient,
+    client: &FleetConnection,
     ids: impl Iterator<Item = JobId>,
 ) -> BTreeMap<JobId, v1::Job> {
     let mut jobs = BTreeMap::new();
@@ -172,7 +172,7 @@ pub(crate) async fn read_jobs_by_id(
 }
 
 /// Adds the output of each job whose required output is known.
-pub(crate) async fn read_outputs(client: &FleetClient, history: &History, jobs: &mut BTreeMap<JobId, v1::Job>) {
+pub(crate) async fn read_outputs(client: &FleetConnection, history: &History, jobs: &mut BTreeMap<JobId, v1::Job>) {
     for (job_id, job) in jobs.iter_mut().filter(|(job_id, _)| history.outputs.contains_key(job_id)) {
         let request = v1::GetJobRequest { job: job_id.to_string(), ..v1::GetJobRequest::default() };
         job.output = client.get_job(request).await.expect("a job that was just read is there").output;
@@ -180,7 +180,7 @@ pub(crate) async fn read_outputs(client: &FleetClient, history: &History, jobs: 
 }
 
 /// Reads the site as the node behind `client` reports it.
-pub(crate) async fn read_site_view(client: &FleetClient) -> Result<SiteView, String> {
+pub(crate) async fn read_site_view(client: &FleetConnection) -> Result<SiteView, String> {
     let status = client.get_status(v1::GetStatusRequest {}).await.map_err(|error| error.to_string())?;
     let site = status.site.ok_or_else(|| "no site".to_owned())?;
     let mut voters = site.voters;

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use fleet_core::JobId;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde_json::Value;
 
@@ -16,7 +16,7 @@ use super::workflows::set_only;
 pub(crate) const JOB_BOUND: Duration = Duration::from_secs(60);
 
 /// Submits `workflow`, which must be accepted, and returns the job's id.
-pub(crate) async fn submit(client: &FleetClient, workflow: Vec<u8>) -> String {
+pub(crate) async fn submit(client: &FleetConnection, workflow: Vec<u8>) -> String {
     let job = JobId::generate();
     let request = v1::SubmitRequest { job_id: job.as_bytes().to_vec(), workflow, ..v1::SubmitRequest::default() };
     client.submit(request).await.expect("a valid workflow is accepted");
@@ -25,7 +25,7 @@ pub(crate) async fn submit(client: &FleetClient, workflow: Vec<u8>) -> String {
 
 /// Creates the schedule `name`, whose jobs have no effects, and returns it. A new site accepts the first schedule only
 /// after all its nodes have reported that they support schedules.
-pub(crate) async fn create_schedule(client: &FleetClient, name: &str, plan: v1::SchedulePlan) -> v1::Schedule {
+pub(crate) async fn create_schedule(client: &FleetConnection, name: &str, plan: v1::SchedulePlan) -> v1::Schedule {
     let request = v1::PutScheduleRequest {
         name: name.to_owned(),
         workflow: set_only(),
@@ -40,14 +40,14 @@ pub(crate) async fn create_schedule(client: &FleetClient, name: &str, plan: v1::
 }
 
 /// Reads `job` with its output and tasks.
-pub(crate) async fn read(client: &FleetClient, job: impl Display) -> Result<v1::Job, String> {
+pub(crate) async fn read(client: &FleetConnection, job: impl Display) -> Result<v1::Job, String> {
     let request = v1::GetJobRequest { job: job.to_string(), ..v1::GetJobRequest::default() };
     client.get_job(request).await.map_err(|error| error.to_string())
 }
 
 /// Waits until `job` meets the condition `what` and returns it.
 pub(crate) async fn until_job(
-    client: &FleetClient,
+    client: &FleetConnection,
     job: impl Display,
     what: &str,
     is_met: impl Fn(&v1::Job) -> bool,
@@ -63,23 +63,23 @@ pub(crate) async fn until_job(
 }
 
 /// Waits until `job` is in `state` and returns it.
-pub(crate) async fn until_state(client: &FleetClient, job: impl Display, state: &str) -> v1::Job {
+pub(crate) async fn until_state(client: &FleetConnection, job: impl Display, state: &str) -> v1::Job {
     until_job(client, job, state, |job| job.state == state).await
 }
 
 /// Waits until `job` has completed and returns its output.
-pub(crate) async fn output_of(client: &FleetClient, job: impl Display) -> Value {
+pub(crate) async fn output_of(client: &FleetConnection, job: impl Display) -> Value {
     let job = until_state(client, job, "completed").await;
     serde_json::from_slice(&job.output).expect("the output is JSON")
 }
 
 /// Waits until `job` is on a node and returns the node's name.
-pub(crate) async fn until_assigned(client: &FleetClient, job: impl Display) -> String {
+pub(crate) async fn until_assigned(client: &FleetConnection, job: impl Display) -> String {
     until_job(client, job, "on a node", |job| !job.node.is_empty()).await.node
 }
 
 /// Cancels `job`, which must not have ended.
-pub(crate) async fn cancel(client: &FleetClient, job: impl Display) {
+pub(crate) async fn cancel(client: &FleetConnection, job: impl Display) {
     let action = v1::JobAction::Cancel.into();
     let request = v1::ControlJobRequest { job: job.to_string(), action, ..v1::ControlJobRequest::default() };
     client.control_job(request).await.expect("an open job can be cancelled");

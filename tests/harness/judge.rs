@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use fleet_core::JobId;
 use fleet_core::invariant::Invariant;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 
 use super::cluster::Cluster;
@@ -72,7 +72,7 @@ pub(crate) async fn finish(
 
 /// Returns the jobs of `history` once all have ended. After a first look, only open jobs are read again: repeated reads
 /// of hundreds of jobs would slow them down.
-async fn ended_jobs(client: &FleetClient, history: &History, bound: Duration) -> BTreeMap<JobId, v1::Job> {
+async fn ended_jobs(client: &FleetConnection, history: &History, bound: Duration) -> BTreeMap<JobId, v1::Job> {
     let all: BTreeSet<JobId> = history.submits.iter().map(|(job, _, _)| *job).collect();
     let watched = Mutex::new(all.clone());
     until("every job to end", bound, || async {
@@ -94,7 +94,7 @@ async fn ended_jobs(client: &FleetClient, history: &History, bound: Duration) ->
 
 /// Returns the reports of these nodes as soon as they agree, or the last ones if they do not agree in time.
 async fn settled_views(cluster: &Cluster, nodes: &[usize]) -> Vec<SiteView> {
-    let clients: Vec<FleetClient> = nodes.iter().map(|index| cluster.client_of(&[*index])).collect();
+    let clients: Vec<FleetConnection> = nodes.iter().map(|index| cluster.client_of(&[*index])).collect();
     let deadline = Instant::now() + AGREEMENT_BOUND;
     until("a site report from every node", AGREEMENT_BOUND * 2, || {
         let clients = clients.clone();

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::diagnostics_client::DiagnosticsClient;
 use rustix::process::{Pid, Signal, kill_process};
@@ -176,7 +175,7 @@ async fn nodes_are_compared_and_bundled_without_secrets() {
     assert_eq!(operator.json(&["config", "diff", "node-1", "node-2"]).await["differences"], json!([]));
     assert!(operator.run(&["doctor"]).await.stdout.contains("nodes differ in jobs.keep-days"));
     let request = v1::GetConfigRequest { node: "node-3".to_owned() };
-    let config = cluster.client_of(&[0]).ask(Repeat::Safe, DiagnosticsClient::get_config, request).await;
+    let config = cluster.client_of(&[0]).call(DiagnosticsClient::get_config, request).await;
     assert!(config.expect("it responds").settings.iter().all(|entry| entry.digest.is_empty()));
 
     let error =

@@ -5,7 +5,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_protocol::methods::{Access, Method, Rules, Scoping};
 use fleet_protocol::roles::Role;
 use fleet_protocol::status::{error_of, failure_in};
-use fleet_protocol::{ClientOptions, FleetClient};
+use fleet_protocol::{ClientOptions, FleetConnection};
 use http_body_util::Full;
 use serde_json::{Value, json};
 use tonic::body::Body;
@@ -55,7 +55,7 @@ fn operations(document: &Value) -> Vec<Operation> {
 }
 
 /// The error of a call of `method` with an empty message.
-async fn refusal(client: &FleetClient, method: Method) -> Option<Error> {
+async fn refusal(client: &FleetConnection, method: Method) -> Option<Error> {
     let request = Request::post(method.path()).header("content-type", GRPC).header("te", "trailers");
     let request = request.body(Body::new(Full::new(Bytes::from(frame(&[]))))).expect("it is valid");
     let response = client.forward(request).await;
@@ -82,7 +82,7 @@ async fn every_role_may_do_what_the_table_of_methods_says() {
             api_key: Some(key.parse().expect("a key")),
             ..ClientOptions::default()
         };
-        let client = FleetClient::new(options).expect("a client");
+        let client = FleetConnection::new(options).expect("a client");
         for method in Method::ALL.iter().filter(|method| method.rules().access != Access::Node) {
             let is_refused = refusal(&client, *method)
                 .await

@@ -11,11 +11,12 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, limits};
 use fleet_node::Node;
+use fleet_protocol::client::until_led;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::{error_of, status_of};
 use fleet_site_access::Site;
-use fleet_site_access::forward::{answer, until_led};
+use fleet_site_access::forward::answer;
 use fleet_store::record::{EventOrigin, OriginKind, TaskMilestone};
 use fleet_trust::caller::PeerIdentity;
 use fleet_workflow::cloud_event::{self, CloudEvent};

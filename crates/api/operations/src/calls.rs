@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, SiteName};
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::client::{SITE_HEADER, until_led};
 use fleet_protocol::flags::without_flags;
 use fleet_protocol::methods::Method;
@@ -60,7 +60,7 @@ impl Calls {
     }
 
     /// The calls of `fleetctl`. `client` repeats them as the table of methods allows, and the nodes check them.
-    pub fn through(client: FleetClient) -> Self {
+    pub fn through(client: FleetConnection) -> Self {
         let (transport, check) = (client.into(), Arc::new(|_: Method| Ok(())));
         Self {
             transport,

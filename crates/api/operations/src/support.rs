@@ -25,14 +25,6 @@ const ASKED_AT_ONCE_MAX: usize = 8;
 /// A node of the site, and its diagnostics or the reason why they are missing.
 type Diagnosed = (v1::Node, Result<v1::NodeDiagnostics, Error>);
 
-/// `calls` for `site`, if there is one.
-fn at(calls: Calls, site: Option<&str>) -> Result<Calls, Error> {
-    match site {
-        Some(site) => calls.at_site(site),
-        None => Ok(calls),
-    }
-}
-
 /// All nodes of the site.
 async fn diagnose_nodes(calls: &Calls) -> Result<Vec<Diagnosed>, Error> {
     let nodes = calls.fleet(FleetClient::list_nodes, v1::ListNodesRequest {}).await?.nodes;

@@ -24,9 +24,9 @@ use serde::de::IgnoredAny;
 
 use self::request::{Reply, Request};
 use self::route::{Mount, Route};
-use crate::Caller;
 use crate::router::{filter, own};
 use fleet_operations::AnyOperation;
+use fleet_operations::Caller;
 use fleet_operations::Calls;
 use fleet_operations::input::Parameter;
 

@@ -21,7 +21,6 @@ mod socket;
 
 pub use browser::open_in_browser;
 pub use files::IMAGE_TYPES;
-pub use fleet_operations::Caller;
 pub use mcp::{Assistant, Reply};
 pub use plain::plain_routes;
 pub use relay::Relay;

@@ -16,7 +16,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_http_server::session::{SESSION, cookie, is_same, protected, takes_cookies};
 use fleet_http_server::{Bounds, problem};
 use fleet_operations::views::Caller;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use fleet_protocol::ui::{HOME, SIGN_OUT, is_page};
 use hyper_util::rt::TokioIo;
@@ -35,7 +35,7 @@ const CONNECTIONS_MAX: usize = 256;
 
 /// The server for one browser.
 pub struct Relay {
-    client: FleetClient,
+    client: FleetConnection,
     link: Mutex<Link>,
     session: String,
     /// Whether the browser has signed out.
@@ -63,7 +63,7 @@ impl Link {
 
 impl Relay {
     /// A relay to the fleet of `client`, and the path of its link.
-    pub fn new(client: FleetClient) -> (Self, String) {
+    pub fn new(client: FleetConnection) -> (Self, String) {
         let link = Link::new();
         let path = format!("{LINK_PATH}?code={}", link.code);
         (

@@ -17,7 +17,6 @@ use serde_json::{Map, Value};
 
 use crate::address::Address;
 use crate::page::Routes;
-use crate::parts::form::Filled;
 use crate::parts::{notice, text};
 use crate::visit::{SITE, Visit};
 use crate::{manage, pages};
@@ -57,14 +56,9 @@ pub(crate) struct Action {
     /// A [`Current`] fills the fields. Only changed values are then sent.
     /// An emptied field is `null`; it is refused unless `prepare` replaces or removes it.
     pub(crate) current: Option<&'static dyn Reads>,
-    pub(crate) current_json: Option<(&'static str, CurrentJson)>,
     /// Changes the input before it is sent.
     pub(crate) prepare: fn(&mut Map<String, Value>),
-    pub(crate) then: Then,
 }
-
-/// Receives the output of an operation, and the fixed input of an action.
-type CurrentJson = fn(Value, &Value) -> Value;
 
 /// Operations without a parameter for the site that have the same effect whichever site is selected.
 const FOR_ANY_SITE: [&str; 6] = ["submit", "workflow delete", "site remove", "job recall", "outbox abandon", "logout"];
@@ -78,18 +72,6 @@ pub(crate) enum Reversal {
     Undo(&'static str),
     /// The form always asks first, and says this about the consequences.
     Final(&'static str),
-}
-
-/// What the visitor sees after an action.
-#[derive(Clone, Copy)]
-pub(crate) enum Then {
-    /// The page with the button.
-    Back,
-    /// The page for the output of the operation.
-    Open(fn(&Visit, &Value) -> Address),
-    /// The output itself, such as a secret that is shown once. The function also receives the posted fields,
-    /// and each text that was sent under the name of its member.
-    Show(fn(&Visit, &Value, &Filled) -> Markup),
 }
 
 /// The look of a button.
@@ -132,9 +114,7 @@ impl Action {
             keywords: || Value::Null,
             reversal: Reversal::NotNeeded,
             current: None,
-            current_json: None,
             prepare: |_| {},
-            then: Then::Back,
         }
     }
 

@@ -28,7 +28,6 @@ use self::view::{Facts, View};
 use crate::fields::Fields;
 use crate::heavy;
 use crate::page::{Page, Routes, show};
-use crate::pages::workflow::latest;
 use crate::visit::Visit;
 
 /// The earlier runs to choose from.
@@ -113,7 +112,7 @@ async fn respond(visit: &Visit, request: Request) -> Result<View, Error> {
         match draft.request.tab {
             Tab::Test => {
                 let conditions = Conditions { workflow: Text(name.to_string()), ..Conditions::default() };
-                let found = visit.glance(jobs::LIST, latest(conditions, JOBS_MAX)).await;
+                let found = visit.glance(jobs::LIST, jobs::Page::latest(conditions, JOBS_MAX)).await;
                 jobs = found.map(|found| found.jobs).unwrap_or_default();
             }
             Tab::Changes => deployed = publish::deployed(visit, name).await,

@@ -20,7 +20,7 @@ mod visit;
 use std::sync::Arc;
 
 use axum::Router;
-use fleet_rest::Caller;
+use fleet_operations::Caller;
 
 pub use crate::demon::{DocumentKind, Documents};
 

@@ -26,7 +26,6 @@ use serde_json::{Map, Value, json};
 
 use crate::action::Action;
 use crate::address::Address;
-use crate::fields::Fields;
 use crate::page::{Page, Routes, show};
 use crate::pages::{jobs, workflow};
 use crate::parts::{self, notice, text, time};
@@ -79,23 +78,6 @@ fn answer(count: usize, noun: &str, notable: &[(usize, &str)]) -> String {
     notable.iter().filter(|(count, _)| *count > 0).fold(all, |all, (count, words)| format!("{all}, {count} {words}"))
 }
 
-/// The number of `rows` whose member `state` is one of `states`.
-fn count_in(rows: &[Value], states: &[&str]) -> usize {
-    rows.iter().filter(|row| states.contains(&row.text("state"))).count()
-}
-
-/// `objects`, each with the members that `more` gives for it. Tables search, sort and export members.
-fn extended(objects: &[Value], more: impl Fn(&Value) -> Value) -> Vec<Value> {
-    let extend = |object: &Value| {
-        let members = [object.clone(), more(object)].into_iter().filter_map(|part| match part {
-            Value::Object(members) => Some(members),
-            _ => None,
-        });
-        Value::Object(members.flatten().collect())
-    };
-    objects.iter().map(extend).collect()
-}
-
 /// Gives the members of `input` whose fields were emptied their values in `defaults`.
 fn restore_defaults(input: &mut Map<String, Value>, defaults: &Value) {
     for (name, value) in input.iter_mut().filter(|(_, value)| value.is_null()) {
@@ -112,11 +94,6 @@ fn workflow_field(purpose: &str) -> Value {
 fn workflow_link(visit: &Visit, workflow: &str) -> Markup {
     let address = workflow::address(visit, workflow.split(':').next().unwrap_or_default());
     html! { @if !workflow.is_empty() { a href=(address) { (text::name(workflow)) } } }
-}
-
-/// A member in milliseconds; nothing if it is missing or 0.
-fn duration(object: &Value, key: &str) -> Markup {
-    html! { @if object.number(key) > 0 { (time::took(object.number(key))) } }
 }
 
 /// A duration; nothing if it is missing or 0.

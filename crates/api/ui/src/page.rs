@@ -7,7 +7,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
 use fleet_core::{Error, ErrorKind};
-use fleet_rest::Caller;
+use fleet_operations::Caller;
 use maud::{DOCTYPE, Markup, html};
 
 use crate::parts::{notice, text};

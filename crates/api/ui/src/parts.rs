@@ -6,7 +6,6 @@ pub(crate) mod filter;
 pub(crate) mod form;
 pub(crate) mod graph;
 pub(crate) mod json;
-pub(crate) mod json_table;
 pub(crate) mod notice;
 pub(crate) mod state;
 pub(crate) mod table;

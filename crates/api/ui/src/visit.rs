@@ -9,17 +9,16 @@ use axum::response::Response;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_http_server::session::CSRF;
 use fleet_operations::AnyOperation;
+use fleet_operations::Caller;
 use fleet_operations::status::STATUS;
 use fleet_operations::views::{Site, Status};
 use fleet_operations::{Calls, Declaration, Nothing, Operation};
-use fleet_rest::Caller;
 use maud::{Markup, html};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use tokio::time::{Instant, timeout_at};
 
 use crate::address::Address;
-use crate::fields::Fields;
 
 /// The parameter that selects another site.
 pub(crate) const SITE: &str = "site";
@@ -41,7 +40,6 @@ struct Inner {
     segments: Vec<(String, String)>,
     csrf: String,
     status: Option<Status>,
-    status_json: Value,
     now_ms: u64,
     began: Instant,
     download: OnceLock<Download>,
@@ -59,6 +57,7 @@ impl FromRequestParts<Caller> for Visit {
 
     async fn from_request_parts(head: &mut Parts, caller: &Caller) -> Result<Self, Response> {
         let calls = caller(&head.extensions);
+        // A refusal here is not the visitor's request, so it must not reach the audit log.
         let status = async {
             STATUS.check(&calls)?;
             STATUS.call(calls.clone(), Nothing {}).await
@@ -77,7 +76,6 @@ impl FromRequestParts<Caller> for Visit {
             address: address.without(DONE),
             segments,
             csrf: head.headers.get(CSRF).and_then(|token| token.to_str().ok()).unwrap_or_default().to_owned(),
-            status_json: serde_json::json!(status),
             status,
             now_ms: SystemClock.now().0,
             began: Instant::now(),
@@ -156,22 +154,6 @@ impl Visit {
         status.other_sites.iter().find(|site| site.name == self.query(SITE)).or(status.site.as_ref())
     }
 
-    /// Runs an operation of the API at the selected site. Members of `input` that are `null` or empty text are omitted.
-    pub(crate) async fn call_json(&self, name: &str, input: Value) -> Result<Value, Error> {
-        let operation = AnyOperation::named(name)?;
-        let Value::Object(mut input) = input else { return Err(Error::new(ErrorKind::Internal, "input is no object")) };
-        input.retain(|_, value| !value.is_null() && value.as_str() != Some(""));
-        if operation.input["properties"].get(SITE).is_some() && !self.query(SITE).is_empty() {
-            input.entry(SITE).or_insert_with(|| self.query(SITE).into());
-        }
-        operation.call(self.0.calls.clone(), input).await
-    }
-
-    /// The same for an operation that changes nothing, within the time of the page.
-    pub(crate) async fn read_json(&self, name: &str, input: Value) -> Result<Value, Error> {
-        self.in_time(self.call_json(name, input)).await
-    }
-
     /// The result of `reading`, within the time of the page.
     pub(crate) async fn in_time<Output>(
         &self,
@@ -185,32 +167,6 @@ impl Visit {
             (Err(_), Some(trouble)) => Err(trouble),
             (Err(_), None) => Err(Error::new(ErrorKind::DeadlineExceeded, "the site did not respond in time")),
         }
-    }
-
-    /// The same for an optional part of a page: `null` if it fails, or if the visitor may not read it.
-    pub(crate) async fn glance_json(&self, name: &str, input: Value) -> Value {
-        if self.may_json(name) { self.read_json(name, input).await.unwrap_or_default() } else { Value::Null }
-    }
-
-    /// Whether the visitor may run an operation.
-    pub(crate) fn may_json(&self, name: &str) -> bool {
-        self.check_json(name).is_ok()
-    }
-
-    /// The same with the reason.
-    pub(crate) fn check_json(&self, name: &str) -> Result<(), Error> {
-        AnyOperation::named(name)?.check(&self.0.calls)
-    }
-
-    /// The result of the operation `status` at this node; `null` if the visitor may not read it.
-    pub(crate) fn status_json(&self) -> &Value {
-        &self.0.status_json
-    }
-
-    /// The selected site, as this node knows it.
-    pub(crate) fn site_json(&self) -> &Value {
-        let other = self.status_json().items("otherSites").iter().find(|site| site.text("name") == self.query(SITE));
-        other.unwrap_or_else(|| self.status_json().field("site"))
     }
 
     /// Whether the visitor has selected another site than that of this node.

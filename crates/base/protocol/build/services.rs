@@ -62,7 +62,7 @@ fn client_method(service: &Service, method: &Method) -> String {
     )
 }
 
-/// The method of `client::FleetClient` that calls `method`, unless it is written by hand.
+/// The method of `client::FleetConnection` that calls `method`, unless it is written by hand.
 fn wrapper(service: &Service, method: &Method) -> Option<String> {
     let Method { name, input_type, output_type, .. } = method;
     let wrapper = match (service.name.as_str(), name.as_str()) {
@@ -74,7 +74,7 @@ fn wrapper(service: &Service, method: &Method) -> Option<String> {
     };
     let (docs, module, service) = (docs(method), snake_case(&service.name), &service.name);
     Some(format!(
-        "impl crate::client::FleetClient {{
+        "impl crate::client::FleetConnection {{
             {docs} pub async fn {wrapper}(&self, request: {input_type}) -> Result<{output_type}, fleet_core::Error> {{
                 self.call({module}_client::{service}Client::{name}, request).await
             }}

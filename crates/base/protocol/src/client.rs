@@ -48,19 +48,6 @@ pub const ENDPOINT_DEFAULT: &str = "127.0.0.1:7000";
 /// load balancer, and the current node behind it may be cut off from its site.
 const FAILURES_PER_CONNECTION: usize = 4;
 
-/// The first argument of [`FleetClient::ask`], which ignores it: the table of methods decides.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Repeat {
-    /// The call is idempotent.
-    Safe,
-    /// The call is idempotent and only the leader accepts it. Other nodes return a hint instead of forwarding the call.
-    AtLeader,
-    /// The call is not idempotent. Repeat it only if it was refused.
-    OnlyIfRefused,
-    /// The call is not idempotent, and only the leader accepts it.
-    OnceAtLeader,
-}
-
 /// Options of a client.
 #[derive(Clone, Debug)]
 pub struct ClientOptions {
@@ -94,7 +81,7 @@ pub const SITE_HEADER: &str = "fleet-site";
 
 /// A client of the fleet. Cheap to clone; clones share connections.
 #[derive(Clone)]
-pub struct FleetClient {
+pub struct FleetConnection {
     shared: Arc<Shared>,
     /// The site that must handle calls. None means the site of the called node.
     site: Option<AsciiMetadataValue>,
@@ -117,7 +104,7 @@ struct Shared {
     api_key: Option<AsciiMetadataValue>,
 }
 
-impl FleetClient {
+impl FleetConnection {
     /// A client with `options`. It connects on first use.
     pub fn new(options: ClientOptions) -> Result<Self, Error> {
         let tls = match (&options.credential, &options.api_key) {
@@ -165,7 +152,7 @@ impl FleetClient {
 
     /// The same client for retries of jobs, which take long if they copy a long journal.
     #[must_use]
-    pub fn for_retries(&self) -> Self {
+    fn for_retries(&self) -> Self {
         Self { deadline: RETRY_DEADLINE, try_timeout: RETRY_DEADLINE / 4, ..self.clone() }
     }
 
@@ -191,16 +178,6 @@ impl FleetClient {
     pub async fn watch_job(&self, request: v1::WatchJobRequest) -> Result<JobWatch, Error> {
         let stream = self.call(Fleet::watch_job, request.clone()).await?;
         Ok(JobWatch::new(self.with_refused_max(Duration::MAX), request, stream))
-    }
-
-    /// The same as [`Self::call`].
-    pub async fn ask<Service: Stub, Req, Res>(
-        &self,
-        _: Repeat,
-        method: fn(&mut Service, Request<Req>) -> Reply<Res>,
-        request: Req,
-    ) -> Result<Res, Error> {
-        self.call(method, request).await
     }
 
     /// Calls `method` of any service, such as `OutboxClient::list`.
@@ -295,9 +272,9 @@ impl Shared {
     }
 }
 
-impl std::fmt::Debug for FleetClient {
+impl std::fmt::Debug for FleetConnection {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("FleetClient").field("endpoints", &self.shared.endpoints).finish_non_exhaustive()
+        f.debug_struct("FleetConnection").field("endpoints", &self.shared.endpoints).finish_non_exhaustive()
     }
 }
 
@@ -305,8 +282,9 @@ impl std::fmt::Debug for FleetClient {
 mod tests {
     use super::*;
 
-    fn client(endpoint: &str) -> FleetClient {
-        FleetClient::new(ClientOptions { endpoints: vec![endpoint.to_owned()], ..ClientOptions::default() }).unwrap()
+    fn client(endpoint: &str) -> FleetConnection {
+        FleetConnection::new(ClientOptions { endpoints: vec![endpoint.to_owned()], ..ClientOptions::default() })
+            .unwrap()
     }
 
     #[test]

@@ -39,7 +39,7 @@ pub mod validity;
 
 pub use api_key::ApiKey;
 pub use chain::{AuthorityMark, Chain, Issuer, Signer, SiteFacts, Voucher};
-pub use client::{ClientOptions, FleetClient, JobWatch};
+pub use client::{ClientOptions, FleetConnection, JobWatch};
 pub use credential::Credential;
 pub use identity::{CertificateFacts, CertificateName, Subject};
 pub use peer::PeerDialer;

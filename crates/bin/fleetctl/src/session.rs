@@ -7,7 +7,7 @@ use std::time::Duration;
 use fleet_core::Error;
 use fleet_operations::{Calls, Operation};
 use fleet_protocol::credential::{self, Credential};
-use fleet_protocol::{ApiKey, ClientOptions, FleetClient};
+use fleet_protocol::{ApiKey, ClientOptions, FleetConnection};
 
 use crate::cli::Global;
 use crate::progress;
@@ -27,7 +27,7 @@ const API_KEY: &str = "FLEET_API_KEY";
 
 /// The context of every command that uses a fleet.
 pub(crate) struct Session {
-    client: FleetClient,
+    client: FleetConnection,
     options: ClientOptions,
     /// The output format.
     pub(crate) format: Format,
@@ -52,28 +52,28 @@ impl Session {
             deadline: DEADLINE,
             try_timeout: DEADLINE / 2,
         };
-        let client = FleetClient::new(options.clone())?.with_refused_max(REFUSED_MAX);
+        let client = FleetConnection::new(options.clone())?.with_refused_max(REFUSED_MAX);
         Ok(Self { client, options, format: global.output })
     }
 
     /// The client.
-    pub(crate) fn client(&self) -> &FleetClient {
+    pub(crate) fn client(&self) -> &FleetConnection {
         &self.client
     }
 
     /// The client for new work. It waits for a node that restarts.
-    pub(crate) fn patient_client(&self) -> FleetClient {
+    pub(crate) fn patient_client(&self) -> FleetConnection {
         self.client.with_refused_max(RESTART_MAX)
     }
 
     /// The client for requests about `site`, if it is set.
-    pub(crate) fn client_at(&self, site: Option<&str>) -> Result<FleetClient, Error> {
+    pub(crate) fn client_at(&self, site: Option<&str>) -> Result<FleetConnection, Error> {
         site.map_or_else(|| Ok(self.client.clone()), |site| self.client.at_site(site))
     }
 
     /// A client with the same credential for the nodes at `endpoints`.
-    pub(crate) fn client_of(&self, endpoints: Vec<String>) -> Result<FleetClient, Error> {
-        Ok(FleetClient::new(ClientOptions { endpoints, ..self.options.clone() })?.with_refused_max(REFUSED_MAX))
+    pub(crate) fn client_of(&self, endpoints: Vec<String>) -> Result<FleetConnection, Error> {
+        Ok(FleetConnection::new(ClientOptions { endpoints, ..self.options.clone() })?.with_refused_max(REFUSED_MAX))
     }
 
     /// The calls for the operations of the HTTP API. The nodes check what the caller may do.

@@ -18,8 +18,6 @@ use tonic::{Extensions, Request, Response};
 
 use crate::{Purpose, Site};
 
-pub use fleet_protocol::client::until_led;
-
 /// Marks a request that a node forwarded for a client, so that it is forwarded only once.
 const FORWARDED: &str = "fleet-forwarded";
 /// The deadline of a forwarded request, unless the client's own deadline is sooner.

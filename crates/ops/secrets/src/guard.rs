@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_effects::SecretGuard;
-use fleet_site_access::forward::until_led;
+use fleet_protocol::client::until_led;
 use fleet_site_access::{Site, read_failed};
 use fleet_store::record::JobSpec;
 use fleet_store::state::jobs;

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_effects::SecretService;
+use fleet_protocol::client::until_led;
 use fleet_protocol::pb::peer::OpenSecretRequest;
 use fleet_protocol::pb::peer::secret_values_client::SecretValuesClient;
 use fleet_protocol::status::error_of;
-use fleet_site_access::forward::{Place, place, until_led};
+use fleet_site_access::forward::{Place, place};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tonic::Request;

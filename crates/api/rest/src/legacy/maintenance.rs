@@ -1,6 +1,6 @@
 //! The switch for planned downtime that runbooks call at a load balancer. Here it pauses all sites.
 
-use fleet_operations::maintenance::{MAINTENANCE_DISABLE, MAINTENANCE_ENABLE};
+use fleet_operations::maintenance::{DISABLE, ENABLE};
 use serde_json::json;
 
 use super::request::{Reply, Request, ok};
@@ -11,9 +11,9 @@ const DURATION_DEFAULT_MS: usize = 3_600_000;
 pub(super) async fn enable(request: Request) -> Reply {
     let (until, reason) = (request.optional("until")?, request.optional("reason")?);
     let duration = request.number("durationMs", 1..=usize::MAX)?.or(until.is_none().then_some(DURATION_DEFAULT_MS));
-    ok(request.run(MAINTENANCE_ENABLE, json!({ "until": until, "durationMs": duration, "reason": reason })).await?)
+    ok(request.run(ENABLE, json!({ "until": until, "durationMs": duration, "reason": reason })).await?)
 }
 
 pub(super) async fn disable(request: Request) -> Reply {
-    ok(request.run(MAINTENANCE_DISABLE, json!({})).await?)
+    ok(request.run(DISABLE, json!({})).await?)
 }

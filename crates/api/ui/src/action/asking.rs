@@ -9,7 +9,7 @@ use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
 use super::running::Outcome;
-use super::{Action, BACK, Reversal, Then, find, fixed, input};
+use super::{Action, BACK, Reversal, find, fixed, input};
 use crate::address::Address;
 use crate::fields::plain;
 use crate::page::{Page, respond};
@@ -55,19 +55,10 @@ impl<'a> Asked<'a> {
 
     /// The texts of all fields before the visitor changes them.
     async fn filled(&self) -> Result<Filled, Error> {
-        if let Some(current) = self.action.current {
-            let current = current.read(self.visit, &self.fixed).await?;
-            let mut filled: Filled = self.forms().iter().flat_map(|form| form.filled(&current)).collect();
-            filled.insert(SHOWN.to_owned(), json!(filled).to_string());
-            return Ok(filled);
-        }
-        let Some((operation, values)) = self.action.current_json else {
+        let Some(current) = self.action.current else {
             return Ok(self.forms().iter().flat_map(|form| form.filled(&Value::Null)).collect());
         };
-        let (known, mut which) = (&AnyOperation::named(operation)?.input["properties"], self.fixed.clone());
-        which.retain(|name, _| known.get(name).is_some());
-        let current =
-            values(self.visit.read_json(operation, Value::Object(which)).await?, &Value::Object(self.fixed.clone()));
+        let current = current.read(self.visit, &self.fixed).await?;
         let mut filled: Filled = self.forms().iter().flat_map(|form| form.filled(&current)).collect();
         filled.insert(SHOWN.to_owned(), json!(filled).to_string());
         Ok(filled)
@@ -95,12 +86,6 @@ impl<'a> Asked<'a> {
     async fn run(&self, filled: &Filled) -> Result<Outcome, Error> {
         let (input, mut sent) = (self.input(filled).await?, filled.clone());
         sent.extend(input.iter().filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned()))));
-        let output = async { self.visit.call_json(self.action.operation().name, Value::Object(input.clone())).await };
-        match self.action.then {
-            Then::Open(address) => return Ok(Outcome::Opened(address(self.visit, &output.await?))),
-            Then::Show(show) => return Ok(Outcome::Shown(show(self.visit, &output.await?, &sent))),
-            Then::Back => drop(output),
-        }
         self.action.runs.run(self.visit, input, &sent).await
     }
 

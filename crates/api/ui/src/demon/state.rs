@@ -9,7 +9,7 @@ use fleet_operations::{jobs, workflows};
 use serde_json::json;
 
 use super::document::READ_RIGHT;
-use crate::pages::workflow::{latest, without_version};
+use crate::pages::workflow::without_version;
 use crate::visit::Visit;
 
 /// The newest jobs, among which a name without a namespace is searched unless it is deployed.
@@ -46,7 +46,7 @@ async fn full_name(visit: &Visit, id: &str) -> Result<Option<String>, Error> {
         let name = without_version(workflow);
         name.split_once('/').is_some_and(|(_, name)| name == id).then(|| name.to_owned())
     };
-    let found = visit.read(jobs::LIST, latest(Conditions::default(), JOBS_SEARCHED)).await?;
+    let found = visit.read(jobs::LIST, jobs::Page::latest(Conditions::default(), JOBS_SEARCHED)).await?;
     if let Some(name) = found.jobs.iter().find_map(|job| named(&job.workflow)) {
         return Ok(Some(name));
     }
@@ -57,7 +57,14 @@ async fn full_name(visit: &Visit, id: &str) -> Result<Option<String>, Error> {
 /// The newest job of a workflow with its tasks.
 pub(super) async fn newest_job(visit: &Visit, workflow: &str) -> Result<Option<Job>, Error> {
     let conditions = Conditions { workflow: Text(workflow.to_owned()), ..Conditions::default() };
-    match visit.read(jobs::LIST, latest(conditions, 1)).await?.jobs.into_iter().next().and_then(|job| job.job_id) {
+    match visit
+        .read(jobs::LIST, jobs::Page::latest(conditions, 1))
+        .await?
+        .jobs
+        .into_iter()
+        .next()
+        .and_then(|job| job.job_id)
+    {
         Some(job) => visit.read(jobs::GET, jobs::Which { job }).await.map(Some),
         None => Ok(None),
     }

@@ -40,7 +40,7 @@ fn show(visit: &Visit, workflow: &Document, job: Option<&Job>) -> Page {
     let content = &workflow.content;
     let first = |keys: &[&str]| keys.iter().map(|key| plain(content.field(key))).find(|text| !text.is_empty());
     let name = first(&["/document/name", "name", "id"]).unwrap_or_else(|| workflow.id.clone());
-    let marks = job.map(|job| graph::marks(&serde_json::json!(job))).unwrap_or_default(); // MERGE
+    let marks = job.map(graph::marks).unwrap_or_default();
     let found = job.and_then(|job| Some((job.job_id.as_ref()?, job)));
     let selected = Some(visit.query("task")).filter(|task| task.starts_with('/') && content.pointer(task).is_some());
     let is_paused = !visit.query(PAUSED).is_empty();

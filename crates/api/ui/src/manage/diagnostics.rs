@@ -28,10 +28,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let current = Some(visit.query("list")).filter(|name| !name.is_empty()).unwrap_or("production");
     let checks = match current {
         DOCTOR => health::checks(&visit).await,
-        name => {
-            let checks = visit.call(CHECKLIST, Named { name: name.to_owned() }).await?.checks;
-            health::list(&visit, &checks.iter().map(|check| serde_json::json!(check)).collect::<Vec<_>>()) // MERGE
-        }
+        name => health::list(&visit, &visit.call(CHECKLIST, Named { name: name.to_owned() }).await?.checks),
     };
     let tab = |name: &'static str| (name, visit.to("/diagnostics").with("list", name), name == current);
     let download = html! {

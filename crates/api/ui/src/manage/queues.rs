@@ -133,12 +133,13 @@ async fn waiting(visit: &Visit, queue: &Queue) -> Markup {
     let Some(oldest_ms) = queue.oldest_at.as_deref().and_then(milliseconds) else { return html! {} };
     let queued = |limit: u32, until_ms: u64| {
         let (queue, state, until) = (Text(queue.name.clone()), vec!["queued".to_owned()], Moment(Timestamp(until_ms)));
-        let page = workflow::latest(Conditions { queue, state, until, ..Conditions::default() }, limit);
+        let page =
+            fleet_operations::jobs::Page::latest(Conditions { queue, state, until, ..Conditions::default() }, limit);
         Box::pin(visit.glance(fleet_operations::jobs::LIST, page))
     };
     let (latest, oldest) = tokio::join!(queued(REASONS_READ, 0), queued(1, oldest_ms + 1));
     let (latest, next) = latest.map(|found| (found.jobs, found.next)).unwrap_or_default();
-    let oldest = oldest.and_then(|found| Some(jobs::address(visit, &json!(found.jobs.first()?)))); // MERGE
+    let oldest = oldest.and_then(|found| Some(jobs::address(visit, found.jobs.first()?)));
     let content = html! {
         ul.list {
             @for (reason, count) in reasons(&latest).into_iter().take(REASONS_MAX) {

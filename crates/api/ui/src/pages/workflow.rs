@@ -57,12 +57,6 @@ fn file_of(workflow: &Workflow) -> &str {
     workflow.file.as_deref().unwrap_or_default()
 }
 
-/// The input that lists the latest jobs with `conditions`. The search is short, so it may find fewer than `limit`.
-// MERGE: this is `jobs::Page::latest`.
-pub(crate) fn latest(conditions: Conditions, limit: u32) -> fleet_operations::jobs::Page {
-    fleet_operations::jobs::Page { conditions, limit: Some(limit), page: Text::default(), partial: true }
-}
-
 async fn get(visit: &Visit, version: &str) -> Result<Workflow, Error> {
     let [namespace, name, version] = [visit.segment("namespace"), visit.segment("name"), version].map(str::to_owned);
     visit.call(workflows::GET, Which { namespace, name, version }).await.map_err(|error| match error.kind {
@@ -175,16 +169,16 @@ async fn runs(visit: &Visit, name: &str) -> Markup {
         return html! {};
     }
     let conditions = Conditions { workflow: Text(name.to_owned()), ..Conditions::default() };
-    let found = match visit.read(LIST, latest(conditions, JOBS_READ)).await {
+    let found = match visit.read(LIST, fleet_operations::jobs::Page::latest(conditions, JOBS_READ)).await {
         Ok(found) => found,
         Err(error) => return notice::error(&error, html! {}),
     };
-    let all: &[Value] = &found.jobs.iter().map(|job| json!(job)).collect::<Vec<_>>(); // MERGE: `&found.jobs`, and no `jobs::rows` below
+    let all = &found.jobs;
     let none = if found.next.is_some() { "It is not among the latest 10,000 jobs." } else { "It has no jobs." };
     html! {
         h2.later { "Jobs" }
         (activity::durations(visit, all))
-        (jobs::table(visit).brief().empty(html! { p.quiet { (none) } }).render(&jobs::rows(visit, &all[..all.len().min(JOBS_LISTED)])))
+        (jobs::table(visit).brief().empty(html! { p.quiet { (none) } }).render(&all[..all.len().min(JOBS_LISTED)]))
         div.foot { a href=(visit.to("/jobs").with("workflow", name)) { "All its jobs" } }
     }
 }

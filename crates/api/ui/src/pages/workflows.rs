@@ -55,7 +55,7 @@ fn rows(versions: &[Workflow], jobs: &[Job]) -> Vec<Row> {
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let versions = visit.call(workflows::LIST, List::default()).await?.workflows;
-    let found = visit.glance(LIST, workflow::latest(Conditions::default(), JOBS_READ)).await;
+    let found = visit.glance(LIST, fleet_operations::jobs::Page::latest(Conditions::default(), JOBS_READ)).await;
     let rows = rows(&versions, &found.map(|found| found.jobs).unwrap_or_default());
     let columns = vec![
         Column::new("Workflow", "name", |row: &Row| json!(row.name)),

@@ -10,7 +10,7 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 use super::retry::{Failure, Next, Reach, Retries};
-use super::{FleetClient, Shared};
+use super::{FleetConnection, Shared};
 use crate::connect::needs_credential;
 use crate::methods::Method;
 use crate::status::{error_of, is_from_fleet};
@@ -28,7 +28,7 @@ pub(super) struct Attempts<'a> {
 }
 
 impl<'a> Attempts<'a> {
-    pub(super) fn new(client: &'a FleetClient, method: Method) -> Result<Self, Error> {
+    pub(super) fn new(client: &'a FleetConnection, method: Method) -> Result<Self, Error> {
         let shared = &*client.shared;
         let position = shared.preferred.load(Ordering::Relaxed);
         let retries = Retries::new(shared.endpoints.clone(), position, method, client.refused_max);

@@ -10,14 +10,14 @@ use tonic::codegen::http::{HeaderMap, Request, Response};
 use tonic::transport::Channel;
 use tower::ServiceExt;
 
-use super::FleetClient;
+use super::FleetConnection;
 use crate::connect::NodeStream;
 use crate::methods::Method;
 use crate::pb::v1::ListNodesRequest;
 use crate::rpc::Reply;
 use crate::status::{failure_in, status_of};
 
-impl FleetClient {
+impl FleetConnection {
     /// The response to `request`, whose path names a method.
     pub async fn forward(&self, request: Request<Body>) -> Response<Body> {
         let (mut head, body) = request.into_parts();

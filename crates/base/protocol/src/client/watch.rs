@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use tonic::Streaming;
 
 use crate::client::retry::backoff;
-use crate::client::{Fleet, FleetClient};
+use crate::client::{Fleet, FleetConnection};
 use crate::pb::v1;
 use crate::status::error_of;
 
@@ -22,7 +22,7 @@ const ENDED: [&str; 5] = ["completed", "failed", "cancelled", "timed_out", "dead
 
 /// A job being followed. Dropping it ends the stream.
 pub struct JobWatch {
-    client: FleetClient,
+    client: FleetConnection,
     request: v1::WatchJobRequest,
     stream: Option<Streaming<v1::JobChange>>,
     opened_at: Instant,
@@ -46,7 +46,7 @@ impl Breaks {
 }
 
 impl JobWatch {
-    pub(crate) fn new(client: FleetClient, request: v1::WatchJobRequest, stream: Streaming<v1::JobChange>) -> Self {
+    pub(crate) fn new(client: FleetConnection, request: v1::WatchJobRequest, stream: Streaming<v1::JobChange>) -> Self {
         let (opened_at, breaks) = (Instant::now(), Breaks::default());
         Self { client, request, stream: Some(stream), opened_at, last: None, breaks }
     }

@@ -18,7 +18,7 @@ use tower::ServiceExt;
 use tower::util::BoxCloneSyncService;
 
 use super::codec::{Encoded, decode, encode};
-use crate::client::FleetClient;
+use crate::client::FleetConnection;
 use crate::methods::Method;
 
 /// A call. It starts when it is first polled, and dropping it cancels it.
@@ -33,11 +33,11 @@ pub struct Transport(Route);
 #[derive(Clone, Debug)]
 enum Route {
     Direct(Grpc<Service<transport::Error>>),
-    Nodes(FleetClient),
+    Nodes(FleetConnection),
 }
 
-impl From<FleetClient> for Transport {
-    fn from(nodes: FleetClient) -> Self {
+impl From<FleetConnection> for Transport {
+    fn from(nodes: FleetConnection) -> Self {
         Self(Route::Nodes(nodes))
     }
 }

@@ -11,8 +11,7 @@ use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::{Archive, Archives, BackupReport, CreatedBackups, Restore};
 use fleet_operations::{Nothing, backups};
-use fleet_protocol::FleetClient;
-use fleet_protocol::client::Repeat;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::backup_client::BackupClient;
 use uuid::Uuid;
@@ -108,7 +107,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         }
         Command::Verify(flags) | Command::Drill(flags) => {
             let (client, request) = prepare(session, &flags).await?;
-            let task = session.call(client.ask(Repeat::Safe, BackupClient::verify_backup, request)).await?;
+            let task = session.call(client.call(BackupClient::verify_backup, request)).await?;
             report(session, &client, task, "restoring into a temporary node").await?;
             render::say("The backup can be restored, and a test job completed on the temporary copy.");
         }
@@ -116,14 +115,13 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let question = "Import the ended jobs of the backup into the running site?";
             super::confirm_or_refuse(yes, question, "adds the ended jobs of the backup to the running site", "--yes")?;
             let (client, request) = prepare(session, &flags).await?;
-            let task = session.call(client.ask(Repeat::AtLeader, BackupClient::import_backup, request)).await?;
+            let task = session.call(client.call(BackupClient::import_backup, request)).await?;
             report(session, &client, task, "importing jobs").await?;
             render::say("Only ended jobs were imported. `fleetd restore` restores a lost site completely.");
         }
         Command::Release { site } => {
             let client = client_of(session, &site_named(session, site.as_deref()).await?)?;
-            let releasing =
-                client.ask(Repeat::OnlyIfRefused, BackupClient::release_restore, v1::ReleaseRestoreRequest {});
+            let releasing = client.call(BackupClient::release_restore, v1::ReleaseRestoreRequest {});
             let restore = session.call(releasing).await?;
             render::data(session.format, &Restore::from(&restore), String::new)?;
             let v1::SiteRestore { schedules, triggers, .. } = restore;
@@ -153,7 +151,7 @@ async fn create(session: &Session, flags: &CreateFlags) -> Result<(), Failure> {
                 return transfer::export(&client, request, storage).await;
             }
             let request = v1::CreateBackupRequest { id, to: String::new() };
-            transfer::completed(&client, client.ask(Repeat::Safe, BackupClient::create_backup, request).await?).await
+            transfer::completed(&client, client.call(BackupClient::create_backup, request).await?).await
         };
         match progress::during(&format!("backing up site {}", site.name), Box::pin(creating)).await {
             Ok(task) => records.extend(task.backup),
@@ -188,7 +186,7 @@ async fn list_archives(session: &Session, place: &Place, site: Option<&str>) -> 
 }
 
 /// The client of the site that opens the archive, and its request. An archive at a named place is uploaded first.
-async fn prepare(session: &Session, flags: &OpenFlags) -> Result<(FleetClient, v1::OpenBackupRequest), Error> {
+async fn prepare(session: &Session, flags: &OpenFlags) -> Result<(FleetConnection, v1::OpenBackupRequest), Error> {
     let passphrase = Passphrase::of_command(flags.passphrase_file.as_deref())?;
     let site = site_named(session, flags.site.as_deref()).await?;
     let (client, id) = (client_of(session, &site)?, Uuid::now_v7().to_string());
@@ -202,7 +200,7 @@ async fn prepare(session: &Session, flags: &OpenFlags) -> Result<(FleetClient, v
     Ok((client, v1::OpenBackupRequest { id, uploaded_from, backup: String::new(), passphrase }))
 }
 
-async fn report(session: &Session, client: &FleetClient, task: v1::BackupTask, label: &str) -> Result<(), Error> {
+async fn report(session: &Session, client: &FleetConnection, task: v1::BackupTask, label: &str) -> Result<(), Error> {
     let report = progress::during(label, transfer::completed(client, task)).await?.report.unwrap_or_default();
     let report = BackupReport::from(&report);
     render::data(session.format, &report, || tables::report(&report))
@@ -224,7 +222,7 @@ async fn site_named(session: &Session, name: Option<&str>) -> Result<v1::Site, E
 }
 
 /// A client for the nodes of `site` themselves: links between sites carry no calls that need an administrator.
-fn client_of(session: &Session, site: &v1::Site) -> Result<FleetClient, Error> {
+fn client_of(session: &Session, site: &v1::Site) -> Result<FleetConnection, Error> {
     if site.own {
         return Ok(session.client().clone());
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
 use fleet_operations::views;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -52,7 +52,7 @@ struct Phase {
 
 /// The client and the time limit of all phases.
 struct Verification {
-    client: FleetClient,
+    client: FleetConnection,
     until: Instant,
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_operations::views::{Job, Task};
 use fleet_operations::words;
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -28,7 +28,7 @@ pub(crate) struct Shown {
 /// job. If the job did not complete, JSON and YAML have it on standard output, so that scripts find its error there.
 pub(crate) async fn follow(
     session: &Session,
-    client: &FleetClient,
+    client: &FleetConnection,
     job: &str,
     shown: Shown,
     timeout: Option<Duration>,
@@ -49,7 +49,7 @@ pub(crate) async fn follow(
     Ok(ended)
 }
 
-async fn follow_to_end(session: &Session, client: &FleetClient, job: &str, shown: Shown) -> Result<Job, Failure> {
+async fn follow_to_end(session: &Session, client: &FleetConnection, job: &str, shown: Shown) -> Result<Job, Failure> {
     let request = v1::WatchJobRequest { job: job.to_owned(), tasks: shown.tasks };
     let mut watch = session.call(client.watch_job(request)).await?;
     let mut tasks = TaskChanges::default();
@@ -91,12 +91,12 @@ pub(crate) fn queue_reason(job: &Job, last: Option<&Job>) -> Option<String> {
 }
 
 /// The `--site` flag that finds the job of `client`; empty if it is not needed.
-pub(crate) fn at(client: &FleetClient) -> String {
+pub(crate) fn at(client: &FleetConnection) -> String {
     client.site().map_or_else(String::new, |site| format!(" --site {site}"))
 }
 
 /// Fails unless `job`, which `client` found, has completed.
-pub(crate) fn completed(client: &FleetClient, job: &Job) -> Result<(), Failure> {
+pub(crate) fn completed(client: &FleetConnection, job: &Job) -> Result<(), Failure> {
     if job.state == "completed" {
         return Ok(());
     }
@@ -201,12 +201,12 @@ mod tests {
 
     #[test]
     fn failed_job_is_an_error_with_its_reason() {
-        let client = FleetClient::new(ClientOptions::default()).unwrap();
+        let client = FleetConnection::new(ClientOptions::default()).unwrap();
         let mut job = Job { state: "completed".to_owned(), ..Job::default() };
         assert!(completed(&client, &job).is_ok());
         job.state = "failed".to_owned();
         job.error = serde_json::json!({"type": "x", "status": 500, "title": "boom", "detail": "it broke", "instance": "/do/0/a"});
-        let failure = |client: &FleetClient| match completed(client, &job) {
+        let failure = |client: &FleetConnection| match completed(client, &job) {
             Err(Failure::Error(error)) => error,
             other => panic!("it must fail, not be {other:?}"),
         };

@@ -12,7 +12,7 @@ use fleet_operations::changes::{Action, Change};
 use fleet_operations::retries::{Options, Preview, Retry};
 use fleet_operations::views::Job;
 use fleet_operations::{Operation, jobs, words};
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 
 use self::details::details;
 use self::listing::Conditions;
@@ -37,7 +37,7 @@ pub(crate) struct Which {
 
 impl Which {
     /// The client for requests about the job.
-    pub(super) fn client(&self, session: &Session) -> Result<FleetClient, Failure> {
+    pub(super) fn client(&self, session: &Session) -> Result<FleetConnection, Failure> {
         Ok(session.client_at(self.site.as_deref())?)
     }
 

@@ -6,7 +6,7 @@ use clap::Subcommand;
 use fleet_core::Error;
 use fleet_operations::views::{CreatedKey, Key, RevokedKey};
 use fleet_operations::{Nothing, keys};
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use fleet_protocol::tls::is_revoked_here;
 
@@ -92,7 +92,7 @@ fn row(key: Key) -> Vec<String> {
 
 /// Revokes a key. The node closes the connections of a revoked certificate, also the one that waits for this response. Only
 /// the client's own error has that cause, so this does not run the operation.
-async fn revoke(client: &FleetClient, id: String) -> Result<v1::RevokeKeyResponse, Error> {
+async fn revoke(client: &FleetConnection, id: String) -> Result<v1::RevokeKeyResponse, Error> {
     let own = client.get_caller(v1::GetCallerRequest {}).await?.key_id;
     match client.revoke_key(v1::RevokeKeyRequest { key_id: id.clone() }).await {
         Err(error) if own.starts_with(&id) && is_revoked_here(&error) => Ok(v1::RevokeKeyResponse { key_id: own }),

@@ -8,7 +8,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::{self, Job, JobLogs};
 use fleet_protocol::output::{Selection, last_lines};
 use fleet_protocol::pb::v1;
-use fleet_protocol::{FleetClient, pages};
+use fleet_protocol::{FleetConnection, pages};
 
 use crate::commands::follow::{completed, queue_reason};
 use crate::commands::job::Which;
@@ -53,7 +53,7 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
 }
 
 /// All output so far.
-pub(super) async fn all(client: &FleetClient, job: &str) -> Result<Vec<v1::LogChunk>, Error> {
+pub(super) async fn all(client: &FleetConnection, job: &str) -> Result<Vec<v1::LogChunk>, Error> {
     match pages::output(|request| client.get_live_logs(request), job.to_owned()).await {
         // The leader may have an older release.
         Err(error) if is_unknown_call(&error) => {
@@ -82,7 +82,7 @@ pub(super) fn section(chunk: &v1::LogChunk) -> String {
 /// Prints the output of `job` until it has ended.
 pub(super) async fn follow(
     session: &Session,
-    client: &FleetClient,
+    client: &FleetConnection,
     job: String,
     tail: Option<usize>,
 ) -> Result<(), Failure> {
@@ -169,7 +169,7 @@ impl QueueReasons {
 
 async fn read(
     session: &Session,
-    client: &FleetClient,
+    client: &FleetConnection,
     request: &v1::GetLiveLogsRequest,
 ) -> Result<v1::GetLiveLogsResponse, Error> {
     let response = client.get_live_logs(request.clone());

@@ -9,7 +9,6 @@ use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use fleet_core::{Clock, Error, SystemClock};
 use fleet_operations::views::{self, NodeLogs};
-use fleet_protocol::client::Repeat;
 use fleet_protocol::node_logs::{LINES_DEFAULT, LINES_MAX, Search, only_site};
 use fleet_protocol::output::last_lines;
 use fleet_protocol::pb::v1;
@@ -168,7 +167,7 @@ async fn next(session: &Session, site: Option<&str>, search: &mut Search) -> Res
         None => session.client().list_sites(v1::ListSitesRequest {}).await?.sites,
     };
     let ask = |site: String, request| async move {
-        session.client().at_site(&site)?.ask(Repeat::Safe, LogsClient::list_node_logs, request).await
+        session.client().at_site(&site)?.call(LogsClient::list_node_logs, request).await
     };
     Box::pin(search.next(&sites, ask)).await
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_protocol::pb::v1;
-use fleet_protocol::{ClientOptions, FleetClient};
+use fleet_protocol::{ClientOptions, FleetConnection};
 use fleet_rest::open_in_browser;
 
 use super::processes::{NodeProcess, Place, free_ports};
@@ -213,7 +213,7 @@ fn finished_tasks(job: &v1::Job) -> Vec<String> {
 
 /// Polls the job until `done`; prints each finished step and each change of node.
 async fn follow(
-    client: &FleetClient,
+    client: &FleetConnection,
     job_id: JobId,
     teller: &Teller,
     done: impl Fn(&v1::Job) -> bool,
@@ -237,8 +237,8 @@ async fn follow(
 }
 
 /// A client of the demo's development fleet.
-fn client(endpoints: &[String], deadline: Duration) -> Result<FleetClient, Error> {
-    FleetClient::new(ClientOptions {
+fn client(endpoints: &[String], deadline: Duration) -> Result<FleetConnection, Error> {
+    FleetConnection::new(ClientOptions {
         endpoints: endpoints.to_vec(),
         deadline,
         try_timeout: Duration::from_secs(2),

@@ -9,7 +9,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_fixtures::Fleet;
 use fleet_protocol::pb::v1;
 use fleet_protocol::status::status_of;
-use fleet_protocol::{ClientOptions, Credential, FleetClient};
+use fleet_protocol::{ClientOptions, Credential, FleetConnection};
 use fleet_trust::authority::{SigningRequest, to_pem};
 use fleet_trust::caller::Policy;
 use fleet_trust::node_key::NodeKey;
@@ -34,13 +34,13 @@ fn credential(fleet: &Fleet, endpoints: Vec<String>) -> Credential {
     }
 }
 
-fn client(fleet: &Fleet, endpoints: Vec<String>) -> FleetClient {
+fn client(fleet: &Fleet, endpoints: Vec<String>) -> FleetConnection {
     let options = ClientOptions {
         credential: Some(credential(fleet, endpoints)),
         deadline: Duration::from_secs(20),
         ..ClientOptions::default()
     };
-    FleetClient::new(options).unwrap()
+    FleetConnection::new(options).unwrap()
 }
 
 fn status_answer(node: &str) -> Answer {
@@ -53,7 +53,7 @@ fn dead_address() -> String {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string()
 }
 
-async fn ask(client: &FleetClient) -> Result<String, Error> {
+async fn ask(client: &FleetConnection) -> Result<String, Error> {
     client.get_status(v1::GetStatusRequest {}).await.map(|status| status.node)
 }
 
@@ -65,7 +65,7 @@ async fn a_credential_file_is_all_that_is_needed() {
     let path = directory.path().join("admin.json");
     credential(&fleet, vec![node.address.to_string()]).write(&path).unwrap();
     let options = ClientOptions { credential: Some(Credential::read(&path).unwrap()), ..ClientOptions::default() };
-    assert_eq!(ask(&FleetClient::new(options).unwrap()).await.unwrap(), "alpha");
+    assert_eq!(ask(&FleetConnection::new(options).unwrap()).await.unwrap(), "alpha");
 }
 
 #[tokio::test]
@@ -177,7 +177,7 @@ async fn error_of_a_node_wins_over_unreachable_endpoints() {
         deadline: Duration::from_millis(400),
         ..ClientOptions::default()
     };
-    let refusal = ask(&FleetClient::new(options).unwrap()).await.unwrap_err();
+    let refusal = ask(&FleetConnection::new(options).unwrap()).await.unwrap_err();
     assert!(!refusal.message.contains(&dead), "{refusal}");
 }
 
@@ -207,7 +207,7 @@ async fn an_unreachable_fleet_is_unavailable_within_the_deadline() {
         ..ClientOptions::default()
     };
     let started = std::time::Instant::now();
-    let refusal = ask(&FleetClient::new(options).unwrap()).await.unwrap_err();
+    let refusal = ask(&FleetConnection::new(options).unwrap()).await.unwrap_err();
     assert_eq!(refusal.kind, ErrorKind::Unavailable);
     assert!(started.elapsed() < Duration::from_secs(60));
 }
@@ -219,7 +219,7 @@ async fn only_a_local_development_fleet_needs_no_credential() {
     let dev = start(&fleet, dev);
     let closed = start(&fleet, Setup { answer: status_answer("closed"), ..Setup::default() });
     let bare = |endpoint: String| {
-        FleetClient::new(ClientOptions { endpoints: vec![endpoint], ..ClientOptions::default() }).unwrap()
+        FleetConnection::new(ClientOptions { endpoints: vec![endpoint], ..ClientOptions::default() }).unwrap()
     };
     assert_eq!(ask(&bare(dev.address.to_string())).await.unwrap(), "dev");
     for endpoint in [closed.address.to_string(), "192.0.2.1:7000".to_owned()] {
@@ -268,7 +268,7 @@ fn interrupted(first: Vec<v1::JobChange>, end: Option<Error>) -> (Answer, Arc<At
     (answer, calls)
 }
 
-async fn states(client: &FleetClient) -> Result<Vec<String>, Error> {
+async fn states(client: &FleetConnection) -> Result<Vec<String>, Error> {
     let mut watch =
         client.watch_job(v1::WatchJobRequest { job: "j".to_owned(), ..v1::WatchJobRequest::default() }).await?;
     let mut states = Vec::new();

@@ -9,9 +9,8 @@ use fleet_archives::{ArchiveName, HttpClient, Place, Storage};
 use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind};
 use fleet_effects::{Proxies, TlsFiles, node_client};
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::backup::{PART_BYTES_MAX, POLL_EVERY};
-use fleet_protocol::client::Repeat;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::backup_client::BackupClient;
 use tokio::fs::File;
@@ -28,22 +27,21 @@ pub(super) fn http_client() -> Result<HttpClient, Error> {
 }
 
 /// Waits until `task` has completed.
-pub(super) async fn completed(client: &FleetClient, mut task: v1::BackupTask) -> Result<v1::BackupTask, Error> {
+pub(super) async fn completed(client: &FleetConnection, mut task: v1::BackupTask) -> Result<v1::BackupTask, Error> {
     while !task.is_completed()? {
         tokio::time::sleep(POLL_EVERY).await;
-        task =
-            client.ask(Repeat::Safe, BackupClient::get_backup_task, v1::GetBackupTaskRequest { id: task.id }).await?;
+        task = client.call(BackupClient::get_backup_task, v1::GetBackupTaskRequest { id: task.id }).await?;
     }
     Ok(task)
 }
 
 /// Has the leader create an archive, stores it, and tells the leader the result.
 pub(super) async fn export(
-    client: &FleetClient,
+    client: &FleetConnection,
     request: v1::ExportBackupRequest,
     storage: &Storage,
 ) -> Result<v1::BackupTask, Error> {
-    let task = client.ask(Repeat::AtLeader, BackupClient::export_backup, request).await?;
+    let task = client.call(BackupClient::export_backup, request).await?;
     let record = completed(client, task).await?.backup.unwrap_or_default();
     let storing = async {
         // The node must not choose a path on this machine.
@@ -63,23 +61,23 @@ pub(super) async fn export(
         Err(error) => (String::new(), chain(error)),
     };
     let request = v1::EndBackupExportRequest { id: record.id, place, error };
-    stored.and(client.ask(Repeat::AtLeader, BackupClient::end_backup_export, request).await)
+    stored.and(client.call(BackupClient::end_backup_export, request).await)
 }
 
 /// The leader forgets a task that nobody asks for.
-async fn keep_task(client: &FleetClient, id: &str) -> Infallible {
+async fn keep_task(client: &FleetConnection, id: &str) -> Infallible {
     loop {
         tokio::time::sleep(KEEP_EVERY).await;
         let request = v1::GetBackupTaskRequest { id: id.to_owned() };
-        let _known = client.ask(Repeat::Safe, BackupClient::get_backup_task, request).await;
+        let _known = client.call(BackupClient::get_backup_task, request).await;
     }
 }
 
-async fn download(client: &FleetClient, record: &v1::BackupRecord, file: &Path) -> Result<(), Error> {
+async fn download(client: &FleetConnection, record: &v1::BackupRecord, file: &Path) -> Result<(), Error> {
     let (mut file, mut offset) = (File::create(file).await.map_err(local)?, 0);
     while offset < record.bytes {
         let request = v1::GetBackupPartRequest { id: record.id.clone(), offset };
-        let content = client.ask(Repeat::AtLeader, BackupClient::get_backup_part, request).await?.content;
+        let content = client.call(BackupClient::get_backup_part, request).await?.content;
         if content.is_empty() {
             return Err(Error::new(ErrorKind::Internal, "download the archive: it ended early"));
         }
@@ -90,7 +88,7 @@ async fn download(client: &FleetClient, record: &v1::BackupRecord, file: &Path) 
 }
 
 /// Sends the archive at `place`, or the newest one of `site` there, for the task `id`. Returns its address.
-pub(super) async fn upload(client: &FleetClient, id: &str, place: &Place, site: &str) -> Result<String, Error> {
+pub(super) async fn upload(client: &FleetConnection, id: &str, place: &Place, site: &str) -> Result<String, Error> {
     let (storage, name) = Storage::find(place, &http_client, |name| name.site().as_str() == site).await?;
     let scratch = tempfile::tempdir().map_err(local)?;
     let (mut file, mut offset) = (File::open(storage.fetch(&name, scratch.path()).await?).await.map_err(local)?, 0);
@@ -98,7 +96,7 @@ pub(super) async fn upload(client: &FleetClient, id: &str, place: &Place, site: 
         let mut content = Vec::new();
         let count = (&mut file).take(PART_BYTES_MAX as u64).read_to_end(&mut content).await.map_err(local)?;
         let request = v1::PutBackupPartRequest { id: id.to_owned(), offset, content };
-        client.ask(Repeat::Safe, BackupClient::put_backup_part, request).await?;
+        client.call(BackupClient::put_backup_part, request).await?;
         if count < PART_BYTES_MAX {
             return Ok(storage.place_of(&name).to_string());
         }

@@ -10,7 +10,7 @@ use fleet_core::text::{cut, is_direction_mark};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::jobs;
 use fleet_operations::views::{self, JobFile, JobFiles};
-use fleet_protocol::FleetClient;
+use fleet_protocol::FleetConnection;
 use fleet_protocol::download::Download;
 use serde::Serialize;
 
@@ -97,7 +97,7 @@ fn row(file: &JobFile) -> Vec<String> {
 /// Downloads `files` into `folder`. A file that fails does not stop the others.
 async fn download_all(
     session: &Session,
-    client: &FleetClient,
+    client: &FleetConnection,
     job: &str,
     files: &[JobFile],
     folder: &Path,
@@ -129,7 +129,7 @@ async fn download_all(
 }
 
 /// The verified content of `file`.
-async fn content(client: &FleetClient, job: &str, file: &JobFile) -> Result<Vec<u8>, Error> {
+async fn content(client: &FleetConnection, job: &str, file: &JobFile) -> Result<Vec<u8>, Error> {
     // Each request for such a file would be repeated until its deadline.
     if file.state == "unreachable" && !file.replicated {
         let node = file.node.as_deref().unwrap_or_default();
