@@ -1,4 +1,4 @@
-//! Reads members of the API's JSON objects. A missing member gives an empty value.
+//! Reads members of JSON that has no type, such as workflow documents and schemas. A missing member gives an empty value.
 
 use serde_json::Value;
 
@@ -16,15 +16,6 @@ pub(crate) trait Fields {
 
     fn number(&self, key: &str) -> u64 {
         self.field(key).as_u64().unwrap_or_default()
-    }
-
-    fn flag(&self, key: &str) -> bool {
-        self.field(key).as_bool().unwrap_or_default()
-    }
-
-    /// See [`milliseconds`].
-    fn time(&self, key: &str) -> Option<u64> {
-        milliseconds(self.text(key))
     }
 }
 

@@ -49,7 +49,7 @@ pub(crate) fn tasks(tasks: &[Task]) -> String {
             task.runs.to_string(),
             task.attempt.to_string(),
             task.node.clone().unwrap_or_default(),
-            render::minute_of(task.started_at.as_deref()),
+            render::minute(task.started_at.as_deref()),
             took(task).unwrap_or_default(),
             short(&task.input),
             output(task),

@@ -7,7 +7,6 @@ use std::io::{self, IsTerminal, Write};
 
 use fleet_core::text::{is_direction_mark, printable};
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::views;
 use jiff::SignedDuration;
 use serde::Serialize;
 use serde_json::Value;
@@ -137,12 +136,7 @@ pub(crate) fn wrapped(header: &[&'static str], rows: impl IntoIterator<Item = Ve
 }
 
 /// A time for a table: month, day, hour and minute in UTC. Empty if it is not set. `-o json` has all digits.
-pub(crate) fn minute(milliseconds: u64) -> String {
-    minute_of(views::time(milliseconds).as_deref())
-}
-
-/// The same for a time of a view.
-pub(crate) fn minute_of(time: Option<&str>) -> String {
+pub(crate) fn minute(time: Option<&str>) -> String {
     time.and_then(|time| time.get(5..16)).unwrap_or_default().replace('T', " ")
 }
 
@@ -206,7 +200,7 @@ mod tests {
 
     #[test]
     fn times_in_tables_are_short() {
-        assert_eq!((minute(0), minute(1_797_773_618_250)), (String::new(), "12-20 13:33".to_owned()));
+        assert_eq!((minute(None), minute(Some("2026-12-20T13:33:38.250Z"))), (String::new(), "12-20 13:33".to_owned()));
     }
 
     #[test]

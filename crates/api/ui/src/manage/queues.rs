@@ -20,7 +20,7 @@ use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
 use crate::fields::{milliseconds, plain};
 use crate::page::Page;
-use crate::pages::{jobs, workflow};
+use crate::pages::jobs;
 use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
 use crate::visit::Visit;

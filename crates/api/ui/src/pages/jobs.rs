@@ -133,7 +133,7 @@ pub(crate) async fn find(visit: &Visit, conditions: &Map<String, Value>) -> Resu
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let conditions = conditions(&visit.here(), visit.now_ms());
     let (Jobs { jobs, next }, refusal) = find(&visit, &conditions).await?;
-    let deployed = visit.glance(workflows::LIST, workflows::List { namespace: String::new() }).await;
+    let deployed = visit.glance(workflows::LIST, workflows::List::default()).await;
     let id = visit.query("reference").trim();
     let empty = match (next.is_some(), conditions.is_empty()) {
         _ if id.len() >= 8 && id.chars().all(|digit| digit.is_ascii_hexdigit() || digit == '-') => {

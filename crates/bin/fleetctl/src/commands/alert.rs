@@ -10,7 +10,7 @@ use fleet_operations::{Nothing, alerts};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration, parse_moment};
-use crate::render::{self, minute_of};
+use crate::render::{self, minute};
 use crate::session::Session;
 use crate::table::Column;
 
@@ -146,7 +146,7 @@ fn warn_of_unknown_names(matchers: &[String], rules: &[AlertRule]) {
 
 fn overview(found: &Alerts) -> String {
     let alerts = found.alerts.iter().cloned().map(|alert| {
-        let (node, since) = (alert.node.unwrap_or_default(), minute_of(alert.since.as_deref()));
+        let (node, since) = (alert.node.unwrap_or_default(), minute(alert.since.as_deref()));
         vec![alert.name, alert.state, alert.severity, node, since, alert.summary]
     });
     let receivers = found.receivers.iter().cloned();
@@ -163,7 +163,7 @@ fn overview(found: &Alerts) -> String {
 fn silences(silences: &[Silence]) -> String {
     let rows = silences.iter().cloned().map(|silence| {
         let [by, comment] = [silence.by, silence.comment].map(Option::unwrap_or_default);
-        vec![silence.silence_id, silence.matchers.join(" "), minute_of(silence.until.as_deref()), by, comment]
+        vec![silence.silence_id, silence.matchers.join(" "), minute(silence.until.as_deref()), by, comment]
     });
     render::columns(&SILENCE_COLUMNS, rows)
 }

@@ -8,7 +8,7 @@ use fleet_operations::{Nothing, alerts};
 
 use crate::error::Failure;
 use crate::input::parse_moment;
-use crate::render::{self, minute_of};
+use crate::render::{self, minute};
 use crate::session::Session;
 
 const EXAMPLES: &str = "Examples:
@@ -55,7 +55,7 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
     };
     Ok(render::data(session.format, &current, || {
         let Some(text) = current.text.clone() else { return "There is no announcement.".to_owned() };
-        let until = format!("{} UTC", minute_of(current.until.as_deref()));
+        let until = format!("{} UTC", minute(current.until.as_deref()));
         render::list(&[("text", text), ("until", until), ("by", current.by.clone().unwrap_or_default())])
     })?)
 }

@@ -135,8 +135,8 @@ fn row(approval: &Approval) -> Vec<String> {
         approval.title.clone(),
         approvers(approval),
         approval.state.clone(),
-        render::minute_of(approval.due_at.as_deref()),
-        render::minute_of(approval.opened_at.as_deref()),
+        render::minute(approval.due_at.as_deref()),
+        render::minute(approval.opened_at.as_deref()),
         approval.workflow.clone(),
         approval.job_id.clone().unwrap_or_default(),
     ]

@@ -47,7 +47,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::List { after, limit } => {
             let found = session.run(audit::LIST, None, Page { after, limit }).await?;
             let rows = found.entries.iter().cloned().map(|entry| {
-                let (number, at) = (entry.number.to_string(), render::minute_of(entry.at.as_deref()));
+                let (number, at) = (entry.number.to_string(), render::minute(entry.at.as_deref()));
                 let [source, object] = [entry.source, entry.object].map(Option::unwrap_or_default);
                 vec![number, at, entry.caller, source, entry.action, object, entry.outcome, entry.count.to_string()]
             });

@@ -149,7 +149,7 @@ fn row(job: &Job) -> Vec<String> {
         job.queue.clone().unwrap_or_default(),
         job.reference.clone().unwrap_or_default(),
         job.workflow.clone(),
-        render::minute_of(job.ended_at.as_deref()),
+        render::minute(job.ended_at.as_deref()),
         job.failures.to_string(),
         why(job).unwrap_or_default(),
     ]

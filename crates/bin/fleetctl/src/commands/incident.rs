@@ -7,7 +7,7 @@ use fleet_operations::input::Text;
 use fleet_operations::views::Incident;
 
 use crate::error::Failure;
-use crate::render::{self, minute_of};
+use crate::render::{self, minute};
 use crate::session::Session;
 use crate::table::Column;
 
@@ -126,14 +126,14 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
 
 fn table(incidents: &[Incident]) -> String {
     let rows = incidents.iter().cloned().map(|one| {
-        let (opened, due) = (minute_of(one.opened_at.as_deref()), minute_of(one.respond_by.as_deref()));
+        let (opened, due) = (minute(one.opened_at.as_deref()), minute(one.respond_by.as_deref()));
         vec![one.incident_id, one.severity, one.state, one.owner.unwrap_or_default(), opened, due, one.title]
     });
     if incidents.is_empty() { "No incidents.".to_owned() } else { render::columns(&COLUMNS, rows) }
 }
 
 fn show(session: &Session, incident: &Incident) -> Result<(), Failure> {
-    let due = incident.respond_by.as_deref().map(|time| format!("{} UTC", minute_of(Some(time))));
+    let due = incident.respond_by.as_deref().map(|time| format!("{} UTC", minute(Some(time))));
     let mut facts = vec![
         ("incident", format!("{}: {}", incident.incident_id, incident.title)),
         ("severity", format!("{} ({})", incident.severity, incident.severity_name)),
@@ -144,7 +144,7 @@ fn show(session: &Session, incident: &Incident) -> Result<(), Failure> {
     ];
     facts.retain(|(_, value)| !value.is_empty());
     let entries = incident.timeline.iter().cloned();
-    let entries = entries.map(|one| vec![minute_of(one.at.as_deref()), one.kind, one.by, one.text.unwrap_or_default()]);
+    let entries = entries.map(|one| vec![minute(one.at.as_deref()), one.kind, one.by, one.text.unwrap_or_default()]);
     let text = || format!("{}\n\n{}", render::list(&facts), render::wrapped(&["UTC", "ENTRY", "BY", "TEXT"], entries));
     Ok(render::data(session.format, incident, text)?)
 }

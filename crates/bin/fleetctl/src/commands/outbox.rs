@@ -94,7 +94,7 @@ async fn list(session: &Session, site: Option<String>, limit: u32, page: Option<
             job.site,
             job.state,
             if job.accepted { "yes" } else { "no" }.to_owned(),
-            render::minute_of(job.since.as_deref()),
+            render::minute(job.since.as_deref()),
             job.wish.unwrap_or_default(),
             job.reason.unwrap_or_default(),
         ]

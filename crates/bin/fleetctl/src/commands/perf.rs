@@ -8,7 +8,7 @@ use fleet_operations::views::monitor::{PerformanceRow, SlowStep};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};
-use crate::render::{self, minute_of};
+use crate::render::{self, minute};
 use crate::sections::{paragraphs, table_if_any};
 use crate::session::Session;
 use crate::table::Column;
@@ -90,6 +90,6 @@ fn row(row: &PerformanceRow) -> Vec<String> {
 }
 
 fn step(step: &SlowStep) -> Vec<String> {
-    let (took, started) = (render::duration(step.duration_ms), minute_of(step.started_at.as_deref()));
+    let (took, started) = (render::duration(step.duration_ms), minute(step.started_at.as_deref()));
     vec![step.task.clone(), took, step.workflow.clone(), step.job_id.clone().unwrap_or_default(), started]
 }

@@ -147,7 +147,7 @@ fn row(queue: &Queue) -> Vec<String> {
         count(queue, &["assigned", "running", "stopping"]).to_string(),
         count(queue, &["waiting", "suspended"]).to_string(),
         count(queue, &["dead_lettered"]).to_string(),
-        render::minute_of(queue.oldest_at.as_deref()),
+        render::minute(queue.oldest_at.as_deref()),
         queue.rules.workflow.clone().unwrap_or_default(),
     ]
 }

@@ -5,7 +5,7 @@ use fleet_operations::views::report::{DiskForecast, Report, ReportPeriod, percen
 use fleet_operations::{Nothing, monitor, views};
 
 use crate::error::Failure;
-use crate::render::{self, minute_of};
+use crate::render::{self, minute};
 use crate::sections::{findings, paragraphs, table_if_any};
 use crate::session::Session;
 use crate::table::Column;
@@ -91,7 +91,7 @@ fn text(report: &Report) -> String {
 
 fn summary(report: &Report) -> String {
     let total = &report.total;
-    let [from, to, data_from] = [&total.from, &report.to, &report.data_from].map(|time| minute_of(time.as_deref()));
+    let [from, to, data_from] = [&total.from, &report.to, &report.data_from].map(|time| minute(time.as_deref()));
     let data = format!("{} recorded since {data_from}", render::duration(total.recorded_ms()));
     let durations = total.average_ms.map(|_| {
         let [average, p95, max] = [total.average_ms, total.p95_ms, total.max_ms].map(duration);
@@ -121,7 +121,7 @@ fn duration(ms: Option<u64>) -> String {
 
 fn period(period: &ReportPeriod) -> Vec<String> {
     vec![
-        minute_of(period.from.as_deref()),
+        minute(period.from.as_deref()),
         period.completed.to_string(),
         period.failed.to_string(),
         duration(period.average_ms),

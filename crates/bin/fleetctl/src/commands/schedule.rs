@@ -233,7 +233,7 @@ async fn list(session: &Session, site: Option<&str>) -> Result<(), Failure> {
             vec![
                 schedule.name.clone(),
                 timing(&schedule.plan),
-                render::minute_of(schedule.next_at.as_deref()),
+                render::minute(schedule.next_at.as_deref()),
                 state(schedule).to_owned(),
                 schedule.missed.to_string(),
                 schedule.workflow.clone().unwrap_or_default(),

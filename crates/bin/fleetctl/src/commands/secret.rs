@@ -147,7 +147,7 @@ fn at_site(site: &str, mut error: Error) -> Error {
 fn print(session: &Session, secrets: Vec<Secret>) -> Result<(), Error> {
     let found = Secrets { secrets };
     let rows = found.secrets.iter().cloned().map(|secret| {
-        vec![secret.name, secret.site, secret.namespaces.join(", "), render::minute_of(secret.changed_at.as_deref())]
+        vec![secret.name, secret.site, secret.namespaces.join(", "), render::minute(secret.changed_at.as_deref())]
     });
     render::data(session.format, &found, || render::table(&["NAME", "SITE", "NAMESPACES", "CHANGED"], rows))
 }

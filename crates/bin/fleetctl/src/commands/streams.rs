@@ -6,7 +6,7 @@ use fleet_operations::views::monitor::{EventStream, StreamConsumer};
 use fleet_operations::{monitor, views};
 
 use crate::error::Failure;
-use crate::render::{self, minute_of};
+use crate::render::{self, minute};
 use crate::sections::{paragraphs, table_if_any};
 use crate::session::Session;
 use crate::table::Column;
@@ -102,7 +102,7 @@ fn stream(stream: &EventStream) -> Vec<String> {
         stream.bytes.map(views::size).unwrap_or_default(),
         stream.first.to_string(),
         stream.last.to_string(),
-        minute_of(stream.last_at.as_deref()),
+        minute(stream.last_at.as_deref()),
         stream.consumers.to_string(),
     ]
 }

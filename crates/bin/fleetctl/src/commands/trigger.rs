@@ -224,7 +224,7 @@ fn row(trigger: &Trigger) -> Vec<String> {
         source(trigger),
         state(trigger).to_owned(),
         trigger.fired.to_string(),
-        render::minute_of(trigger.last_at.as_deref()),
+        render::minute(trigger.last_at.as_deref()),
         trigger.workflow.clone().unwrap_or_default(),
         trigger.error.clone().unwrap_or_default(),
     ]

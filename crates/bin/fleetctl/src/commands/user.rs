@@ -63,7 +63,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let found = session.run(users::LIST, None, Nothing {}).await?;
             let rows = found.users.iter().map(|user| {
                 let (name, role, state) = (user.name.clone(), user.role.clone(), user.state().to_owned());
-                vec![name, role, state, render::minute_of(user.created_at.as_deref()), user.scope.to_string()]
+                vec![name, role, state, render::minute(user.created_at.as_deref()), user.scope.to_string()]
             });
             let table = || render::table(&["USER", "ROLE", "STATE", "CREATED UTC", "SCOPE"], rows);
             return Ok(render::data(session.format, &found, table)?);

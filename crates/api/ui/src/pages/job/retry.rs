@@ -182,7 +182,8 @@ fn starts(job: &Job, from: &str) -> Markup {
 
 async fn versions(visit: &Visit, job: &Job, selected: &str) -> Markup {
     let (namespace, name) = job.workflow_name().split_once('/').unwrap_or_default();
-    let deployed = visit.glance(workflows::LIST, workflows::List { namespace: namespace.to_owned() }).await;
+    let deployed =
+        visit.glance(workflows::LIST, workflows::List { namespace: namespace.to_owned(), with_files: false }).await;
     let others =
         deployed.iter().flat_map(|all| &all.workflows).filter(|one| one.name == name && one.workflow != job.workflow);
     html! {

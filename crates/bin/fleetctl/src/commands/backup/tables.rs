@@ -6,7 +6,7 @@ use fleet_core::time::age;
 use fleet_core::{Clock, SystemClock, Timestamp};
 use fleet_operations::views::{Archive, Backup, BackupReport, Backups, size};
 
-use crate::render::{self, minute_of};
+use crate::render::{self, minute};
 use crate::table::Column;
 
 const BACKUPS: [Column; 7] = [
@@ -22,7 +22,7 @@ const BACKUPS: [Column; 7] = [
 pub(super) fn backups(records: &[Backup]) -> String {
     let row = |record: &Backup| {
         vec![
-            minute_of(record.started_at.as_deref()),
+            minute(record.started_at.as_deref()),
             record.state.clone(),
             record.origin.clone(),
             size(record.bytes),
@@ -38,11 +38,11 @@ pub(super) fn backups(records: &[Backup]) -> String {
 pub(super) fn say_state(found: &Backups) {
     say_warnings(found.backups.iter().find(|record| record.state == "completed"));
     if let Some(restore) = &found.restore {
-        let time = minute_of(restore.backup_at.as_deref());
+        let time = minute(restore.backup_at.as_deref());
         render::say(&format!("The site was restored from the backup of {time} UTC, and starts no jobs."));
         render::say("Release it with `fleetctl backup release`.");
     } else if found.next_at.is_some() {
-        render::say(&format!("The next backup is due at {} UTC.", minute_of(found.next_at.as_deref())));
+        render::say(&format!("The next backup is due at {} UTC.", minute(found.next_at.as_deref())));
     } else if found.backups.is_empty() {
         render::say("Create a backup with `fleetctl backup create --to DIR`.");
     }
@@ -78,7 +78,7 @@ pub(super) fn report(report: &BackupReport) -> String {
     let mut lines = vec![
         ("archive", report.place.clone()),
         ("site", report.site.clone()),
-        ("created", format!("{} UTC", minute_of(report.created_at.as_deref()))),
+        ("created", format!("{} UTC", minute(report.created_at.as_deref()))),
         (
             "encrypted",
             if report.encrypted { "yes" } else { "no: it may be forged, and restores a new fleet" }.to_owned(),

@@ -58,7 +58,7 @@ fn decision(Resolution { kind, by, note, retried_as, .. }: &Resolution) -> Strin
 fn attempts(attempts: &[FailedAttempt]) -> String {
     let rows = attempts.iter().map(|attempt| {
         let (node, error) = (attempt.node.clone().unwrap_or_default(), summary(&attempt.error).unwrap_or_default());
-        vec![attempt.number.to_string(), render::minute_of(attempt.at.as_deref()), node, error]
+        vec![attempt.number.to_string(), render::minute(attempt.at.as_deref()), node, error]
     });
     render::table(&["FAILED ATTEMPT", "AT UTC", "NODE", "ERROR"], rows)
 }

@@ -90,7 +90,7 @@ pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
 
 fn row(file: &JobFile) -> Vec<String> {
     let node = file.node.clone().unwrap_or_default() + if file.replicated { ", replicated" } else { "" };
-    let (size, time) = (views::size(file.size), render::minute_of(file.at.as_deref()));
+    let (size, time) = (views::size(file.size), render::minute(file.at.as_deref()));
     vec![file.id.clone(), file.name.clone(), size, file.state.clone(), file.task.clone(), time, node]
 }
 

@@ -137,8 +137,8 @@ fn row(job: &Job, now: Timestamp) -> Vec<String> {
         job.site.clone(),
         words::state(&job.state),
         job.node.clone().unwrap_or_default(),
-        render::minute_of(job.created_at.as_deref()),
-        render::minute_of(job.ended_at.as_deref()),
+        render::minute(job.created_at.as_deref()),
+        render::minute(job.ended_at.as_deref()),
         took(job, now).unwrap_or_default(),
         why(job).unwrap_or_default(),
     ]
