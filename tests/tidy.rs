@@ -693,7 +693,8 @@ fn links_of_the_manual_lead_somewhere() {
 
 /// Whether `code` names a file or module that does not exist, from the root or in the short form of `architecture.md`.
 fn is_dead_path(code: &str, crates: &[PathBuf]) -> bool {
-    let is_path = code.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"/_-.".contains(&byte));
+    let is_path =
+        code.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"/_-.".contains(&byte));
     let Some((first, rest)) = code.split_once('/').filter(|_| is_path) else { return false };
     let path = match crates.iter().find(|folder| folder.ends_with(first)) {
         Some(folder) => folder.join("src").join(rest),
@@ -708,7 +709,9 @@ fn paths_in_the_pages_about_the_code_exist() {
     let crates = crates();
     assert!(is_dead_path("store/nothing", &crates) && !is_dead_path("store/state", &crates));
     let mut problems = Vec::new();
-    for page in [files(&root().join("docs/internals"), "md"), vec![root().join("docs/reference/compatibility.md")]].concat() {
+    for page in
+        [files(&root().join("docs/internals"), "md"), vec![root().join("docs/reference/compatibility.md")]].concat()
+    {
         let text = prose(&page);
         let dead = text.split('`').skip(1).step_by(2).filter(|code| is_dead_path(code, &crates));
         problems.extend(dead.map(|code| format!("{}: {code}", page.display())));

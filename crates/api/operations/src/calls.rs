@@ -38,7 +38,7 @@ pub struct Calls {
     /// How long [`Self::fleet`] waits for a leader. Zero if the transport repeats calls itself.
     patience: Duration,
     /// Whether errors keep the flags of `fleetctl`.
-    pub(crate) keeps_flags: bool,
+    keeps_flags: bool,
     /// The site that must handle the calls. `None` means the site of the node.
     site: Option<AsciiMetadataValue>,
     check: Arc<Check>,
@@ -71,6 +71,12 @@ impl Calls {
             scope: Arc::default(),
             note: None,
         }
+    }
+
+    /// The same for a caller who has parameters instead of flags.
+    #[must_use]
+    pub fn without_flags(self) -> Self {
+        Self { keeps_flags: false, ..self }
     }
 
     /// The same for a caller with this `scope`. The services apply it to calls, this crate only to live updates.
@@ -150,6 +156,11 @@ impl Calls {
         self.send(method, message).await
     }
 
+    /// The function that adapts an error to this caller.
+    pub(crate) fn rewording(&self) -> fn(Error) -> Error {
+        if self.keeps_flags { std::convert::identity } else { without_flags }
+    }
+
     fn send<Client: Stub, Req, Res>(
         &self,
         method: fn(&mut Client, Request<Req>) -> Reply<Res>,
@@ -160,7 +171,7 @@ impl Calls {
             request.metadata_mut().insert(SITE_HEADER, site.clone());
         }
         // Streams and downloads are no operations, so their errors are rewritten here.
-        let reword: fn(Error) -> Error = if self.keeps_flags { std::convert::identity } else { without_flags };
+        let reword = self.rewording();
         method(&mut Client::over(self.transport.clone()), request).map(move |reply| received(reply).map_err(reword))
     }
 }

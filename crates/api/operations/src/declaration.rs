@@ -3,7 +3,6 @@
 use std::ops::Deref;
 
 use fleet_core::Error;
-use fleet_protocol::flags::without_flags;
 use fleet_protocol::methods::{Method, Remote};
 use futures_util::TryFutureExt;
 use futures_util::future::BoxFuture;
@@ -87,9 +86,9 @@ impl<Input, Output: 'static> Operation<Input, Output> {
     /// # Errors
     /// Those of a request to its path.
     pub fn call(&self, calls: Calls, input: Input) -> BoxFuture<'static, Result<Output, Error>> {
+        let reword = calls.rewording();
         match calls.admit(self.method) {
-            Ok(()) if calls.keeps_flags => (self.run)(calls, input),
-            Ok(()) => Box::pin((self.run)(calls, input).map_err(without_flags)),
+            Ok(()) => Box::pin((self.run)(calls, input).map_err(reword)),
             Err(refusal) => Box::pin(async { Err(refusal) }),
         }
     }

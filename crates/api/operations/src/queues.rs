@@ -52,7 +52,7 @@ async fn get(calls: Calls, which: Which) -> Result<Queue, Error> {
     let missing = || Error::new(ErrorKind::NotFound, format!("queue `{}` does not exist", which.queue));
     let request = v1::ListQueuesRequest { name: which.queue.clone() };
     let response = calls.fleet(FleetClient::list_queues, request).await?;
-    response.queues.first().map(Queue::from).ok_or_else(missing)
+    response.queues.iter().find(|queue| queue.name == which.queue).map(Queue::from).ok_or_else(missing)
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

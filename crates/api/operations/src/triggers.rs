@@ -132,7 +132,7 @@ async fn get(calls: Calls, which: Which) -> Result<Trigger, Error> {
     let missing = || Error::new(ErrorKind::NotFound, format!("trigger `{}` does not exist", which.trigger));
     let request = v1::ListTriggersRequest { name: which.trigger.clone() };
     let response = calls.fleet(FleetClient::list_triggers, request).await?;
-    response.triggers.first().map(Trigger::from).ok_or_else(missing)
+    response.triggers.iter().find(|trigger| trigger.name == which.trigger).map(Trigger::from).ok_or_else(missing)
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -3,7 +3,6 @@
 use std::ops::Deref;
 
 use fleet_core::{Error, ErrorKind};
-use fleet_protocol::flags::without_flags;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use schemars::generate::SchemaSettings;
@@ -83,7 +82,8 @@ impl AnyOperation {
     /// `InvalidInput` if `input` does not fit, and the errors of the services.
     pub async fn run(&self, calls: Calls, mut input: Map<String, Value>) -> Result<String, Error> {
         let calls = self.select_site(calls, &mut input)?;
-        (self.run)(calls, Value::Object(input)).await.map_err(without_flags)
+        let reword = calls.rewording();
+        (self.run)(calls, Value::Object(input)).await.map_err(reword)
     }
 
     /// Runs it for code in this process, with the checks of a request to its path.
@@ -109,7 +109,7 @@ impl Declaration {
     }
 }
 
-impl<Input: DeserializeOwned, Output> Operation<Input, Output> {
+impl<Input: DeserializeOwned, Output: 'static> Operation<Input, Output> {
     /// Runs it with an input that a person has entered into a form, with the checks of a request to its path.
     ///
     /// # Errors
@@ -118,8 +118,8 @@ impl<Input: DeserializeOwned, Output> Operation<Input, Output> {
         calls.admit(self.method)?;
         check_names(&AnyOperation::named(self.name)?.input, &input)?;
         let calls = self.select_site(calls, &mut input)?;
-        let running = (self.run)(calls, parse(Value::Object(input))?);
-        running.await.map_err(without_flags)
+        let running = self.call(calls, parse(Value::Object(input))?);
+        running.await
     }
 }
 

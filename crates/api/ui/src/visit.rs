@@ -115,7 +115,7 @@ impl Visit {
 
     /// Runs `operation` at the selected site with the values of a form or a query. Members that are `null` or empty text are
     /// omitted.
-    pub(crate) async fn submit<Input: DeserializeOwned, Output>(
+    pub(crate) async fn submit<Input: DeserializeOwned, Output: 'static>(
         &self,
         operation: Operation<Input, Output>,
         mut input: Map<String, Value>,

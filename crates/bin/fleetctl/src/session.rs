@@ -76,9 +76,12 @@ impl Session {
         Ok(FleetConnection::new(ClientOptions { endpoints, ..self.options.clone() })?.with_refused_max(REFUSED_MAX))
     }
 
-    /// The calls for the operations of the HTTP API. The nodes check what the caller may do.
-    pub(crate) fn calls(&self) -> Calls {
-        Calls::through(self.patient_client())
+    /// The calls for operations at `site`. Patient ones wait for a node that restarts.
+    pub(crate) fn calls_at(&self, site: Option<&str>, is_patient: bool) -> Result<Calls, Error> {
+        // The error of `Calls` for a wrong name would name the parameter of the HTTP API.
+        self.client_at(site)?;
+        let client = if is_patient { self.patient_client() } else { self.client.clone() };
+        site.into_iter().try_fold(Calls::through(client), Calls::at_site)
     }
 
     /// Runs `operation` at `site`, or at the site of the endpoint.
@@ -88,11 +91,7 @@ impl Session {
         site: Option<&str>,
         input: Input,
     ) -> Result<Output, Error> {
-        // The error of `Calls` for a wrong name would name the parameter of the HTTP API.
-        self.client_at(site)?;
-        let client = if operation.method.rules().is_patient { self.patient_client() } else { self.client.clone() };
-        let calls = site.into_iter().try_fold(Calls::through(client), Calls::at_site)?;
-        self.call(operation.call(calls, input)).await
+        self.call(operation.call(self.calls_at(site, operation.method.rules().is_patient)?, input)).await
     }
 
     /// Waits for a request to the fleet, with a progress line if it takes long.

@@ -40,7 +40,7 @@ pub(crate) struct Show<Input, Output>(
     pub(crate) fn(&Visit, &Output, &Filled) -> Markup,
 );
 
-impl<Input: DeserializeOwned + Send, Output> Runs for Operation<Input, Output> {
+impl<Input: DeserializeOwned + Send, Output: 'static> Runs for Operation<Input, Output> {
     fn declaration(&self) -> &Declaration {
         self
     }
@@ -50,7 +50,7 @@ impl<Input: DeserializeOwned + Send, Output> Runs for Operation<Input, Output> {
     }
 }
 
-impl<Input: DeserializeOwned + Send, Output> Runs for Open<Input, Output> {
+impl<Input: DeserializeOwned + Send, Output: 'static> Runs for Open<Input, Output> {
     fn declaration(&self) -> &Declaration {
         &self.0
     }
@@ -60,7 +60,7 @@ impl<Input: DeserializeOwned + Send, Output> Runs for Open<Input, Output> {
     }
 }
 
-impl<Input: DeserializeOwned + Send, Output> Runs for Show<Input, Output> {
+impl<Input: DeserializeOwned + Send, Output: 'static> Runs for Show<Input, Output> {
     fn declaration(&self) -> &Declaration {
         &self.0
     }
@@ -84,7 +84,7 @@ pub(crate) struct Current<Input, Output>(
     pub(crate) fn(Output, &Map<String, Value>) -> Value,
 );
 
-impl<Input: DeserializeOwned + Send, Output> Reads for Current<Input, Output> {
+impl<Input: DeserializeOwned + Send, Output: 'static> Reads for Current<Input, Output> {
     fn read<'a>(&'a self, visit: &'a Visit, fixed: &'a Map<String, Value>) -> Running<'a, Value> {
         Box::pin(async move {
             let (known, mut which) = (&AnyOperation::named(self.0.name)?.input["properties"], fixed.clone());

@@ -18,7 +18,8 @@ pub(crate) struct Flags {
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let list = session.run(diagnostics::CHECKLIST, None, diagnostics::Named { name: flags.name }).await?;
+    let named = diagnostics::Named { name: flags.name };
+    let list = session.call(diagnostics::CHECKLIST.call(session.calls_at(None, true)?, named)).await?;
     render::data(session.format, &list, || {
         let rows = list.checks.iter().cloned().map(|check| {
             let finding = format!("{}\n{}", check.detail, check.next_step.unwrap_or_default());

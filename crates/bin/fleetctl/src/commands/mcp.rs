@@ -14,7 +14,7 @@ use crate::session::Session;
 const RUNNING_MAX: usize = 16;
 
 pub(crate) async fn run(session: &Session, flags: &McpFlags) -> Result<(), Failure> {
-    let assistant = Assistant::new(session.calls(), &flags.allow)?;
+    let assistant = Assistant::new(session.calls_at(None, true)?.without_flags(), &flags.allow)?;
     if crate::commands::is_interactive() {
         render::say("Waiting for messages of an assistant. Add this command to its settings; Ctrl-D ends it.");
     }

@@ -11,7 +11,7 @@ use fleet_operations::maintenance::nodes::{Verify, Wait};
 use fleet_operations::nodes::{self, Drain, Which};
 use fleet_operations::views::Node;
 use fleet_operations::views::maintenance::{NamedNode, VerifiedNode};
-use fleet_operations::{Calls, Nothing, Operation, maintenance};
+use fleet_operations::{Nothing, Operation, maintenance};
 
 use crate::error::Failure;
 use crate::input::{milliseconds, parse_duration};
@@ -111,7 +111,7 @@ impl Target {
         operation: Operation<Input, Output>,
         input: Input,
     ) -> Result<Output, Error> {
-        let calls = self.site.as_deref().into_iter().try_fold(session.calls(), Calls::at_site)?;
+        let calls = session.calls_at(self.site.as_deref(), true)?;
         progress::during(operation.name, operation.call(calls, input)).await
     }
 

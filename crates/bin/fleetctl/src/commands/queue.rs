@@ -8,6 +8,7 @@ use clap::{Args, Subcommand};
 use fleet_core::Error;
 use fleet_operations::queues::{self, Change, Clearable, New, Rules};
 use fleet_operations::views::Queue;
+use fleet_operations::words;
 use fleet_operations::{Nothing, Operation};
 
 use self::rules::RuleFlags;
@@ -161,7 +162,7 @@ fn details(queue: &Queue) -> String {
     let mut rows = vec![("queue", queue.name.clone()), ("site", queue.site.clone()), ("state", state)];
     rows.extend(rules::rows(&queue.rules));
     let states = queue.jobs.iter().filter(|(_, count)| **count > 0);
-    let jobs: Vec<String> = states.map(|(state, count)| format!("{count} {state}")).collect();
+    let jobs: Vec<String> = states.map(|(state, count)| format!("{count} {}", words::state(state))).collect();
     rows.push(("jobs", if jobs.is_empty() { "none".to_owned() } else { jobs.join(", ") }));
     rows.extend(queue.oldest_at.clone().map(|time| ("oldest queued job", time)));
     if count(queue, &["dead_lettered"]) > 0 {
@@ -207,7 +208,7 @@ mod tests {
         let text = details(&Queue { paused: true, ..queue() });
         let lines: Vec<&str> = text.lines().collect();
         assert!(lines[2].ends_with("paused: its queued jobs start after `fleetctl queue resume orders`"), "{text}");
-        assert!(text.contains("1 assigned, 3 dead_lettered, 7 queued, 2 running"), "{text}");
+        assert!(text.contains("1 assigned, 3 dead letter, 7 queued, 2 running"), "{text}");
         assert!(text.contains("oldest queued job  2026-12-20T13:33:38.250Z"), "{text}");
     }
 }

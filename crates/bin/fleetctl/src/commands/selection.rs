@@ -145,11 +145,6 @@ fn past(text: &str, now: Timestamp) -> Option<u64> {
     u64::try_from(at.as_millisecond()).ok()
 }
 
-/// The calls for `site`, for commands with a progress line of their own.
-pub(super) fn calls_at(session: &Session, site: Option<&str>) -> Result<Calls, Error> {
-    site.into_iter().try_fold(session.calls(), Calls::at_site)
-}
-
 /// Names the jobs that were left unchanged, if the errors name only some of them.
 pub(crate) fn say_left(ChangedJobs { left, errors, .. }: &ChangedJobs) {
     if left.len() > errors.len() {
@@ -166,7 +161,7 @@ pub(crate) async fn change(
     yes: bool,
     per_second: Option<f64>,
 ) -> Result<(), Failure> {
-    let (calls, rules) = (calls_at(session, site)?, Rules::of(change.action.into()));
+    let (calls, rules) = (session.calls_at(site, false)?, Rules::of(change.action.into()));
     if per_second.is_some_and(|rate| rate.is_nan() || rate <= 0.0) {
         return Err(invalid("the rate must be greater than 0").into());
     }

@@ -5,6 +5,7 @@ use fleet_core::time::age;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock, Timestamp};
 use fleet_operations::sites::{self, Recover, Which};
 use fleet_operations::views::{Recovery, Site};
+use fleet_operations::words;
 use fleet_operations::{Nothing, status};
 
 use crate::error::Failure;
@@ -185,8 +186,7 @@ pub(super) fn state(site: &Site, now: Timestamp) -> String {
         "silent" => {
             format!("last contact {} ago", age(now.saturating_since(Timestamp(site.heard_ms.unwrap_or_default()))))
         }
-        "unheard" => "not contacted yet".to_owned(),
-        state => state.to_owned(),
+        state => words::state(state),
     }
 }
 
@@ -202,7 +202,7 @@ mod tests {
         assert_eq!(state(&site("alive", 1), now), "alive");
         assert_eq!(state(&site("silent", 20_000_000 - 3 * 3_600_000 - 5), now), "last contact 3 h ago");
         assert_eq!(state(&site("silent", 20_000_001), now), "last contact 0 s ago", "after the clock was set back");
-        assert_eq!(state(&site("unheard", 0), now), "not contacted yet");
+        assert_eq!(state(&site("unheard", 0), now), "no contact");
     }
 
     #[test]

@@ -6,6 +6,7 @@ use fleet_core::{Clock, SystemClock, Timestamp};
 use fleet_operations::Nothing;
 use fleet_operations::status::STATUS;
 use fleet_operations::views::{Check, Site, Status};
+use fleet_operations::words;
 
 use super::site::state;
 use crate::error::Failure;
@@ -74,8 +75,11 @@ fn other_sites(sites: &[Site], now: Timestamp) -> String {
 }
 
 fn counts(counts: &BTreeMap<String, u64>) -> String {
-    let parts: Vec<_> =
-        counts.iter().filter(|(_, count)| **count > 0).map(|(name, count)| format!("{count} {name}")).collect();
+    let parts: Vec<_> = counts
+        .iter()
+        .filter(|(_, count)| **count > 0)
+        .map(|(name, count)| format!("{count} {}", words::state(name)))
+        .collect();
     if parts.is_empty() { "none".to_owned() } else { parts.join(", ") }
 }
 
@@ -110,10 +114,10 @@ mod tests {
         };
         assert_eq!(other_sites(&[site(1, "alive"), site(2, "alive")], now), "2 of 2 others connected");
         let cut = [site(1, "alive"), site(2, "silent"), site(3, "unheard")];
-        let expected = "1 of 3 others connected, plant-2 last contact 3 h ago, plant-3 not contacted yet";
+        let expected = "1 of 3 others connected, plant-2 last contact 3 h ago, plant-3 no contact";
         assert_eq!(other_sites(&cut, now), expected);
         let leaderless = [site(1, "alive"), site(2, "leaderless")];
-        assert_eq!(other_sites(&leaderless, now), "2 of 2 others connected, plant-2 leaderless");
+        assert_eq!(other_sites(&leaderless, now), "2 of 2 others connected, plant-2 no leader");
         let many: Vec<_> = (0..40).map(|number| site(number, "silent")).collect();
         assert!(other_sites(&many, now).ends_with("plant-3 last contact 3 h ago, 36 more unavailable"));
         assert!(!text(&Status::default()).contains("sites"), "a fleet of one site has no others");

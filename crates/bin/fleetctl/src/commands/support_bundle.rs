@@ -28,7 +28,8 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
         let error = invalid(format!("{} exists and is no .tar.gz file", flags.file.display()));
         return Err(error.with_next_step("Choose another name with --file.").into());
     }
-    let bundle = session.run(diagnostics::SUPPORT_BUNDLE, flags.site.as_deref(), Nothing {}).await?;
+    let calls = session.calls_at(flags.site.as_deref(), true)?;
+    let bundle = session.call(diagnostics::SUPPORT_BUNDLE.call(calls, Nothing {})).await?;
     let (archive, file) = (support::bundle_archive(&bundle)?, flags.file.display().to_string());
     save(&flags.file, &archive).map_err(|source| invalid(format!("write {file}")).with_source(source))?;
     let names: Vec<&str> = bundle.files.iter().map(|file| file.name.as_str()).collect();

@@ -11,7 +11,7 @@ use fleet_core::{Clock, Error, SystemClock};
 use fleet_operations::filter::Conditions;
 use fleet_operations::status::STATUS;
 use fleet_operations::views::{Node, Overview};
-use fleet_operations::{Calls, Nothing, jobs, nodes};
+use fleet_operations::{Nothing, jobs, nodes};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::commands::{job, node, status};
@@ -41,7 +41,8 @@ pub(crate) async fn run(session: &Session) -> Result<(), Failure> {
 
 /// The data of one update. It shows no progress line, which would disturb the screen.
 async fn sample(session: &Session) -> Result<Overview, Error> {
-    let calls = || Calls::through(session.client().clone());
+    let calls = session.calls_at(None, false)?;
+    let calls = || calls.clone();
     let conditions = Conditions { state: UNFINISHED.map(str::to_owned).to_vec(), ..Conditions::default() };
     let page = jobs::Page::latest(conditions, JOBS_MAX);
     let (status, nodes) = tokio::try_join!(STATUS.call(calls(), Nothing {}), nodes::LIST.call(calls(), Nothing {}))?;

@@ -139,7 +139,7 @@ pub(crate) async fn file_of(session: &Session, given: &str) -> Result<Vec<u8>, E
     match parse_name(given) {
         Ok(name) if !is_file => {
             // This is part of new work, so it also waits for a node that restarts.
-            let found = session.call(workflows::GET.call(session.calls(), name)).await?;
+            let found = session.call(workflows::GET.call(session.calls_at(None, true)?, name)).await?;
             Ok(found.file.unwrap_or_default().into_bytes())
         }
         _ => read_workflow(given),

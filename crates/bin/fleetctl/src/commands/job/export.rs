@@ -17,7 +17,6 @@ use fleet_operations::views::Job;
 use tokio::time::Instant;
 
 use super::listing::Conditions;
-use crate::commands::selection::calls_at;
 use crate::commands::workflow::{not_written, part_of};
 use crate::error::{Failure, internal};
 use crate::input::STDIN;
@@ -48,7 +47,7 @@ pub(crate) struct Flags {
 }
 
 pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let calls = calls_at(session, flags.site.as_deref())?;
+    let calls = session.calls_at(flags.site.as_deref(), false)?;
     let is_compressed = flags.gzip || flags.file.ends_with(".gz");
     let continues = flags.page.is_some();
     let page = Text(flags.page.unwrap_or_default());

@@ -70,6 +70,8 @@ pub(crate) struct AddFlags {
 }
 
 pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failure> {
+    // Also without items, a wrong name of a site is refused.
+    session.client_at(flags.site.as_deref())?;
     let source = source_of(session, flags.workflow.as_deref()).await?;
     let key = flags.idempotency_key.clone().unwrap_or_else(|| JobId::generate().to_string());
     let mut report = Report { keeps_all: session.format != Format::Table, ..Report::default() };
