@@ -77,6 +77,11 @@ pub fn time(milliseconds: u64) -> Option<String> {
     (milliseconds > 0).then(|| Timestamp(milliseconds).to_string())
 }
 
+/// A time of a view as milliseconds since 1970.
+pub fn time_ms(time: &Option<String>) -> Option<u64> {
+    time.as_ref()?.parse::<jiff::Timestamp>().ok()?.as_millisecond().try_into().ok()
+}
+
 /// A JSON document that was sent as bytes; `null` if it is empty, a string if it is not JSON.
 pub fn document(bytes: &[u8]) -> Value {
     if bytes.is_empty() {

@@ -19,11 +19,6 @@ pub(crate) trait Fields {
     }
 }
 
-/// A time in RFC 3339, as milliseconds since 1970.
-pub(crate) fn milliseconds(time: &str) -> Option<u64> {
-    time.parse::<jiff::Timestamp>().ok()?.as_millisecond().try_into().ok()
-}
-
 impl Fields for Value {
     fn field(&self, key: &str) -> &Value {
         if key.starts_with('/') { self.pointer(key).unwrap_or(&Value::Null) } else { &self[key] }

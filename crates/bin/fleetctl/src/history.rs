@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_operations::views::job::time_ms;
+use fleet_operations::views::time_ms;
 use fleet_operations::views::{self, JournalRecord, Task};
 use fleet_operations::words;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};

@@ -68,11 +68,6 @@ impl Doctor {
     /// The checks of this node and of its connections, in the order in which they are shown.
     async fn own_checks(&self, view: &View) -> Vec<Check> {
         let (site, own_address) = (&self.site, &self.identity.advertise);
-        let nodes = match site.nodes() {
-            Ok(nodes) => nodes,
-            // Without the nodes, most checks would pass because they find nothing.
-            Err(error) => return vec![unreadable_nodes(&error), own::free_space(site.store())],
-        };
         let (sync_time, clock_rate, pairs) =
             tokio::join!(own::sync_time(site.store()), own::clock_rate(), pairs::run(site, &self.membership));
         let mut checks = vec![own::quorum(site, view, self.identity.dev), own::free_space(site.store()), sync_time];
@@ -83,16 +78,17 @@ impl Doctor {
         checks.extend(pairs);
         checks.push(own::actor_links(self.links.as_ref(), self.links_wanted, view, site.name()));
         checks.extend(sites::run(site, &self.other_sites, &self.catalogs, own_address));
+        // Without the nodes, several of these checks pass because they find nothing.
+        let nodes = site.nodes().unwrap_or_else(|error| {
+            checks.push(Check::fail("nodes", error.to_string(), "Check the disk of the data directory."));
+            Vec::new()
+        });
         let profile = nodes.iter().find(|node| node.id == site.group().node()).map(|node| &node.profile);
         let may =
             |capability: &str| profile.is_some_and(|profile| profile.capabilities.iter().any(|has| has == capability));
         checks.extend(INTERPRETERS.map(|(programs, capability)| own::interpreter(programs, may(capability))));
         checks
     }
-}
-
-fn unreadable_nodes(error: &Error) -> Check {
-    Check::fail("nodes", error.to_string(), "Check the disk of the data directory.")
 }
 
 /// The leader's warning while the site starts no jobs after a restore or a recovery.
@@ -105,10 +101,8 @@ fn hold(site: &Site) -> Option<Check> {
 
 /// The checks of every other node of the site, in the order of their names.
 async fn ask_others(site: &Site, view: &View) -> Vec<Check> {
-    let mut others = match site.nodes() {
-        Ok(nodes) => nodes,
-        Err(error) => return vec![unreadable_nodes(&error)],
-    };
+    // The own checks report a failure.
+    let mut others = site.nodes().unwrap_or_default();
     others.retain(|node| node.id != site.group().node());
     others.sort_by(|a, b| a.profile.name.cmp(&b.profile.name));
     let asked = others.into_iter().map(|node| ask(site, node, view));

@@ -91,7 +91,7 @@ impl FleetService {
         let ended = if order.continues() || is_busy { last } else { id };
         let rows = self.jobs.rows(&reader, ended)?;
         // The new job also takes the place of that retry, or both could be continued.
-        let last = if last_state.is_some_and(|state| state.is_ended()) { last } else { ended };
+        let last = Some(last).filter(|_| last_state.is_some_and(|state| state.is_ended()));
         drop(reader);
         self.check_retry(id, &rows, order)?;
         let new = self.new_job(&rows, new_job, order).await?;
@@ -175,10 +175,10 @@ impl FleetService {
         }
     }
 
-    /// Creates the job `new`, which retries the job with `rows`, and notes it at the job `last`.
+    /// Creates the job `new`, which retries the job with `rows`, and notes it at that job or at its `last` retry.
     async fn create(
         &self,
-        (rows, last): (&Rows, JobId),
+        (rows, last): (&Rows, Option<JobId>),
         new: NewJob,
         how: Continuation,
         order: &RetryOrder,
@@ -199,13 +199,13 @@ impl FleetService {
         };
         let action = match (how, terms) {
             (Continuation::Drafts { mut own, children }, terms) => {
-                own.plan.ended = last;
+                own.plan.ended = last.unwrap_or(rows.id);
                 check_gate(&self.site.reader()?, TEAMS_VERSION, "can continue this job", "retry a job")?;
                 for child in children {
                     self.write_draft(child).await?;
                 }
                 let (token, length) = self.write_draft(*own).await?;
-                let is_only_retry = order.start == Start::Failure;
+                let is_only_retry = order.start != Start::Beginning && last.is_some();
                 Action::Draft(Box::new(DraftCommand::Begin { submission, terms, token, length, is_only_retry }))
             }
             (how, Some(terms)) => {

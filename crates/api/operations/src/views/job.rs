@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{RetryPlan, all, document, job_id, text, time};
+use super::{RetryPlan, all, document, job_id, text, time, time_ms};
 use fleet_protocol::pb::v1;
 
 /// A job.
@@ -44,11 +44,6 @@ pub struct Job {
     /// The title of the approval that `reason` names. Older nodes send only `reason`.
     #[serde(skip)]
     pub approval_title: Option<String>,
-}
-
-/// A time of a view as milliseconds since 1970.
-pub fn time_ms(time: &Option<String>) -> Option<u64> {
-    time.as_ref()?.parse::<jiff::Timestamp>().ok()?.as_millisecond().try_into().ok()
 }
 
 fn took_ms(started_at: &Option<String>, ended_at: &Option<String>, now_ms: u64) -> Option<u64> {

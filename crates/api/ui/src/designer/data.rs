@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use fleet_diagram::Mark;
 use fleet_editor::dry_run::{self, End, Samples};
 use fleet_editor::{OutlinedTask, evaluate};
-use fleet_operations::views::{Job, Task};
+use fleet_operations::views::{Job, Task, time_ms};
 use fleet_protocol::pb::v1;
 use fleet_workflow::dsl::task::TaskKind;
 use fleet_workflow::machine::TaskReport;
@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 
 use super::draft::Draft;
 use super::request::DRY_RUN;
-use crate::fields::{Fields, milliseconds, plain};
+use crate::fields::{Fields, plain};
 use crate::parts::{notice, state, text, time};
 use crate::visit::Visit;
 
@@ -128,7 +128,7 @@ impl Data {
             option value="" selected[chosen.is_empty()] { "Nothing" }
             option value=(DRY_RUN) selected[chosen == DRY_RUN] { "A dry run" }
             @for job in own.into_iter().chain(jobs) {
-                @let age = Duration::from_millis(visit.now_ms().saturating_sub(job.created_at.as_deref().and_then(milliseconds).unwrap_or_default()));
+                @let age = Duration::from_millis(visit.now_ms().saturating_sub(time_ms(&job.created_at).unwrap_or_default()));
                 @let id = job.job_id.as_deref().unwrap_or_default();
                 option value=(id) selected[job.job_id == self.run.job_id] {
                     "Job " (text::short_id(id)) ", " (state::word(&job.state)) ", "

@@ -2,13 +2,13 @@
 
 use fleet_core::Error;
 use fleet_operations::views::alert::{Alert, AlertRule, Announcement, Receiver, Silence, TestedReceivers};
+use fleet_operations::views::time_ms;
 use fleet_operations::{Nothing, alerts};
 use maud::{Markup, html};
 use serde_json::{Map, json};
 
 use super::milliseconds_or_nothing;
 use crate::action::{Action, Look, Show};
-use crate::fields::milliseconds;
 use crate::page::Page;
 use crate::parts::form::Filled;
 use crate::parts::table::{Column, Table};
@@ -158,7 +158,7 @@ pub(crate) async fn banner(visit: &Visit) -> Markup {
     let reading = visit.submit(alerts::ANNOUNCEMENT_GET, Map::from_iter([(SITE.to_owned(), json!(own))]));
     let found = if visit.may(&alerts::ANNOUNCEMENT_GET) { visit.in_time(reading).await.ok() } else { None };
     let Some(Announcement { text: Some(text), until, by }) = found else { return html! {} };
-    let ends = time::relative(until.as_deref().and_then(milliseconds), visit.now_ms());
+    let ends = time::relative(time_ms(&until), visit.now_ms());
     html! {
         div.notice.running #announcement {
             strong { (text) }

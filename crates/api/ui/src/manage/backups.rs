@@ -1,14 +1,13 @@
 //! The backups of a site: their age, verification and failures, and the release of a restored site.
 
 use fleet_core::Error;
-use fleet_operations::views::{Backup, BackupReport, Backups, Restore, size};
+use fleet_operations::views::{Backup, BackupReport, Backups, Restore, size, time_ms};
 use fleet_operations::{Nothing, backups};
 use maud::{Markup, html};
 use serde_json::json;
 
 use super::answer;
 use crate::action::{Action, Look, Reversal, Show};
-use crate::fields::milliseconds;
 use crate::page::Page;
 use crate::parts::form::Filled;
 use crate::parts::table::{Column, Table};
@@ -45,7 +44,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     };
     let age = html! {
         @if let Some(newest) = completed.first() {
-            "Newest good backup: " (time::relative(newest.started_at.as_deref().and_then(milliseconds), visit.now_ms()))
+            "Newest good backup: " (time::relative(time_ms(&newest.started_at), visit.now_ms()))
         }
     };
     let buttons = html! { @if can_act { (CREATE.button(&visit, &[], Look::Main)) } };
@@ -96,12 +95,12 @@ fn settings(visit: &Visit, found: &Backups) -> Markup {
     parts::facts([
         ("Place", text::name(found.place.as_deref().unwrap_or_default())),
         ("Schedule", text::name(found.schedule.as_deref().unwrap_or("None"))),
-        ("Next backup", time::relative(found.next_at.as_deref().and_then(milliseconds), visit.now_ms())),
+        ("Next backup", time::relative(time_ms(&found.next_at), visit.now_ms())),
     ])
 }
 
 fn restored(visit: &Visit, restore: &Restore) -> Markup {
-    let title = html! { "The site was restored from the backup of " (time::exact(restore.backup_at.as_deref().and_then(milliseconds))) };
+    let title = html! { "The site was restored from the backup of " (time::exact(time_ms(&restore.backup_at))) };
     let reason = html! {
         "It starts no jobs. " (text::count(restore.schedules, "schedule")) " and "
         (text::count(restore.triggers, "trigger")) " are paused. Cancel the jobs that must not continue, then release it."

@@ -4,12 +4,12 @@ use fleet_core::Error;
 use fleet_operations::incidents;
 use fleet_operations::input::Text;
 use fleet_operations::views::incident::{Incident, IncidentEntry};
+use fleet_operations::views::time_ms;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
 use crate::action::{Action, Look, Open, Runs};
 use crate::address::Address;
-use crate::fields::milliseconds;
 use crate::page::Page;
 use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
@@ -128,8 +128,8 @@ fn response(visit: &Visit, incident: &Incident) -> Markup {
     parts::facts([
         ("Severity", html! { (incident.severity) ", " (incident.severity_name) }),
         ("Owner", text::name(incident.owner.as_deref().unwrap_or("nobody"))),
-        ("Opened", time::exact(incident.opened_at.as_deref().and_then(milliseconds))),
-        ("Respond by", time::relative(incident.respond_by.as_deref().and_then(milliseconds), visit.now_ms())),
+        ("Opened", time::exact(time_ms(&incident.opened_at))),
+        ("Respond by", time::relative(time_ms(&incident.respond_by), visit.now_ms())),
         ("Escalated", html! { @if escalations > 0 { (text::count(escalations, "time")) } }),
         ("Alerts", html! { @if firing > 0 { a href=(visit.to("/alerts")) { (firing) " firing" } } }),
         ("Next step", text::message(incident.next_step.as_deref().unwrap_or_default())),

@@ -1,14 +1,13 @@
 //! The API keys of the site.
 
 use fleet_core::Error;
-use fleet_operations::views::{CreatedKey, Key};
+use fleet_operations::views::{CreatedKey, Key, time_ms};
 use fleet_operations::{Nothing, keys};
 use maud::{Markup, html};
 use serde_json::json;
 
 use super::{answer, only_here, settings, shown_once};
 use crate::action::{Action, Look, Reversal, Show};
-use crate::fields::milliseconds;
 use crate::page::Page;
 use crate::parts::form::Filled;
 use crate::parts::table::{Column, Table};
@@ -37,7 +36,7 @@ const REVOKE: Action = Action {
 pub(super) const ACTIONS: &[Action] = &[CREATE, ROTATE, REVOKE];
 
 fn expires_ms(key: &Key) -> Option<u64> {
-    key.expires_at.as_deref().and_then(milliseconds)
+    time_ms(&key.expires_at)
 }
 
 fn created(visit: &Visit, CreatedKey { key: secret, info: key }: &CreatedKey, _: &Filled) -> Markup {

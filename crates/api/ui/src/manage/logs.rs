@@ -4,7 +4,8 @@ use fleet_core::Error;
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
 use fleet_operations::jobs::{self as operations, LIST, LOGS, Which};
-use fleet_operations::views::job::{Job, time_ms};
+use fleet_operations::views::job::Job;
+use fleet_operations::views::time_ms;
 use futures_util::{StreamExt, stream};
 use maud::{Markup, html};
 

@@ -110,19 +110,7 @@ async fn security(visit: &Visit) -> Result<Tab, Error> {
 
 /// A card with checks; nothing if there are none.
 fn findings<'a>(title: &str, checks: impl IntoIterator<Item = &'a Check>) -> Markup {
-    let items = html! {
-        @for check in checks {
-            li {
-                div {
-                    strong { (text::name(&text::capital(&check.name))) } " "
-                    span.quiet { (text::name(check.node.as_deref().unwrap_or_default())) }
-                    div { (text::message(&check.detail)) }
-                    div.quiet { (text::message(check.next_step.as_deref().unwrap_or_default())) }
-                }
-                (state::badge(&check.result))
-            }
-        }
-    };
+    let items = html! { @for check in checks { (super::sites::health::item(check)) } };
     html! { @if !items.0.is_empty() { (parts::sheet(title, html! { ul.list { (items) } })) } }
 }
 

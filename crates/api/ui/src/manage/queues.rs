@@ -10,7 +10,7 @@ use fleet_operations::Nothing;
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::{Moment, Text};
 use fleet_operations::queues::{self, Rules, Which};
-use fleet_operations::views::{Job, Queue};
+use fleet_operations::views::{Job, Queue, time_ms};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ pub(super) use self::actions::ACTIONS;
 use self::actions::{ADD, CHANGE, CREATE, DELETE, PAUSE, RESUME};
 use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
-use crate::fields::{milliseconds, plain};
+use crate::fields::plain;
 use crate::page::Page;
 use crate::pages::jobs;
 use crate::parts::table::{Column, Table};
@@ -130,7 +130,7 @@ fn reasons(jobs: &[Job]) -> Vec<(&str, usize)> {
 
 /// Why jobs are queued, and the oldest of them.
 async fn waiting(visit: &Visit, queue: &Queue) -> Markup {
-    let Some(oldest_ms) = queue.oldest_at.as_deref().and_then(milliseconds) else { return html! {} };
+    let Some(oldest_ms) = time_ms(&queue.oldest_at) else { return html! {} };
     let queued = |limit: u32, until_ms: u64| {
         let (queue, state, until) = (Text(queue.name.clone()), vec!["queued".to_owned()], Moment(Timestamp(until_ms)));
         let page =

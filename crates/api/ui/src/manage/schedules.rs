@@ -5,7 +5,7 @@ mod words;
 
 use fleet_core::Error;
 use fleet_operations::schedules::{self, Preview, Which};
-use fleet_operations::views::{Schedule, Ticks};
+use fleet_operations::views::{Schedule, Ticks, time_ms};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ pub(super) use self::actions::ACTIONS;
 use self::actions::{CHANGE, CREATE, DELETE, PAUSE, RESUME, RUN};
 use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
-use crate::fields::{milliseconds, plain};
+use crate::fields::plain;
 use crate::page::Page;
 use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
@@ -28,7 +28,7 @@ fn switch(visit: &Visit, schedule: &Schedule, look: Look) -> Markup {
 }
 
 fn next_time(visit: &Visit, schedule: &Schedule) -> Markup {
-    time::relative(schedule.next_at.as_deref().and_then(milliseconds), visit.now_ms())
+    time::relative(time_ms(&schedule.next_at), visit.now_ms())
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
@@ -119,7 +119,7 @@ fn recent(visit: &Visit, schedule: &Schedule) -> Markup {
         ul.list {
             @for occurrence in &schedule.recent {
                 @let (state, remark) = words::outcome(occurrence);
-                @let at = time::exact(occurrence.tick.as_deref().or(occurrence.at.as_deref()).and_then(milliseconds));
+                @let at = time::exact(time_ms(&occurrence.tick).or(time_ms(&occurrence.at)));
                 li {
                     div {
                         @match &occurrence.job_id {
@@ -142,7 +142,7 @@ fn next_times(visit: &Visit, preview: &Ticks, is_paused: bool) -> Markup {
             @for tick in ticks {
                 li {
                     div { (words::clock_time(tick.time.as_deref().unwrap_or_default())) div.small.quiet { (text::name(tick.note.as_deref().unwrap_or_default())) } }
-                    span.quiet { (time::relative(tick.at.as_deref().and_then(milliseconds), visit.now_ms())) }
+                    span.quiet { (time::relative(time_ms(&tick.at), visit.now_ms())) }
                 }
             }
         }
@@ -169,8 +169,8 @@ fn settings(visit: &Visit, schedule: &Schedule) -> Markup {
             ("While a job runs", html! { (words::overlap(overlap)) }),
             ("After an outage", html! { @if plan.on.is_null() { (words::catch_up(catch_up)) } }),
             ("Random delay", milliseconds_or_nothing(plan.jitter_ms)),
-            ("Starts", time::exact(plan.starts_at.as_deref().and_then(milliseconds))),
-            ("Ends", time::exact(plan.ends_at.as_deref().and_then(milliseconds))),
+            ("Starts", time::exact(time_ms(&plan.starts_at))),
+            ("Ends", time::exact(time_ms(&plan.ends_at))),
             ("Most jobs", member(&json!(plan.max_runs))),
         ]))
         @if schedule.deployed {

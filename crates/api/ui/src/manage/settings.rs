@@ -3,7 +3,7 @@
 mod actions;
 
 use fleet_core::Error;
-use fleet_operations::views::{Caller, Policy, Subscription, Token};
+use fleet_operations::views::{Caller, Policy, Subscription, Token, time_ms};
 use fleet_operations::{Declaration, Nothing, Operation, events, keys, policies, tokens, users};
 use fleet_protocol::scope::Scope;
 use maud::{Markup, html};
@@ -14,7 +14,6 @@ pub(super) use self::actions::ACTIONS;
 use self::actions::{DELETE_POLICY, REVOKE_TOKEN, SET_POLICY, SIGN_OUT, SUBSCRIBE, UNSUBSCRIBE};
 use super::only_here;
 use crate::action::{self, Look};
-use crate::fields::milliseconds;
 use crate::page::Page;
 use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, text, time};
@@ -85,7 +84,7 @@ fn visitor(visit: &Visit, caller: &Caller) -> Markup {
         ("Role", text::name(&caller.role)),
         ("Applies to", text::name(&scope(&caller.scope))),
         ("Access with", html! { (access) }),
-        ("Expires", time::relative(caller.expires_at.as_deref().and_then(milliseconds), visit.now_ms())),
+        ("Expires", time::relative(time_ms(&caller.expires_at), visit.now_ms())),
     ])
 }
 

@@ -4,8 +4,8 @@ mod actions;
 
 use fleet_core::Error;
 use fleet_operations::triggers::{self, Which};
-use fleet_operations::views::Trigger;
 use fleet_operations::views::trigger::{Files, Webhook};
+use fleet_operations::views::{Trigger, time_ms};
 use fleet_operations::{Nothing, nodes};
 use maud::{Markup, html};
 use serde_json::json;
@@ -14,7 +14,6 @@ pub(super) use self::actions::ACTIONS;
 use self::actions::{CHANGE_FILES, CHANGE_WEBHOOK, CREATE_FILES, CREATE_WEBHOOK, DELETE, DISABLE, ENABLE, SECRET};
 use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
-use crate::fields::milliseconds;
 use crate::page::Page;
 use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, state, text, time};
@@ -91,7 +90,7 @@ fn events(visit: &Visit, trigger: &Trigger) -> Markup {
     let (name, has_workflow) = (&trigger.name, trigger.workflow.is_some());
     parts::facts([
         ("So far", html! { (text::number(trigger.fired)) }),
-        ("Last", time::relative(trigger.last_at.as_deref().and_then(milliseconds), visit.now_ms())),
+        ("Last", time::relative(time_ms(&trigger.last_at), visit.now_ms())),
         ("Type", text::name(trigger.event_type.as_deref().unwrap_or_default())),
         ("Cooldown", milliseconds_or_nothing(trigger.cooldown_ms)),
         (

@@ -1,7 +1,8 @@
 //! Charts of jobs: their number over time, and their durations.
 
 use fleet_core::Timestamp;
-use fleet_operations::views::job::{Job, time_ms};
+use fleet_operations::views::job::Job;
+use fleet_operations::views::time_ms;
 use maud::{Markup, html};
 
 use super::jobs::address;

@@ -4,14 +4,13 @@ use axum::body::Body;
 use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::approvals::{self, Decision, Grant, Which};
-use fleet_operations::views::{Approval, Caller};
+use fleet_operations::views::{Approval, Caller, time_ms};
 use fleet_operations::{Nothing, users};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
 use super::workflow::without_version;
 use crate::action::{Action, BACK, back};
-use crate::fields::milliseconds;
 use crate::page::{Page, respond};
 use crate::parts::form::{self, Filled, Form};
 use crate::parts::table::{Column, Table};
@@ -94,7 +93,7 @@ pub(super) fn decision(visit: &Visit, approval: &Approval) -> Markup {
         (text::name(&approval.title)) " " (state::badge(&approval.state))
         @if let Some(person) = &approval.decided_by { " by " (text::name(person)) }
         @if approval.overridden { " as an override" }
-        " " span.quiet { (time::relative(approval.decided_at.as_deref().and_then(milliseconds), visit.now_ms())) }
+        " " span.quiet { (time::relative(time_ms(&approval.decided_at), visit.now_ms())) }
         @if let Some(note) = &approval.note { ": " (text::name(note)) }
     }
 }
@@ -111,8 +110,8 @@ pub(super) fn card(visit: &Visit, approval: &Approval, refused: Option<(&Filled,
             h2 { (text::message(&approval.title)) }
             @if let Some(description) = &approval.description { p.lines { (text::short(description, 10_000)) } }
             p.quiet {
-                "Asked " (time::relative(approval.opened_at.as_deref().and_then(milliseconds), visit.now_ms()))
-                @if let Some(due) = approval.due_at.as_deref().and_then(milliseconds) { " · due " (time::relative(Some(due), visit.now_ms())) }
+                "Asked " (time::relative(time_ms(&approval.opened_at), visit.now_ms()))
+                @if let Some(due) = time_ms(&approval.due_at) { " · due " (time::relative(Some(due), visit.now_ms())) }
                 @if !approval.approvers.is_empty() { " · for " (text::name(&approval.approvers.join(", "))) }
             }
             @if let Some((_, error)) = refused { (notice::error(error, html! {})) }

@@ -1,12 +1,11 @@
 //! What a fleet without jobs offers: example workflows, and how to add a machine.
 
-use fleet_operations::views::CreatedToken;
+use fleet_operations::views::{CreatedToken, time_ms};
 use fleet_operations::{jobs, tokens};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
 use crate::action::{Action, Look, Open, Show};
-use crate::fields::milliseconds;
 use crate::parts::form::Filled;
 use crate::parts::{self, time};
 use crate::visit::Visit;
@@ -75,7 +74,7 @@ fn join_command(visit: &Visit, token: &CreatedToken, _: &Filled) -> Markup {
             (parts::copyable(&format!("fleetd join --dev --seed {seed} {SECOND_NODE}")))
         } @else {
             (parts::copyable(&format!("fleetd join --seed {seed} --token {}", token.token)))
-            p { "The token is shown only now. It expires " (time::relative(token.expires_at.as_deref().and_then(milliseconds), visit.now_ms())) "." }
+            p { "The token is shown only now. It expires " (time::relative(time_ms(&token.expires_at), visit.now_ms())) "." }
         }
     }
 }

@@ -10,7 +10,7 @@ mod task;
 mod tasks;
 
 use fleet_core::Error;
-use fleet_operations::views::job::time_ms;
+use fleet_operations::views::time_ms;
 use fleet_operations::views::{Approval, Job, JobFile, Task};
 use fleet_operations::{jobs, workflows};
 use maud::{Markup, html};

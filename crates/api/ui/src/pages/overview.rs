@@ -6,7 +6,7 @@ use std::time::Duration;
 use fleet_core::Error;
 use fleet_operations::filter::Conditions;
 use fleet_operations::jobs::SUBMIT;
-use fleet_operations::views::job::time_ms;
+use fleet_operations::views::time_ms;
 use fleet_operations::views::{Approvals, Job, Jobs, Schedule, Site};
 use fleet_operations::{approvals, nodes, schedules};
 use futures_util::future::join_all;

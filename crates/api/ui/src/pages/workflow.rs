@@ -9,7 +9,7 @@ use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
 use fleet_operations::jobs::{LIST, SUBMIT};
 use fleet_operations::schedules;
-use fleet_operations::views::Workflow;
+use fleet_operations::views::{Workflow, time_ms};
 use fleet_operations::workflows::{self, List, Which};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
@@ -17,7 +17,7 @@ use serde_json::{Map, Value, json};
 use super::{activity, jobs};
 use crate::action::{Action, Look, Open, Reversal};
 use crate::address::Address;
-use crate::fields::{Fields, milliseconds};
+use crate::fields::Fields;
 use crate::heavy;
 use crate::page::{Page, respond};
 use crate::parts::form::{self, Filled, Form};
@@ -193,7 +193,7 @@ async fn schedules(visit: &Visit, name: &str) -> Markup {
                 li {
                     a href=(visit.to("/schedules").below(&schedule.name)) { (text::name(&schedule.name)) }
                     span.quiet {
-                        @if schedule.paused { (state::badge("paused")) } @else { (time::relative(schedule.next_at.as_deref().and_then(milliseconds), visit.now_ms())) }
+                        @if schedule.paused { (state::badge("paused")) } @else { (time::relative(time_ms(&schedule.next_at), visit.now_ms())) }
                     }
                     (crate::action::button_of("schedule_set", visit, &[("schedule", &schedule.name)], Look::Small))
                 }

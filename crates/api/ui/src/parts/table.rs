@@ -2,6 +2,7 @@
 
 mod rows;
 
+use fleet_operations::views::time_ms;
 use maud::{Markup, html};
 use serde::Serialize;
 use serde_json::Value;
@@ -9,7 +10,7 @@ use serde_json::Value;
 use super::filter::{self, Filter};
 use super::{notice, state, text, time};
 use crate::address::Address;
-use crate::fields::{milliseconds, plain};
+use crate::fields::plain;
 use crate::visit::Visit;
 
 /// Rows on one page.
@@ -52,7 +53,7 @@ impl<'a, Row> Column<'a, Row> {
     pub(crate) fn time(label: &'a str, key: &'a str, visit: &Visit, value: impl Fn(&Row) -> Value + 'a) -> Self {
         let now_ms = visit.now_ms();
         Self::new(label, key, value)
-            .showing("number", move |at| time::relative(at.as_str().and_then(milliseconds), now_ms))
+            .showing("number", move |at| time::relative(time_ms(&at.as_str().map(str::to_owned)), now_ms))
     }
 
     /// For milliseconds.

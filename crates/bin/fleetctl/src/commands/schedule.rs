@@ -216,8 +216,8 @@ fn next_time(schedule: &Schedule) -> Option<String> {
     if matches!(zone, "" | "UTC") {
         return Some(utc);
     }
-    let ms = utc.parse::<jiff::Timestamp>().ok().map(|time| time.as_millisecond().unsigned_abs());
-    let local = ms.and_then(|ms| fleet_schedule::format(Timestamp(ms), zone).ok());
+    let local = fleet_operations::views::time_ms(&Some(utc.clone()))
+        .and_then(|ms| fleet_schedule::format(Timestamp(ms), zone).ok());
     Some(local.map_or(utc, |local| format!("{} ({zone})", local.replace('T', " "))))
 }
 

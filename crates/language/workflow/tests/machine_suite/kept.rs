@@ -369,14 +369,19 @@ fn item_never_takes_the_key_of_a_removed_one() {
 }
 
 #[test]
-fn results_follow_their_requests_in_a_loop_over_indexes() {
+fn data_that_moves_between_indexes_takes_no_result() {
     let tasks = |names: &[&str]| {
         let pay = call_with("pay", &json!(format!("${{ {}[$x] }}", json!(names))));
         json!([each(&(0..names.len()).collect(), &json!([pay]))])
     };
-    let job = Job::start(&tasks(&["a", "b", "c"])).completes(&["pay", "pay"]).ends("pay", status(500));
-    let next = job.continued(&tasks(&["b", "c"]), None, &[("pay", Choice::Keep)]);
-    assert_eq!(next.running(), ["/do/0/each/1/do/0/pay"], "b is kept, and c is paid");
+    for failure in [500, 504] {
+        let job = Job::start(&tasks(&["a", "b", "c"])).completes(&["pay", "pay"]).ends("pay", status(failure));
+        let preview = job.plan(&tasks(&["b", "c"]), None, &[("pay", Choice::Keep)]).unwrap().preview;
+        assert_eq!((preview.kept, preview.runs), (vec![], vec![]));
+        assert_eq!(preview.questions[0].subject, Subject::Unmatched);
+        let corrected = job.continued(&tasks(&["a", "x", "c"]), None, &[("pay", Choice::Keep)]);
+        assert_eq!(corrected.running(), ["/do/0/each/2/do/0/pay"]);
+    }
 }
 
 #[test]

@@ -3,11 +3,11 @@
 use fleet_core::{Error, Timestamp};
 use fleet_operations::monitor::{Kind, REPORT};
 use fleet_operations::views::report::{DiskForecast, Report, ReportPeriod, WorkflowFailures, growth, percent};
+use fleet_operations::views::time_ms;
 use maud::{Markup, html};
 use serde_json::json;
 
 use super::{Tab, address, bytes, findings, read, share};
-use crate::fields::milliseconds;
 use crate::manage::workflow_link;
 use crate::parts::chart::{self, Bar};
 use crate::parts::table::{Column, Table};
@@ -71,13 +71,12 @@ pub(super) async fn capacity(visit: &Visit) -> Result<Tab, Error> {
 fn coverage(report: &Report) -> String {
     let recorded = time::took(report.total.recorded_ms());
     let since = |from_ms| format!("{recorded} recorded since {}", time::utc(from_ms));
-    report.data_from.as_deref().and_then(milliseconds).map_or_else(|| "No data yet".to_owned(), since)
+    time_ms(&report.data_from).map_or_else(|| "No data yet".to_owned(), since)
 }
 
 fn chart(visit: &Visit, report: &Report, figure: Figure) -> Markup {
     let bar = |period: &ReportPeriod| {
-        let (since, (parts, words)) =
-            (period.from.as_deref().and_then(milliseconds).unwrap_or_default(), figure(period));
+        let (since, (parts, words)) = (time_ms(&period.from).unwrap_or_default(), figure(period));
         let until = since + report.step_ms;
         Bar {
             parts,
@@ -86,11 +85,7 @@ fn chart(visit: &Visit, report: &Report, figure: Figure) -> Markup {
         }
     };
     let bars: Vec<Bar> = report.periods.iter().map(bar).collect();
-    chart::bars(
-        &bars,
-        &figure(&report.total).1,
-        [time::exact(report.total.from.as_deref().and_then(milliseconds)), html! { "now" }],
-    )
+    chart::bars(&bars, &figure(&report.total).1, [time::exact(time_ms(&report.total.from)), html! { "now" }])
 }
 
 fn jobs(period: &ReportPeriod) -> (Vec<(&'static str, u64)>, String) {
@@ -125,7 +120,7 @@ fn periods(visit: &Visit, report: &Report) -> Markup {
     let rows: Vec<_> = report.periods.iter().rev().filter(|period| period.has_data()).cloned().collect();
     let columns = vec![
         Column::new("From", "from", |row: &ReportPeriod| json!(row.from))
-            .cell(|period| time::exact(period.from.as_deref().and_then(milliseconds))),
+            .cell(|period| time::exact(time_ms(&period.from))),
         Column::number("Completed", "completed", |row: &ReportPeriod| json!(row.completed)),
         Column::number("Failed", "failed", |row: &ReportPeriod| json!(row.failed)),
         Column::duration("P95", "p95Ms", |row: &ReportPeriod| json!(row.p95_ms)).wide(),

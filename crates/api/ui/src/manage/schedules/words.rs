@@ -1,9 +1,9 @@
 //! Schedules in words. Pure.
 
-use fleet_operations::views::Schedule;
 use fleet_operations::views::schedule::{Occurrence, Plan};
+use fleet_operations::views::{Schedule, time_ms};
 
-use crate::fields::{Fields, milliseconds};
+use crate::fields::Fields;
 use crate::parts::{text, time};
 
 /// A shorter delay is normal, milliseconds.
@@ -13,7 +13,7 @@ const WEEKDAYS: [&str; 8] = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursd
 /// `active`, `paused`, `late` or `finished`.
 pub(super) fn state(schedule: &Schedule, now_ms: u64) -> &'static str {
     let waits_for_job = schedule.plan.after_ms.is_some() && !schedule.running.is_empty();
-    match schedule.next_at.as_deref().and_then(milliseconds) {
+    match time_ms(&schedule.next_at) {
         _ if schedule.paused => "paused",
         Some(next_ms) if now_ms.saturating_sub(next_ms) > LATE_MS + schedule.plan.jitter_ms.unwrap_or_default() => {
             "late"
@@ -32,7 +32,7 @@ pub(super) fn when(plan: &Plan) -> String {
         format!("every {}", time::took(ms))
     } else if let Some(ms) = plan.after_ms {
         format!("{} after the previous job", time::took(ms))
-    } else if let Some(ms) = plan.at.as_deref().and_then(milliseconds) {
+    } else if let Some(ms) = time_ms(&plan.at) {
         format!("once, at {}", time::utc(ms))
     } else if let Some(kind) = plan.on.field("/one/with/type").as_str() {
         format!("for each event {kind}")
@@ -96,7 +96,7 @@ fn weekdays(field: &str) -> Option<String> {
 
 /// The state of a time that has passed, and why it started no job or how late it was.
 pub(super) fn outcome(occurrence: &Occurrence) -> (&str, String) {
-    let [tick, at] = [&occurrence.tick, &occurrence.at].map(|time| time.as_deref().and_then(milliseconds));
+    let [tick, at] = [&occurrence.tick, &occurrence.at].map(time_ms);
     let late_ms = tick.zip(at).map_or(0, |(tick, at)| at.saturating_sub(tick));
     match occurrence.result.as_str() {
         "started" if late_ms > LATE_MS => ("started", format!("{} late.", time::took(late_ms))),

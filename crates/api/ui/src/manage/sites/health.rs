@@ -30,16 +30,7 @@ pub(crate) fn list(visit: &Visit, checks: &[Check]) -> Markup {
     let title = answer(checks.len(), "check", &notable);
     let list = html! {
         ul.list {
-            @for check in checks.iter().take(CHECKS_MAX) {
-                li {
-                    div {
-                        strong { (text::name(&text::capital(&check.name))) } " " span.quiet { (text::name(check.node.as_deref().unwrap_or_default())) }
-                        div { (text::message(&check.detail)) }
-                        div.quiet { (text::message(check.next_step.as_deref().unwrap_or_default())) }
-                    }
-                    (state::badge(&check.result))
-                }
-            }
+            @for check in checks.iter().take(CHECKS_MAX) { (item(check)) }
         }
         div.foot { a href=(visit.here()) { "Check again" } }
     };
@@ -56,4 +47,18 @@ pub(super) fn recovery(site: &str) -> Markup {
         p.hint { "The steps are in the manual: " code { "docs/operations/lost-majority.md" } }
     };
     parts::sheet("Recovery", content)
+}
+
+/// A check in a list.
+pub(crate) fn item(check: &Check) -> Markup {
+    html! {
+        li {
+            div {
+                strong { (text::name(&text::capital(&check.name))) } " " span.quiet { (text::name(check.node.as_deref().unwrap_or_default())) }
+                div { (text::message(&check.detail)) }
+                div.quiet { (text::message(check.next_step.as_deref().unwrap_or_default())) }
+            }
+            (state::badge(&check.result))
+        }
+    }
 }

@@ -1,7 +1,7 @@
 //! The journal and the child jobs of a job. The browser receives one page of them at a time.
 
 use fleet_operations::views;
-use fleet_operations::views::job::time_ms;
+use fleet_operations::views::time_ms;
 use fleet_workflow::machine::event::Event;
 use maud::{Markup, html};
 use serde::Serialize;

@@ -1,6 +1,6 @@
 //! The files of a job: a table with links to their content, and previews of screenshots.
 
-use fleet_operations::views::job::time_ms;
+use fleet_operations::views::time_ms;
 use fleet_operations::views::{JobFile, Task, size};
 use fleet_rest::{IMAGE_TYPES, PREFIX};
 use fleet_workflow::machine::event::Event;

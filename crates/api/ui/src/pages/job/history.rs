@@ -2,7 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 
-use fleet_operations::views::job::{JournalRecord, Task, time_ms};
+use fleet_operations::views::job::{JournalRecord, Task};
+use fleet_operations::views::time_ms;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome};
 use serde::Deserialize;
 use serde_json::Value;

@@ -1,7 +1,8 @@
 //! The top of a job's page: why it failed or waits, and the buttons for the next step.
 
 use fleet_core::error::{APPROVAL_DENIED, APPROVAL_EXPIRED};
-use fleet_operations::views::job::{Job, SubmittedJob, Task, time_ms};
+use fleet_operations::views::job::{Job, SubmittedJob, Task};
+use fleet_operations::views::time_ms;
 use fleet_operations::{jobs, retries, workflows};
 use fleet_workflow::machine::event::ErrorObject;
 use maud::{Markup, html};

@@ -1,6 +1,7 @@
 //! The tasks of a job, as a timeline and as a table. The timeline of a long workflow hides routine tasks.
 
-use fleet_operations::views::job::{Task, time_ms};
+use fleet_operations::views::job::Task;
+use fleet_operations::views::time_ms;
 use maud::{Markup, html};
 use serde_json::json;
 

@@ -73,7 +73,12 @@ fn decide_now(question: &ApprovalQuestion) -> Result<Outcome, Error> {
     }
     if !is_yes(&ask("Grant it? [y/N]")?) {
         let detail = format!("`{title}` was denied at the terminal");
-        return Ok(Outcome::Err(ErrorObject::standard("authorization", 403, "Approval denied", detail)));
+        return Ok(Outcome::Err(ErrorObject::standard(
+            "authorization",
+            403,
+            fleet_core::error::APPROVAL_DENIED,
+            detail,
+        )));
     }
     let Some(form) = form else { return Ok(Outcome::Ok(Value::Null)) };
     loop {

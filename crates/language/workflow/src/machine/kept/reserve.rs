@@ -91,8 +91,6 @@ pub(in crate::machine) struct Reserve {
     to_keep: BTreeMap<String, usize>,
     /// The digests of all items in the loops of the ended job, also of those that it did not reach.
     pub(super) old_items: BTreeSet<String>,
-    /// The tasks and loop items of the finished steps, as keys of [`Likeness::Corrected`]. Used steps stay here.
-    finished: BTreeSet<Digest>,
     /// The tasks with a timeout among the steps.
     timed_out: BTreeSet<String>,
     pub(super) claims: BTreeMap<EffectPath, Claim>,
@@ -113,9 +111,6 @@ impl Reserve {
     pub(super) fn push(&mut self, step: KeptStep) {
         if step.request.kind == RequestKind::Timeout {
             self.timed_out.insert(step.request.task.clone());
-        }
-        if step.has_ended() && step.matters() {
-            self.finished.insert(Likeness::Corrected.key(&step.request));
         }
         self.steps.push(Some(step));
         self.set_free(self.steps.len() - 1, true);
@@ -155,16 +150,13 @@ impl Reserve {
 
     /// The steps without a claim that resemble `request` in this way, in order.
     pub(super) fn find(&self, request: &Request, likeness: Likeness) -> impl Iterator<Item = usize> + use<'_> {
-        let keeps_items = match likeness {
-            // An item of the ended job is no correction of another one.
-            Likeness::Equal | Likeness::Replaced => true,
-            // If the item has finished this task with another request, the items are only numbers for data that has moved.
-            Likeness::OtherItem => !self.finished.contains(&Likeness::Corrected.key(request)),
-            Likeness::Identical | Likeness::Moved | Likeness::Corrected | Likeness::Renamed => false,
-        };
+        // An item of the ended job is no correction of another one.
+        let keeps_items = matches!(likeness, Likeness::Equal | Likeness::OtherItem | Likeness::Replaced);
         let old: Vec<String> =
             request.items.iter().filter(|item| keeps_items && self.old_items.contains(*item)).cloned().collect();
-        let is_possible = !(likeness.is_changed() && self.doubled.contains(&request.task));
+        // If another item has made this very request, the data may have moved between the items.
+        let has_moved = || self.resembling(request, Likeness::OtherItem).next().is_some();
+        let is_possible = !(likeness.is_changed() && (self.doubled.contains(&request.task) || has_moved()));
         let fits = move |step: &KeptStep| {
             let is_harmless = likeness == Likeness::OtherItem && step.fate == Fate::Failed;
             is_possible && (is_harmless || old.iter().all(|item| step.request.items.contains(item)))
