@@ -98,7 +98,7 @@ impl Request {
     }
 
     /// Runs a native operation, which checks its `input`. Members that are `null` are omitted.
-    pub(super) async fn run<Output>(
+    pub(super) async fn run<Output: 'static>(
         &self,
         operation: Operation<impl DeserializeOwned, Output>,
         input: Value,
@@ -109,7 +109,7 @@ impl Request {
     }
 
     /// Passes the entries of a list to `visit`, until it returns false. Returns false if the list was too long for that.
-    pub(super) async fn scan<Input: DeserializeOwned, Page, Entry>(
+    pub(super) async fn scan<Input: DeserializeOwned, Page: 'static, Entry>(
         &self,
         List(operation, split): List<Input, Page, Entry>,
         mut filter: Value,
@@ -128,7 +128,7 @@ impl Request {
     }
 
     /// The first `limit` results of `select` for the entries of a list.
-    pub(super) async fn find<Input: DeserializeOwned, Page, Entry, Found>(
+    pub(super) async fn find<Input: DeserializeOwned, Page: 'static, Entry, Found>(
         &self,
         list: List<Input, Page, Entry>,
         filter: Value,

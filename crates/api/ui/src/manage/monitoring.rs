@@ -16,8 +16,8 @@ use serde_json::json;
 use super::{answer, only_here};
 use crate::address::Address;
 use crate::page::Page;
+use crate::parts;
 use crate::parts::table::{Column, Table};
-use crate::parts::{self, state, text};
 use crate::visit::Visit;
 
 /// The value of the parameter `tab`, the label, and the operation. The first tab is the default.

@@ -54,7 +54,10 @@ pub(in crate::legacy) async fn upcoming(request: Request) -> Reply {
 }
 
 /// Runs a native operation for the schedule in the path.
-async fn apply<Output>(request: &Request, operation: Operation<schedules::Which, Output>) -> Result<Output, Error> {
+async fn apply<Output: 'static>(
+    request: &Request,
+    operation: Operation<schedules::Which, Output>,
+) -> Result<Output, Error> {
     request.run(operation, json!({ "schedule": request.input["schedule"] })).await
 }
 
