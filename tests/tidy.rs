@@ -129,6 +129,7 @@ const FLEETD_USES: &[&str] = &[
     "http-server",
     "listener",
     "operations",
+    "rest",
     "job-runtime",
     "site-access",
     "sites",
@@ -695,7 +696,9 @@ fn links_of_the_manual_lead_somewhere() {
 fn is_dead_path(code: &str, crates: &[PathBuf]) -> bool {
     let is_path =
         code.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"/_-.".contains(&byte));
-    let Some((first, rest)) = code.split_once('/').filter(|_| is_path) else { return false };
+    let Some((first, rest)) = code.split_once('/').filter(|(first, _)| is_path && !first.is_empty()) else {
+        return false;
+    };
     let path = match crates.iter().find(|folder| folder.ends_with(first)) {
         Some(folder) => folder.join("src").join(rest),
         None if ["crates", "tests", "proto", "benches"].contains(&first) => root().join(code),

@@ -3,8 +3,8 @@
 //!
 //! Keys are camelCase, times are RFC 3339, and absent values are `null`. The messages in `proto/` describe each field.
 //!
-//! Invariant: keys, their order and their nulls are a contract. `tests/expected.txt` has
-//! every object, and a test compares them.
+//! Invariant: keys, their order and their nulls are a contract. A test compares each object with
+//! `tests/expected.txt`, or with a literal in its own module.
 
 pub mod alert;
 pub mod approval;

@@ -69,6 +69,22 @@ fn wrong(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidInput, message)
 }
 
+/// `namespace/name` of a workflow whose name may have a version.
+pub fn without_version(workflow: &str) -> &str {
+    workflow.split(':').next().unwrap_or_default()
+}
+
+/// The release after the highest of `versions`.
+pub fn next_version<'a>(versions: impl Iterator<Item = &'a str>) -> String {
+    let numbers = |version: &str| {
+        let core = version.split(['-', '+']).next().unwrap_or_default();
+        let mut numbers = core.split('.').map(|number| number.parse::<u64>().unwrap_or_default());
+        [numbers.next(), numbers.next(), numbers.next()].map(Option::unwrap_or_default)
+    };
+    let [major, minor, patch] = versions.map(numbers).max().unwrap_or_default();
+    format!("{major}.{minor}.{}", patch.saturating_add(1))
+}
+
 /// The request for the workflow called `namespace/name[:version]`.
 fn named(text: &str) -> Result<v1::GetWorkflowRequest, Error> {
     let refused = || wrong(format!("workflow: `{text}` is not `namespace/name` or `namespace/name:version`"));
@@ -168,5 +184,10 @@ mod tests {
         for text in ["", "a", "/b", "a/", "a/b:"] {
             assert_eq!(named(text).unwrap_err().kind, ErrorKind::InvalidInput, "{text}");
         }
+    }
+
+    #[test]
+    fn next_version_follows_the_highest() {
+        assert_eq!(next_version(["1.9.0", "1.10.2-rc.1", "x", "1.0.7"].into_iter()), "1.10.3");
     }
 }

@@ -21,6 +21,7 @@ mod sites;
 mod triggers;
 mod users;
 
+use fleet_operations::workflows::without_version;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
@@ -92,7 +93,7 @@ fn workflow_field(purpose: &str) -> Value {
 
 /// A link to the page of `workflow`, which may have a version; nothing if it is empty.
 fn workflow_link(visit: &Visit, workflow: &str) -> Markup {
-    let address = workflow::address(visit, workflow.split(':').next().unwrap_or_default());
+    let address = workflow::address(visit, without_version(workflow));
     html! { @if !workflow.is_empty() { a href=(address) { (text::name(workflow)) } } }
 }
 

@@ -1,6 +1,6 @@
 //! Membership in the fleet: its root certificate and those under it, join tokens, the joining node's checks, the
 //! sealing of the root key, the verification of clients, and the identity file of a node. The `listener` crate has the
-//! sockets, and `gateway` reads the group's record of tokens and certificates.
+//! sockets, and `site-access` reads the group's record of tokens and certificates.
 //!
 //! Invariants: a certificate is issued only after proof that the requester holds the key; it is valid from the root's
 //! start of validity, so that clock differences do not matter; secrets are sent only to ends that proved to belong to

@@ -57,7 +57,7 @@ impl Job {
 
     /// The workflow without its version.
     pub fn workflow_name(&self) -> &str {
-        self.workflow.split(':').next().unwrap_or_default()
+        crate::workflows::without_version(&self.workflow)
     }
 
     /// The version of the workflow.

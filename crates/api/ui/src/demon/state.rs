@@ -5,11 +5,11 @@ use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_operations::filter::Conditions;
 use fleet_operations::input::Text;
 use fleet_operations::views::{Job, Task};
+use fleet_operations::workflows::without_version;
 use fleet_operations::{jobs, workflows};
 use serde_json::json;
 
 use super::document::READ_RIGHT;
-use crate::pages::workflow::without_version;
 use crate::visit::Visit;
 
 /// The newest jobs, among which a name without a namespace is searched unless it is deployed.

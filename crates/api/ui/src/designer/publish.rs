@@ -3,6 +3,7 @@
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::jobs::SUBMIT;
 use fleet_operations::views::Workflow;
+use fleet_operations::workflows::next_version;
 use fleet_operations::workflows::{self, Deployment, List, Which};
 use maud::{Markup, html};
 use serde_json::{Map, json};
@@ -93,16 +94,6 @@ async fn version_exists(visit: &Visit, name: &Name) -> Outcome {
     Outcome { notice: notice::warning(title, reason, buttons), ..Outcome::default() }
 }
 
-/// The patch release after the highest of `versions`.
-fn next_version<'a>(versions: impl Iterator<Item = &'a str>) -> String {
-    let numbers = |version: &str| {
-        let mut parts = version.split(['.', '-', '+']).map(|part| part.parse::<u64>().ok());
-        Some((parts.next()??, parts.next()??, parts.next()??))
-    };
-    let (major, minor, patch) = versions.filter_map(numbers).max().unwrap_or_default();
-    format!("{major}.{minor}.{}", patch.saturating_add(1))
-}
-
 /// The deployed file of this version, or else of the latest one.
 pub(super) async fn deployed(visit: &Visit, name: &Name) -> Result<Option<Workflow>, Error> {
     for version in [name.version.as_str(), ""] {
@@ -113,14 +104,4 @@ pub(super) async fn deployed(visit: &Visit, name: &Name) -> Result<Option<Workfl
         }
     }
     Ok(None)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn next_version_follows_the_highest() {
-        assert_eq!(next_version(["1.9.0", "1.10.2-rc.1", "x", "1.0.7"].into_iter()), "1.10.3");
-    }
 }

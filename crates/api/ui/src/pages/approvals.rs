@@ -5,6 +5,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::approvals::{self, Decision, Grant, Which};
 use fleet_operations::views::{Approval, Caller, time_ms};
+use fleet_operations::workflows::without_version;
 use fleet_operations::{Nothing, users};
 use maud::{Markup, html};
 use serde_json::{Value, json};

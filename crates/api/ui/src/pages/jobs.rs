@@ -8,6 +8,7 @@ use fleet_operations::filter::Conditions;
 use fleet_operations::jobs::{self, LIST};
 use fleet_operations::views::{Job, Jobs, Workflow};
 use fleet_operations::workflows;
+use fleet_operations::workflows::without_version;
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
@@ -167,7 +168,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
 }
 
 fn filters(visit: &Visit, workflows: &[Workflow]) -> Markup {
-    let mut names: Vec<&str> = workflows.iter().filter_map(|one| one.workflow.split(':').next()).collect();
+    let mut names: Vec<&str> = workflows.iter().map(|one| without_version(&one.workflow)).collect();
     names.dedup();
     let mut filters = vec![
         Filter::Text("error", "Search errors"),

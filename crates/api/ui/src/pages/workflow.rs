@@ -10,6 +10,7 @@ use fleet_operations::input::Text;
 use fleet_operations::jobs::{LIST, SUBMIT};
 use fleet_operations::schedules;
 use fleet_operations::views::{Workflow, time_ms};
+use fleet_operations::workflows::without_version;
 use fleet_operations::workflows::{self, List, Which};
 use maud::{Markup, html};
 use serde_json::{Map, Value, json};
@@ -46,11 +47,6 @@ const JOBS_LISTED: usize = 10;
 pub(crate) fn address(visit: &Visit, workflow: &str) -> Address {
     let (namespace, name) = workflow.split_once('/').unwrap_or_default();
     visit.to("/workflows").below(namespace).below(name)
-}
-
-/// `namespace/name` of `namespace/name:version`.
-pub(crate) fn without_version(workflow: &str) -> &str {
-    workflow.split(':').next().unwrap_or_default()
 }
 
 fn file_of(workflow: &Workflow) -> &str {

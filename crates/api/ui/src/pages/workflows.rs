@@ -6,12 +6,12 @@ use fleet_core::Error;
 use fleet_operations::filter::Conditions;
 use fleet_operations::jobs::{LIST, SUBMIT};
 use fleet_operations::views::{Job, Workflow};
-use fleet_operations::workflows::{self, List};
+use fleet_operations::workflows::{self, List, without_version};
 use maud::html;
 use serde::Serialize;
 use serde_json::json;
 
-use super::workflow::{self, without_version};
+use super::workflow;
 use super::{first_run, playbooks};
 use crate::page::Page;
 use crate::parts::table::{Column, Table};

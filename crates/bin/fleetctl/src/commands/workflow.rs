@@ -10,6 +10,7 @@ use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::schedules::{self, Preview, Settings};
 use fleet_operations::views::{DeployedWorkflow, DeployedWorkflows};
+use fleet_operations::workflows::without_version;
 use fleet_operations::workflows::{self, Deployment, List, Source, Which};
 use serde_json::Value;
 
@@ -188,7 +189,7 @@ async fn schedule(
     files: Vec<Vec<u8>>,
 ) -> Result<(), Failure> {
     for (one, workflow) in deployed.iter().zip(files) {
-        let name = one.workflow.split(':').next().unwrap_or_default();
+        let name = without_version(&one.workflow);
         let source = Source { bytes: Some(workflow), ..Source::default() };
         render::say(&described(&create_or_change(session, name, source, plan.clone()).await?));
     }

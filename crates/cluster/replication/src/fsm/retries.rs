@@ -122,8 +122,9 @@ fn child_with_work(scope: &Scope<'_, '_>, id: JobId, failed: Option<u32>) -> Res
 
 /// Whether the job `id` did not complete, and has got further than to a first call that certainly failed.
 fn has_unfinished_work(scope: &Scope<'_, '_>, id: JobId) -> Result<bool, Error> {
-    let job = jobs::job(scope.transaction, id)?;
-    if job.is_none_or(|job| job.state == JobState::Completed || job.attempt == 0 && job.journal_length == 0) {
+    // A job that was not accepted has left its draft, with the work of the job that it should have continued.
+    let Some(job) = jobs::job(scope.transaction, id)? else { return Ok(jobs::draft(scope.transaction, id)?.is_some()) };
+    if job.state == JobState::Completed || job.attempt == 0 && job.journal_length == 0 {
         return Ok(false);
     }
     let Some(Ending::Error(error)) = jobs::ending(scope.transaction, id)? else { return Ok(true) };

@@ -3,6 +3,7 @@
 use fleet_operations::jobs::OUTBOX_ABANDON;
 use fleet_operations::sites::{OUTBOX_LIST, Page};
 use fleet_operations::views::{OutboxJob, Site};
+use fleet_operations::workflows::without_version;
 use maud::{Markup, html};
 use serde_json::json;
 
@@ -23,7 +24,7 @@ fn id(job: &OutboxJob) -> &str {
 }
 
 fn name(job: &OutboxJob) -> Markup {
-    let workflow = job.workflow.split(':').next().unwrap_or_default();
+    let workflow = without_version(&job.workflow);
     html! { (text::name(workflow)) " " span.quiet.small.wide { (text::name(text::short_id(id(job)))) } }
 }
 

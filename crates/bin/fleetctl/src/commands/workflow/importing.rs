@@ -3,6 +3,7 @@
 
 use fleet_core::{Digest, Error, ErrorKind};
 use fleet_operations::views::Workflow;
+use fleet_operations::workflows::next_version;
 use fleet_workflow::source::portable;
 use serde_json::Value;
 
@@ -62,17 +63,6 @@ pub(super) fn resolve(files: Vec<Vec<u8>>, deployed: &[Workflow], action: Confli
         used.push((namespace.clone(), new_name, new_version));
     }
     Ok(resolved)
-}
-
-/// The release after the highest of `versions`.
-fn next_version<'a>(versions: impl Iterator<Item = &'a str>) -> String {
-    let numbers = |version: &str| {
-        let core = version.split(['-', '+']).next().unwrap_or_default();
-        let mut numbers = core.split('.').map(|number| number.parse::<u64>().unwrap_or_default());
-        [numbers.next(), numbers.next(), numbers.next()].map(Option::unwrap_or_default)
-    };
-    let [major, minor, patch] = versions.map(numbers).max().unwrap_or_default();
-    format!("{major}.{minor}.{}", patch.saturating_add(1))
 }
 
 /// `name` with the first number that makes it free.

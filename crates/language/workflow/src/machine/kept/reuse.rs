@@ -95,8 +95,8 @@ impl Machine {
         let Some(reserve) = self.state.reserve.as_ref().filter(|_| !self.is_ended()) else { return };
         let Some((path, claim)) = reserve.claims.iter().find(|(_, claim)| reserve.needs_choice(claim)) else { return };
         let detail = format!(
-            "task `{}` has another request than in the job that this one continues, so it was not run; continue this job to \
-             decide about it",
+            "task `{}` has another request or loop item than in the job that this one continues, so it was not run; continue \
+             this job to decide about it",
             claim.request.task
         );
         let instance = self.asker(path).map(|asker| self.workflow.tasks[asker.task].pointer.clone());
