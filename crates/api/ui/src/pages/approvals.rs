@@ -10,7 +10,6 @@ use fleet_operations::{Nothing, users};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use super::workflow::without_version;
 use crate::action::{Action, BACK, back};
 use crate::page::{Page, respond};
 use crate::parts::form::{self, Filled, Form};
