@@ -1,18 +1,15 @@
 //! Every method with every role and kind of scope, over gRPC, HTTP and the protocol of assistants: the answers are those of the table of methods.
 
-use bytes::Bytes;
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::methods::{Access, Method, Rules, Scoping};
 use fleet_protocol::roles::Role;
-use fleet_protocol::status::{error_of, failure_in};
+use fleet_protocol::rpc::{Client, Stub};
+use fleet_protocol::status::error_of;
 use fleet_protocol::{ClientOptions, FleetConnection};
-use http_body_util::Full;
 use serde_json::{Value, json};
-use tonic::body::Body;
-use tonic::codegen::http::Request;
+use tonic::Request;
 
 use crate::harness::cluster::Cluster;
-use crate::harness::raw::{GRPC, frame};
 use crate::harness::tool::{Operator, send, text, until_api};
 
 /// Operations without an end.
@@ -56,10 +53,8 @@ fn operations(document: &Value) -> Vec<Operation> {
 
 /// The error of a call of `method` with an empty message.
 async fn refusal(client: &FleetConnection, method: Method) -> Option<Error> {
-    let request = Request::post(method.path()).header("content-type", GRPC).header("te", "trailers");
-    let request = request.body(Body::new(Full::new(Bytes::from(frame(&[]))))).expect("it is valid");
-    let response = client.forward(request).await;
-    failure_in(response.headers()).map(|status| error_of(&status))
+    let reply = Client::over(client.clone()).server_streaming::<(), ()>(method, Request::new(()));
+    reply.await.err().map(|status| error_of(&status))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

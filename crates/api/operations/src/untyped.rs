@@ -118,8 +118,9 @@ impl<Input: DeserializeOwned, Output: 'static> Operation<Input, Output> {
         calls.admit(self.method)?;
         check_names(&AnyOperation::named(self.name)?.input, &input)?;
         let calls = self.select_site(calls, &mut input)?;
-        let running = self.call(calls, parse(Value::Object(input))?);
-        running.await
+        let reword = calls.rewording();
+        let running = (self.run)(calls, parse(Value::Object(input))?);
+        running.await.map_err(reword)
     }
 }
 

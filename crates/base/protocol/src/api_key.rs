@@ -1,24 +1,24 @@
 //! API keys and sessions as text: JSON Web Tokens (RFC 7519) that an authority of the fleet signs with ES256.
 //!
 //! A key needs no entry on the nodes: every node checks the signature of the authority that issued it. So keys work at
-//! disconnected sites, and only revocations must be distributed. This module reads keys and does not verify them.
+//! disconnected sites, and only revocations must be distributed. The crate `trust` knows which authorities may sign.
 //!
 //! Invariants: `Debug` never prints a key; a key with an unknown claim is refused, because it may be a restriction.
 
 use std::fmt;
 use std::str::FromStr;
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fleet_core::{Digest, Error, ErrorKind, Timestamp};
+use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation, dangerous};
 use serde::{Deserialize, Serialize};
 use tonic::metadata::AsciiMetadataValue;
 
 use crate::roles::Rights;
 use crate::scope::Scope;
 
-/// The header of every key. Its type tells keys from other tokens.
-const HEADER: &str = r#"{"typ":"fleet","alg":"ES256"}"#;
+/// `{"typ":"fleet","alg":"ES256"}` in Base64, the header of every key. Its type tells keys from other tokens. Released programs
+/// accept no other spelling.
+const HEADER: &str = "eyJ0eXAiOiJmbGVldCIsImFsZyI6IkVTMjU2In0";
 /// Longest text that is read. A role can have many actions.
 const TEXT_BYTES_MAX: usize = 8 * 1_024;
 
@@ -115,37 +115,30 @@ pub struct ApiKey {
     pub grant: Grant,
     /// The whole text.
     text: String,
-    signature: Vec<u8>,
 }
 
 impl ApiKey {
-    /// The key for `grant`, signed by `sign`.
+    /// The key for `grant`, signed with `private_key`, which is a key on P-256 in PKCS #8.
     ///
     /// # Errors
-    /// That of `sign`.
-    pub fn issue(grant: Grant, sign: impl FnOnce(&[u8]) -> Result<Vec<u8>, Error>) -> Result<Self, Error> {
-        let claims = serde_json::to_vec(&grant)
-            .map_err(|source| Error::new(ErrorKind::Internal, "encode an API key").with_source(source))?;
-        let signed = format!("{}.{}", URL_SAFE_NO_PAD.encode(HEADER), URL_SAFE_NO_PAD.encode(claims));
-        let signature = sign(signed.as_bytes())?;
-        let text = format!("{signed}.{}", URL_SAFE_NO_PAD.encode(&signature));
-        Ok(Self { grant, text, signature })
+    /// `Internal` if signing fails.
+    pub fn issue(grant: Grant, private_key: &[u8]) -> Result<Self, Error> {
+        let header = Header { typ: Some("fleet".to_owned()), ..Header::new(Algorithm::ES256) };
+        let text = jsonwebtoken::encode(&header, &grant, &EncodingKey::from_ec_der(private_key))
+            .map_err(|source| Error::new(ErrorKind::Internal, "sign an API key").with_source(source))?;
+        Ok(Self { grant, text })
     }
 
     /// Whether `text` is a key of a fleet, if perhaps an invalid one, and not another secret.
     pub fn is_meant(text: &str) -> bool {
-        let header = text.trim_start().split('.').next().unwrap_or_default();
-        URL_SAFE_NO_PAD.decode(header).is_ok_and(|header| header == HEADER.as_bytes())
+        text.trim_start().split('.').next() == Some(HEADER)
     }
 
-    /// The bytes that the signature covers.
-    pub fn signed(&self) -> &[u8] {
-        self.text.rsplit_once('.').unwrap_or_default().0.as_bytes()
-    }
-
-    /// The signature: ECDSA on P-256 with SHA-256, two numbers of 32 bytes.
-    pub fn signature(&self) -> &[u8] {
-        &self.signature
+    /// Whether the owner of `public_key`, a point on P-256, has signed it. The caller checks the time with the fleet's clock.
+    pub fn is_signed_by(&self, public_key: &[u8]) -> bool {
+        let mut rules = Validation::new(Algorithm::ES256);
+        rules.validate_exp = false;
+        jsonwebtoken::decode::<Grant>(&self.text, &DecodingKey::from_ec_der(public_key), &rules).is_ok()
     }
 
     /// The key as text, for its holder.
@@ -178,12 +171,8 @@ impl FromStr for ApiKey {
         if text.len() > TEXT_BYTES_MAX || !Self::is_meant(text) {
             return Err(invalid());
         }
-        let mut parts = text.split('.').skip(1).map(|part| URL_SAFE_NO_PAD.decode(part).ok());
-        let (Some(Some(claims)), Some(Some(signature)), None) = (parts.next(), parts.next(), parts.next()) else {
-            return Err(invalid());
-        };
-        let grant = serde_json::from_slice(&claims).map_err(|source| invalid().with_source(source))?;
-        Ok(Self { grant, text: text.to_owned(), signature })
+        let token = dangerous::insecure_decode(text).map_err(|source| invalid().with_source(source))?;
+        Ok(Self { grant: token.claims, text: text.to_owned() })
     }
 }
 
@@ -195,6 +184,10 @@ impl fmt::Debug for ApiKey {
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine;
+    use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+    use rcgen::KeyPair;
+
     use super::*;
 
     fn grant() -> Grant {
@@ -205,19 +198,21 @@ mod tests {
 
     #[test]
     fn keys_survive_a_round_trip() {
-        let key = ApiKey::issue(grant(), |signed| Ok(signed.iter().rev().copied().take(4).collect())).expect("a key");
+        let [signer, other] = [(); 2].map(|()| KeyPair::generate().expect("a pair"));
+        let key = ApiKey::issue(grant(), &signer.serialize_der()).expect("a key");
+        assert!(key.as_str().starts_with(&URL_SAFE_NO_PAD.encode(r#"{"typ":"fleet","alg":"ES256"}"#)));
         let read: ApiKey = format!(" {}\n", key.as_str()).parse().expect("it is a key");
         assert_eq!(read, key);
         assert_eq!(read.grant.root().expect("a digest"), Digest::of(b"root"));
         assert_eq!(read.grant.not_after(), Timestamp(6_000));
         assert!(matches!(read.grant.allowed(), Ok(Allowed::Rights(rights)) if rights.role == "operator"));
-        assert_eq!(read.signed().iter().rev().copied().take(4).collect::<Vec<u8>>(), read.signature());
+        assert!(read.is_signed_by(signer.public_key_raw()) && !read.is_signed_by(other.public_key_raw()));
         assert!(!format!("{key:?}").contains(key.as_str()), "a log must not contain a key");
     }
 
     #[test]
     fn damaged_and_foreign_tokens_are_refused() {
-        let key = ApiKey::issue(grant(), |_| Ok(vec![1, 2, 3])).expect("a key");
+        let key = ApiKey::issue(grant(), &KeyPair::generate().expect("a pair").serialize_der()).expect("a key");
         let text = key.as_str();
         for damaged in ["", "x", &text[..60], &text.replace('.', ""), &format!("{text}.AA"), &"e".repeat(9_000)] {
             assert_eq!(damaged.parse::<ApiKey>().expect_err(damaged).kind, ErrorKind::Unauthenticated);
@@ -225,7 +220,7 @@ mod tests {
         let foreign = format!("{}.e30.AA", URL_SAFE_NO_PAD.encode(r#"{"alg":"HS256","typ":"JWT"}"#));
         assert!(!ApiKey::is_meant(&foreign) && ApiKey::is_meant(text));
         let claims = serde_json::to_string(&grant()).expect("JSON").replace("\"sub\"", "\"only\":1,\"sub\"");
-        let restricted = format!("{}.{}.AA", URL_SAFE_NO_PAD.encode(HEADER), URL_SAFE_NO_PAD.encode(claims));
+        let restricted = format!("{HEADER}.{}.AA", URL_SAFE_NO_PAD.encode(claims));
         assert!(restricted.parse::<ApiKey>().is_err(), "an unknown claim may be a restriction");
     }
 }

@@ -128,7 +128,7 @@ impl Connector {
             return Err(Error::new(ErrorKind::Unavailable, format!("the node at {address} closed the connection")));
         }
         let revocations = self.tls.revocations.clone();
-        Ok(CutStream::new(stream, async move {
+        Ok(CutStream::new(stream, (), async move {
             revocations.revoked(facts, voucher).await;
             "the node was removed from the fleet"
         }))

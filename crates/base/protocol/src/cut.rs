@@ -8,18 +8,21 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tonic::transport::server::Connected;
 
 /// A stream and the future that closes it. The future returns the error message for later reads and writes.
-pub struct CutStream<S> {
+pub struct CutStream<S, Peer = ()> {
     stream: S,
+    /// What a server knows about the other end.
+    peer: Peer,
     end: Option<Pin<Box<dyn Future<Output = &'static str> + Send>>>,
     reason: &'static str,
 }
 
-impl<S> CutStream<S> {
-    /// `stream`, which closes when `end` completes.
-    pub fn new(stream: S, end: impl Future<Output = &'static str> + Send + 'static) -> Self {
-        Self { stream, end: Some(Box::pin(end)), reason: "" }
+impl<S, Peer> CutStream<S, Peer> {
+    /// The `stream` to `peer`, which closes when `end` completes.
+    pub fn new(stream: S, peer: Peer, end: impl Future<Output = &'static str> + Send + 'static) -> Self {
+        Self { stream, peer, end: Some(Box::pin(end)), reason: "" }
     }
 
     /// The wrapped stream.
@@ -38,7 +41,15 @@ impl<S> CutStream<S> {
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for CutStream<S> {
+impl<S, Peer: Connected> Connected for CutStream<S, Peer> {
+    type ConnectInfo = Peer::ConnectInfo;
+
+    fn connect_info(&self) -> Peer::ConnectInfo {
+        self.peer.connect_info()
+    }
+}
+
+impl<S: AsyncRead + Unpin, Peer: Unpin> AsyncRead for CutStream<S, Peer> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -49,7 +60,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for CutStream<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for CutStream<S> {
+impl<S: AsyncWrite + Unpin, Peer: Unpin> AsyncWrite for CutStream<S, Peer> {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         if self.end.is_none() {
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::ConnectionAborted, self.reason)));
@@ -81,7 +92,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for CutStream<S> {
     }
 }
 
-impl<S: std::fmt::Debug> std::fmt::Debug for CutStream<S> {
+impl<S: std::fmt::Debug, Peer> std::fmt::Debug for CutStream<S, Peer> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("CutStream").field("stream", &self.stream).field("cut", &self.end.is_none()).finish()
     }
@@ -98,7 +109,7 @@ mod tests {
     async fn closing_the_stream_ends_a_pending_read() {
         let (near, mut far) = tokio::io::duplex(64);
         let (cut, end) = oneshot::channel::<()>();
-        let mut stream = CutStream::new(near, async move {
+        let mut stream = CutStream::new(near, (), async move {
             let _ = end.await;
             "the peer was removed"
         });

@@ -24,7 +24,7 @@ use tokio_rustls::{LazyConfigAcceptor, StartHandshake};
 use crate::accept::Shared;
 use crate::metrics::Outcome;
 use crate::pending::{Ended, Place};
-use crate::stream::{ActorLink, AdmittedStream};
+use crate::stream::{ActorLink, Admission, AdmittedStream};
 use crate::{ListenerOptions, Phase, metrics, reached};
 
 /// The longest life of a connection without a valid certificate: enough to join, or to renew the certificate. A connection
@@ -195,7 +195,7 @@ fn admit(
             () = expired => "it has no valid certificate or API key",
         }
     };
-    Ok((AdmittedStream::new(CutStream::new(stream, end), known, place), identity))
+    Ok((CutStream::new(stream, Admission { remote: known, _place: place }, end), identity))
 }
 
 /// How long bytes sent to `identity` may stay unacknowledged. Only nodes of the same site certainly have short delays.

@@ -1,16 +1,13 @@
 //! An admitted connection: a TLS stream with the caller's identity, which the listener can close. It counts toward the
 //! connection limit until it is dropped.
 
-use std::io;
 use std::net::SocketAddr;
-use std::pin::Pin;
-use std::task::{Context, Poll};
 
 use fleet_core::NodeId;
 use fleet_protocol::cut::CutStream;
 use fleet_trust::access::Protocol;
 use fleet_trust::caller::Remote;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio_rustls::server::TlsStream;
@@ -60,59 +57,18 @@ impl Drop for ConnectionPlace {
 }
 
 /// A connection with a known identity.
-#[derive(Debug)]
-pub(super) struct AdmittedStream {
-    stream: CutStream<TlsStream<TcpStream>>,
-    remote: Remote,
-    _place: ConnectionPlace,
+pub(super) type AdmittedStream = CutStream<TlsStream<TcpStream>, Admission>;
+
+/// The caller of a connection, and its place among the counted connections.
+pub(super) struct Admission {
+    pub(super) remote: Remote,
+    pub(super) _place: ConnectionPlace,
 }
 
-impl AdmittedStream {
-    pub(super) fn new(stream: CutStream<TlsStream<TcpStream>>, remote: Remote, place: ConnectionPlace) -> Self {
-        Self { stream, remote, _place: place }
-    }
-}
-
-impl Connected for AdmittedStream {
+impl Connected for Admission {
     type ConnectInfo = Remote;
 
     fn connect_info(&self) -> Remote {
         self.remote.clone()
-    }
-}
-
-impl AsyncRead for AdmittedStream {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_read(context, buffer)
-    }
-}
-
-impl AsyncWrite for AdmittedStream {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(context)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(context)
-    }
-
-    fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        slices: &[io::IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, slices)
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        self.stream.is_write_vectored()
     }
 }

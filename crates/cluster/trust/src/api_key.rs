@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey};
 use fleet_core::{Digest, Error, ErrorKind, Timestamp};
 use fleet_protocol::api_key::{Allowed, ApiKey, Grant};
 use fleet_protocol::chain::Signer;
@@ -35,7 +34,7 @@ pub fn issue(
         .map_err(|source| Error::new(ErrorKind::Internal, "draw a serial number").with_source(source))?;
     let serial = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
     let grant = Grant::new(Digest::of(authority.root()), serial, name.to_owned(), allowed, times);
-    ApiKey::issue(grant, |signed| authority.sign_token(signed))
+    ApiKey::issue(grant, &authority.key())
 }
 
 /// The users of the site, for their sessions.
@@ -219,6 +218,5 @@ pub fn key_in(headers: &HeaderMap) -> Option<&str> {
 /// Whether the holder of `certificate` signed `key`.
 fn is_signed_by(certificate: &CertificateDer<'_>, key: &ApiKey) -> bool {
     let Ok((_, parsed)) = x509_parser::parse_x509_certificate(certificate) else { return false };
-    let point = &parsed.public_key().subject_public_key.data;
-    UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, point).verify(key.signed(), key.signature()).is_ok()
+    key.is_signed_by(&parsed.public_key().subject_public_key.data)
 }

@@ -183,19 +183,6 @@ impl Authority {
         signed.map_err(|source| Error::new(ErrorKind::Internal, "sign with an authority's key").with_source(source))
     }
 
-    /// Its signature of a JSON Web Token: ECDSA with SHA-256, two numbers of 32 bytes.
-    ///
-    /// # Errors
-    /// If signing fails.
-    pub fn sign_token(&self, bytes: &[u8]) -> Result<Vec<u8>, Error> {
-        use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
-        let failed = || Error::new(ErrorKind::Internal, "sign with an authority's key");
-        let key = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &self.key())
-            .map_err(|source| failed().with_source(source.to_string()))?;
-        let signed = key.sign(&aws_lc_rs::rand::SystemRandom::new(), bytes).map_err(|_| failed())?;
-        Ok(signed.as_ref().to_vec())
-    }
-
     /// A node's certificate, for TLS in both roles.
     pub fn issue_node(&self, request: &SigningRequest, node: NodeId, now: Timestamp) -> Result<Issued, Error> {
         let usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];

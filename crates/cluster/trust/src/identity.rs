@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::platform;
 
 /// Version of the file's format.
-const FORMAT_VERSION: u32 = 1;
+pub const FORMAT_VERSION: u32 = 1;
 /// The file in the data directory of a node that belongs to a fleet.
 pub const FILE_NAME: &str = "identity.json";
 
@@ -23,7 +23,8 @@ pub const FILE_NAME: &str = "identity.json";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Identity {
-    version: u32,
+    /// The version of the format: [`FORMAT_VERSION`].
+    pub version: u32,
     /// The fleet.
     pub fleet_id: FleetId,
     /// The node. The store has the same id; a directory where they differ is refused.
@@ -71,59 +72,6 @@ pub struct StoredGossipKey {
 impl std::fmt::Debug for StoredGossipKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "StoredGossipKey({})", self.key_id)
-    }
-}
-
-/// The parts of a new identity.
-#[derive(Clone, Debug)]
-pub struct NewIdentity {
-    /// The fleet.
-    pub fleet_id: FleetId,
-    /// The node.
-    pub node_id: NodeId,
-    /// Its name.
-    pub name: String,
-    /// Its site.
-    pub site: SiteName,
-    /// Its site's group.
-    pub group_id: GroupId,
-    /// Epoch of the group.
-    pub epoch: u64,
-    /// Whether the fleet is a development fleet.
-    pub dev: bool,
-    /// `host:port` that other nodes use.
-    pub advertise: String,
-    /// Gossip keys.
-    pub gossip_keys: Vec<StoredGossipKey>,
-    /// Generation of the gossip keys; 0 if unknown.
-    pub keyring_generation: u64,
-    /// The secret of the actor links; `None`: the first gossip key.
-    pub link_secret: Option<[u8; 32]>,
-    /// Contacts.
-    pub contacts: Vec<String>,
-    /// The fleet's first site; `None`: this site.
-    pub first_site: Option<SiteName>,
-}
-
-impl From<NewIdentity> for Identity {
-    fn from(new: NewIdentity) -> Self {
-        Self {
-            version: FORMAT_VERSION,
-            fleet_id: new.fleet_id,
-            node_id: new.node_id,
-            name: new.name,
-            site: new.site,
-            group_id: new.group_id,
-            epoch: new.epoch,
-            dev: new.dev,
-            advertise: new.advertise,
-            home_address: None,
-            gossip_keys: new.gossip_keys,
-            keyring_generation: new.keyring_generation,
-            link_secret: new.link_secret,
-            contacts: new.contacts,
-            first_site: new.first_site,
-        }
     }
 }
 
@@ -287,7 +235,8 @@ mod tests {
 
     /// A node of its own fleet, with one gossip key and no rotation.
     fn identity() -> Identity {
-        NewIdentity {
+        Identity {
+            version: FORMAT_VERSION,
             fleet_id: FleetId::generate(),
             node_id: NodeId::generate(),
             name: "alpha".to_owned(),
@@ -301,8 +250,8 @@ mod tests {
             link_secret: None,
             contacts: Vec::new(),
             first_site: None,
+            home_address: None,
         }
-        .into()
     }
 
     #[test]

@@ -9,6 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use fleet_core::{Digest, Timestamp};
 use fleet_store::record::WebhookAuth;
+use jsonwebtoken::{Algorithm, DecodingKey, crypto, dangerous};
 use serde_json::Value;
 
 /// How much the clocks of the caller and of this node may differ, seconds.
@@ -87,18 +88,17 @@ fn signature(text: &str) -> Option<Vec<u8>> {
 
 /// Checks a JSON Web Token with HS256 (RFC 7519).
 fn check_token(token: &str, key: &[u8], audience: Option<&str>, now: Timestamp) -> Result<(), &'static str> {
-    let part = |text: &str| -> Result<Value, &'static str> {
-        let json = URL_SAFE_NO_PAD.decode(text).map_err(|_| MALFORMED)?;
-        serde_json::from_slice(&json).map_err(|_| MALFORMED)
-    };
+    // `jsonwebtoken::decode` would refuse the header of senders that write `kid` as a number.
+    let claims: Value = dangerous::insecure_decode_claims(token).map_err(|_| MALFORMED)?;
     let (signed, signature) = token.rsplit_once('.').ok_or(MALFORMED)?;
-    let (head, claims) = signed.split_once('.').ok_or(MALFORMED)?;
-    if part(head)?["alg"] != "HS256" {
+    let head = URL_SAFE_NO_PAD.decode(signed.split('.').next().unwrap_or_default()).map_err(|_| MALFORMED)?;
+    if serde_json::from_slice::<Value>(&head).map_err(|_| MALFORMED)?["alg"] != "HS256" {
         return Err("the token is not signed with HS256");
     }
-    let signature = URL_SAFE_NO_PAD.decode(signature).map_err(|_| MALFORMED)?;
-    hmac::verify(&hmac_key(key), signed.as_bytes(), &signature).map_err(|_| "the signature of the token is wrong")?;
-    let claims = part(claims)?;
+    let verify = |key: DecodingKey| crypto::verify(signature, signed.as_bytes(), &key, Algorithm::HS256);
+    if !DecodingKey::from_secret(key).and_then(verify).map_err(|_| MALFORMED)? {
+        return Err("the signature of the token is wrong");
+    }
     let time = |name: &str| match &claims[name] {
         Value::Null => Ok(None),
         time => time.as_f64().map(Some).ok_or(MALFORMED),
@@ -235,6 +235,7 @@ mod tests {
                 (with(json!({"aud": "other"})).as_str(), Some("another audience")),
                 (with(json!({})).as_str(), Some("another audience")),
                 (token(&head, &json!({"aud": "fleet"}), "other").as_str(), Some("signature of the token")),
+                (token(&json!({"alg": "HS256", "kid": 1}), &json!({"aud": "fleet"}), "key").as_str(), None),
                 (none.as_str(), Some("HS256")),
                 ("Bearer a.b", Some("not a JSON Web Token")),
             ],

@@ -109,7 +109,8 @@ impl Client {
         Box::pin(async move { client.ready().await?.unary(request, path, Encoded).await })
     }
 
-    pub(crate) fn server_streaming<Req: Message + Clone + 'static, Res: Message + Default + 'static>(
+    /// Calls `method`, and returns when the response begins.
+    pub fn server_streaming<Req: Message + Clone + 'static, Res: Message + Default + 'static>(
         &self,
         method: Method,
         request: Request<Req>,

@@ -52,10 +52,9 @@ fn with_successors(directives: String, moves: &[(&str, &str)]) -> String {
             // As for the subscriber, a name covers all modules whose names begin with it.
             if old.starts_with(named) && !new.starts_with(named) {
                 all.push(format!("{new}{spans}={level}"));
-            } else if let Some(rest) = named.strip_prefix(old).filter(|rest| rest.starts_with("::")) {
+            } else if let Some(rest) = named.strip_prefix(old).filter(|rest| rest.is_empty() || rest.starts_with("::"))
+            {
                 all.push(format!("{new}{rest}{spans}={level}"));
-            } else if named == *old {
-                all.push(format!("{new}{spans}={level}"));
             }
         }
     }

@@ -10,8 +10,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use aws_lc_rs::digest::{SHA256, digest};
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fleet_core::limits::RESOURCE_TIMEOUT;
 use fleet_workflow::machine::effect::{TokenRequest, TokenSource};
 use fleet_workflow::machine::event::ErrorObject;
@@ -212,13 +210,14 @@ fn refused(prepared: &Prepared, why: &str) -> ErrorObject {
 
 /// The issuer of a JWT. The service that receives the token checks its signature.
 fn issuer(token: &str) -> Option<String> {
-    let claims = URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?;
-    let claims: Value = serde_json::from_slice(&claims).ok()?;
+    let claims: Value = jsonwebtoken::dangerous::insecure_decode_claims(token).ok()?;
     claims.get("iss")?.as_str().map(str::to_owned)
 }
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine;
+    use base64::engine::general_purpose::URL_SAFE_NO_PAD;
     use fleet_workflow::machine::effect::Redacted;
 
     use super::*;

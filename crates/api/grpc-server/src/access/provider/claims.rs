@@ -1,10 +1,9 @@
 //! What an OpenID provider says about a person, and the role that follows from it. Pure.
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fleet_core::limits::OBJECT_NAME_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_protocol::scope::Scope;
+use jsonwebtoken::dangerous::insecure_decode_claims;
 use serde_json::Value;
 
 use super::ProviderSettings;
@@ -25,8 +24,7 @@ pub(crate) struct Person {
 
 /// The claims of an ID token that is meant for this sign-in.
 pub(super) fn of_token(settings: &ProviderSettings, token: &str, nonce: &str, now: Timestamp) -> Result<Value, String> {
-    let bytes = token.split('.').nth(1).and_then(|part| URL_SAFE_NO_PAD.decode(part).ok());
-    let claims: Value = bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).ok_or("it sent no ID token")?;
+    let claims: Value = insecure_decode_claims(token).map_err(|_| "it sent no ID token")?;
     let text = |name: &str| claims[name].as_str().unwrap_or_default();
     let checks = [
         ("iss", text("iss").trim_end_matches('/') == settings.issuer.trim_end_matches('/')),
@@ -91,6 +89,8 @@ fn has(claim: &Value, text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine;
+    use base64::engine::general_purpose::URL_SAFE_NO_PAD;
     use serde_json::json;
 
     use super::super::GroupRole;

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, FleetId, GroupId, NodeId, SystemClock};
 use fleet_trust::authority::{Authority, SigningRequest};
-use fleet_trust::identity::{DataDir, Identity, NewIdentity, StoredGossipKey};
+use fleet_trust::identity::{DataDir, FORMAT_VERSION, Identity, StoredGossipKey};
 use fleet_trust::joining::seed_of_other_fleet;
 use fleet_trust::node_key::{NodeKey, load_or_generate_sealing_key};
 use fleet_trust::sealing::SealingKey;
@@ -188,7 +188,8 @@ fn found(
     key.save(directory.path())?;
     let foundation = Foundation { authority, token: None, sites: Vec::new() };
     foundation.save(directory)?;
-    let identity: Identity = NewIdentity {
+    let identity = Identity {
+        version: FORMAT_VERSION,
         fleet_id,
         node_id: node,
         name: settings.name.clone(),
@@ -202,8 +203,8 @@ fn found(
         link_secret: None,
         contacts: Vec::new(),
         first_site: None,
-    }
-    .into();
+        home_address: None,
+    };
     directory.save_identity(&identity)?;
     tracing::info!(%node, fleet = %fleet_id, site = %identity.site, "founded a fleet");
     Ok(Enrolled { identity, key, sealing_key, foundation: Some(foundation) })

@@ -11,7 +11,7 @@ use fleet_protocol::pb::v1;
 use fleet_replication::command::{COMMAND_VERSION, SiteNote};
 use fleet_store::record::{FoundingToken, SiteRecord, TokenId};
 use fleet_trust::authority::SigningRequest;
-use fleet_trust::identity::{DataDir, Identity, NewIdentity, StoredGossipKey};
+use fleet_trust::identity::{DataDir, FORMAT_VERSION, Identity, StoredGossipKey};
 use fleet_trust::joining::{Entitlement, accept, accept_authority, join};
 use fleet_trust::node_key::NodeKey;
 use fleet_trust::sealing::SealingKey;
@@ -222,7 +222,8 @@ fn joined(
         let message = format!("the seed's response is refused: it admits to site `{site}`, not to `{wanted}`");
         return Err(Error::new(ErrorKind::Unauthenticated, message));
     }
-    Ok(NewIdentity {
+    Ok(Identity {
+        version: FORMAT_VERSION,
         fleet_id: FleetId::from_slice(&response.fleet_id).ok_or_else(|| malformed("the fleet's id"))?,
         node_id: node,
         name: settings.name.clone(),
@@ -237,8 +238,8 @@ fn joined(
         // Older seeds without key rotation name no link secret: theirs is the first gossip key.
         link_secret: response.link_secret.as_slice().try_into().ok(),
         contacts: response.members.iter().map(|member| member.address.clone()).collect(),
-    }
-    .into())
+        home_address: None,
+    })
 }
 
 /// The identity of a node that founds the site `pending`, with new gossip keys of its own.
@@ -251,7 +252,8 @@ fn founder(
 ) -> Result<Identity, Error> {
     let first_site = first_site(response)?.filter(|first| *first != pending.site);
     let link_secret: Result<[u8; 32], _> = response.link_secret.as_slice().try_into();
-    Ok(NewIdentity {
+    Ok(Identity {
+        version: FORMAT_VERSION,
         fleet_id: FleetId::from_slice(&response.fleet_id).ok_or_else(|| malformed("the fleet's id"))?,
         node_id: node,
         name: settings.name.clone(),
@@ -265,8 +267,8 @@ fn founder(
         link_secret: Some(link_secret.map_err(|_| malformed("the link secret"))?),
         contacts: Vec::new(),
         first_site: Some(first_site.ok_or_else(|| malformed("the first site's name"))?),
-    }
-    .into())
+        home_address: None,
+    })
 }
 
 fn first_site(response: &v1::JoinResponse) -> Result<Option<SiteName>, Error> {

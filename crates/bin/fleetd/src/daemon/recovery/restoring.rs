@@ -13,7 +13,7 @@ use fleet_backup::{Refounded, Unpacked};
 use fleet_core::time::age;
 use fleet_core::{Clock, Error, ErrorKind, FleetId, SystemClock};
 use fleet_trust::authority::{Authority, SigningRequest};
-use fleet_trust::identity::{DataDir, Identity, NewIdentity, StoredGossipKey, write_secret};
+use fleet_trust::identity::{DataDir, FORMAT_VERSION, Identity, StoredGossipKey, write_secret};
 use fleet_trust::node_key::NodeKey;
 
 use crate::cli::RestoreFlags;
@@ -194,7 +194,8 @@ fn install(prepared: Prepared, settings: &Settings, directory: &DataDir) -> Resu
 
 fn identity(backup: &Unpacked, settings: &Settings, fleet_id: FleetId, epoch: u64) -> Result<Identity, Error> {
     let (founding, keys) = (&backup.manifest.founding, backup.contents.keys.as_ref());
-    let identity = NewIdentity {
+    Ok(Identity {
+        version: FORMAT_VERSION,
         fleet_id,
         node_id: backup.store.node_id(),
         name: settings.name.clone(),
@@ -208,8 +209,8 @@ fn identity(backup: &Unpacked, settings: &Settings, fleet_id: FleetId, epoch: u6
         link_secret: keys.and_then(|keys| keys.link_secret.as_slice().try_into().ok()),
         contacts: Vec::new(),
         first_site: keys.and_then(|keys| keys.first_site.clone()),
-    };
-    Ok(identity.into())
+        home_address: None,
+    })
 }
 
 fn tell(backup: &Unpacked, Refounded { schedules, triggers, .. }: Refounded, directory: &Path) {

@@ -61,11 +61,10 @@ pub(super) struct Trial {
 }
 
 impl Trial {
-    fn run(history: &History, mut machine: Machine, steps: &[Recorded]) -> Self {
+    fn run(history: &History, mut machine: Machine, steps: &[Recorded], inserted: &[String]) -> Self {
         let old = &history.machine;
         machine.state.origin = Some(old.state.origin.clone().unwrap_or_else(|| old.context.job_id.clone()));
-        let inserted = machine.inserted_since(old);
-        machine.keep(&[], &inserted, &history.items, None);
+        machine.keep(&[], inserted, &history.items, None);
         if let Some(reserve) = &mut machine.state.reserve {
             steps.iter().for_each(|recorded| reserve.push(recorded.step.clone()));
         }
@@ -194,9 +193,9 @@ impl History {
     fn plan_with(&self, machine: &Machine, choices: &Choices) -> Plan {
         let mut steps = self.steps.clone();
         steps.iter_mut().for_each(|recorded| decide(&mut recorded.step, choices, self.machine.state.now_ms));
-        let mut has_cause = false;
+        let (inserted, mut has_cause) = (machine.inserted_since(&self.machine), false);
         let trial = loop {
-            let trial = Trial::run(self, machine.clone(), &steps);
+            let trial = Trial::run(self, machine.clone(), &steps, &inserted);
             let mut is_changed = false;
             for (server, id) in trial.lost_sessions(&steps) {
                 if let Some(choice) = choices.get(&Subject::Session.id(&server)) {
@@ -213,7 +212,6 @@ impl History {
                 None => break trial,
             }
         };
-        let inserted = machine.inserted_since(&self.machine);
         let (preview, mut unused) = Preview::of(&trial, &steps);
         let children = unfinished_children(&trial.machine, &mut unused);
         let first_number = (!self.repeats_task).then(|| self.machine.first_number());
