@@ -163,6 +163,32 @@ async fn dead_letters_never_pay_twice() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn corrected_item_is_added_after_its_reference_is_freed() {
+    let cluster = Cluster::start("op-freed", 1, 4).await;
+    let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
+    service.ledger().broken.insert("wrong".to_owned());
+    let pay = call("pay", &format!("${{ \"{url}/\" + .account }}"));
+    deploy(&operator, &document("freed", "1.0.0", &json!([pay]))).await;
+    operator.must(&words("queue create freed --workflow shop/freed --retries 1 --retry-delay 0s")).await;
+    let add = async |id: &str, account: &str| {
+        let item = json!({ "id": id, "account": account }).to_string();
+        operator.json(&["queue", "add", "freed", "--data", &item, "--reference-field", "id"]).await["jobs"][0].clone()
+    };
+    let early = text(&add("a", "wrong").await["jobId"]);
+    until_state(&operator, &early, &["dead_lettered"]).await;
+    operator.must(&["deadletter", "discard", &early]).await;
+    until_state(&operator, &text(&add("b", "wrong").await["jobId"]), &["dead_lettered"]).await;
+
+    let freed = operator.json(&words("deadletter discard --queue freed --free-reference --yes")).await;
+    assert_eq!(freed["changed"], 1, "{freed:#}");
+    until_state(&operator, &text(&add("b", "right-b").await["jobId"]), &["completed"]).await;
+    assert_eq!(add("a", "right-a").await["existing"], true, "only the selected job has freed its reference");
+    operator.must(&["deadletter", "discard", &early, "--free-reference"]).await;
+    until_state(&operator, &text(&add("a", "right-a").await["jobId"]), &["completed"]).await;
+    assert_eq!(service.ledger().keys.keys().collect::<Vec<_>>(), ["right-a", "right-b"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn corrected_input_is_previewed_and_needs_its_choice() {
     let cluster = Cluster::start("op-corrected", 1, 4).await;
     let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);

@@ -1,7 +1,7 @@
 //! Changes of many jobs.
 
 use crate::views::ChangedJobs;
-use fleet_core::Error;
+use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::retries;
@@ -66,6 +66,9 @@ pub struct Change {
     /// The note of `resolve` and `discard`.
     #[serde(default)]
     pub note: String,
+    /// For `discard`: free the references of the jobs, so that their items can be added again.
+    #[serde(default)]
+    pub free_reference: bool,
     /// For `retry`: repeat all steps, also completed ones.
     #[serde(default)]
     pub from_beginning: bool,
@@ -85,16 +88,21 @@ pub struct Change {
 impl Change {
     /// `action` for the jobs with the conditions of `filter`.
     pub fn new(action: Action, filter: Option<Conditions>) -> Self {
-        let (jobs, note, from_beginning, corrections, limit, page, retry) = Default::default();
-        Self { action, filter, jobs, note, from_beginning, corrections, limit, page, retry }
+        let (jobs, note, free_reference, from_beginning, corrections, limit, page, retry) = Default::default();
+        Self { action, filter, jobs, note, free_reference, from_beginning, corrections, limit, page, retry }
     }
 }
 
 async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
     let filter = change.filter.map(|conditions| conditions.narrowed(change.action)).transpose()?;
+    let action = match (change.action, change.free_reference) {
+        (action, false) => v1::JobsAction::from(action),
+        (Action::Discard, true) => v1::JobsAction::DiscardAndFree,
+        (_, true) => return Err(Error::new(ErrorKind::InvalidInput, "freeReference: it needs the action `discard`")),
+    };
     let request = v1::ChangeJobsRequest {
         filter: filter.map(Into::into),
-        action: v1::JobsAction::from(change.action).into(),
+        action: action.into(),
         note: change.note,
         page: change.page,
         limit: change.limit,
@@ -105,7 +113,16 @@ async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
     let request = retries::with_options(request, options.read()?);
     let response = match request.retry.is_some() {
         true => calls.fleet(FleetClient::correct_jobs, request).await?,
-        false => calls.fleet(FleetClient::change_jobs, request).await?,
+        false => calls.fleet(FleetClient::change_jobs, request).await.map_err(|error| of_old_node(action, error))?,
     };
     Ok(ChangedJobs::from(&response))
+}
+
+/// A node of a release does not know the action that frees references, and takes it for a missing one.
+fn of_old_node(action: v1::JobsAction, error: Error) -> Error {
+    if action != v1::JobsAction::DiscardAndFree || !error.message.ends_with("no action given") {
+        return error;
+    }
+    Error::new(ErrorKind::FailedPrecondition, "change jobs: the program of this node cannot free references")
+        .with_next_step("Upgrade fleetd on all nodes.")
 }

@@ -35,7 +35,9 @@ impl Rules {
             v1::JobsAction::Resume => rules("resume", "resumed", &["suspended"], &[]),
             v1::JobsAction::Retry => rules("retry", "retried", failed, &["cancelled", "completed"]),
             v1::JobsAction::Resolve => rules("resolve", "resolved", &["dead_lettered"], failed),
-            v1::JobsAction::Discard => rules("discard", "discarded", &["dead_lettered"], failed),
+            v1::JobsAction::Discard | v1::JobsAction::DiscardAndFree => {
+                rules("discard", "discarded", &["dead_lettered"], failed)
+            }
             v1::JobsAction::Count | v1::JobsAction::Unspecified => rules("count", "counted", &[], &[]),
         }
     }

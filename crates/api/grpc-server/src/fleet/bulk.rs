@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
 use fleet_protocol::pb::v1;
-use fleet_replication::command::{Action, CONTINUE_VERSION, Outcome, QueueCommand};
+use fleet_replication::command::{Action, CONTINUE_VERSION, Outcome, QueueCommand, TEAMS_VERSION};
 use fleet_site_access::{check_gate, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Resolution, ResolutionKind};
@@ -102,6 +102,8 @@ impl FleetService {
         if matches!(action, v1::JobsAction::Retry | v1::JobsAction::Resolve | v1::JobsAction::Discard) {
             // These decisions are recorded at the jobs.
             check_gate(&reader, CONTINUE_VERSION, "can resolve jobs", "change jobs")?;
+        } else if action == v1::JobsAction::DiscardAndFree {
+            check_gate(&reader, TEAMS_VERSION, "can free references", "change jobs")?;
         }
         if !request.jobs.is_empty() {
             let ids = request.jobs.iter().map(|name| self.jobs.id(&reader, name));
@@ -225,6 +227,11 @@ impl FleetService {
             }
             v1::JobsAction::Discard => {
                 return self.resolve(id, ResolutionKind::Discarded, order.note).await.map(Change::Made);
+            }
+            v1::JobsAction::DiscardAndFree => {
+                let resolution = Resolution::of_operator(ResolutionKind::Discarded, SystemClock.now(), order.note);
+                let action = Action::Queue(Box::new(QueueCommand::ResolveAndFree { job: id, resolution }));
+                return Ok(Change::Made(self.site.propose(action).await? != Outcome::Unchanged));
             }
             v1::JobsAction::Count | v1::JobsAction::Unspecified => return Ok(Change::Made(false)),
         };

@@ -100,6 +100,9 @@ pub(crate) enum Command {
         /// Reason, for the record
         #[arg(long, default_value = "")]
         note: String,
+        /// Free the references of the jobs, so that the corrected items can be added
+        #[arg(long)]
+        free_reference: bool,
     },
     /// Mark jobs as done in another way
     Resolve {
@@ -134,8 +137,9 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let change = Change { retry: Some(options), ..which.change(Action::Retry, String::new())? };
             Box::pin(apply(session, &which, change, per_second)).await
         }
-        Command::Discard { which, note } => {
-            Box::pin(apply(session, &which, which.change(Action::Discard, note)?, None)).await
+        Command::Discard { which, note, free_reference } => {
+            let change = Change { free_reference, ..which.change(Action::Discard, note)? };
+            Box::pin(apply(session, &which, change, None)).await
         }
         Command::Resolve { which, note } => {
             Box::pin(apply(session, &which, which.change(Action::Resolve, note)?, None)).await

@@ -259,6 +259,7 @@ impl Action {
     pub fn version(&self) -> u32 {
         match self {
             Self::Queue(command) if matches!(**command, QueueCommand::PutLimited { .. }) => TEAMS_VERSION,
+            Self::Queue(command) if matches!(**command, QueueCommand::ResolveAndFree { .. }) => TEAMS_VERSION,
             Self::Access(command) if matches!(**command, AccessCommand::PutPolicyWithShare { .. }) => TEAMS_VERSION,
             Self::Continue { .. } | Self::Queue(_) | Self::Schedule(_) | Self::Trigger(_) | Self::Approval(_) => {
                 CONTINUE_VERSION

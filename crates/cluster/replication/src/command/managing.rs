@@ -58,6 +58,13 @@ pub enum QueueCommand {
         /// The namespaces, sorted. Empty: all.
         namespaces: Vec<String>,
     },
+    /// Like `Resolve`, and frees the reference of the job, so that its item can be added again.
+    ResolveAndFree {
+        /// The job.
+        job: JobId,
+        /// The decision.
+        resolution: Resolution,
+    },
 }
 
 /// A command about schedules.

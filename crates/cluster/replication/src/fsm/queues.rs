@@ -1,8 +1,8 @@
 //! Commands about queues, and the acceptance of jobs with terms.
 //!
 //! Invariants: every unfinished job with terms is in an existing queue, and every schedule names one. A reference
-//! belongs to at most one job of a queue and namespace, until that job is deleted. Ended jobs keep the name of their queue,
-//! also after its deletion. A queue accepts the namespaces of all its schedules.
+//! belongs to at most one job of a queue and namespace, until that job is deleted or an operator frees it. Ended jobs keep
+//! the name of their queue, also after its deletion. A queue accepts the namespaces of all its schedules.
 
 use std::mem::discriminant;
 
@@ -17,6 +17,7 @@ use fleet_store::state::{jobs, queues, schedules as stored_schedules};
 
 use super::scope::{Halt, Scope};
 use super::submit::{check_room, create, is_known, submit};
+use super::terms::free_reference;
 use super::transition::Transition;
 use super::{Event, continuation, schedules};
 use crate::command::{ManagedObject, Outcome, QueueCommand, Refusal, Submission, TEAMS_VERSION};
@@ -29,6 +30,7 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &QueueCommand) -> Result
         QueueCommand::Delete { name } => delete(scope, name),
         QueueCommand::Submit { submission, terms, kept_records } => accept(scope, submission, terms, *kept_records),
         QueueCommand::Resolve { job, resolution } => resolve(scope, *job, resolution),
+        QueueCommand::ResolveAndFree { job, resolution } => resolve_and_free(scope, *job, resolution),
         QueueCommand::PutLimited { name, rules, is_new, namespaces } => {
             put_limited(scope, name, rules, *is_new, namespaces)
         }
@@ -206,4 +208,14 @@ fn resolve(scope: &mut Scope<'_, '_>, job: JobId, resolution: &Resolution) -> Re
             Ok(Outcome::Done)
         }
     }
+}
+
+/// Records a decision and frees the reference of the job, also if the same decision was made before.
+fn resolve_and_free(scope: &mut Scope<'_, '_>, job: JobId, resolution: &Resolution) -> Result<Outcome, Halt> {
+    let resolved = resolve(scope, job, resolution)?;
+    let is_freed = match queues::terms(scope.transaction, job)? {
+        Some(Terms { queue, reference: Some(reference), .. }) => free_reference(scope, job, &queue, &reference)?,
+        _ => false,
+    };
+    Ok(if is_freed { Outcome::Done } else { resolved })
 }

@@ -43,17 +43,23 @@ fn take_reference(scope: &mut Scope<'_, '_>, id: JobId, queue: &str, reference: 
     scope.transaction.put(&NAMESPACE_REFERENCES, &(reference.to_owned(), queue.to_owned(), namespace), &id)
 }
 
-/// Frees the reference of the job `id`, unless a job that retried it has the reference.
-fn free_reference(scope: &mut Scope<'_, '_>, id: JobId, queue: &str, reference: &str) -> Result<(), Error> {
+/// Frees the reference of the job `id`, unless another job has it now. Returns whether the job had it.
+pub(super) fn free_reference(
+    scope: &mut Scope<'_, '_>,
+    id: JobId,
+    queue: &str,
+    reference: &str,
+) -> Result<bool, Error> {
     let shared = (queue.to_owned(), reference.to_owned());
     if scope.transaction.get(&REFERENCES, &shared)? == Some(id) {
-        return scope.transaction.remove(&REFERENCES, &shared).map(drop);
+        return scope.transaction.remove(&REFERENCES, &shared).map(|_| true);
     }
     let key = (reference.to_owned(), queue.to_owned(), scope.namespace_of(id)?);
-    if scope.transaction.get(&NAMESPACE_REFERENCES, &key)? == Some(id) {
+    let is_holder = scope.transaction.get(&NAMESPACE_REFERENCES, &key)? == Some(id);
+    if is_holder {
         scope.transaction.remove(&NAMESPACE_REFERENCES, &key)?;
     }
-    Ok(())
+    Ok(is_holder)
 }
 
 /// Postpones the start of a queued job to the time in its terms.

@@ -7,8 +7,8 @@ use fleet_replication::command::{
     AccessCommand, Action, Batch, Command, Next, QueueCommand, Records, Refusal, TEAMS_VERSION,
 };
 use fleet_store::record::{
-    CommandId, Content, EventOrigin, JournalMark, JournalRecord, OriginKind, QueueNamespaces, QueueRules, Share,
-    StopCause, Terms,
+    CommandId, Content, EventOrigin, JournalMark, JournalRecord, OriginKind, QueueNamespaces, QueueRules, Resolution,
+    ResolutionKind, Share, StopCause, Terms,
 };
 use fleet_store::state::listing::{self, Filter};
 use fleet_store::state::tables::{EVENT_ORIGINS, NAMESPACE_REFERENCES, POLICY_SHARES, REFERENCES};
@@ -16,7 +16,7 @@ use fleet_store::state::{events, queues};
 use fleet_store::{StateRead, codec};
 
 use crate::fsm_suite::queues::{command, delete};
-use crate::fsm_suite::test_site::{TestSite, check_consistency, job_id, put_queue, submission};
+use crate::fsm_suite::test_site::{TestSite, check_consistency, job_id, put_queue, record, submission};
 
 const ALL: usize = usize::MAX;
 
@@ -53,6 +53,47 @@ fn with_share() -> Action {
 fn end_and_forget(site: &mut TestSite, number: u8) {
     site.must(Action::Stop { job: job_id(number), cause: StopCause::Cancel });
     site.must(Action::Forget { before: Timestamp(site.now.0 + 10) });
+}
+
+fn discard_and_free(number: u8) -> Action {
+    command(QueueCommand::ResolveAndFree { job: job_id(number), resolution: decision(ResolutionKind::Discarded) })
+}
+
+fn decision(kind: ResolutionKind) -> Resolution {
+    Resolution { kind, by: "a".to_owned(), at: Timestamp(7), note: String::new() }
+}
+
+fn fail(site: &mut TestSite, number: u8) {
+    let fence = site.assign(job_id(number), 1, 1);
+    site.must(record(job_id(number), fence, 0, &["a"], Next::Fail { error: Content::inline("{}") }));
+}
+
+#[test]
+fn only_a_discarded_job_frees_its_own_reference() {
+    let decide = |number, kind| command(QueueCommand::Resolve { job: job_id(number), resolution: decision(kind) });
+    // The first job has its reference in the table of a release.
+    let mut site = site();
+    site.must(item(1, "alpha", None));
+    site.must(Action::Gate { version: TEAMS_VERSION });
+    assert!(matches!(site.refused(discard_and_free(1)), Refusal::WrongState { .. }));
+    fail(&mut site, 1);
+    assert_eq!(site.must(discard_and_free(1)), Outcome::Done);
+    site.must(item(2, "alpha", None));
+    assert_eq!(site.must(discard_and_free(1)), Outcome::Unchanged);
+    assert_eq!(site.refused(item(3, "alpha", None)), taken_by(2), "the repeat has left the new job's reference");
+    assert_eq!(site.refused(item(3, "alpha", Some(job_id(1)))), taken_by(2), "the item must not run twice");
+
+    fail(&mut site, 2);
+    site.must(decide(2, ResolutionKind::Discarded));
+    assert_eq!(site.refused(item(3, "alpha", None)), taken_by(2));
+    assert_eq!(site.must(discard_and_free(2)), Outcome::Done);
+    site.must(item(3, "alpha", None));
+
+    fail(&mut site, 3);
+    site.must(decide(3, ResolutionKind::Resolved));
+    assert_eq!(site.refused(discard_and_free(3)), Refusal::JobResolved(job_id(3)));
+    assert_eq!(site.refused(item(4, "alpha", None)), taken_by(3), "its work was done by hand");
+    check_consistency(&site.reader());
 }
 
 #[test]
@@ -143,7 +184,8 @@ fn commands_and_rows_of_teams_keep_their_bytes() {
     let share = [1, 2, 1, 5];
     let limited = [[0x2c, 5, 1, b'q'].as_slice(), &[0; 17], &[1, 1, 1, b'a']].concat();
     let policy = [[0x30, 5, 1, b'a', 1, b'*', 0, 0].as_slice(), &share].concat();
-    for (action, end) in [(limit(&["a"], true), limited), (with_share(), policy)] {
+    let freeing = [[0x2c, 6].as_slice(), job_id(1).as_bytes(), &[1, 1, b'a', 7, 0]].concat();
+    for (action, end) in [(limit(&["a"], true), limited), (with_share(), policy), (discard_and_free(1), freeing)] {
         assert_eq!(action.version(), TEAMS_VERSION);
         let batch = Batch { commands: vec![Command { id: CommandId(1), at: Timestamp(1), action }] };
         assert_eq!(batch.encode().unwrap()[4..], end[..]);

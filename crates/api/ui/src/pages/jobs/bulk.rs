@@ -49,7 +49,7 @@ pub(crate) const RESOLVE: Action = Action {
     ..change!("resolve", ["Resolve", "Resolve the jobs", "Resolving jobs"])
 };
 pub(crate) const DISCARD: Action = Action {
-    fields: &["note"],
+    fields: &["note", "freeReference"],
     reversal: Reversal::Final("The jobs are marked as not needed."),
     ..change!("discard", ["Discard", "Discard the jobs", "Discarding jobs"])
 };
