@@ -212,6 +212,9 @@ async fn corrected_input_is_previewed_and_needs_its_choice() {
     until_api(port).await;
     let body = format!(r#"{{"input":{both},"keep":["pay"]}}"#);
     let json = [("content-type", "application/json")];
+    let without_choice = format!(r#"{{"action":"retry","jobs":["{job}"],"input":{both}}}"#);
+    let error = text(&send(port, "POST", "/api/v1/jobs/changes", &json, &without_choice).await.1["errors"][0]);
+    assert!(error.contains("`keep: pay`") && !error.contains("--"), "{error}");
     let (status, retried) = send(port, "POST", &format!("/api/v1/jobs/{job}/retry"), &json, &body).await;
     assert_eq!(status, 200, "{retried:#}");
     assert_eq!(retry_completes(&operator, &job).await["input"]["pay"], "20");

@@ -7,8 +7,9 @@ use std::time::Duration;
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_protocol::FleetConnection;
 use fleet_protocol::client::{SITE_HEADER, until_led};
-use fleet_protocol::flags::without_flags;
+use fleet_protocol::flags::{rewritten, without_flags};
 use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1::ChangeJobsResponse;
 use fleet_protocol::rpc::{self, Reply, Stub};
 use fleet_protocol::scope::Scope;
 use fleet_protocol::status::error_of;
@@ -159,6 +160,15 @@ impl Calls {
     /// The function that adapts an error to this caller.
     pub(crate) fn rewording(&self) -> fn(Error) -> Error {
         if self.keeps_flags { std::convert::identity } else { without_flags }
+    }
+
+    /// Adapts the errors of single jobs in `response` to this caller.
+    pub(crate) fn reworded(&self, mut response: ChangeJobsResponse) -> ChangeJobsResponse {
+        let of_plans = response.plans.iter_mut().flat_map(|plan| [&mut plan.refusal, &mut plan.next_step]);
+        for text in of_plans.chain(&mut response.errors).filter(|_| !self.keeps_flags) {
+            *text = rewritten(text);
+        }
+        response
     }
 
     fn send<Client: Stub, Req, Res>(

@@ -115,7 +115,7 @@ async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
         true => calls.fleet(FleetClient::correct_jobs, request).await?,
         false => calls.fleet(FleetClient::change_jobs, request).await.map_err(|error| of_old_node(action, error))?,
     };
-    Ok(ChangedJobs::from(&response))
+    Ok(ChangedJobs::from(&calls.reworded(response)))
 }
 
 /// A node of a release does not know the action that frees references, and takes it for a missing one.

@@ -115,5 +115,5 @@ async fn preview(calls: Calls, preview: Preview) -> Result<RetryPlans, Error> {
         retry: Some(preview.options.read()?),
         ..v1::ChangeJobsRequest::default()
     };
-    Ok(RetryPlans::from(&calls.fleet(FleetClient::preview_retries, request).await?))
+    Ok(RetryPlans::from(&calls.reworded(calls.fleet(FleetClient::preview_retries, request).await?)))
 }

@@ -38,7 +38,8 @@ pub fn without_flags(mut error: Error) -> Error {
     error
 }
 
-fn rewritten(text: &str) -> String {
+/// `text` with the names of parameters in place of flags.
+pub fn rewritten(text: &str) -> String {
     let text = PHRASES.iter().fold(text.to_owned(), |text, (phrase, replacement)| text.replace(phrase, replacement));
     let parts: Vec<String> = text.split('`').map(|part| parameter(part).unwrap_or_else(|| part.to_owned())).collect();
     parts.join("`")
