@@ -1,7 +1,6 @@
 //! Serves sessions over the "streamable HTTP" transport of MCP, with plain JSON responses and one path per server.
 //!
-//! The official crate `rmcp` does not fit: within a session it responds only with event streams, and it refuses clients
-//! that do not accept them.
+//! `docs/internals/design.md` explains why it does not use the crate `rmcp`.
 
 mod access;
 mod listener;

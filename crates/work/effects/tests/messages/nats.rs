@@ -95,6 +95,18 @@ async fn nats_accepts_a_user_by_key_and_by_token() {
     }
 }
 
+#[tokio::test]
+#[ignore = "needs nats-server"]
+async fn message_that_nats_does_not_permit_is_an_error() {
+    let user = r#"{user: robot, password: secret, permissions: {publish: {deny: "closed"}}}"#;
+    let server = Broker::nats(&format!("no_auth_user: robot\nauthorization {{users: [{user}]}}"));
+    let [open, closed] = ["open", "closed"].map(|subject| Channel::new(Protocol::Nats, server.uri("nats"), subject));
+    open.send(&robot(&["*"]), json!(1)).await;
+    let step = MessageStep::Send { payload: None.into(), headers: Vec::new().into() };
+    let detail = closed.step(&robot(&["*"]), step).await.expect_err("not permitted").detail.expect("a detail");
+    assert!(detail.contains("Permissions Violation"), "{detail}");
+}
+
 /// A NATS server with a stream for the subjects `plant.>`.
 fn jetstream() -> Broker {
     let server = Broker::nats("jetstream {store_dir: data}");
