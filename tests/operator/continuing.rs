@@ -174,17 +174,22 @@ async fn corrected_item_is_added_after_its_reference_is_freed() {
         let item = json!({ "id": id, "account": account }).to_string();
         operator.json(&["queue", "add", "freed", "--data", &item, "--reference-field", "id"]).await["jobs"][0].clone()
     };
-    let early = text(&add("a", "wrong").await["jobId"]);
-    until_state(&operator, &early, &["dead_lettered"]).await;
-    operator.must(&["deadletter", "discard", &early]).await;
-    until_state(&operator, &text(&add("b", "wrong").await["jobId"]), &["dead_lettered"]).await;
-
-    let freed = operator.json(&words("deadletter discard --queue freed --free-reference --yes")).await;
-    assert_eq!(freed["changed"], 1, "{freed:#}");
-    until_state(&operator, &text(&add("b", "right-b").await["jobId"]), &["completed"]).await;
-    assert_eq!(add("a", "right-a").await["existing"], true, "only the selected job has freed its reference");
-    operator.must(&["deadletter", "discard", &early, "--free-reference"]).await;
-    until_state(&operator, &text(&add("a", "right-a").await["jobId"]), &["completed"]).await;
+    for (id, decision) in [("a", Some("discard")), ("b", None), ("c", Some("resolve"))] {
+        let job = text(&add(id, "wrong").await["jobId"]);
+        until_state(&operator, &job, &["dead_lettered"]).await;
+        if let Some(decision) = decision {
+            operator.must(&["deadletter", decision, &job]).await;
+        }
+        assert_eq!(add(id, "early").await["existing"], true, "{id}");
+    }
+    for expected in [2, 0] {
+        let freed = operator.json(&words("deadletter discard --queue freed --free-reference --yes")).await;
+        assert_eq!((&freed["matched"], &freed["changed"]), (&json!(expected), &json!(expected)), "{freed:#}");
+    }
+    for id in ["a", "b"] {
+        until_state(&operator, &text(&add(id, &format!("right-{id}")).await["jobId"]), &["completed"]).await;
+    }
+    assert_eq!(add("c", "right-c").await["existing"], true, "its work was done by hand");
     assert_eq!(service.ledger().keys.keys().collect::<Vec<_>>(), ["right-a", "right-b"]);
 }
 

@@ -66,7 +66,8 @@ pub struct Change {
     /// The note of `resolve` and `discard`.
     #[serde(default)]
     pub note: String,
-    /// For `discard`: free the references of the jobs, so that their items can be added again.
+    /// For `discard`: free the references of the jobs, so that their items can be added again. A filter without `unresolved`
+    /// then also selects the jobs that were discarded earlier and still have their references.
     #[serde(default)]
     pub free_reference: bool,
     /// For `retry`: repeat all steps, also completed ones.
@@ -91,10 +92,20 @@ impl Change {
         let (jobs, note, free_reference, from_beginning, corrections, limit, page, retry) = Default::default();
         Self { action, filter, jobs, note, free_reference, from_beginning, corrections, limit, page, retry }
     }
+
+    /// The conditions of the jobs that it changes, unless it names them.
+    ///
+    /// # Errors
+    /// `InvalidInput` if the filter names a state of other jobs.
+    pub fn selected(&self) -> Result<Option<Conditions>, Error> {
+        let Some(filter) = self.filter.clone() else { return Ok(None) };
+        let with_discarded = self.free_reference && !filter.unresolved;
+        Conditions { with_discarded, ..filter }.narrowed(self.action).map(Some)
+    }
 }
 
 async fn change(calls: Calls, change: Change) -> Result<ChangedJobs, Error> {
-    let filter = change.filter.map(|conditions| conditions.narrowed(change.action)).transpose()?;
+    let filter = change.selected()?;
     let action = match (change.action, change.free_reference) {
         (action, false) => v1::JobsAction::from(action),
         (Action::Discard, true) => v1::JobsAction::DiscardAndFree,

@@ -35,6 +35,9 @@ pub struct Conditions {
     pub schedule: Text,
     /// Omit dead-lettered jobs that were resolved, discarded or retried.
     pub unresolved: bool,
+    /// With `unresolved`: keep the discarded jobs that still have their references.
+    #[serde(skip)]
+    pub with_discarded: bool,
 }
 
 impl Conditions {
@@ -62,6 +65,7 @@ impl From<Conditions> for v1::JobFilter {
             error: conditions.error.0,
             schedule: conditions.schedule.0,
             unresolved: conditions.unresolved,
+            with_discarded: conditions.with_discarded,
         }
     }
 }

@@ -115,12 +115,12 @@ impl<Input: DeserializeOwned, Output: 'static> Operation<Input, Output> {
     /// # Errors
     /// Those of that request.
     pub async fn call_with_json(&self, calls: Calls, mut input: Map<String, Value>) -> Result<Output, Error> {
+        // `call` checks this too, but a caller without permission must not get errors about the input.
         calls.admit(self.method)?;
         check_names(&AnyOperation::named(self.name)?.input, &input)?;
         let calls = self.select_site(calls, &mut input)?;
-        let reword = calls.rewording();
-        let running = (self.run)(calls, parse(Value::Object(input))?);
-        running.await.map_err(reword)
+        let running = self.call(calls, parse(Value::Object(input))?);
+        running.await
     }
 }
 

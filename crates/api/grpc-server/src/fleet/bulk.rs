@@ -261,8 +261,7 @@ pub(crate) fn check(request: &v1::ChangeJobsRequest) -> Result<(), Error> {
         return Err(refused(format!("the note is longer than {NOTE_BYTES_MAX} bytes")));
     }
     let has_condition = request.filter.as_ref().is_some_and(|filter| {
-        let any = v1::JobFilter { unresolved: filter.unresolved, ..v1::JobFilter::default() };
-        *filter != any
+        v1::JobFilter { unresolved: false, with_discarded: false, ..filter.clone() } != v1::JobFilter::default()
     });
     match request.action() {
         v1::JobsAction::Unspecified => Err(refused("no action given")),

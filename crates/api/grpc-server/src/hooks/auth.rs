@@ -89,9 +89,8 @@ fn signature(text: &str) -> Option<Vec<u8>> {
 /// Checks a JSON Web Token with HS256 (RFC 7519).
 fn check_token(token: &str, key: &[u8], audience: Option<&str>, now: Timestamp) -> Result<(), &'static str> {
     // `jsonwebtoken::decode` would refuse the header of senders that write `kid` as a number.
-    let claims: Value = dangerous::insecure_decode_claims(token).map_err(|_| MALFORMED)?;
     let (signed, signature) = token.rsplit_once('.').ok_or(MALFORMED)?;
-    let head = URL_SAFE_NO_PAD.decode(signed.split('.').next().unwrap_or_default()).map_err(|_| MALFORMED)?;
+    let head = URL_SAFE_NO_PAD.decode(signed.split_once('.').ok_or(MALFORMED)?.0).map_err(|_| MALFORMED)?;
     if serde_json::from_slice::<Value>(&head).map_err(|_| MALFORMED)?["alg"] != "HS256" {
         return Err("the token is not signed with HS256");
     }
@@ -99,6 +98,7 @@ fn check_token(token: &str, key: &[u8], audience: Option<&str>, now: Timestamp) 
     if !DecodingKey::from_secret(key).and_then(verify).map_err(|_| MALFORMED)? {
         return Err("the signature of the token is wrong");
     }
+    let claims: Value = dangerous::insecure_decode_claims(token).map_err(|_| MALFORMED)?;
     let time = |name: &str| match &claims[name] {
         Value::Null => Ok(None),
         time => time.as_f64().map(Some).ok_or(MALFORMED),

@@ -78,6 +78,7 @@ fn filter(given: &v1::JobFilter) -> Result<Filter, Error> {
         error: text(&given.error.to_lowercase()),
         schedule: text(&given.schedule),
         is_unresolved: given.unresolved,
+        with_discarded: given.with_discarded,
     })
 }
 

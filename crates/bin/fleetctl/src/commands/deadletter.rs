@@ -100,7 +100,7 @@ pub(crate) enum Command {
         /// Reason, for the record
         #[arg(long, default_value = "")]
         note: String,
-        /// Free the references of the jobs, so that the corrected items can be added
+        /// Free the references of the jobs, also of those that were discarded earlier, so that the corrected items can be added
         #[arg(long)]
         free_reference: bool,
     },
@@ -165,17 +165,13 @@ impl Which {
         Ok(Change { jobs: self.jobs.clone(), note, ..Change::new(action, self.filter()?) })
     }
 
-    /// The filter for the selected jobs. `None` if they are named.
+    /// The filter for the selected jobs; each action omits those with a decision. `None` if they are named.
     fn filter(&self) -> Result<Option<Conditions>, Failure> {
         match (self.jobs.is_empty(), self.selection.is_empty()) {
             (true, true) if !self.all => Err(invalid("no job selected")
                 .with_next_step("Name jobs, select them with a flag such as `--queue`, or add `--all`.")
                 .into()),
-            (true, _) => Ok(Some(Conditions {
-                state: vec![STATE.to_owned()],
-                unresolved: true,
-                ..self.selection.filter_to_change()?
-            })),
+            (true, _) => Ok(Some(Conditions { state: vec![STATE.to_owned()], ..self.selection.filter_to_change()? })),
             (false, true) => Ok(None),
             (false, false) => Err(invalid("jobs are selected either by id or by their properties, not by both").into()),
         }

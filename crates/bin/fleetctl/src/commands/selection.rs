@@ -165,7 +165,7 @@ pub(crate) async fn change(
     if per_second.is_some_and(|rate| rate.is_nan() || rate <= 0.0) {
         return Err(invalid("the rate must be greater than 0").into());
     }
-    let filter = change.filter.clone().unwrap_or_default().narrowed(change.action)?;
+    let filter = change.selected()?.unwrap_or_default();
     let count = session.call(count(&calls, filter)).await?;
     let jobs = if count == 1 { "1 job".to_owned() } else { format!("{count} jobs") };
     let mut total = ChangedJobs { matched: 0, changed: 0, errors: Vec::new(), left: Vec::new(), next: None };

@@ -65,6 +65,12 @@ pub fn by_reference(state: &impl StateRead, queue: &str, reference: &str) -> Res
     state.get(&REFERENCES, &(queue.to_owned(), reference.to_owned()))
 }
 
+/// Whether `job`, which belongs to `namespace`, has got a reference and still has it.
+pub fn has_reference(state: &impl StateRead, job: JobId, namespace: &str) -> Result<bool, Error> {
+    let Some(Terms { queue, reference: Some(reference), .. }) = terms(state, job)? else { return Ok(false) };
+    Ok(holder(state, &queue, namespace, &reference)? == Some(job))
+}
+
 /// The job of `namespace` that has this reference in a queue.
 pub fn holder(state: &impl StateRead, queue: &str, namespace: &str, reference: &str) -> Result<Option<JobId>, Error> {
     let key = (reference.to_owned(), queue.to_owned(), namespace.to_owned());

@@ -6,7 +6,7 @@ use fleet_core::{JobId, Timestamp};
 use serde_json::Value;
 
 use super::Listed;
-use crate::record::{Content, DEFAULT_QUEUE, Ending, JobSpec, JobState};
+use crate::record::{Content, DEFAULT_QUEUE, Ending, JobSpec, JobState, ResolutionKind};
 use crate::state::tables::JOB_SPECS;
 use crate::state::{approvals, children, jobs, queues};
 use crate::{Error, StateRead};
@@ -42,6 +42,8 @@ pub struct Filter {
     pub schedule: Option<String>,
     /// Only jobs about which no operator has decided.
     pub is_unresolved: bool,
+    /// With `is_unresolved`: also discarded jobs that still have their references.
+    pub with_discarded: bool,
 }
 
 impl Filter {
@@ -79,13 +81,17 @@ impl Filter {
         if self.parent.is_some() && children::parent(state, id)?.map(|parent| parent.job) != self.parent {
             return Ok(None);
         }
-        if self.is_unresolved && job.state().is_ended() && queues::resolution(state, id)?.is_some() {
+        let decision = if self.is_unresolved && job.state().is_ended() { queues::resolution(state, id)? } else { None };
+        if decision.as_ref().is_some_and(|decision| !self.with_discarded || decision.kind != ResolutionKind::Discarded)
+        {
             return Ok(None);
         }
         let Some(spec) = state.get(&JOB_SPECS, &id)? else {
             return Err(Error::corrupt("jobs_by_state", format!("job {id} has no row")));
         };
-        let matches = self.wants_spec(&spec) && self.wants_error(state, id, job)?;
+        let matches = self.wants_spec(&spec)
+            && self.wants_error(state, id, job)?
+            && (decision.is_none() || queues::has_reference(state, id, &spec.workflow.namespace)?);
         Ok(matches.then_some(spec))
     }
 
