@@ -1,7 +1,5 @@
 //! The server `sheet`: reads spreadsheets and changes xlsx files. It does not calculate formulas.
 
-mod area;
-mod book;
 mod edit;
 mod preserve;
 mod read;
@@ -12,6 +10,7 @@ mod write;
 use std::io::Cursor;
 use std::path::Path;
 
+use fleet_tables::{area, book, find_sheet};
 use fleet_tool_server::files::{disk, stateless};
 use fleet_tool_server::{Failure, Server, Toolset};
 
@@ -40,11 +39,4 @@ fn load(path: &Path, expanded_bytes_max: usize) -> Result<Vec<u8>, Failure> {
         }
         _ => Ok(bytes),
     }
-}
-
-/// The position of the sheet `wanted`. Spreadsheet programs ignore the case of names.
-fn find_sheet(names: &[String], wanted: &str) -> Option<usize> {
-    let plain = |name: &str| name.trim().to_lowercase();
-    let similar = || names.iter().position(|name| plain(name) == plain(wanted));
-    names.iter().position(|name| name == wanted).or_else(similar)
 }

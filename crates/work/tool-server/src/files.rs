@@ -3,14 +3,12 @@
 //! The public modules also serve the other servers that read and write files or tables.
 
 mod content;
-pub mod csv;
 pub mod disk;
 mod folders;
 mod pack;
 mod records;
 pub mod reserved;
 pub mod table;
-mod text;
 mod unpack;
 
 use serde_json::Value;

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::io::{Cursor, Write};
 
 use calamine::{Reader, SheetType, Xlsx};
+use fleet_tables::value::to_json;
 use serde_json::Value;
 use zip::write::SimpleFileOptions;
 use zip::{ZipArchive, ZipWriter};
 
 use super::area::Position;
 use super::book::{SETTINGS_PART, damaged, settings};
-use super::value::to_json;
 
 /// The settings of calculation that change results or references. The mode is not among them: removed results need an
 /// automatic calculation.

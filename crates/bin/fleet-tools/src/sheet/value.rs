@@ -1,14 +1,10 @@
-//! Converts between the values of cells and JSON. Dates and times are ISO 8601 text in JSON.
+//! Converts JSON to the values of cells. Dates and times are ISO 8601 text in JSON.
 
-use calamine::{Data, ExcelDateTime};
-use jiff::SignedDuration;
+use fleet_tables::value::{DAY_SECONDS, INTEGER_MAX};
 use jiff::civil::{DateTime, Time, date};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-/// Spreadsheet programs keep 15 digits of a number.
-const INTEGER_MAX: u64 = 999_999_999_999_999;
 const TEXT_CHARACTERS_MAX: usize = 32_767;
-const DAY_SECONDS: f64 = 86_400.0;
 
 /// What a workflow writes to a cell.
 #[derive(Clone, Debug, PartialEq)]
@@ -75,39 +71,6 @@ pub(super) fn escaped(text: &str) -> String {
         if is_escape(&text.as_bytes()[at..]) { "_x005F_" } else { &text[at..at + one.len_utf8()] }
     };
     text.char_indices().map(part).collect()
-}
-
-pub(super) fn to_json(data: Data) -> Value {
-    match data {
-        Data::Empty => Value::Null,
-        Data::Bool(flag) => flag.into(),
-        Data::Int(number) => number.into(),
-        Data::Float(number) if number.fract() == 0.0 && number.abs() <= INTEGER_MAX as f64 => (number as i64).into(),
-        Data::Float(number) => json!(number),
-        Data::String(text) => text.into(),
-        Data::Error(error) => error.to_string().into(),
-        Data::DateTime(time) => serial_text(&time).into(),
-        Data::DateTimeIso(text) => text.trim_end_matches("T00:00:00").into(),
-        Data::DurationIso(text) => text.parse().map_or(text, |span: SignedDuration| clock(span.as_secs_f64())).into(),
-    }
-}
-
-fn serial_text(time: &ExcelDateTime) -> String {
-    if time.is_duration() || time.as_f64() < 1.0 {
-        return clock(time.as_f64() * DAY_SECONDS);
-    }
-    let (year, month, day, hour, minute, second, milli) = time.to_ymd_hms_milli();
-    let Ok(day) = jiff::civil::Date::new(year as i16, month as i8, day as i8) else { return time.as_f64().to_string() };
-    // LibreOffice saves 15 digits, so 08:00:00 may arrive as 07:59:59.999.
-    let seconds = i64::from(hour) * 3600 + i64::from(minute) * 60 + i64::from(second) + i64::from(milli >= 500);
-    let time = day.to_datetime(Time::midnight()).saturating_add(SignedDuration::from_secs(seconds));
-    time.to_string().trim_end_matches("T00:00:00").to_owned()
-}
-
-/// A time of day or a duration, such as `36:30:00`.
-fn clock(seconds: f64) -> String {
-    let (sign, seconds) = (if seconds < 0.0 { "-" } else { "" }, seconds.abs().round() as u64);
-    format!("{sign}{:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
 }
 
 /// Spreadsheet programs reject a whole file for one such cell.

@@ -106,7 +106,7 @@ fn change(existing: Option<&[u8]>, arguments: Write) -> Result<(Vec<u8>, Value),
 
 /// A workbook, and the position of its first visible sheet.
 fn open(bytes: &[u8]) -> Result<(Workbook, usize), String> {
-    let first_visible = Book::open(bytes, "xlsx")?.first_visible();
+    let first_visible = Book::open(bytes).map_err(|error| error.to_string())?.first_visible();
     let book = umya_spreadsheet::reader::xlsx::read_reader(Cursor::new(bytes), true).map_err(damaged)?;
     for sheet in book.sheet_collection() {
         // The library would save them as ordinary formulas, which have other results.

@@ -7,13 +7,14 @@ use std::path::{Path, PathBuf};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use encoding_rs::UTF_8;
+use fleet_tables::{cell_text, text};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::disk::{self, cannot, refuse};
-use super::table::cell_text;
-use super::{RESULT_BYTES_MAX, bounded, text};
+use super::table::explain;
+use super::{RESULT_BYTES_MAX, bounded};
 use crate::{FILE_BYTES_MAX, Failure, File, Reply};
 
 /// How much of a file `append` reads to detect its encoding.
@@ -110,7 +111,7 @@ pub(super) fn read(ReadFile { path, format, encoding }: ReadFile) -> Result<Valu
     let bytes = disk::read(&path, 4 * RESULT_BYTES_MAX)?;
     let decode = || {
         text::decode(&bytes, encoding.as_deref())
-            .map_err(|reason| refuse("read", &path, format!("{reason}; `format: base64` returns its bytes")))
+            .map_err(|error| refuse("read", &path, format!("{}; `format: base64` returns its bytes", explain(&error))))
     };
     let (content, encoding) = match format {
         Format::Base64 => (STANDARD.encode(&bytes).into(), None),
@@ -129,6 +130,7 @@ pub(super) fn read(ReadFile { path, format, encoding }: ReadFile) -> Result<Valu
 pub(super) fn write(WriteFile { path, content, format, encoding }: WriteFile) -> Result<Value, Failure> {
     let label = encoding.as_deref();
     let encode = |text: &str| text::encode(text, label.map_or(Ok(UTF_8), text::named)?, label, true);
+    let encode = |text: &str| encode(text).map_err(|error| explain(&error));
     let bytes = match format.unwrap_or(if content.is_string() { Format::Text } else { Format::Json }) {
         Format::Text => encode(&cell_text(&content)),
         Format::Json => encode(&format!("{content:#}\n")),
@@ -154,7 +156,7 @@ pub(super) fn append(Append { path, content, encoding }: Append) -> Result<Value
     let label = encoding.as_deref();
     let encoding = label.map_or_else(|| text::detect(&sample), text::named);
     let bytes = encoding.and_then(|encoding| text::encode(&cell_text(&content), encoding, label, sample.is_empty()));
-    let bytes = bytes.map_err(|reason| refuse("write", &path, reason))?;
+    let bytes = bytes.map_err(|error| refuse("write", &path, explain(&error)))?;
     disk::make_parent(&path)?;
     let mut file = OpenOptions::new().create(true).append(true).open(&path).map_err(failed)?;
     file.write_all(&bytes).and_then(|()| file.sync_all()).map_err(failed)?;

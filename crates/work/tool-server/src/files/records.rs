@@ -3,14 +3,14 @@
 use std::path::PathBuf;
 
 use encoding_rs::UTF_8;
+use fleet_tables::csv::{self, Csv};
+use fleet_tables::{BYTES_MAX, Options, text};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::csv::{self, Csv};
 use super::disk::{self, refuse};
-use super::table::{self, Record, Table};
-use super::text;
+use super::table::{self, Record, explain};
 use crate::Failure;
 
 #[derive(Deserialize, JsonSchema)]
@@ -61,19 +61,18 @@ pub(super) struct WriteCsv {
 
 pub(super) fn read(arguments: ReadCsv) -> Result<Value, Failure> {
     let ReadCsv { path, header, first_row, separator, encoding, offset, limit } = arguments;
-    let refused = |reason| refuse("read", &path, reason);
-    let separator = separator.as_deref().map(parse_separator).transpose().map_err(refused)?;
-    let csv = Csv::parse(&disk::read(&path, csv::BYTES_MAX)?, encoding.as_deref(), separator).map_err(refused)?;
-    let table = Table::new(csv.rows, header.unwrap_or(true), first_row).map_err(refused)?;
-    let mut result = table.page(offset, limit, &json!(""))?;
-    result["separator"] = char::from(csv.separator).to_string().into();
-    result["encoding"] = csv.encoding.name().to_lowercase().into();
+    let options = Options { header, first_row, separator, encoding, ..Options::default() };
+    let table = fleet_tables::read(&disk::read(&path, BYTES_MAX)?, &options);
+    let table = table.map_err(|error| refuse("read", &path, explain(&error)))?;
+    let (separator, encoding) = (json!(table.separator), json!(table.encoding));
+    let mut result = table::page(table, offset, limit, &json!(""))?;
+    (result["separator"], result["encoding"]) = (separator, encoding);
     Ok(result)
 }
 
 pub(super) fn write(arguments: WriteCsv) -> Result<Value, Failure> {
     let (path, count) = (arguments.path.clone(), arguments.rows.len());
-    let mut bytes = if arguments.append && path.exists() { disk::read(&path, csv::BYTES_MAX)? } else { Vec::new() };
+    let mut bytes = if arguments.append && path.exists() { disk::read(&path, BYTES_MAX)? } else { Vec::new() };
     let added = continuation(&bytes, arguments).map_err(|reason| refuse("write", &path, reason))?;
     bytes.extend(added);
     disk::write(&path, &bytes)?;
@@ -83,7 +82,7 @@ pub(super) fn write(arguments: WriteCsv) -> Result<Value, Failure> {
 /// The bytes to add after `existing`.
 fn continuation(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String> {
     let WriteCsv { rows, columns, header, separator, encoding, excel, formulas, .. } = arguments;
-    let mut csv = Csv::parse(existing, encoding.as_deref(), separator.as_deref().map(parse_separator).transpose()?)?;
+    let mut csv = Csv::parse(existing, encoding.as_deref(), separator.as_deref()).map_err(|error| explain(&error))?;
     let mut columns = columns.unwrap_or_else(|| table::keys(&rows));
     let mut lines = Vec::new();
     let mut width = None;
@@ -119,12 +118,5 @@ fn continuation(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String>
     }
     let added = csv::format(&lines, csv.separator, csv.line_break, formulas);
     text::encode(&format!("{start}{added}"), csv.encoding, encoding.as_deref(), existing.is_empty())
-}
-
-fn parse_separator(text: &str) -> Result<u8, String> {
-    match text.as_bytes() {
-        b"tab" | b"\\t" => Ok(b'\t'),
-        [byte] if !b"\"\r\n\0".contains(byte) => Ok(*byte),
-        _ => Err(format!("`{text}` is not a separator; give one character such as `;`, or `tab`")),
-    }
+        .map_err(|error| explain(&error))
 }

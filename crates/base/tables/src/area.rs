@@ -3,27 +3,35 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 
-const COLUMNS_MAX: u32 = 16_384;
-const ROWS_MAX: u32 = 1_048_576;
+/// Most columns in a sheet.
+pub const COLUMNS_MAX: u32 = 16_384;
+/// Most rows in a sheet.
+pub const ROWS_MAX: u32 = 1_048_576;
 
 /// A cell. Both numbers start at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Position {
-    pub(super) row: u32,
-    pub(super) column: u32,
+pub struct Position {
+    /// Its row.
+    pub row: u32,
+    /// Its column.
+    pub column: u32,
 }
 
 /// A rectangle of cells.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Area {
-    pub(super) rows: RangeInclusive<u32>,
-    pub(super) columns: RangeInclusive<u32>,
+pub struct Area {
+    /// Its rows.
+    pub rows: RangeInclusive<u32>,
+    /// Its columns.
+    pub columns: RangeInclusive<u32>,
 }
 
 impl Position {
-    pub(super) const FIRST: Self = Self { row: 1, column: 1 };
+    /// The cell A1.
+    pub const FIRST: Self = Self { row: 1, column: 1 };
 
-    pub(super) fn parse(text: &str) -> Result<Self, String> {
+    /// Reads an address such as `B2`.
+    pub fn parse(text: &str) -> Result<Self, String> {
         match corner(text) {
             Some((Some(column), Some(row))) => Ok(Self { row, column }),
             _ => Err(format!("`{text}` is not a cell; give one such as B2")),
@@ -31,7 +39,7 @@ impl Position {
     }
 
     /// The cell so many rows down and columns to the right.
-    pub(super) fn moved(self, rows: usize, columns: usize) -> Result<Self, String> {
+    pub fn moved(self, rows: usize, columns: usize) -> Result<Self, String> {
         let add = |start: u32, count, max| u32::try_from(start as usize + count).ok().filter(|sum| *sum <= max);
         match (add(self.row, rows, ROWS_MAX), add(self.column, columns, COLUMNS_MAX)) {
             (Some(row), Some(column)) => Ok(Self { row, column }),
@@ -40,7 +48,7 @@ impl Position {
     }
 
     /// In the order of the library that writes files.
-    pub(super) fn pair(self) -> (u32, u32) {
+    pub fn pair(self) -> (u32, u32) {
         (self.column, self.row)
     }
 }
@@ -57,10 +65,11 @@ impl fmt::Display for Position {
 }
 
 impl Area {
-    pub(super) const ALL: Self = Self { rows: 1..=ROWS_MAX, columns: 1..=COLUMNS_MAX };
+    /// A whole sheet.
+    pub const ALL: Self = Self { rows: 1..=ROWS_MAX, columns: 1..=COLUMNS_MAX };
 
     /// Reads `B2`, `A1:C9`, `A:C`, `A3:C` or `2:5`.
-    pub(super) fn parse(text: &str) -> Option<Self> {
+    pub fn parse(text: &str) -> Option<Self> {
         let Some((start, end)) = text.split_once(':') else {
             let Position { row, column } = Position::parse(text).ok()?;
             return Some(Self { rows: row..=row, columns: column..=column });
@@ -73,7 +82,8 @@ impl Area {
         Some(Self { rows: span(top, bottom, ROWS_MAX), columns: span(left, right, COLUMNS_MAX) })
     }
 
-    pub(super) fn contains(&self, position: Position) -> bool {
+    /// Whether the cell lies in it.
+    pub fn contains(&self, position: Position) -> bool {
         self.rows.contains(&position.row) && self.columns.contains(&position.column)
     }
 }

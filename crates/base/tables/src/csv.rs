@@ -3,11 +3,7 @@
 use encoding_rs::Encoding;
 use serde_json::Value;
 
-use super::table::{CELLS_MAX, Row, cell_text};
-use super::text;
-
-/// Largest CSV file, in bytes.
-pub const BYTES_MAX: usize = 64 << 20;
+use crate::{CELLS_MAX, Error, Row, cell_text, text};
 
 /// In the order of preference. Commas are last because they also occur in numbers.
 const SEPARATORS: [u8; 4] = *b"\t;|,";
@@ -21,10 +17,14 @@ const END: &str = "\0";
 pub struct Csv {
     /// Its rows, numbered by their first line.
     pub rows: Vec<Row>,
-    pub(super) separator: u8,
-    pub(super) encoding: &'static Encoding,
-    pub(super) line_break: &'static str,
-    pub(super) has_final_break: bool,
+    /// The character between values.
+    pub separator: u8,
+    /// Its encoding.
+    pub encoding: &'static Encoding,
+    /// The end of its lines.
+    pub line_break: &'static str,
+    /// Whether its last line is ended.
+    pub has_final_break: bool,
 }
 
 impl Csv {
@@ -32,11 +32,12 @@ impl Csv {
     ///
     /// # Errors
     /// The reason, if it is not text, is incomplete or has too many cells.
-    pub fn parse(bytes: &[u8], encoding: Option<&str>, separator: Option<u8>) -> Result<Self, String> {
+    pub fn parse(bytes: &[u8], encoding: Option<&str>, separator: Option<&str>) -> Result<Self, Error> {
+        let separator = separator.map(parse_separator).transpose().map_err(Error::invalid)?;
         let (whole, encoding) = text::decode(bytes, encoding)?;
         let (declared, text) = without_declaration(&whole);
         let separator = separator.or(declared).unwrap_or_else(|| detect_separator(text));
-        let mut rows = rows(text, separator, if declared.is_some() { 2 } else { 1 })?;
+        let mut rows = rows(text, separator, if declared.is_some() { 2 } else { 1 }).map_err(Error::invalid)?;
         remove_padding(&mut rows);
         let has_final_break = whole.is_empty() || whole.ends_with(['\n', '\r']);
         if let [first, .., before, last] = rows.as_slice()
@@ -45,7 +46,7 @@ impl Csv {
             && last.cells.len() < before.cells.len()
             && rows[..rows.len() - 1].iter().all(|row| row.cells.len() == first.cells.len())
         {
-            return Err(format!("it ends in the middle of row {}; it may be incomplete", last.number));
+            return Err(Error::invalid(format!("it ends in the middle of row {}; it may be incomplete", last.number)));
         }
         let line_break = if whole.contains("\r\n") { "\r\n" } else { "\n" };
         Ok(Self { rows, separator, encoding, line_break, has_final_break })
@@ -53,7 +54,7 @@ impl Csv {
 }
 
 /// Formats rows. Unless `formulas` are wanted, an apostrophe precedes text that a spreadsheet program would run.
-pub(super) fn format(rows: &[Vec<Value>], separator: u8, line_break: &str, formulas: bool) -> String {
+pub fn format(rows: &[Vec<Value>], separator: u8, line_break: &str, formulas: bool) -> String {
     let separator = char::from(separator).to_string();
     let field = |value: &Value, is_alone: bool| {
         let text = cell_text(value);
@@ -69,7 +70,7 @@ pub(super) fn format(rows: &[Vec<Value>], separator: u8, line_break: &str, formu
 }
 
 /// The text that [`format()`] has received, if it has added an apostrophe.
-pub(super) fn without_apostrophe(text: String) -> String {
+pub fn without_apostrophe(text: String) -> String {
     text.strip_prefix('\'').filter(|rest| is_formula(rest)).map(str::to_owned).unwrap_or(text)
 }
 
@@ -144,4 +145,12 @@ fn rows(text: &str, separator: u8, first_line: usize) -> Result<Vec<Row>, String
         rows.push(Row { number, cells: record.iter().map(Value::from).collect() });
     }
     Err(format!("a quote in row {number} is not closed; the file may be incomplete"))
+}
+
+fn parse_separator(text: &str) -> Result<u8, String> {
+    match text.as_bytes() {
+        b"tab" | b"\\t" => Ok(b'\t'),
+        [byte] if !b"\"\r\n\0".contains(byte) => Ok(*byte),
+        _ => Err(format!("`{text}` is not a separator; give one character such as `;`, or `tab`")),
+    }
 }

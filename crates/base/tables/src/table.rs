@@ -1,0 +1,94 @@
+//! The result of reading a file: rows, the names of their columns, and how the file was understood.
+
+use serde_json::Value;
+
+/// The rows of a file that are not blank, and the names of their columns.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Table {
+    /// Unique names, none of them empty; `None` without a header.
+    pub columns: Option<Vec<String>>,
+    /// The rows below the header. A row of CSV has fewer cells than there are columns if its line has fewer values.
+    pub rows: Vec<Row>,
+    /// The kind of file.
+    pub format: Format,
+    /// The encoding of a text file, in lower case.
+    pub encoding: Option<String>,
+    /// The separator of CSV.
+    pub separator: Option<char>,
+    /// The name of the sheet.
+    pub sheet: Option<String>,
+    /// The line or row of the header, from 1.
+    pub header_row: Option<usize>,
+}
+
+/// A kind of file.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Format {
+    /// Text with separators. All values are text.
+    #[default]
+    Csv,
+    /// An xlsx, xlsm, xlsb, xls or ods file. Values have types, and an empty cell is `null`.
+    Workbook,
+    /// A web page with a table. Values are text, and an empty cell is `null`.
+    Html,
+}
+
+/// A row of a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Row {
+    /// Its line or row number, from 1.
+    pub number: usize,
+    /// Its values.
+    pub cells: Vec<Value>,
+}
+
+impl Format {
+    /// Its name in results.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Csv => "csv",
+            Self::Workbook => "workbook",
+            Self::Html => "html",
+        }
+    }
+}
+
+impl Row {
+    /// The number of cells that are not blank.
+    pub fn filled(&self) -> usize {
+        self.cells.iter().filter(|cell| !is_blank(cell)).count()
+    }
+
+    /// The number of cells up to the last one that is not blank.
+    pub(crate) fn used(&self) -> usize {
+        self.cells.iter().rposition(|cell| !is_blank(cell)).map_or(0, |last| last + 1)
+    }
+}
+
+/// A value as text: nothing for `null`, a string without quotes, and JSON for the rest.
+pub fn cell_text(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+/// Names for columns: trimmed, `column3` for a blank third cell, and `name_2` for a repeated name.
+pub fn unique_names(cells: &[Value]) -> Vec<String> {
+    let mut uses = std::collections::HashMap::new();
+    let name = |(index, cell): (usize, &Value)| {
+        let mut name = if is_blank(cell) { format!("column{}", index + 1) } else { cell_text(cell).trim().to_owned() };
+        while let Some(count) = uses.get_mut(&name) {
+            *count += 1;
+            name = format!("{name}_{count}");
+        }
+        uses.insert(name.clone(), 1_usize);
+        name
+    };
+    cells.iter().enumerate().map(name).collect()
+}
+
+pub(crate) fn is_blank(cell: &Value) -> bool {
+    cell.is_null() || cell.as_str().is_some_and(|text| text.trim().is_empty())
+}
