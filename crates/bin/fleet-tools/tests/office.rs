@@ -6,6 +6,11 @@ mod libreoffice;
 mod pdf;
 mod sheet;
 mod sql;
+mod workbook_append;
+mod workbook_cells;
+mod workbook_judges;
+mod workbook_results;
+mod xlsx;
 
 use std::path::Path;
 

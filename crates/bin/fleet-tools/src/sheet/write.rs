@@ -1,28 +1,45 @@
-//! The tool `write`. It changes a workbook in memory and then replaces the file.
+//! The tool `write`. It changes the XML that a call affects, copies everything else, and then replaces the file.
+//!
+//! There is no model of the whole workbook, so features that this code does not know cannot get lost. Each step reads
+//! the parts that it needs from the package in memory, and puts them back. The file is untouched if a step fails.
 
-use std::collections::BTreeSet;
-use std::io::Cursor;
+mod append;
+mod area_index;
+mod changes;
+mod columns;
+mod content;
+mod formula;
+mod growth;
+mod inputs;
+mod package;
+mod placement;
+mod reference;
+mod render;
+mod rewrite;
+mod stale;
+mod strings;
+mod styles;
+mod table;
+mod workbook;
+mod worksheet;
+mod xml;
+
 use std::path::PathBuf;
 
+use fleet_tables::BYTES_MAX;
+use fleet_tables::area::{Area, Position};
 use fleet_tool_server::Failure;
 use fleet_tool_server::files::disk::{self, refuse};
-use fleet_tool_server::files::table::{self, Record};
+use fleet_tool_server::files::table::{Record, keys};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
-use umya_spreadsheet::{CellFormulaValues, Column, Workbook};
 
-use super::area::Position;
-use super::book::{Book, damaged, has_placeholders};
-use super::edit::{Editor, Rows, position};
-use super::preserve::{require_same_cells, with_calculation};
-use super::stale::{Formula, stale};
-use super::{find_sheet, load};
+use self::changes::{Changes, Rows};
+use self::package::Package;
+use self::render::Effects;
+use self::workbook::Workbook;
 use crate::isolate::{DOCUMENT_TIME_MAX, isolate};
-
-/// The library needs about 20 times as much memory.
-const EXPANDED_BYTES_MAX: usize = 64 << 20;
-const NAME_CHARACTERS_MAX: usize = 31;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -53,7 +70,7 @@ pub(super) struct Write {
 pub(super) fn write(arguments: Write) -> Result<Value, Failure> {
     let path = arguments.path.clone();
     let existing = match (disk::extension(&path).as_str(), path.exists()) {
-        ("xlsx" | "xlsm", true) => Some(load(&path, EXPANDED_BYTES_MAX)?),
+        ("xlsx" | "xlsm", true) => Some(disk::read(&path, BYTES_MAX)?),
         ("xlsx", false) => None,
         _ => return Err(refuse("write", &path, "this tool writes xlsx files; for CSV, use `files.writeCsv`")),
     };
@@ -68,123 +85,42 @@ pub(super) fn write(arguments: Write) -> Result<Value, Failure> {
 /// The new content of the file, and the result of the tool.
 fn change(existing: Option<&[u8]>, arguments: Write) -> Result<(Vec<u8>, Value), String> {
     let Write { path, sheet, cells, rows, at, append, columns, header, clear } = arguments;
-    let (mut book, first_visible) =
-        existing.map_or_else(|| Ok((umya_spreadsheet::new_file_empty_worksheet(), 0)), open)?;
-    let index = select(&mut book, sheet.as_deref(), first_visible)?;
-    let (is_1904, widths) = (book.date1904(), columns_with_width(&book));
-    let mut editor = Editor::new(book.sheet_mut(index).map_err(damaged)?, is_1904);
+    let mut book = existing.map_or_else(Workbook::new, |bytes| Workbook::open(Package::open(bytes)?))?;
+    let sheet = book.select(sheet.as_deref())?;
+    let (mut changes, mut effects) = (Changes::default(), Effects::default());
     if clear {
-        editor.clear();
+        render::clear(&mut book, sheet, &mut effects)?;
     }
     let count = rows.as_ref().map_or(0, Vec::len);
     if let Some(records) = rows {
-        let columns = columns.unwrap_or_else(|| table::keys(&records));
+        let columns = columns.unwrap_or_else(|| keys(&records));
         let rows = Rows { records, columns, header: header.unwrap_or(true) };
         match (append, at) {
             (true, Some(_)) => return Err("give either `at` or `append`".to_owned()),
-            (true, None) => editor.append(rows)?,
-            (false, at) => editor.put(at.as_deref().map_or(Ok(Position::FIRST), Position::parse)?, rows)?,
+            (true, None) => append::append(&mut book, sheet, rows, &mut changes, &mut effects)?,
+            (false, at) => changes.put(at.as_deref().map_or(Ok(Position::FIRST), Position::parse)?, rows)?,
         }
     }
     for (address, value) in cells {
-        editor.set(Position::parse(&address)?, value)?;
+        changes.set(Position::parse(&address)?, value)?;
     }
-    let Editor { written, changed, .. } = editor;
-    let changed = changed.iter().map(|column| (index, *column)).collect();
-    forget_stale_results(&mut book, changed, existing.is_some_and(has_placeholders));
-    restore_default_widths(&mut book, &widths);
-    let mut bytes = Vec::new();
-    umya_spreadsheet::writer::xlsx::write_writer(&book, &mut bytes).map_err(|error| error.to_string())?;
-    let name = names(&book).swap_remove(index);
-    drop(book);
-    if let Some(old) = existing {
-        bytes = with_calculation(old, bytes)?;
-        require_same_cells(old, &bytes, |sheet, cell| sheet == name && (clear || written.contains(&cell)))?;
-    }
-    Ok((bytes, json!({"path": path, "sheet": name, "range": bounds(&written), "count": count})))
+    let range = changes.range.as_ref().map(reference::address);
+    let lost_columns = table::follow_cells(&mut book, sheet, &mut changes, &mut effects)?;
+    render::save(&mut book, sheet, changes, &mut effects)?;
+    table::require_unused(&mut book, &lost_columns)?;
+    settle(&mut book, sheet, effects)?;
+    let result = json!({"path": path, "sheet": book.sheets[sheet].name, "range": range, "count": count});
+    Ok((book.package.finish()?, result))
 }
 
-/// A workbook, and the position of its first visible sheet.
-fn open(bytes: &[u8]) -> Result<(Workbook, usize), String> {
-    let first_visible = Book::open(bytes).map_err(|error| error.to_string())?.first_visible();
-    let book = umya_spreadsheet::reader::xlsx::read_reader(Cursor::new(bytes), true).map_err(damaged)?;
-    for sheet in book.sheet_collection() {
-        // The library would save them as ordinary formulas, which have other results.
-        let mut cells = sheet.cells().into_iter();
-        let array =
-            cells.find(|cell| cell.formula_obj().is_some_and(|it| *it.formula_type() == CellFormulaValues::Array));
-        if let Some(cell) = array {
-            let (name, cell) = (sheet.name(), position(cell));
-            return Err(format!(
-                "{name}!{cell} has an array formula, which this tool cannot keep; write to another file"
-            ));
-        }
+/// Brings the rest of the workbook in line with a changed sheet.
+fn settle(book: &mut Workbook, sheet: usize, effects: Effects) -> Result<(), String> {
+    let changed: Vec<(usize, Area)> = effects.changed.into_iter().map(|area| (sheet, area)).collect();
+    if stale::remove_results(book, changed)? || effects.has_changed_formulas {
+        book.request_calculation()?;
     }
-    Ok((book, first_visible))
-}
-
-fn names(book: &Workbook) -> Vec<String> {
-    book.sheet_collection().iter().map(|sheet| sheet.name().to_owned()).collect()
-}
-
-/// The position of the sheet to change. Creates it if it is missing.
-fn select(book: &mut Workbook, wanted: Option<&str>, default: usize) -> Result<usize, String> {
-    let names = names(book);
-    let found = wanted.map_or((default < names.len()).then_some(default), |wanted| find_sheet(&names, wanted));
-    if let Some(index) = found {
-        return Ok(index);
+    if effects.has_changed_formulas {
+        book.forget_calculation_chain()?;
     }
-    let name = wanted.unwrap_or("Sheet1");
-    let is_forbidden = |one: char| one.is_control() || r"\/?*[]:".contains(one);
-    if !(1..=NAME_CHARACTERS_MAX).contains(&name.chars().count())
-        || name.contains(is_forbidden)
-        || name.trim_matches('\'') != name
-    {
-        return Err(format!(
-            r"the name of a sheet has 1 to {NAME_CHARACTERS_MAX} characters, and none of \ / ? * [ ] :"
-        ));
-    }
-    book.new_sheet(name).map_err(|error| error.to_string())?;
-    if names.is_empty() {
-        book.set_active_sheet(0);
-    }
-    Ok(names.len())
-}
-
-/// Removes the results that may be wrong now. Spreadsheet programs calculate missing results when they open the file.
-fn forget_stale_results(book: &mut Workbook, changed: BTreeSet<(usize, u32)>, are_all_stale: bool) {
-    let (names, mut formulas) = (names(book), Vec::new());
-    for (index, sheet) in book.sheet_collection().iter().enumerate() {
-        let cells = sheet.cells().into_iter().filter(|cell| cell.is_formula());
-        formulas.extend(cells.map(|cell| Formula::new(index, position(cell), cell.formula(), &names)));
-    }
-    for Formula { sheet, position, .. } in if are_all_stale { formulas } else { stale(formulas, changed) } {
-        book.sheet_collection_mut()[sheet].cell_mut(position.pair()).set_formula_result_blank();
-    }
-}
-
-/// The sheets and columns that have their own width.
-fn columns_with_width(book: &Workbook) -> BTreeSet<(usize, u32)> {
-    let sheets = book.sheet_collection().iter().enumerate();
-    sheets
-        .flat_map(|(index, sheet)| sheet.column_dimensions().iter().map(move |column| (index, column.col_num())))
-        .collect()
-}
-
-/// The library gives each column that it touches its own default width instead of that of the sheet.
-fn restore_default_widths(book: &mut Workbook, before: &BTreeSet<(usize, u32)>) {
-    let added = Column::default().width();
-    for (index, sheet) in book.sheet_collection_mut().iter_mut().enumerate() {
-        sheet
-            .column_dimensions_mut()
-            .retain(|column| before.contains(&(index, column.col_num())) || column.width() != added);
-    }
-}
-
-/// The smallest range that contains all `cells`.
-fn bounds(cells: &BTreeSet<Position>) -> Option<String> {
-    let columns = || cells.iter().map(|cell| cell.column);
-    let start = Position { row: cells.first()?.row, column: columns().min()? };
-    let end = Position { row: cells.last()?.row, column: columns().max()? };
-    Some(format!("{start}:{end}"))
+    strings::erase_unused(book, effects.released_texts)
 }

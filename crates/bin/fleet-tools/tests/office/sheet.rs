@@ -1,7 +1,6 @@
 //! The server `sheet`, with files that LibreOffice writes and reads.
 
 use std::fs;
-use std::io::{Cursor, Write};
 use std::path::Path;
 
 use serde_json::json;
@@ -9,6 +8,7 @@ use tempfile::TempDir;
 
 use super::client;
 use super::libreoffice::LibreOffice;
+use super::xlsx::{SHEET, WORKBOOK, Xlsx, element};
 use crate::client::Client;
 
 const INVALID: &str = "validation 400";
@@ -64,7 +64,9 @@ fn libreoffice_and_the_tools_read_each_other() {
         office.convert(&["a.fods", "array.fods"], format, ".");
         check_reading(&mut sheet, office.path(), &format!("a.{format}"));
     }
-    sheet.fails("write", json!({"path": "array.xlsx", "cells": {"A5": 1}}), INVALID, "S!A1 has an array formula");
+    sheet.call("write", json!({"path": "array.xlsx", "cells": {"A5": 1}}));
+    sheet.fails("write", json!({"path": "array.xlsx", "cells": {"B1": 1}}), INVALID, "array formula in A1:B1");
+    let before = Xlsx::load(&office.path().join("a.xlsx"));
     check_stale_results(&mut sheet);
     let rows = json!([{"text": "=1+1", "day": {"date": "2025-01-02"}, "sum": {"formula": "=1+1"}, "id": 1234567890123456789_u64}]);
     sheet.call("write", json!({"path": "new.xlsx", "sheet": "New", "rows": rows}));
@@ -75,13 +77,9 @@ fn libreoffice_and_the_tools_read_each_other() {
     assert!(orders.ends_with("Zoë & Co;31.03.2025;1.50;TRUE;8:00;3;ok\n007;01.04.2025;4.00;;;;\n"), "{orders}");
     assert_eq!(shown("a-All sums.csv"), "5.5;6.5\n");
     assert_eq!(shown("new-New.csv"), "text;day;sum;id\n=1+1;2025-01-02;2;1234567890123456789\n");
-    let book = umya_spreadsheet::reader::xlsx::read(office.path().join("a.xlsx")).expect("a workbook");
-    let orders = book.sheet(0).expect("a sheet");
-    assert!(orders.column_dimension("A").expect("a column").width() > 30.0);
-    assert_eq!(
-        orders.style("C4").background_color().map(umya_spreadsheet::Color::argb_str).as_deref(),
-        Some("FFFFFF00")
-    );
+    let (old, new) = (before.part(SHEET), Xlsx::load(&office.path().join("a.xlsx")));
+    assert_eq!(element(new.part(SHEET), "<cols", "</cols>"), element(old, "<cols", "</cols>"));
+    assert_eq!(new.cell("C4"), before.cell("C3").replace("C3", "C4").replace(r#" t="n""#, "").replace("1.5", "4"));
 }
 
 fn check_reading(sheet: &mut Client, folder: &Path, path: &str) {
@@ -148,83 +146,12 @@ fn rejected_write_leaves_the_file_unchanged() {
 }
 
 #[test]
-fn appended_rows_extend_a_table_and_its_filter() {
-    let folder = TempDir::new().expect("a folder");
-    let (path, mut book) = (folder.path().join("a.xlsx"), umya_spreadsheet::new_file());
-    let first = book.sheet_mut(0).expect("a sheet");
-    first.cell_mut("A1").set_value("a");
-    first.cell_mut("A2").set_value("1");
-    let mut table = umya_spreadsheet::Table::new("Orders", ("A1", "A2"));
-    table.add_column(umya_spreadsheet::TableColumn::new("a"));
-    table.set_auto_filter("A1:A2");
-    first.add_table(table);
-    umya_spreadsheet::writer::xlsx::write(&book, &path).expect("it is written");
-    client("sheet", folder.path()).call("write", json!({"path": path, "append": true, "rows": [{"a": 2}, {"a": 3}]}));
-    let book = umya_spreadsheet::reader::xlsx::read(&path).expect("a workbook");
-    let table = &book.sheet(0).expect("a sheet").tables()[0];
-    assert_eq!([table.area().1.to_string(), table.auto_filter().range().range()], ["A4", "A1:A4"]);
-}
-
-#[test]
 fn placeholder_results_of_libraries_are_not_returned() {
     let folder = TempDir::new().expect("a folder");
-    write_xml(&folder.path().join("a.xlsx"), r#"fullCalcOnLoad="1""#, r#"<c r="A1"><f>1+1</f><v>0</v></c>"#);
+    let file = Xlsx::new(&["=1+1"]).replace(WORKBOOK, "<calcPr", r#"<calcPr fullCalcOnLoad="1""#);
+    file.save(&folder.path().join("a.xlsx"));
     let mut sheet = client("sheet", folder.path());
     sheet.fails("read", json!({"path": "a.xlsx"}), INVALID, "A1 has no current result");
     sheet.call("write", json!({"path": "a.xlsx", "cells": {"B1": 1}}));
     sheet.fails("read", json!({"path": "a.xlsx"}), INVALID, "A1 has no current result");
-}
-
-#[test]
-fn columns_keep_the_default_width_unless_dates_need_more() {
-    let folder = TempDir::new().expect("a folder");
-    let path = folder.path().join("a.xlsx");
-    client("sheet", folder.path()).call("write", json!({"path": path, "rows": [[1, {"date": "2025-01-02"}]]}));
-    let book = umya_spreadsheet::reader::xlsx::read(&path).expect("a workbook");
-    let columns = book.sheet(0).expect("a sheet").column_dimensions();
-    assert_eq!(columns.iter().map(|column| (column.col_num(), column.width())).collect::<Vec<_>>(), [(2, 11.0)]);
-}
-
-#[test]
-fn write_refuses_to_damage_other_cells() {
-    let folder = TempDir::new().expect("a folder");
-    let (path, mut sheet) = (folder.path().join("a.xlsx"), client("sheet", folder.path()));
-    let rows = [
-        "<c><v>1</v></c><c><v>2</v></c>",
-        r#"<c r="A1" t="d"><v>2025-03-31T00:00:00</v></c>"#,
-        r#"<c r="A1" t="inlineStr"><is><r><t>one</t></r><r><t>two</t></r></is></c>"#,
-    ];
-    for cells in rows {
-        write_xml(&path, "", cells);
-        let before = fs::read(&path).expect("a file");
-        sheet.fails("write", json!({"path": path, "cells": {"C3": 1}}), INVALID, "cannot keep Sheet1!A1");
-        assert_eq!(fs::read(&path).expect("a file"), before);
-    }
-}
-
-#[test]
-fn write_keeps_the_settings_of_calculation() {
-    let folder = TempDir::new().expect("a folder");
-    let (path, settings) = (folder.path().join("a.xlsx"), r#"iterate="1" iterateDelta="1E-4" fullPrecision="0""#);
-    write_xml(&path, settings, "");
-    client("sheet", folder.path()).call("write", json!({"path": path, "cells": {"C3": 1}}));
-    let mut archive = zip::ZipArchive::new(fs::File::open(path).expect("a file")).expect("an archive");
-    let xml = std::io::read_to_string(archive.by_name("xl/workbook.xml").expect("a part")).expect("XML");
-    assert!(xml.contains(&format!("<calcPr {settings} ")), "{xml}");
-}
-
-/// Writes a workbook as other libraries do, with these attributes of `calcPr` and these cells in its first row.
-fn write_xml(path: &Path, calculation: &str, cells: &str) {
-    let mut bytes = Vec::new();
-    umya_spreadsheet::writer::xlsx::write_writer(&umya_spreadsheet::new_file(), &mut bytes).expect("it is written");
-    let mut from = zip::ZipArchive::new(Cursor::new(bytes)).expect("an archive");
-    let mut to = zip::ZipWriter::new(fs::File::create(path).expect("a file"));
-    for index in 0..from.len() {
-        let part = from.by_index(index).expect("a part");
-        to.start_file(part.name(), zip::write::SimpleFileOptions::default()).expect("a part");
-        let text = std::io::read_to_string(part).expect("XML").replace("<calcPr", &format!("<calcPr {calculation}"));
-        let text = text.replace("<sheetData/>", &format!(r#"<sheetData><row r="1">{cells}</row></sheetData>"#));
-        to.write_all(text.as_bytes()).expect("it is written");
-    }
-    to.finish().expect("an archive");
 }

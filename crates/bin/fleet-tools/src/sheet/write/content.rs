@@ -4,6 +4,8 @@ use fleet_tables::value::{DAY_SECONDS, INTEGER_MAX};
 use jiff::civil::{DateTime, Time, date};
 use serde_json::Value;
 
+use super::formula;
+
 const TEXT_CHARACTERS_MAX: usize = 32_767;
 
 /// What a workflow writes to a cell.
@@ -21,10 +23,10 @@ pub(super) enum Content {
 impl Content {
     pub(super) fn new(value: Value) -> Result<Self, String> {
         let tagged = |tag| value.as_object().filter(|members| members.len() == 1)?.get(tag)?.as_str();
-        if let Some(formula) = tagged("formula") {
-            return match formula.trim().trim_start_matches('=') {
+        if let Some(text) = tagged("formula") {
+            return match text.trim().trim_start_matches('=') {
                 "" => Err("the formula is empty".to_owned()),
-                formula => checked(formula.to_owned()).map(Self::Formula),
+                text => formula::check(text).and_then(|()| checked(text.to_owned())).map(Self::Formula),
             };
         }
         if let Some(text) = tagged("date") {
@@ -54,23 +56,6 @@ pub(super) fn parse_date(text: &str) -> Option<DateTime> {
 pub(super) fn serial(time: DateTime, is_1904: bool) -> f64 {
     let epoch = if is_1904 { date(1904, 1, 1) } else { date(1899, 12, 30) };
     time.duration_since(epoch.to_datetime(Time::midnight())).as_secs_f64() / DAY_SECONDS
-}
-
-/// Whether a number format such as `dd.mm.yyyy` shows a date.
-pub(super) fn is_date_format(code: &str) -> bool {
-    let mut outside_literals = code.split(['"', '[', ']']).step_by(2);
-    outside_literals.any(|part| ["yy", "dd", "mmm", "d-m", "m/d"].iter().any(|mark| part.to_lowercase().contains(mark)))
-}
-
-/// In a file, `_x0041_` stands for `A`. So text of this form needs an escaped underscore.
-pub(super) fn escaped(text: &str) -> String {
-    let is_escape = |rest: &[u8]| {
-        rest.starts_with(b"_x") && rest.get(6) == Some(&b'_') && rest[2..6].iter().all(u8::is_ascii_hexdigit)
-    };
-    let part = |(at, one): (usize, char)| {
-        if is_escape(&text.as_bytes()[at..]) { "_x005F_" } else { &text[at..at + one.len_utf8()] }
-    };
-    text.char_indices().map(part).collect()
 }
 
 /// Spreadsheet programs reject a whole file for one such cell.

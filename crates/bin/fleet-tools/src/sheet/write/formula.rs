@@ -1,0 +1,185 @@
+//! Splits the text of a formula into tokens, to find and to change its references. It does not evaluate anything.
+
+use std::ops::Range;
+
+use fleet_tables::area::Position;
+
+use super::reference::Reference;
+
+const CHARACTERS_MAX: usize = 8192;
+
+pub(super) struct Token<'a> {
+    /// The text before a `!`, without quotes: a sheet, `First:Last`, or `[1]Sheet` of another file.
+    pub(super) sheet: Option<String>,
+    pub(super) kind: Kind<'a>,
+    /// Without the sheet.
+    span: Range<usize>,
+}
+
+pub(super) enum Kind<'a> {
+    Reference(Reference),
+    Name(&'a str),
+    Function(&'a str),
+    /// A part of a table: its name, which may be missing inside the table, and the rest with its brackets.
+    Table(&'a str, &'a str),
+    /// A number, a text, a truth value or an error.
+    Literal,
+    /// An operator, a bracket, or a quote without its partner.
+    Sign(char),
+}
+
+pub(super) fn tokens(formula: &str) -> impl Iterator<Item = Token<'_>> {
+    let mut rest = formula;
+    std::iter::from_fn(move || {
+        rest = rest.trim_start();
+        let sheet = sheet_length(rest).map(|length| {
+            let name = &rest[..length];
+            rest = &rest[length + 1..];
+            let unquoted = name.strip_prefix('\'').and_then(|name| name.strip_suffix('\''));
+            unquoted.unwrap_or(name).replace("''", "'")
+        });
+        let (start, (kind, length)) = (formula.len() - rest.len(), next(rest)?);
+        rest = &rest[length..];
+        Some(Token { sheet, kind, span: start..start + length })
+    })
+}
+
+/// The formula with other references. `change` also gets the sheet of each, and returns `None` for a lost one.
+pub(super) fn with_references(
+    formula: &str,
+    mut change: impl FnMut(Option<&str>, Reference) -> Option<Reference>,
+) -> String {
+    let (mut result, mut copied) = (String::new(), 0);
+    for Token { sheet, kind, span } in tokens(formula) {
+        let Kind::Reference(old) = kind else { continue };
+        let new = change(sheet.as_deref(), old);
+        if new != Some(old) {
+            result += &formula[copied..span.start];
+            result += &new.map_or_else(|| "#REF!".to_owned(), |new| new.to_string());
+            copied = span.end;
+        }
+    }
+    result + &formula[copied..]
+}
+
+/// The formula after a copy `from` one cell `to` another.
+pub(super) fn copied(formula: &str, from: Position, to: Position) -> String {
+    with_references(formula, |_, reference| reference.copied(from, to))
+}
+
+/// The references of a formula to its own sheet.
+pub(super) fn local_references(formula: &str) -> impl Iterator<Item = Reference> {
+    tokens(formula).filter_map(|token| match token {
+        Token { sheet: None, kind: Kind::Reference(reference), .. } => Some(reference),
+        _ => None,
+    })
+}
+
+/// The columns and the keywords such as `#Totals` between the brackets of [`Kind::Table`], in lower case.
+pub(super) fn table_items(brackets: &str) -> (Vec<String>, Vec<String>) {
+    let (mut columns, mut keywords, mut start) = (Vec::new(), Vec::new(), None);
+    let (mut item, mut characters) = (String::new(), brackets.char_indices());
+    while let Some((at, one)) = characters.next() {
+        match one {
+            '\'' => item.extend(characters.next().map(|(_, escaped)| escaped)),
+            '[' => (item, start) = (String::new(), Some(at + 1)),
+            ']' => match start.take().filter(|_| !item.is_empty()) {
+                Some(start) if brackets[start..].starts_with('#') => keywords.push(item.to_lowercase()),
+                Some(_) => columns.push(item.to_lowercase()),
+                None => {}
+            },
+            _ => item.push(one),
+        }
+    }
+    (columns, keywords)
+}
+
+/// Fails for the common mistakes that make Excel report the whole file as damaged.
+pub(super) fn check(formula: &str) -> Result<(), String> {
+    const UNPAIRED: &str = "a bracket or quote in the formula has no partner";
+    if formula.encode_utf16().count() > CHARACTERS_MAX {
+        return Err(format!("the formula has more than {CHARACTERS_MAX} characters"));
+    }
+    let mut open = Vec::new();
+    for token in tokens(formula) {
+        let problem = match token.kind {
+            Kind::Sign(bracket @ ('(' | '{')) => {
+                open.push(if bracket == '(' { ')' } else { '}' });
+                continue;
+            }
+            Kind::Sign(bracket @ (')' | '}')) if open.pop() != Some(bracket) => UNPAIRED,
+            Kind::Sign('"' | '\'' | '[' | ']') => UNPAIRED,
+            Kind::Sign(';') if open.last() != Some(&'}') => "separate the arguments in the formula with `,`, not `;`",
+            Kind::Table(_, brackets) if brackets.starts_with("[@") => {
+                "files have no `[@Column]` in formulas; write `Table[[#This Row],[Column]]`"
+            }
+            _ => continue,
+        };
+        return Err(problem.to_owned());
+    }
+    if open.is_empty() { Ok(()) } else { Err(UNPAIRED.to_owned()) }
+}
+
+/// The token at the start of `text`, and its length.
+fn next(text: &str) -> Option<(Kind<'_>, usize)> {
+    let first = text.chars().next()?;
+    let (word, rest) = text.split_at(word_length(text));
+    if let Some(length) = brackets_length(rest) {
+        return Some((Kind::Table(word, &rest[..length]), word.len() + length));
+    }
+    let range = || {
+        let length = word.len() + 1 + word_length(rest.strip_prefix(':')?);
+        let reference = Reference::parse(&text[..length]).filter(|_| !text[length..].starts_with(['(', '[', '!']))?;
+        Some((Kind::Reference(reference), length))
+    };
+    let is_literal = || matches!(first, '0'..='9' | '.') || ["TRUE", "FALSE"].contains(&&*word.to_uppercase());
+    Some(match first {
+        '"' => quoted_length(text, '"').map_or((Kind::Sign(first), 1), |length| (Kind::Literal, length)),
+        '#' if text.starts_with("#N/A") => (Kind::Literal, 4),
+        '#' => (Kind::Literal, 1 + word_length(&text[1..])),
+        _ if word.is_empty() => (Kind::Sign(first), first.len_utf8()),
+        _ if rest.starts_with('(') => (Kind::Function(word), word.len()),
+        _ => range().unwrap_or_else(|| {
+            let other = || if is_literal() { Kind::Literal } else { Kind::Name(word) };
+            (Reference::parse(word).map_or_else(other, Kind::Reference), word.len())
+        }),
+    })
+}
+
+/// The length of the sheet at the start of `text`, without its `!`.
+fn sheet_length(text: &str) -> Option<usize> {
+    let length = quoted_length(text, '\'').unwrap_or_else(|| {
+        let file = brackets_length(text).unwrap_or(0);
+        let first = file + word_length(&text[file..]);
+        text[first..].strip_prefix(':').filter(|_| first > 0).map_or(first, |last| first + 1 + word_length(last))
+    });
+    (length > 0 && text[length..].starts_with('!')).then_some(length)
+}
+
+fn word_length(text: &str) -> usize {
+    let is_letter = |one: char| one.is_ascii_alphanumeric() || !one.is_ascii() || "_.\\$?".contains(one);
+    text.find(|one| !is_letter(one)).unwrap_or(text.len())
+}
+
+/// The length of the quoted text at the start of `text`, in which two quotes stand for one.
+fn quoted_length(text: &str, quote: char) -> Option<usize> {
+    let mut length = 0;
+    while let Some(rest) = text[length..].strip_prefix(quote) {
+        length += rest.find(quote)? + 2;
+    }
+    (length > 0).then_some(length)
+}
+
+/// The length of the nested square brackets at the start of `text`, in which `'` escapes a character.
+fn brackets_length(text: &str) -> Option<usize> {
+    let (mut depth, mut characters) = (1, text.strip_prefix('[')?.char_indices());
+    loop {
+        match characters.next()? {
+            (_, '\'') => _ = characters.next(),
+            (_, '[') => depth += 1,
+            (at, ']') if depth == 1 => return Some(at + 2),
+            (_, ']') => depth -= 1,
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! The tables of a sheet. Their parts repeat the header and the total row, and Excel reports a difference as damage.
+
+use std::collections::HashSet;
+use std::ops::RangeInclusive;
+
+use fleet_tables::area::{Area, Position};
+
+use super::changes::{Changes, Entry};
+use super::content::Content;
+use super::formula::{Kind, table_items, tokens};
+use super::reference::address;
+use super::render::Effects;
+use super::rewrite::rewrite_formulas;
+use super::strings::{decoded, encoded};
+use super::workbook::Workbook;
+use super::worksheet::area_of;
+use super::xml::{Element, Patch, Tag, damaged, escaped};
+
+const NAME_CHARACTERS_MAX: usize = 255;
+
+#[derive(Clone)]
+pub(super) struct Table {
+    pub(super) part: String,
+    pub(super) sheet: usize,
+    pub(super) name: String,
+    /// With the header and the total row.
+    pub(super) area: Area,
+    has_header: bool,
+    pub(super) has_total: bool,
+    pub(super) columns: Vec<Column>,
+}
+
+#[derive(Clone)]
+pub(super) struct Column {
+    pub(super) name: String,
+    /// The formula for new rows as it would be in the first row, and whether it is an array formula.
+    pub(super) formula: Option<(String, bool)>,
+}
+
+/// The former name of a renamed column.
+pub(super) struct LostColumn {
+    table: String,
+    column: String,
+}
+
+impl Table {
+    pub(super) fn all_on(book: &Workbook, sheet: usize) -> Result<Vec<Self>, String> {
+        let links = book.package.relationships(&book.sheets[sheet].part)?;
+        let parts = links.into_iter().filter(|link| link.kind == "table").map(|link| link.part);
+        parts.map(|part| Self::parse(&book.package.read(&part)?, part, sheet)).collect()
+    }
+
+    fn parse(source: &str, part: String, sheet: usize) -> Result<Self, String> {
+        let root = Element::parse(source)?;
+        let column = |column: &Element| {
+            let formula = column.child("calculatedColumnFormula").filter(|formula| !formula.inner_xml().is_empty());
+            Column {
+                name: decoded(&column.attribute("name").unwrap_or_default()),
+                formula: formula.map(|formula| (formula.text().into_owned(), formula.flag("array"))),
+            }
+        };
+        Ok(Self {
+            area: area_of(&root).ok_or_else(|| damaged(format!("the table in `{part}` has no range")))?,
+            part,
+            sheet,
+            name: root.attribute("displayName").unwrap_or_default().into_owned(),
+            has_header: root.number("headerRowCount") != Some(0_u32),
+            has_total: root.number::<u32>("totalsRowCount").is_some_and(|count| count > 0),
+            columns: root.items("tableColumns").iter().map(column).collect(),
+        })
+    }
+
+    pub(super) fn header(&self) -> Option<Area> {
+        let row = *self.area.rows.start();
+        self.has_header.then(|| Area { rows: row..=row, columns: self.area.columns.clone() })
+    }
+
+    /// The rows between the header and the total row.
+    pub(super) fn body(&self) -> RangeInclusive<u32> {
+        self.area.rows.start() + u32::from(self.has_header)..=self.area.rows.end() - u32::from(self.has_total)
+    }
+
+    /// Adds `count` rows to the table and to its filter.
+    pub(super) fn grow(&mut self, book: &mut Workbook, count: u32) -> Result<(), String> {
+        self.area.rows = *self.area.rows.start()..=self.area.rows.end() + count;
+        let filtered = Area { rows: *self.area.rows.start()..=*self.body().end(), ..self.area.clone() };
+        book.package.edit(&self.part, |root, patch| {
+            patch.set_tag(root, &root.tag().with("ref", address(&self.area)));
+            if let Some(filter) = root.child("autoFilter") {
+                patch.set_tag(filter, &filter.tag().with("ref", address(&filtered)));
+            }
+            Ok(())
+        })
+    }
+
+    /// The names of the columns after `changes`. A header contains only text, so numbers become text.
+    fn new_names(&self, changes: &mut Changes) -> Result<Vec<String>, String> {
+        let mut names: Vec<_> = self.columns.iter().map(|column| column.name.clone()).collect();
+        for (column, name) in self.area.columns.clone().zip(&mut names).filter(|_| self.has_header) {
+            let position = Position { row: *self.area.rows.start(), column };
+            *name = match changes.entry(position) {
+                None => continue,
+                Some(Entry::Content(Content::Text(text))) => text.clone(),
+                Some(Entry::Content(Content::Number(number))) => number.to_string(),
+                Some(_) => String::new(),
+            };
+            if !(1..=NAME_CHARACTERS_MAX).contains(&name.encode_utf16().count()) {
+                return Err(format!(
+                    "{position} names a column of the table `{}`; write a text of 1 to {NAME_CHARACTERS_MAX} characters",
+                    self.name
+                ));
+            }
+            changes.enter(position, Entry::Label(name.clone()));
+        }
+        let mut seen = HashSet::new();
+        match names.iter().find(|name| !seen.insert(name.to_lowercase())) {
+            Some(name) => Err(format!("the table `{}` would have two columns `{name}`; use another name", self.name)),
+            None => Ok(names),
+        }
+    }
+}
+
+/// Updates the tables of a sheet whose header or total row is changed.
+pub(super) fn follow_cells(
+    book: &mut Workbook,
+    sheet: usize,
+    changes: &mut Changes,
+    effects: &mut Effects,
+) -> Result<Vec<LostColumn>, String> {
+    let mut lost = Vec::new();
+    for table in Table::all_on(book, sheet)? {
+        let names = table.new_names(changes)?;
+        let lowercase: HashSet<_> = names.iter().map(|name| name.to_lowercase()).collect();
+        let gone = table.columns.iter().filter(|column| !lowercase.contains(&column.name.to_lowercase()));
+        lost.extend(gone.map(|column| LostColumn { table: table.name.clone(), column: column.name.clone() }));
+        if table.columns.iter().map(|column| &column.name).ne(&names) {
+            effects.changed.push(table.area.clone());
+        }
+        book.package.edit(&table.part, |root, patch| {
+            let columns = root.items("tableColumns").iter().zip(&table.columns).zip(&names);
+            for (column, ((element, old), name)) in table.area.columns.clone().zip(columns) {
+                let total = match changes.entry(Position { row: *table.area.rows.end(), column }) {
+                    Some(Entry::Content(content)) => Some(content),
+                    _ => effects.is_cleared.then_some(&Content::Blank),
+                };
+                let renamed = || element.tag().with("name", attribute_text(name));
+                match total.filter(|_| table.has_total) {
+                    Some(content) => set_total(element, renamed(), content, patch),
+                    None if old.name != *name => patch.set_tag(element, &renamed()),
+                    None => {}
+                }
+            }
+            // The mark of a table whose only row is a placeholder.
+            let is_filled = |column| changes.entry(Position { row: *table.body().start(), column }).is_some();
+            if root.flag("insertRow") && table.area.columns.clone().any(is_filled) {
+                patch.set_tag(root, &root.tag().without(&["insertRow"]));
+            }
+            Ok(())
+        })?;
+    }
+    Ok(lost)
+}
+
+/// Fails if a formula needs one of the `lost` columns.
+pub(super) fn require_unused(book: &mut Workbook, lost: &[LostColumn]) -> Result<(), String> {
+    if lost.is_empty() {
+        return Ok(());
+    }
+    rewrite_formulas(book, &|_, text| {
+        for token in tokens(text) {
+            let Kind::Table(name, brackets) = token.kind else { continue };
+            let is_used = |lost: &&LostColumn| {
+                (name.is_empty() || name.to_lowercase() == lost.table.to_lowercase())
+                    && table_items(brackets).0.contains(&lost.column.to_lowercase())
+            };
+            if let Some(LostColumn { table, column }) = lost.iter().find(is_used) {
+                return Err(format!(
+                    "a formula uses the column `{column}` of the table `{table}`; \
+                     keep its name, or rename it in a spreadsheet program"
+                ));
+            }
+        }
+        Ok(text.to_owned())
+    })
+}
+
+/// Describes the new `content` of the total row in the element of its column.
+fn set_total(column: &Element, tag: Tag, content: &Content, patch: &mut Patch) {
+    let tag = tag.without(&["totalsRowLabel", "totalsRowFunction"]);
+    let (tag, formula) = match content {
+        Content::Text(text) => (tag.with("totalsRowLabel", attribute_text(text)), String::new()),
+        Content::Formula(text) => {
+            (tag.with("totalsRowFunction", "custom"), column.new_tag("totalsRowFormula").around(&escaped(text)))
+        }
+        _ => (tag, String::new()),
+    };
+    let others = column.children.iter().filter(|child| !child.name().ends_with("Formula")).map(Element::xml);
+    let first = column.child("calculatedColumnFormula").map_or("", Element::xml);
+    patch.replace(column, tag.around(&format!("{first}{formula}{}", others.collect::<String>())));
+}
+
+/// A parser would turn line breaks and tabs in an attribute into spaces.
+fn attribute_text(text: &str) -> String {
+    encoded(text).replace('\n', "_x000a_").replace('\r', "_x000d_").replace('\t', "_x0009_")
+}

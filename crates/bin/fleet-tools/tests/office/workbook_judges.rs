@@ -1,0 +1,90 @@
+//! openpyxl, LibreOffice and a byte comparison judge what `sheet.write` does to the workbooks of other programs.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::json;
+
+use super::client;
+use super::libreoffice::LibreOffice;
+use crate::client::installed;
+
+/// All sheets, with the results of their formulas.
+const AS_TEXT: &str = "csv:Text - txt - csv (StarCalc):59,34,76,1,,0,false,true,false,false,false,-1";
+
+#[test]
+#[ignore = "slow; needs FLEET_PUBLIC_FILES, openpyxl and LibreOffice"]
+fn one_cell_changes_in_each_public_workbook() {
+    let folder = PathBuf::from(std::env::var_os("FLEET_PUBLIC_FILES").expect("FLEET_PUBLIC_FILES is set"));
+    check_one_cell(&LibreOffice::new(), &folder.join("workbooks"));
+}
+
+#[test]
+#[ignore = "slow; needs XlsxWriter, openpyxl and LibreOffice"]
+fn one_cell_changes_in_files_of_other_programs() {
+    let office = LibreOffice::new();
+    python(&office, &["create", "."]);
+    office.convert(&["report.xlsx"], "xlsx", "saved");
+    fs::rename(office.path().join("saved/report.xlsx"), office.path().join("libreoffice.xlsx")).expect("it is saved");
+    check_one_cell(&office, office.path());
+}
+
+#[test]
+#[ignore = "slow; needs XlsxWriter and LibreOffice"]
+fn libreoffice_calculates_the_totals_of_a_grown_table() {
+    let office = LibreOffice::new();
+    python(&office, &["create", "."]);
+    office.convert(&["report.xlsx"], "xlsx", "saved");
+    fs::rename(office.path().join("saved/report.xlsx"), office.path().join("saved.xlsx")).expect("it is saved");
+    let mut sheet = client("sheet", office.path());
+    for path in ["report.xlsx", "saved.xlsx"] {
+        let rows = json!([{"Item": "c", "Qty": 5}]);
+        sheet.call(
+            "write",
+            json!({"path": path, "sheet": "P&L", "append": true, "rows": rows, "cells": {"B2": 3, "B3": 4}}),
+        );
+    }
+    office.convert(&["report.xlsx", "saved.xlsx"], AS_TEXT, "shown");
+    for name in ["report", "saved"] {
+        let shown = |sheet| fs::read_to_string(office.path().join(format!("shown/{name}-{sheet}.csv"))).unwrap();
+        let table: Vec<_> = shown("P&L").lines().map(|line| line.trim_end_matches(';').to_owned()).collect();
+        assert_eq!(table, ["Item;Qty;Double", "a;3;6", "b;4;8", "c;5;10", "Total;12;24"], "{name}");
+        assert_eq!(shown("Sums"), "12;24;12\n120;240;120\n13;25;13\n", "{name}");
+    }
+}
+
+/// Writes one cell into a copy of each workbook in `originals`.
+fn check_one_cell(office: &LibreOffice, originals: &Path) {
+    let paths = fs::read_dir(originals).expect("a folder").map(|entry| entry.expect("a file").file_name());
+    let names: Vec<_> = paths.filter_map(|name| Some(name.to_str()?.strip_suffix(".xlsx")?.to_owned())).collect();
+    assert!(!names.is_empty());
+    fs::create_dir(office.path().join("changed")).expect("a folder");
+    let mut sheet = client("sheet", office.path());
+    let (mut files, mut texts) = (Vec::new(), Vec::new());
+    for name in &names {
+        let path = format!("changed/{name}.xlsx");
+        let original = fs::read(originals.join(format!("{name}.xlsx"))).expect("a workbook");
+        fs::write(office.path().join(&path), original).expect("a copy");
+        let result = sheet.call("write", json!({"path": path, "cells": {"AZ200": "robot"}}));
+        texts.push(format!("shown/{name}-{}.csv", result["sheet"].as_str().expect("a name")));
+        files.push(path);
+    }
+    let judged = python(office, &["judge", originals.to_str().expect("UTF-8"), "changed"]);
+    assert_eq!(judged.trim(), names.len().to_string());
+    office.convert(&files.iter().map(String::as_str).collect::<Vec<_>>(), AS_TEXT, "shown");
+    for name in texts {
+        let text = fs::read_to_string(office.path().join(&name)).unwrap_or_else(|error| panic!("{name}: {error}"));
+        assert!(text.ends_with(";robot\n"), "{name}");
+    }
+}
+
+/// Runs `workbooks.py` in the folder of `office`, and returns its output.
+fn python(office: &LibreOffice, arguments: &[&str]) -> String {
+    let packages = std::env::var_os("FLEET_OFFICE_DIR").expect("FLEET_OFFICE_DIR is set; run .ci/install");
+    let mut command = Command::new(installed("python3"));
+    command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/office/workbooks.py")).args(arguments);
+    let output = command.env("PYTHONPATH", packages).current_dir(office.path()).output().expect("it starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
