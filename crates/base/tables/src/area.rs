@@ -9,7 +9,7 @@ pub const COLUMNS_MAX: u32 = 16_384;
 pub const ROWS_MAX: u32 = 1_048_576;
 
 /// A cell. Both numbers start at 1.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position {
     /// Its row.
     pub row: u32,

@@ -1,28 +1,54 @@
 //! A workbook that is open for reading.
+//!
+//! The library `calamine` reads the cells. It does not bound its memory, and it does not tell which rows are hidden. So a
+//! module for each format walks the file first.
 
-use std::io::{Cursor, Read};
+mod mask;
+mod ods;
+mod package;
+mod xls;
+mod xlsx;
 
-use calamine::{Data, DataRef, Reader, SheetVisible, Sheets, Xls, XlsError, Xlsx, XlsxError};
+use std::io::Cursor;
+
+use calamine::{
+    Data, DataRef, Dimensions, Ods, Range, Reader, Sheet, SheetType, SheetVisible, Xls, XlsError, XlsOptions, Xlsb,
+    Xlsx, XlsxError,
+};
+
+pub use xlsx::{SETTINGS_PART, has_placeholders, settings};
 
 use crate::area::{Area, Position};
-use crate::grid::{Cell, too_many_cells};
+use crate::budget::Budget;
+use crate::grid::{Cell, Grid, Layout};
 use crate::value::to_json;
-use crate::{CELLS_MAX, Error};
+use crate::{Error, Options};
+use package::Package;
 
 /// The first bytes of an xls file, and of an encrypted xlsx file.
 const COMPOUND_FILE: &[u8] = b"\xd0\xcf\x11\xe0";
-/// The part of an xlsx file with its settings.
-pub const SETTINGS_PART: &str = "xl/workbook.xml";
-const SETTINGS_BYTES_MAX: u64 = 64 << 20;
-const EXPANDED_BYTES_MAX: u128 = 512 << 20;
-const ENCRYPTED: &str = "it is encrypted; save it without a password";
 
-/// A workbook and its file.
-pub struct Book<'a>(Sheets<Cursor<&'a [u8]>>, &'a [u8]);
+type File<'a> = Cursor<&'a [u8]>;
+
+/// A workbook.
+pub struct Book<'a>(Kind<'a>);
+
+enum Kind<'a> {
+    Xlsx(Xlsx<File<'a>>, &'a [u8]),
+    Xlsb(Xlsb<File<'a>>),
+    /// With the layout of each sheet.
+    Xls(Xls<File<'a>>, Vec<Layout>),
+    Ods(Ods<File<'a>>, Vec<Layout>),
+}
 
 /// Whether a file starts like a workbook.
 pub fn is_workbook(bytes: &[u8]) -> bool {
     bytes.starts_with(COMPOUND_FILE) || bytes.starts_with(b"PK\x03\x04")
+}
+
+/// The reason for the error of a parser.
+pub fn damaged(cause: impl std::fmt::Display) -> String {
+    format!("it is damaged or incomplete ({cause})")
 }
 
 impl<'a> Book<'a> {
@@ -31,84 +57,120 @@ impl<'a> Book<'a> {
     /// # Errors
     /// If it is encrypted, damaged or too large.
     pub fn open(bytes: &'a [u8]) -> Result<Self, Error> {
-        let expanded = zip::ZipArchive::new(Cursor::new(bytes)).ok().and_then(|archive| archive.decompressed_size());
-        if let Some(size) = expanded.filter(|size| *size > EXPANDED_BYTES_MAX) {
-            return Err(Error::invalid(format!("it expands to {size} bytes; the limit is {EXPANDED_BYTES_MAX}")));
+        Self::open_within(bytes, Budget::new(&Options::default()))
+    }
+
+    pub(crate) fn open_within(bytes: &'a [u8], budget: Budget) -> Result<Self, Error> {
+        if bytes.starts_with(COMPOUND_FILE) {
+            return Self::open_compound(bytes, budget.with_blanks());
         }
-        calamine::open_workbook_auto_from_rs(Cursor::new(bytes)).map(|book| Self(book, bytes)).map_err(|_| {
-            let is_encrypted = matches!(Xlsx::new(Cursor::new(bytes)), Err(XlsxError::Password))
-                || matches!(Xls::new(Cursor::new(bytes)), Err(XlsError::Password))
-                || matches!(calamine::Ods::new(Cursor::new(bytes)), Err(calamine::OdsError::Password));
-            Error::invalid(if is_encrypted { ENCRYPTED } else { "it is damaged, incomplete or not a spreadsheet" })
-        })
+        let mut package = Package::open(bytes)?;
+        package.verify(budget)?;
+        let file = Cursor::new(bytes);
+        Ok(Self(if package.has("mimetype") && package.has(ods::CONTENT_PART) {
+            if ods::is_encrypted(&mut package)? {
+                return Err(encrypted());
+            }
+            let layouts = ods::survey(&mut package, budget.with_blanks())?;
+            Kind::Ods(Ods::new(file).map_err(unreadable)?, layouts)
+        } else if package.has("xl/workbook.bin") {
+            Kind::Xlsb(Xlsb::new(file).map_err(unreadable)?)
+        } else {
+            xlsx::check_styles(&mut package, budget)?;
+            Kind::Xlsx(Xlsx::new(file).map_err(unreadable)?, bytes)
+        }))
+    }
+
+    fn open_compound(bytes: &'a [u8], budget: Budget) -> Result<Self, Error> {
+        let layouts = xls::survey(bytes, budget)?;
+        let mut options = XlsOptions::default();
+        options.max_cells = budget.cells_max;
+        match Xls::new_with_options(Cursor::new(bytes), options) {
+            Ok(book) => Ok(Self(Kind::Xls(book, layouts))),
+            Err(XlsError::CellLimitExceeded { .. }) => Err(budget.too_many_cells()),
+            Err(XlsError::Password) => Err(encrypted()),
+            Err(_) if matches!(Xlsx::new(Cursor::new(bytes)), Err(XlsxError::Password)) => Err(encrypted()),
+            Err(error) => Err(unreadable(error)),
+        }
     }
 
     pub(crate) fn names(&self) -> Vec<String> {
-        self.0.sheet_names()
+        self.sheets().iter().map(|sheet| sheet.name.clone()).collect()
     }
 
-    /// The position of the first sheet that a person sees.
+    /// The position of the first sheet with cells that a person sees.
     pub fn first_visible(&self) -> usize {
-        self.0.sheets_metadata().iter().position(|sheet| sheet.visible == SheetVisible::Visible).unwrap_or(0)
+        let is_shown = |sheet: &Sheet| sheet.visible == SheetVisible::Visible && sheet.typ == SheetType::WorkSheet;
+        self.sheets().iter().position(is_shown).unwrap_or(0)
     }
 
-    /// The cells of the sheet `name` in `area`.
-    pub(crate) fn cells(self, name: &str, area: &Area) -> Result<Vec<Cell>, Error> {
+    /// Adds the cells and the layout of a sheet to `grid`.
+    pub(crate) fn read(self, index: usize, grid: &mut Grid<'_>) -> Result<(), Error> {
+        let name = &self.sheets().get(index).ok_or_else(|| unreadable("it has no sheet"))?.name.clone();
+        let Options { fill_merged, leading_zeros, skip_hidden_rows, .. } = *grid.options;
+        if leading_zeros && !matches!(self.0, Kind::Xlsx(..)) {
+            return Err(Error::invalid("leading zeros can be read only from xlsx and xlsm files; save it as xlsx"));
+        }
         match self.0 {
-            Sheets::Xlsx(mut book) => xlsx_cells(&mut book, name, area, has_placeholders(self.1)),
-            mut other => {
-                let range = other.worksheet_range(name).map_err(unreadable)?;
-                let (top, left) = range.start().unwrap_or_default();
-                let cell = |(row, column, data): (usize, usize, &Data)| {
-                    let position = Position { row: top + row as u32 + 1, column: left + column as u32 + 1 };
-                    Cell { position, value: to_json(data.clone()), uncalculated: None }
-                };
-                Ok(range.used_cells().map(cell).filter(|cell| area.contains(cell.position)).collect())
+            Kind::Xlsx(mut book, bytes) => xlsx::read(&mut book, bytes, name, grid),
+            Kind::Xlsb(_) if skip_hidden_rows => {
+                Err(Error::invalid("hidden rows cannot be recognized in an xlsb file; save it as xlsx"))
+            }
+            Kind::Xlsb(mut book) => {
+                if fill_merged {
+                    grid.layout.merged = areas(book.merge_cells_by_sheet_name(name).map_err(Error::damaged)?);
+                }
+                let mut reader = book.worksheet_cells_reader(name).map_err(Error::damaged)?;
+                while let Some(cell) = reader.next_cell().map_err(Error::damaged)? {
+                    if *cell.get_value() != DataRef::Empty {
+                        grid.add(Cell::new(position(cell.get_position()), to_json(cell.get_value().clone().into())))?;
+                    }
+                }
+                Ok(())
+            }
+            Kind::Xls(mut book, layouts) => {
+                grid.layout = layouts.into_iter().nth(index).unwrap_or_default();
+                grid.layout.merged = areas(book.merge_cells_by_sheet_name(name).map_err(Error::damaged)?);
+                add_range(&book.worksheet_range(name).map_err(Error::damaged)?, grid, xls::repaired)
+            }
+            Kind::Ods(mut book, layouts) => {
+                grid.layout = layouts.into_iter().nth(index).unwrap_or_default();
+                add_range(&book.worksheet_range(name).map_err(Error::damaged)?, grid, Data::clone)
             }
         }
     }
-}
 
-/// Reads cell by cell. A range of the library would allocate the whole rectangle up to the last cell.
-fn xlsx_cells(
-    book: &mut Xlsx<Cursor<&[u8]>>,
-    name: &str,
-    area: &Area,
-    has_placeholders: bool,
-) -> Result<Vec<Cell>, Error> {
-    let (mut reader, mut cells) = (book.worksheet_cells_reader(name).map_err(unreadable)?, Vec::new());
-    while let Some(cell) = reader.next_cell_with_formula().map_err(unreadable)? {
-        let position = Position { row: cell.pos.0.saturating_add(1), column: cell.pos.1.saturating_add(1) };
-        let is_empty = cell.value == DataRef::Empty;
-        if area.contains(position) && (!is_empty || cell.formula.is_some()) {
-            let uncalculated = cell.formula.filter(|_| is_empty || has_placeholders);
-            cells.push(Cell { position, value: to_json(cell.value.into()), uncalculated });
-        }
-        if cells.len() > CELLS_MAX {
-            return Err(too_many_cells());
+    fn sheets(&self) -> &[Sheet] {
+        match &self.0 {
+            Kind::Xlsx(book, _) => book.sheets_metadata(),
+            Kind::Xlsb(book) => book.sheets_metadata(),
+            Kind::Xls(book, _) => book.sheets_metadata(),
+            Kind::Ods(book, _) => book.sheets_metadata(),
         }
     }
-    Ok(cells)
 }
 
-/// Whether an xlsx file asks to be calculated when it is opened. Libraries that set this save 0 as every result.
-pub fn has_placeholders(bytes: &[u8]) -> bool {
-    let settings = settings(bytes);
-    [r#"fullCalcOnLoad="1""#, r#"fullCalcOnLoad="true""#].iter().any(|request| settings.contains(request))
+fn add_range(range: &Range<Data>, grid: &mut Grid<'_>, convert: fn(&Data) -> Data) -> Result<(), Error> {
+    let (top, left) = range.start().unwrap_or_default();
+    range.used_cells().try_for_each(|(row, column, data)| {
+        grid.add(Cell::new(position((top + row as u32, left + column as u32)), to_json(convert(data))))
+    })
 }
 
-/// The XML with the settings of an xlsx file. It is empty if it cannot be read.
-pub fn settings(bytes: &[u8]) -> String {
-    let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(bytes)) else { return String::new() };
-    let Ok(part) = archive.by_name(SETTINGS_PART) else { return String::new() };
-    std::io::read_to_string(part.take(SETTINGS_BYTES_MAX)).unwrap_or_default()
+/// The library counts from 0.
+fn position((row, column): (u32, u32)) -> Position {
+    Position { row: row.saturating_add(1), column: column.saturating_add(1) }
+}
+
+fn areas(ranges: Vec<Dimensions>) -> Vec<Area> {
+    let corners = ranges.into_iter().map(|range| (position(range.start), position(range.end)));
+    corners.map(|(first, last)| Area { rows: first.row..=last.row, columns: first.column..=last.column }).collect()
+}
+
+fn encrypted() -> Error {
+    Error::invalid("it is encrypted; save it without a password")
 }
 
 fn unreadable(cause: impl std::fmt::Display) -> Error {
-    Error::invalid(damaged(cause))
-}
-
-/// The reason for the error of a parser.
-pub fn damaged(cause: impl std::fmt::Display) -> String {
-    format!("it is damaged or incomplete ({cause})")
+    Error::invalid(format!("it is damaged, incomplete or not a spreadsheet ({cause})"))
 }

@@ -33,6 +33,11 @@ impl Error {
         Self::new(ErrorKind::Invalid, cause)
     }
 
+    /// The error of a parser.
+    pub(crate) fn damaged(cause: impl fmt::Display) -> Self {
+        Self::invalid(crate::book::damaged(cause))
+    }
+
     pub(crate) fn resolved_by(self, setting: Setting, value: impl Into<String>) -> Self {
         Self { remedy: Some((setting, value.into())), ..self }
     }

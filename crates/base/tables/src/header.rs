@@ -1,43 +1,64 @@
-//! Finds the header among the rows of a file.
+//! Separates the header from the other rows. It is the first row that is not blank and no comment.
+//!
+//! A title is never skipped, because the same evidence fits a table with an unusual first row. It is an error instead.
 
-use crate::area::Area;
-use crate::{Error, Options, Row, Setting, Table, unique_names};
+mod title;
 
-/// Removes blank rows from `table`, and turns its header into the names of its columns.
-pub(crate) fn split(mut table: Table, area: &Area, options: &Options) -> Result<Table, Error> {
-    let first_row = options.first_row.or((*area.rows.start() > 1).then_some(*area.rows.start() as usize));
-    let (header, rows) = (options.has_header(area), &mut table.rows);
-    rows.retain(|row| row.number >= first_row.unwrap_or(0) && row.filled() > 0);
-    if !header || rows.is_empty() {
-        return Ok(Table { columns: header.then(Vec::new), ..table });
+use crate::{Error, Format, Options, Row, Setting, Table, unique_names};
+
+/// Removes the rows of `table` that are blank or above `first_row`, and turns its header into the names of its columns.
+pub(crate) fn split(
+    mut table: Table,
+    has_header: bool,
+    first_row: Option<usize>,
+    options: &Options,
+) -> Result<Table, Error> {
+    if !has_header {
+        remove_blank(&mut table.rows, first_row);
+        return Ok(table);
     }
-    let head = rows.remove(0);
-    let (number, filled) = (head.number, head.filled());
-    if first_row.is_none()
-        && let Some(wide) = rows.iter().take(20).find(|row| row.filled() >= 2 * filled)
-    {
-        let (other, count) = (wide.number, wide.filled());
-        let cause = format!("row {number} names {filled} of the {count} columns of row {other}, so it may be a title");
-        return Err(Error::invalid(cause).resolved_by(Setting::FirstRow, "the number of the header row"));
+    trim(&mut table.rows, table.format, first_row, options)?;
+    if table.rows.is_empty() {
+        return Ok(Table { columns: Some(Vec::new()), ..table });
     }
-    let fits = |row: &&Row| row.used() <= head.cells.len();
-    if let Some(long) = rows.iter().find(|row| !options.keep_long_rows && !fits(row)) {
-        let (other, count, width) = (long.number, long.used(), head.cells.len());
-        let cause = format!(
-            "row {other} has {count} values, but the header in row {number} has {width}; \
-             quote values that contain the separator"
-        );
-        return Err(Error::invalid(cause).resolved_by(Setting::FirstRow, "the number of the header row"));
-    }
-    let width = rows.iter().filter(fits).map(Row::used).fold(head.used(), usize::max);
-    for row in rows {
+    let head = table.rows.remove(0);
+    let fitting = table.rows.iter().map(Row::used).filter(|used| *used <= head.cells.len());
+    let width = fitting.fold(head.used(), usize::max);
+    for row in &mut table.rows {
         row.cells.truncate(width.max(row.used()));
     }
-    Ok(Table { columns: Some(unique_names(&head.cells[..width])), header_row: Some(number), ..table })
+    Ok(Table { columns: Some(unique_names(&head.cells[..width])), header_row: Some(head.number), ..table })
 }
 
-impl Options {
-    pub(crate) fn has_header(&self, area: &Area) -> bool {
-        self.header.unwrap_or(area.rows.start() != area.rows.end())
+/// Removes blank rows and the rows above the header, and checks that the others fit the header.
+pub(crate) fn trim(
+    rows: &mut Vec<Row>,
+    format: Format,
+    first_row: Option<usize>,
+    options: &Options,
+) -> Result<(), Error> {
+    remove_blank(rows, first_row);
+    if first_row.is_none() {
+        if format == Format::Csv {
+            rows.drain(..title::comments(rows));
+        }
+        if let Some(doubt) = title::doubt(rows, options.fill_merged) {
+            return Err(Error::invalid(doubt).resolved_by(Setting::FirstRow, "the number of the header row"));
+        }
     }
+    let Some(head) = rows.first().filter(|_| !options.keep_long_rows) else { return Ok(()) };
+    let Some(long) = rows.iter().find(|row| row.used() > head.cells.len()) else { return Ok(()) };
+    let (other, count, number, width) = (long.number, long.used(), head.number, head.cells.len());
+    let error = Error::invalid(format!(
+        "row {other} has {count} values, but the header in row {number} has {width}; \
+         quote values that contain the separator"
+    ));
+    Err(match first_row {
+        None if width > 1 => error.resolved_by(Setting::FirstRow, "the number of the header row"),
+        _ => error.resolved_by(Setting::Separator, "the character between the values"),
+    })
+}
+
+fn remove_blank(rows: &mut Vec<Row>, first_row: Option<usize>) {
+    rows.retain(|row| row.number >= first_row.unwrap_or(0) && row.used() > 0);
 }

@@ -5,53 +5,74 @@
 
 pub mod area;
 pub mod book;
+mod budget;
 pub mod csv;
 mod error;
 mod grid;
 mod header;
+mod html;
 mod options;
 mod table;
 pub mod text;
 pub mod value;
 
+use std::panic::catch_unwind;
+
 pub use error::{Error, ErrorKind};
 pub use options::{Options, Setting, Uncalculated};
 pub use table::{Format, Row, Table, cell_text, unique_names};
 
-use area::Area;
 use book::Book;
+use budget::Budget;
 use csv::Csv;
+use grid::Grid;
+use html::Page;
+use text::Encoding;
 
 /// Largest file, in bytes.
 pub const BYTES_MAX: usize = 64 << 20;
 /// Most cells in a table.
 pub const CELLS_MAX: usize = 5_000_000;
 
-/// The only sheet of a text file.
-const TEXT_SHEET: &str = "Sheet1";
+/// The only sheet of a CSV file.
+const CSV_SHEET: &str = "Sheet1";
+/// The first bytes and the names of formats that would pass for CSV.
+const OTHER_FORMATS: [(&str, &str); 3] =
+    [("%PDF-", "a PDF file"), ("<?xml", "an XML file"), ("MIME-Version:", "a web archive or an email")];
+
+/// A file whose format is known.
+enum Source<'a> {
+    Workbook(Box<Book<'a>>),
+    Html(Page, Encoding),
+    Csv(Csv),
+}
 
 /// Reads the table in a file. It may compute for seconds, so it belongs on a thread that may block.
 ///
 /// # Errors
 /// If the file is damaged, too large or ambiguous, or if `options` do not fit it.
 pub fn read(bytes: &[u8], options: &Options) -> Result<Table, Error> {
-    let area = options.area()?;
-    let mut table = Table::default();
-    if book::is_workbook(bytes) {
-        let book = Book::open(bytes)?;
-        let name = choose_sheet(book.names(), options.sheet.as_deref(), book.first_visible())?;
-        table.rows = grid::rows(book.cells(&name, &area)?, &area, options)?;
-        (table.format, table.sheet) = (Format::Workbook, Some(name));
-    } else {
-        let csv = Csv::parse(bytes, options.encoding.as_deref(), options.separator.as_deref())?;
-        (table.encoding, table.separator) = (Some(csv.encoding.name().to_lowercase()), Some(csv.separator.into()));
-        table.rows = csv.rows;
-        if options.as_sheet {
-            table.sheet = Some(choose_sheet(vec![TEXT_SHEET.to_owned()], options.sheet.as_deref(), 0)?);
-            table.rows = grid::rows(grid::cells(table.rows, &area), &area, options)?;
+    contained(|| {
+        let mut grid = Grid::new(options)?;
+        let wanted = options.sheet.as_deref();
+        match Source::open(bytes, options)? {
+            Source::Workbook(book) => {
+                let names = book.names();
+                let index = wanted.map_or(Ok(book.first_visible()), |wanted| require_sheet(&names, wanted))?;
+                book.read(index, &mut grid)?;
+                let sheet = names.into_iter().nth(index);
+                grid.into_table(Table { format: Format::Workbook, sheet, ..Table::default() })
+            }
+            Source::Html(page, encoding) => {
+                let names = page.names();
+                let index = wanted.map_or_else(|| page.only_table(), |wanted| require_sheet(&names, wanted))?;
+                page.read(index, &mut grid)?;
+                let (sheet, encoding) = (names.into_iter().nth(index), Some(encoding.name()));
+                grid.into_table(Table { format: Format::Html, sheet, encoding, ..Table::default() })
+            }
+            Source::Csv(csv) => read_csv(csv, grid, options),
         }
-    }
-    header::split(table, &area, options)
+    })
 }
 
 /// The names of the sheets in a file.
@@ -59,10 +80,15 @@ pub fn read(bytes: &[u8], options: &Options) -> Result<Table, Error> {
 /// # Errors
 /// If the file is damaged or too large.
 pub fn sheet_names(bytes: &[u8]) -> Result<Vec<String>, Error> {
-    if book::is_workbook(bytes) {
-        return Ok(Book::open(bytes)?.names());
-    }
-    Csv::parse(bytes, None, None).map(|_| vec![TEXT_SHEET.to_owned()])
+    // The names do not depend on the code page of a text.
+    let encoding = Encoding::assume(bytes).ok().map(Encoding::name);
+    contained(|| {
+        Ok(match Source::open(bytes, &Options { encoding, ..Options::default() })? {
+            Source::Workbook(book) => book.names(),
+            Source::Html(page, _) => page.names(),
+            Source::Csv(_) => vec![CSV_SHEET.to_owned()],
+        })
+    })
 }
 
 /// The position of the sheet `wanted`. Spreadsheet programs ignore the case of names.
@@ -72,21 +98,55 @@ pub fn find_sheet(names: &[String], wanted: &str) -> Option<usize> {
     names.iter().position(|name| name == wanted).or_else(similar)
 }
 
-fn choose_sheet(mut names: Vec<String>, wanted: Option<&str>, default: usize) -> Result<String, Error> {
-    match wanted.map_or(Some(default), |wanted| find_sheet(&names, wanted)) {
-        Some(index) if index < names.len() => Ok(names.swap_remove(index)),
-        _ => {
-            let cause =
-                format!("it has no sheet `{}`; its sheets are {}", wanted.unwrap_or_default(), names.join(", "));
-            Err(Error::new(ErrorKind::NotFound, cause))
+impl<'a> Source<'a> {
+    fn open(bytes: &'a [u8], options: &Options) -> Result<Self, Error> {
+        if bytes.len() > BYTES_MAX {
+            return Err(Error::invalid(format!("it has more than {BYTES_MAX} bytes; split it")));
         }
+        let budget = Budget::new(options);
+        if book::is_workbook(bytes) {
+            return Book::open_within(bytes, budget).map(|book| Self::Workbook(Box::new(book)));
+        }
+        let label = options.encoding.clone().or_else(|| html::declared_encoding(bytes));
+        let decoded = text::decode(bytes, label.as_deref());
+        let start = decoded.as_ref().map_or(bytes, |(text, _)| text.trim_start().as_bytes());
+        let is_page = options.separator.is_none() && html::is_page(start);
+        if let Some((_, name)) = OTHER_FORMATS.iter().find(|(mark, _)| !is_page && start.starts_with(mark.as_bytes())) {
+            return Err(Error::invalid(format!("it is {name}; save its table as xlsx or CSV")));
+        }
+        let (text, encoding) = decoded?;
+        if is_page {
+            return Ok(Self::Html(Page::parse(&text, budget)?, encoding));
+        }
+        Csv::parse(&text, encoding, options).map(Self::Csv)
     }
 }
 
-impl Options {
-    fn area(&self) -> Result<Area, Error> {
-        let parse =
-            |text| Area::parse(text).ok_or_else(|| Error::invalid(format!("`{text}` is not a range such as A1:C9")));
-        self.range.as_deref().map_or(Ok(Area::ALL), parse)
+fn read_csv(csv: Csv, mut grid: Grid<'_>, options: &Options) -> Result<Table, Error> {
+    let Csv { mut rows, separator, encoding, .. } = csv;
+    if !options.keep_apostrophes {
+        csv::remove_apostrophes(&mut rows);
     }
+    let table = Table { encoding: Some(encoding.name()), separator: Some(separator.into()), ..Table::default() };
+    if !options.as_sheet {
+        return header::split(Table { rows, ..table }, options.has_header(), options.first_row, options);
+    }
+    require_sheet(&[CSV_SHEET.to_owned()], options.sheet.as_deref().unwrap_or(CSV_SHEET))?;
+    if options.range.is_none() && options.has_header() {
+        // In a grid, all rows have one width, which would hide a row with too many values.
+        header::trim(&mut rows, Format::Csv, options.first_row, options)?;
+    }
+    grid.add_lines(rows)?;
+    grid.into_table(Table { sheet: Some(CSV_SHEET.to_owned()), ..table })
+}
+
+fn require_sheet(names: &[String], wanted: &str) -> Result<usize, Error> {
+    find_sheet(names, wanted).ok_or_else(|| {
+        Error::new(ErrorKind::NotFound, format!("it has no sheet `{wanted}`; its sheets are {}", names.join(", ")))
+    })
+}
+
+/// Turns the panic of a parser into an error.
+fn contained<T>(work: impl FnOnce() -> Result<T, Error> + std::panic::UnwindSafe) -> Result<T, Error> {
+    catch_unwind(work).unwrap_or_else(|_| Err(Error::invalid("it is damaged or uses an unsupported feature")))
 }

@@ -1,5 +1,8 @@
 //! The choices of the caller. By default, everything is detected.
 
+use crate::Error;
+use crate::area::Area;
+
 /// How to read a file. An option that does not apply to the file's format has no effect.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Options {
@@ -17,11 +20,21 @@ pub struct Options {
     pub range: Option<String>,
     /// What to do with a formula that has no current result.
     pub uncalculated: Uncalculated,
+    /// Whether every cell of a merged range has its value. By default, only the first one has.
+    pub fill_merged: bool,
+    /// Whether a number with a format such as `00000` becomes the text that a person sees.
+    pub leading_zeros: bool,
+    /// Whether to leave out the rows that are hidden or filtered away.
+    pub skip_hidden_rows: bool,
+    /// Whether text in CSV keeps the apostrophe that stops it from running as a formula.
+    pub keep_apostrophes: bool,
     /// Whether to read CSV as a sheet: empty cells are `null`, and `sheet` and `range` apply.
     pub as_sheet: bool,
     /// Whether to return rows with more values than the header has names, for a caller that reports each bad row.
     /// By default, the first such row is an error.
     pub keep_long_rows: bool,
+    /// A limit below [`crate::CELLS_MAX`], for a caller with little memory. The limits on uncompressed bytes shrink with it.
+    pub cells_max: Option<usize>,
 }
 
 /// What to do with a formula that has no current result.
@@ -51,4 +64,15 @@ pub enum Setting {
     Range,
     /// [`Options::uncalculated`].
     Uncalculated,
+}
+
+impl Options {
+    pub(crate) fn area(&self) -> Result<Area, Error> {
+        let Some(text) = &self.range else { return Ok(Area::ALL) };
+        Area::parse(text).ok_or_else(|| Error::invalid(format!("`{text}` is not a range such as A1:C9")))
+    }
+
+    pub(crate) fn has_header(&self) -> bool {
+        self.header.unwrap_or_else(|| !self.area().is_ok_and(|area| area.rows.start() == area.rows.end()))
+    }
 }

@@ -5,6 +5,7 @@ mod email;
 mod libreoffice;
 mod pdf;
 mod sheet;
+mod sheet_read;
 mod sql;
 
 use std::path::Path;

@@ -2,7 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use fleet_tables::{BYTES_MAX, Error, ErrorKind, Options};
+use fleet_tables::book::is_workbook;
+use fleet_tables::{BYTES_MAX, Error, ErrorKind, Format, Options, Table};
 use fleet_tool_server::files::disk::{self, refuse};
 use fleet_tool_server::files::table;
 use fleet_tool_server::{Failure, FailureKind};
@@ -15,7 +16,7 @@ use crate::isolate::{DOCUMENT_TIME_MAX, isolate};
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Sheets {
-    /// The xlsx, xlsm, xls, ods or csv file.
+    /// The xlsx, xlsm, xlsb, xls, ods, csv or html file.
     path: PathBuf,
 }
 
@@ -31,7 +32,7 @@ enum Uncalculated {
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Read {
-    /// The xlsx, xlsm, xls, ods or csv file.
+    /// The xlsx, xlsm, xlsb, xls, ods, csv or html file.
     path: PathBuf,
     /// The name of the sheet. Default: the first visible one.
     sheet: Option<String>,
@@ -49,11 +50,24 @@ pub(super) struct Read {
     /// What to do with a formula that has no current result. Default: fail.
     #[serde(default)]
     uncalculated: Uncalculated,
+    /// Whether every cell of a merged range has its value. By default, only the first one has.
+    #[serde(default)]
+    fill_merged: bool,
+    /// Whether a number with a format such as 00000 becomes text such as 01234.
+    #[serde(default)]
+    leading_zeros: bool,
+    /// Whether to leave out the rows that are hidden or filtered away.
+    #[serde(default)]
+    skip_hidden_rows: bool,
+    /// The character between the values of a text file. Default: detected.
+    separator: Option<String>,
+    /// The encoding of a text file, such as windows-1252. Default: detected.
+    encoding: Option<String>,
 }
 
 pub(super) fn sheets(Sheets { path }: Sheets) -> Result<Value, Failure> {
     isolate(&format!("read `{}`", path.display()), DOCUMENT_TIME_MAX, move || {
-        let names = fleet_tables::sheet_names(&disk::read(&path, BYTES_MAX)?);
+        let names = fleet_tables::sheet_names(&load(&path, &Options::default())?);
         Ok(json!({"sheets": names.map_err(|error| failure(&path, &error))?}))
     })
 }
@@ -63,18 +77,47 @@ pub(super) fn read(arguments: Read) -> Result<Value, Failure> {
 }
 
 fn read_sheet(arguments: Read) -> Result<Value, Failure> {
-    let Read { path, sheet, range, header, first_row, offset, limit, uncalculated } = arguments;
-    let uncalculated = match uncalculated {
-        Uncalculated::Fail => fleet_tables::Uncalculated::Fail,
-        Uncalculated::Blank => fleet_tables::Uncalculated::Blank,
-        Uncalculated::Formula => fleet_tables::Uncalculated::Formula,
+    let options = Options {
+        sheet: arguments.sheet,
+        range: arguments.range,
+        header: arguments.header,
+        first_row: arguments.first_row,
+        separator: arguments.separator,
+        encoding: arguments.encoding,
+        uncalculated: match arguments.uncalculated {
+            Uncalculated::Fail => fleet_tables::Uncalculated::Fail,
+            Uncalculated::Blank => fleet_tables::Uncalculated::Blank,
+            Uncalculated::Formula => fleet_tables::Uncalculated::Formula,
+        },
+        fill_merged: arguments.fill_merged,
+        leading_zeros: arguments.leading_zeros,
+        skip_hidden_rows: arguments.skip_hidden_rows,
+        as_sheet: true,
+        ..Options::default()
     };
-    let options = Options { sheet, range, header, first_row, uncalculated, as_sheet: true, ..Options::default() };
-    let table = fleet_tables::read(&disk::read(&path, BYTES_MAX)?, &options).map_err(|error| failure(&path, &error))?;
-    let sheet = table.sheet.clone();
-    let mut result = table::page(table, offset, limit, &Value::Null)?;
-    result["sheet"] = sheet.into();
+    let bytes = load(&arguments.path, &options)?;
+    let table = fleet_tables::read(&bytes, &options).map_err(|error| failure(&arguments.path, &error))?;
+    let (sheet, format) = (json!(table.sheet), json!(table.format.name()));
+    let mut result = table::page(table, arguments.offset, arguments.limit, &Value::Null)?;
+    (result["sheet"], result["format"]) = (sheet, format);
     Ok(result)
+}
+
+/// The bytes of a file. Any text is valid CSV, so a failed download that has the name of a workbook is refused here.
+fn load(path: &Path, options: &Options) -> Result<Vec<u8>, Failure> {
+    let bytes = disk::read(path, BYTES_MAX)?;
+    let is_named_text = ["csv", "tsv", "txt"].contains(&disk::extension(path).as_str());
+    if is_named_text || is_workbook(&bytes) || options.separator.is_some() {
+        return Ok(bytes);
+    }
+    let lines = Options { header: Some(false), encoding: options.encoding.clone(), ..Options::default() };
+    let is_message = |text: Table| {
+        text.format == Format::Csv && (bytes.starts_with(b"{") || text.rows.iter().all(|row| row.cells.len() < 2))
+    };
+    if fleet_tables::read(&bytes, &lines).is_ok_and(is_message) {
+        return Err(refuse("read", path, "it is neither a workbook nor text with columns; if it is CSV, name it .csv"));
+    }
+    Ok(bytes)
 }
 
 fn failure(path: &Path, error: &Error) -> Failure {

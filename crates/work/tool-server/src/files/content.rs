@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use encoding_rs::UTF_8;
-use fleet_tables::{cell_text, text};
+use fleet_tables::cell_text;
+use fleet_tables::text::{self, Encoding};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -122,14 +122,14 @@ pub(super) fn read(ReadFile { path, format, encoding }: ReadFile) -> Result<Valu
             (value.map_err(|error| refuse("read", &path, format!("it is not JSON: {error}")))?, Some(encoding))
         }
     };
-    let encoding = encoding.map(|encoding| encoding.name().to_lowercase());
+    let encoding = encoding.map(Encoding::name);
     let result = json!({"content": content, "size": bytes.len(), "encoding": encoding});
     bounded(result, "pass the path to the next task, or read a table in parts with `readCsv`")
 }
 
 pub(super) fn write(WriteFile { path, content, format, encoding }: WriteFile) -> Result<Value, Failure> {
     let label = encoding.as_deref();
-    let encode = |text: &str| text::encode(text, label.map_or(Ok(UTF_8), text::named)?, label, true);
+    let encode = |text: &str| text::encode(text, label.map_or(Ok(Encoding::UTF_8), Encoding::named)?, label, true);
     let encode = |text: &str| encode(text).map_err(|error| explain(&error));
     let bytes = match format.unwrap_or(if content.is_string() { Format::Text } else { Format::Json }) {
         Format::Text => encode(&cell_text(&content)),
@@ -153,9 +153,11 @@ pub(super) fn append(Append { path, content, encoding }: Append) -> Result<Value
         // The sample may end within a character.
         sample.truncate(sample.iter().rposition(u8::is_ascii).map_or(SAMPLE_BYTES, |last| last + 1));
     }
-    let label = encoding.as_deref();
-    let encoding = label.map_or_else(|| text::detect(&sample), text::named);
-    let bytes = encoding.and_then(|encoding| text::encode(&cell_text(&content), encoding, label, sample.is_empty()));
+    let (label, content) = (encoding.as_deref(), cell_text(&content));
+    // ASCII is the same in all code pages.
+    let detect = if content.is_ascii() { Encoding::assume } else { Encoding::detect };
+    let encoding = label.map_or_else(|| detect(&sample), Encoding::named);
+    let bytes = encoding.and_then(|encoding| text::encode(&content, encoding, label, sample.is_empty()));
     let bytes = bytes.map_err(|error| refuse("write", &path, explain(&error)))?;
     disk::make_parent(&path)?;
     let mut file = OpenOptions::new().create(true).append(true).open(&path).map_err(failed)?;

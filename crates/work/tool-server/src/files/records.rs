@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use encoding_rs::UTF_8;
 use fleet_tables::csv::{self, Csv};
-use fleet_tables::{BYTES_MAX, Options, text};
+use fleet_tables::text::{self, Encoding};
+use fleet_tables::{BYTES_MAX, Error, Options};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -31,6 +31,9 @@ pub(super) struct ReadCsv {
     offset: usize,
     /// The most rows to return. Default: all.
     limit: Option<usize>,
+    /// Whether to keep the apostrophe that `writeCsv` puts before text such as =A1.
+    #[serde(default)]
+    keep_apostrophes: bool,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -60,8 +63,8 @@ pub(super) struct WriteCsv {
 }
 
 pub(super) fn read(arguments: ReadCsv) -> Result<Value, Failure> {
-    let ReadCsv { path, header, first_row, separator, encoding, offset, limit } = arguments;
-    let options = Options { header, first_row, separator, encoding, ..Options::default() };
+    let ReadCsv { path, header, first_row, separator, encoding, offset, limit, keep_apostrophes } = arguments;
+    let options = Options { header, first_row, separator, encoding, keep_apostrophes, ..Options::default() };
     let table = fleet_tables::read(&disk::read(&path, BYTES_MAX)?, &options);
     let table = table.map_err(|error| refuse("read", &path, explain(&error)))?;
     let (separator, encoding) = (json!(table.separator), json!(table.encoding));
@@ -82,7 +85,7 @@ pub(super) fn write(arguments: WriteCsv) -> Result<Value, Failure> {
 /// The bytes to add after `existing`.
 fn continuation(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String> {
     let WriteCsv { rows, columns, header, separator, encoding, excel, formulas, .. } = arguments;
-    let mut csv = Csv::parse(existing, encoding.as_deref(), separator.as_deref()).map_err(|error| explain(&error))?;
+    let mut csv = parse(existing, encoding.as_deref(), separator).map_err(|error| explain(&error))?;
     let mut columns = columns.unwrap_or_else(|| table::keys(&rows));
     let mut lines = Vec::new();
     let mut width = None;
@@ -114,9 +117,19 @@ fn continuation(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String>
     let mut start = if csv.has_final_break { "" } else { csv.line_break };
     if excel && existing.is_empty() {
         csv.line_break = "\r\n";
-        start = if csv.encoding == UTF_8 { "\u{feff}" } else { "" };
+        start = if csv.encoding == Encoding::UTF_8 { "\u{feff}" } else { "" };
     }
-    let added = csv::format(&lines, csv.separator, csv.line_break, formulas);
+    let added = csv.format(&lines, formulas);
+    if encoding.is_none() && !added.is_ascii() {
+        Encoding::detect(existing).map_err(|error| explain(&error))?;
+    }
     text::encode(&format!("{start}{added}"), csv.encoding, encoding.as_deref(), existing.is_empty())
         .map_err(|error| explain(&error))
+}
+
+/// Parses the file to continue. Its code page need not be certain as long as only ASCII is added.
+fn parse(bytes: &[u8], label: Option<&str>, separator: Option<String>) -> Result<Csv, Error> {
+    let label = label.map_or_else(|| Encoding::assume(bytes).map(Encoding::name), |label| Ok(label.to_owned()))?;
+    let (text, encoding) = text::decode(bytes, Some(&label))?;
+    Csv::parse(&text, encoding, &Options { separator, ..Options::default() })
 }

@@ -85,5 +85,23 @@ fn written_tables_can_be_continued_and_read() {
     }
     folder.fails("writeCsv", append(json!([[1], [2, 3]])), "item 2 of `rows` has 2 values");
     let read = folder.call("readCsv", json!({"path": "~/a.csv", "header": false}));
-    assert_eq!(read["rows"], json!([["'+/- EUR"], ["1,5"], ["2,5"]]));
+    assert_eq!(read["rows"], json!([["+/- EUR"], ["1,5"], ["2,5"]]));
+    let read = folder.call("readCsv", json!({"path": "~/a.csv", "keepApostrophes": true}));
+    assert_eq!(read["columns"], json!(["'+/- EUR"]));
+}
+
+#[test]
+fn uncertain_code_page_is_continued_only_with_ascii() {
+    let folder = Folder::new();
+    let rows = json!([{"id": "1", "city": "Şehir"}, {"id": "2", "city": "Iğdır"}]);
+    folder.call("writeCsv", json!({"path": "~/a.csv", "rows": rows, "encoding": "windows-1254"}));
+    for tool in ["read", "readCsv"] {
+        folder.fails(tool, json!({"path": "~/a.csv"}), "`Şehir` in windows-1254; set `encoding`");
+    }
+    folder.fails("append", json!({"path": "~/a.csv", "content": "3,Köln\n"}), "set `encoding`");
+    folder.fails("writeCsv", json!({"path": "~/a.csv", "append": true, "rows": [[3, "Köln"]]}), "set `encoding`");
+    folder.call("append", json!({"path": "~/a.csv", "content": "3,Van\n"}));
+    folder.call("writeCsv", json!({"path": "~/a.csv", "append": true, "rows": [[4, "Kars"]]}));
+    let read = folder.call("readCsv", json!({"path": "~/a.csv", "encoding": "cp1254", "firstRow": 3, "header": false}));
+    assert_eq!(read["rows"], json!([["2", "Iğdır"], ["3", "Van"], ["4", "Kars"]]));
 }

@@ -1,0 +1,104 @@
+//! Finds the separator of a CSV file, and the spaces around it.
+
+use super::fields::{End, Fields, Padding};
+use crate::{Error, Options};
+
+/// In the order of preference. Commas are the last common one, because they also occur in numbers.
+const SEPARATORS: [u8; 8] = *b"\t;|,\x1f\x01^~";
+/// How many of [`SEPARATORS`] are common. The others count only if every line has equally many of them.
+const COMMON_SEPARATORS: usize = 4;
+/// How many rows determine the separator.
+const SAMPLE_ROWS: usize = 50;
+
+/// How often a row has each of [`SEPARATORS`] outside of quotes.
+type Counts = [usize; SEPARATORS.len()];
+
+pub(super) fn parse_separator(text: &str) -> Result<u8, Error> {
+    match text.as_bytes() {
+        b"tab" | b"\\t" => Ok(b'\t'),
+        [byte] if !b"\"\r\n\0".contains(byte) => Ok(*byte),
+        _ => Err(Error::invalid(format!("`{text}` is not a separator; give one character such as `;`, or `tab`"))),
+    }
+}
+
+/// Splits off Excel's first line `sep=;`.
+pub(super) fn without_declaration(text: &str) -> (Option<u8>, &str) {
+    let (line, rest) = text.split_at(text.find(['\n', '\r']).unwrap_or(text.len()));
+    match line.trim_matches('"').as_bytes().split_at_checked(4) {
+        Some((key, [separator, padding @ ..]))
+            if key.eq_ignore_ascii_case(b"sep=")
+                && separator.is_ascii()
+                && padding.iter().all(|byte| byte == separator) =>
+        {
+            (Some(*separator), rest.strip_prefix("\r\n").or(rest.get(1..)).unwrap_or_default())
+        }
+        _ => (None, text),
+    }
+}
+
+/// The separator that gives the most rows of one width. A file with one column gets a comma.
+pub(super) fn detect_separator(text: &str, options: &Options) -> u8 {
+    let rows = sample(text, options.first_row.unwrap_or(1));
+    let score = |index: usize| {
+        let counts: Vec<_> = rows.iter().map(|row| row[index]).collect();
+        let equal = |count: &usize| counts.iter().filter(|other| *other == count).count();
+        let score = counts.iter().filter(|count| **count > 0).map(equal).max()?;
+        let is_text = match index {
+            COMMON_SEPARATORS.. => score < counts.len().max(2),
+            _ => SEPARATORS[index] != b',' && options.has_header() && is_occasional(&counts),
+        };
+        (!is_text).then_some((index < COMMON_SEPARATORS, score))
+    };
+    let scores = (0..SEPARATORS.len()).rev().filter_map(|index| Some((score(index)?, SEPARATORS[index])));
+    scores.max_by_key(|(score, _)| *score).map_or(b',', |(_, separator)| separator)
+}
+
+/// If a space follows every separator, it is not a part of the values. The same holds for a space before each.
+pub(super) fn detect_padding(text: &str, separator: u8) -> Padding {
+    let (mut is_after, mut is_before, mut follows_separator) = (false, true, false);
+    for field in Fields::new(text, &[separator], Padding::After) {
+        if follows_separator {
+            if separator == b' ' || !(field.raw.starts_with(' ') || is_after && field.raw.is_empty()) {
+                return Padding::None;
+            }
+            is_after = true;
+        }
+        follows_separator = matches!(field.end, End::Separator(_));
+        is_before &= !follows_separator || field.raw.is_empty() || field.raw.ends_with(' ');
+    }
+    match (is_after, is_before) {
+        (false, _) => Padding::None,
+        (true, false) => Padding::After,
+        (true, true) => Padding::Around,
+    }
+}
+
+/// The first rows from the line `first_row`. Empty lines and the comments at the top do not count.
+fn sample(text: &str, first_row: usize) -> Vec<Counts> {
+    let (mut rows, mut comments) = (Vec::new(), Vec::new());
+    let (mut counts, mut start, mut line) = (Counts::default(), None, 1);
+    for field in Fields::new(text, &SEPARATORS, Padding::After) {
+        let (first, number) = *start.get_or_insert((field.raw, line));
+        line += field.line_breaks();
+        if let Some(index) = SEPARATORS.iter().position(|separator| field.end == End::Separator(*separator)) {
+            counts[index] += 1;
+            continue;
+        }
+        if number >= first_row && (!first.is_empty() || counts != Counts::default()) {
+            let is_comment = rows.is_empty() && first.starts_with("# ") && comments.len() < SAMPLE_ROWS;
+            if is_comment { &mut comments } else { &mut rows }.push(counts);
+        }
+        if rows.len() == SAMPLE_ROWS {
+            break;
+        }
+        (counts, start, line) = (Counts::default(), None, line + 1);
+    }
+    if rows.is_empty() { comments } else { rows }
+}
+
+/// Whether a character occurs in a few scattered values of one column, and not in its header.
+fn is_occasional(counts: &[usize]) -> bool {
+    let with = counts.iter().filter(|count| **count > 0).count();
+    let is_scattered = counts.windows(2).all(|pair| pair[0] == 0 || pair[0] != pair[1]);
+    counts.first() == Some(&0) && is_scattered && 2 * with + 1 < counts.len()
+}

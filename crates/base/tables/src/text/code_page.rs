@@ -1,0 +1,82 @@
+//! Decides whether text in a legacy code page may be read as Windows-1252.
+//!
+//! The bytes do not say which code page they have, so two witnesses are asked. The statistics of `chardetng` know many
+//! languages, but they often reject a few Spanish or French names, and they do not know DOS or the Macintosh. The rules
+//! of [`western`](super::western) know only how Western European words look. Text is refused if it breaks these rules, or if the
+//! statistics object and the disputed letters are unusual. Another code page is only suggested, never chosen.
+
+use std::collections::BTreeSet;
+
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
+
+use super::western::Context;
+use super::{Encoding, Kind, wrong_encoding};
+use crate::{Error, Setting};
+
+/// How many bytes of words with other than ASCII characters are examined.
+const SAMPLE_BYTES: usize = 64 << 10;
+/// One in so many contexts may break the rules, because names and codes follow none.
+const EXCEPTION_RATE: usize = 5;
+/// Code pages for Western languages that the statistics do not know.
+const OTHER_WESTERN: [&str; 2] = ["cp850", "macintosh"];
+/// Longest word in a message, in characters.
+const EXAMPLE_CHARACTERS_MAX: usize = 30;
+
+pub(super) fn require_western(bytes: &[u8]) -> Result<(), Error> {
+    let words = bytes.split(|byte| b" \t\r\n,;\"".contains(byte)).filter(|word| !word.is_ascii());
+    let sample: Vec<u8> = words.flat_map(|word| word.iter().chain(b" ")).take(SAMPLE_BYTES).copied().collect();
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(&sample, true);
+    let guess = Encoding(Kind::Web(detector.guess(None, Utf8Detection::Deny)));
+    let text = Encoding::WINDOWS_1252.decode(&sample).unwrap_or_default();
+    let contexts = Context::all(&text);
+    let is_disputed = |context: &&Context| {
+        let letter = context.character.to_string();
+        Encoding::WINDOWS_1252.encode(&letter).and_then(|bytes| guess.decode(&bytes)) != Some(letter)
+    };
+    let disputed = contexts.iter().filter(is_disputed).copied().collect();
+    if is_possible(&contexts) && is_usual(&disputed, &text) {
+        return Ok(());
+    }
+    let reading = |encoding: Encoding| Some((encoding, encoding.decode(&sample)?));
+    let mut western = OTHER_WESTERN.iter().filter_map(|label| reading(Encoding::named(label).ok()?));
+    let western = western.find(|(_, other)| is_prose(other));
+    Err(uncertain(&text, western.or_else(|| reading(guess))))
+}
+
+fn is_possible(contexts: &BTreeSet<Context>) -> bool {
+    let has_undefined = contexts.iter().any(|context| context.character.is_control());
+    !has_undefined
+        && contexts.iter().filter(|context| context.is_impossible()).count() * EXCEPTION_RATE <= contexts.len()
+}
+
+fn is_usual(contexts: &BTreeSet<Context>, text: &str) -> bool {
+    // Turkish text in Windows-1254 has the bytes of the first three letters, but not of the others.
+    let is_icelandic = text.contains(['ð', 'þ', 'Þ']) && text.contains(['á', 'í', 'ó', 'ú']);
+    let unusual = contexts.iter().filter(|context| context.is_impossible() || context.is_unusual(is_icelandic));
+    unusual.count() * EXCEPTION_RATE <= contexts.len()
+}
+
+/// Whether `text` consists of usual Western words, without symbols.
+fn is_prose(text: &str) -> bool {
+    let contexts = Context::all(text);
+    contexts.iter().all(Context::is_western_letter) && is_usual(&contexts, text)
+}
+
+/// Shows a word as Windows-1252 and as the `other` encoding read it.
+fn uncertain(text: &str, other: Option<(Encoding, String)>) -> Error {
+    let shown = |word: &str| -> String {
+        let visible = |one: char| if one.is_control() { char::REPLACEMENT_CHARACTER } else { one };
+        word.chars().take(EXAMPLE_CHARACTERS_MAX).map(visible).collect()
+    };
+    if let Some((encoding, other)) = other
+        && let Some((word, other)) = text.split(' ').zip(other.split(' ')).find(|(word, other)| word != other)
+    {
+        let (word, other, name) = (shown(word), shown(other), encoding.name());
+        let cause = format!("its encoding is uncertain: `{word}` in windows-1252 is `{other}` in {name}");
+        return Error::invalid(cause).resolved_by(Setting::Encoding, "one of these or to another encoding");
+    }
+    let is_odd = |word: &&str| !is_possible(&Context::all(word));
+    let word = shown(text.split(' ').find(is_odd).unwrap_or(text));
+    wrong_encoding(format!("its encoding is uncertain: windows-1252 gives `{word}`"))
+}

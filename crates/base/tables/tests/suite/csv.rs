@@ -1,0 +1,90 @@
+//! Separators, quotes, padding and line ends.
+
+use fleet_tables::{Options, read};
+use serde_json::json;
+
+use super::{detected, refusal, rows, without_header};
+
+#[test]
+fn every_dialect_gives_the_same_rows() {
+    let files = [
+        "id,name\r1,\"Ada, B\"\r",
+        "id|name\n1|Ada, B\n",
+        "id^name\n1^Ada, B\n",
+        "sep=;\rid;name\r1;Ada, B\r",
+        "\"sep=,\"\r\nid,name\r\n1,\"Ada, B\"",
+        "id, name\n1, \"Ada, B\"\n",
+        "id | name\n 1 | Ada, B \n",
+        "id,name,\n1,\"Ada, B\",\n",
+        "id;name\n1;Ada, B;\n;\n;\n",
+        "id;name\r\r\n1;Ada, B\r\r\n\x1a",
+        "\u{feff}\u{feff}id\tname\n1\tAda, B\n",
+        "# a, b\n# c, d\n# e, f\nid;name\n1;Ada, B\n",
+        "#export\n# by A, B, C\n\nid,name\n1,\"Ada, B\"\n",
+    ];
+    for text in files {
+        for as_sheet in [false, true] {
+            let options = Options { as_sheet, ..detected() };
+            assert_eq!(rows(text, &options), json!([["id", "name"], ["1", "Ada, B"]]), "{text:?}");
+        }
+    }
+}
+
+#[test]
+fn separators_in_names_and_values_do_not_mislead() {
+    let files = [
+        ("Nr;\"Name, Vorname\"\n1;\"M, A\"\n", json!([["Nr", "Name, Vorname"], ["1", "M, A"]])),
+        ("Name, first;Amount, net\nAda;1,5\n", json!([["Name, first", "Amount, net"], ["Ada", "1,5"]])),
+        ("x,\"a;b\"\ny,\"c;d\"\n", json!([["x", "a;b"], ["y", "c;d"]])),
+        ("[Order ID],\"Net\nsum\"\n5\" pipe,2\n", json!([["[Order ID]", "Net\nsum"], ["5\" pipe", "2"]])),
+        ("<TICKER>,<DATE>\nA,1\n", json!([["<TICKER>", "<DATE>"], ["A", "1"]])),
+        ("\"invoice\"\r\n\"A,1\"\r\n", json!([["invoice"], ["A,1"]])),
+        ("to\na;b\nc\nd~e\n", json!([["to"], ["a;b"], ["c"], ["d~e"]])),
+    ];
+    for (text, expected) in files {
+        assert_eq!(rows(text, &detected()), expected, "{text:?}");
+    }
+}
+
+#[test]
+fn spaces_stay_unless_every_separator_has_them() {
+    assert_eq!(rows("a,b\n 1 , 2 \n", &detected())[1], json!([" 1 ", " 2 "]));
+    assert_eq!(rows("a, b\n1, 2\n3,4\n", &detected())[1], json!(["1", " 2"]));
+    assert_eq!(rows("a, b\n1, \" 2\"\n", &detected())[1], json!(["1", " 2"]));
+}
+
+#[test]
+fn rows_have_the_number_of_their_first_line() {
+    let table = read(b"sep=;\r\n\r\na;b\r\n\"1\r\n\n\";2\r\n\r3;4", &detected()).unwrap();
+    let numbers: Vec<_> = table.rows.iter().map(|row| row.number).collect();
+    assert_eq!((table.header_row, numbers, table.separator), (Some(3), vec![4, 8], Some(';')));
+}
+
+#[test]
+fn missing_quote_does_not_swallow_rows() {
+    refusal("a,b\n1,\"x\n2,\"y\"\n3,z\n", &detected(), "quote in row 2 is not closed");
+}
+
+#[test]
+fn long_rows_are_refused_or_left_to_the_caller() {
+    let text = "a,b\n1,2,3\n4\n5,6,\n";
+    for as_sheet in [false, true] {
+        refusal(text, &Options { as_sheet, ..detected() }, "row 2 has 3 values");
+    }
+    let options = Options { keep_long_rows: true, ..detected() };
+    assert_eq!(rows(text, &options), json!([["a", "b"], ["1", "2", "3"], ["4"], ["5", "6"]]));
+}
+
+#[test]
+fn lines_beyond_the_size_of_a_sheet_are_kept() {
+    let text = format!("a,b{}1,2\n", "\n".repeat(1_048_576));
+    assert_eq!(rows(text, &Options { as_sheet: true, ..detected() }), json!([["a", "b"], ["1", "2"]]));
+}
+
+#[test]
+fn other_formats_and_too_many_cells_are_refused() {
+    refusal(b"%PDF-1.7\n%\xe2\xe3\xcf\xd3\n", &detected(), "a PDF file");
+    refusal("<?xml version=\"1.0\"?>\n<Workbook><Table></Table></Workbook>", &detected(), "an XML file");
+    refusal(b"\x89PNG\r\n\x1a\n\0\0", &detected(), "not a text file");
+    refusal(",".repeat(10), &Options { cells_max: Some(10), ..without_header() }, "more than 10 cells");
+}

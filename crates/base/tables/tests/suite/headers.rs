@@ -1,0 +1,65 @@
+//! Titles, and first rows that only look like one.
+
+use fleet_tables::{Options, Setting, read};
+use serde_json::json;
+
+use super::{detected, refusal, rows};
+
+#[test]
+fn title_is_refused_until_the_first_row_is_set() {
+    let files = [
+        ("Report,,\n,,\nid,name,sum\n1,Ada,5\n", 3),
+        ("Invoice list,,Printed:,2025-03-01\n\nNo,Customer,Note,City\nA,Ada,x,Rome\n", 3),
+        ("Invoice list,,Printed:,2025-03-01\nNo,Customer,Note,City\n1,Ada,x,Rome\n", 2),
+        ("Account;DE123;Currency;EUR\nDay;Text;Sum;Balance\n01.03.2025;Rent;-5,00;1,00\n", 2),
+        ("Account;DE123;Currency;EUR\nName;Text;Sum;Note\nAda;Rent;-5,00;x\n", 2),
+        ("Account;Main\nOwner;Ada\nDay;Sum\n01.03.2025;5\n", 3),
+        ("Name,Q1,Q1,Q2,Q2\n,net,gross,net,gross\nAda,1,2,3,4\n", 2),
+        ("# exported today, by Ada\nid,sum\n1,2\n", 2),
+        ("# exported today\ninvoice\nA1\n", 2),
+    ];
+    for (text, header) in files {
+        let error = refusal(text, &detected(), "may be a title");
+        assert!(error.to_string().contains(&format!("row {header}")), "{error}");
+        assert_eq!(error.setting(), Some(Setting::FirstRow));
+        let table = read(text.as_bytes(), &Options { first_row: Some(header), ..detected() }).unwrap();
+        assert_eq!((table.header_row, table.rows.len()), (Some(header), 1), "{text:?}");
+    }
+}
+
+#[test]
+fn unusual_header_is_not_taken_for_a_title() {
+    let files = [
+        "#,name\n1,Ada\n",
+        "#id,name,note\n1,Ada\n",
+        "# of items,name,note\n1,Ada\n",
+        "# of items\n5\n",
+        "name,2024,2025\nAda,1,2\nBo,3,4\n",
+        ",name,city\nx,Ada,Rome\ny,Bo,Oslo\n",
+        "name,city\n\nAda,Rome\nBo,Oslo\n",
+        "name,min,max\nAda,n/a,NULL\nBo,1,2\n",
+        "name,min,max\nAda,open,open\nBo,1,2\n",
+        "sku,name\nABC,Bolt\n123,Nut\n",
+        "field,value\nname,Ada\nage,30\n",
+        "id,sum\n1,2\nTotal,pending\n3,4\n",
+        "id,sum\n1,2\nid,sum\n3,4\n",
+    ];
+    for text in files {
+        assert_eq!(read(text.as_bytes(), &detected()).map(|table| table.header_row), Ok(Some(1)), "{text:?}");
+    }
+}
+
+#[test]
+fn repeated_and_empty_names_lose_no_value() {
+    let expected = json!([["id", "sum", "column3", "sum_2"], ["1", "2", "3", "4"]]);
+    assert_eq!(rows("id,sum,, sum ,\n1,2,3,4,\n", &detected()), expected);
+}
+
+#[test]
+fn each_caller_spells_the_setting_in_its_own_way() {
+    let error = refusal("Report\nid,sum\n", &detected(), "may be a title");
+    assert!(
+        error.explain(|_| Some("--first-row")).ends_with("title; set `--first-row` to the number of the header row")
+    );
+    assert_eq!(error.explain(|_| None), error.to_string());
+}

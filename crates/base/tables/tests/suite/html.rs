@@ -1,0 +1,48 @@
+//! Web pages that portals export as spreadsheets.
+
+use fleet_tables::{Options, Setting, sheet_names};
+use serde_json::json;
+
+use super::{detected, refusal, rows, without_header};
+
+#[test]
+fn cells_have_the_text_that_a_browser_shows() {
+    let page = "\n<META charset=utf-8><style>td{}</style><TABLE><thead><tr><th> Net\n <b>sum</b><th>Note</thead>
+        <tr><td>1&nbsp;000<script>'<td>'</script><td><p>A &amp; B</p> <p>c <br> d</p><tr><td>&nbsp;<td>007</TABLE>";
+    assert_eq!(rows(page, &detected()), json!([["Net sum", "Note"], ["1 000", "A & B\nc\nd"], [null, "007"]]));
+}
+
+#[test]
+fn spans_move_the_following_cells() {
+    let page = "<table><tr><td rowspan=2>a<td colspan=2>b<tr><td>c<td rowspan=99>d<tr><td>e<td>f</table>";
+    assert_eq!(rows(page, &without_header()), json!([["a", "b", null], [null, "c", "d"], ["e", "f", null]]));
+    let filled = Options { fill_merged: true, ..without_header() };
+    assert_eq!(rows(page, &filled), json!([["a", "b", "b"], ["a", "c", "d"], ["e", "f", "d"]]));
+}
+
+#[test]
+fn declared_code_page_and_utf16_are_obeyed() {
+    let page = b"<html><meta content='text/html; charset=windows-1250'><table><td>\xa3\xf3d\x9f</table>";
+    assert_eq!(rows(page, &without_header()), json!([["Łódź"]]));
+    let page: Vec<_> = "\u{feff}<table><td>Łódź</table>".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    assert_eq!(rows(page, &without_header()), json!([["Łódź"]]));
+}
+
+#[test]
+fn one_of_several_tables_must_be_chosen() {
+    let framed = "<table><td>Title</table><table><td><table><tr><td>a<td>b</table></table>";
+    assert_eq!(rows(framed, &without_header()), json!([["a", "b"]]));
+    let page = "<table><td>x<td><table><tr><td>a<td>b</table></table>";
+    assert_eq!(refusal(page, &detected(), "2 tables").setting(), Some(Setting::Sheet));
+    assert_eq!(sheet_names(page.as_bytes()).unwrap(), ["Table1", "Table2"]);
+    assert_eq!(rows(page, &Options { sheet: Some("table1".into()), ..without_header() }), json!([["x", "a\nb"]]));
+}
+
+#[test]
+fn login_pages_and_cut_or_huge_tables_are_refused() {
+    refusal("<!DOCTYPE html><p>Please log in", &detected(), "without a table");
+    refusal("<table><tr><td>a<td>b<tr><td>1", &detected(), "middle of a table");
+    refusal("<table><td colspan=20000>a</table>", &detected(), "16384 columns");
+    let page = format!("<table><td colspan=900 rowspan=900>a{}<td>b</table>", "<tr>".repeat(900));
+    refusal(page, &Options { fill_merged: true, cells_max: Some(5000), ..detected() }, "more than 5000 cells");
+}
