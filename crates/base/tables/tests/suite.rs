@@ -1,18 +1,11 @@
 //! Tests of the reader of tables. They form one program, which links faster than many.
 
-#[path = "suite/csv.rs"]
 mod csv;
-#[path = "suite/encodings.rs"]
 mod encodings;
-#[path = "suite/headers.rs"]
 mod headers;
-#[path = "suite/html.rs"]
 mod html;
-#[path = "suite/judges.rs"]
 mod judges;
-#[path = "suite/properties.rs"]
 mod properties;
-#[path = "suite/workbooks.rs"]
 mod workbooks;
 
 use fleet_tables::{Error, Options, read};

@@ -3,8 +3,9 @@
 use std::borrow::Cow;
 use std::io::{self, BufReader, Cursor, Read};
 
+use quick_xml::Reader;
+use quick_xml::escape::unescape;
 use quick_xml::events::{BytesStart, Event};
-use quick_xml::{Reader, XmlVersion};
 use zip::ZipArchive;
 
 use super::{File, unreadable};
@@ -64,7 +65,7 @@ impl<'a> Package<'a> {
     pub(super) fn each(&mut self, part: &str, name: &str, mut visit: impl FnMut(&BytesStart<'_>)) -> Result<(), Error> {
         self.walk(part, |event| {
             if let Event::Start(element) = event
-                && element.local_name().as_ref() == name
+                && element.local_name().as_ref() == name.as_bytes()
             {
                 visit(element);
             }
@@ -84,7 +85,10 @@ impl<'a> Package<'a> {
 /// The value of the attribute with this name, without a prefix.
 pub(super) fn attribute<'a>(element: &'a BytesStart<'_>, name: &str) -> Option<Cow<'a, str>> {
     let mut attributes = element.attributes();
-    let found =
-        attributes.with_checks(false).map_while(Result::ok).find(|one| one.key.local_name().as_ref() == name)?;
-    found.normalized_value(XmlVersion::Implicit1_0).ok()
+    let found = attributes
+        .with_checks(false)
+        .map_while(Result::ok)
+        .find(|one| one.key.local_name().as_ref() == name.as_bytes())?;
+    let Cow::Borrowed(value) = found.value else { return None };
+    unescape(str::from_utf8(value).ok()?).ok()
 }

@@ -29,7 +29,7 @@ pub(super) fn survey(bytes: &[u8], mut budget: Budget) -> Result<Vec<Layout>, Er
     let lengths = string_lengths(table.map(|(_, (_, data))| data));
     let starts =
         globals().filter(|(kind, _)| *kind == SHEET).map(|(_, data)| number::<4>(data, 0).unwrap_or(usize::MAX));
-    let sheet = |start: usize| {
+    let sheet = |start: usize| -> Result<Layout, Error> {
         let (mut layout, mut depth) = (Layout::default(), 0);
         for (kind, data) in records(stream.get(start..).unwrap_or_default()) {
             // Sheets may overlap, so the size of the file does not bound this loop.
@@ -117,5 +117,5 @@ fn string_lengths<'a>(mut records: impl Iterator<Item = &'a [u8]>) -> Vec<usize>
 
 /// The little-endian number with so many bytes at a position.
 fn number<const BYTES: usize>(data: &[u8], at: usize) -> Option<usize> {
-    Some(data.get(at..at + BYTES)?.iter().rev().fold(0, |number, byte| number << 8 | usize::from(*byte)))
+    Some(data.get(at..at + BYTES)?.iter().rev().fold(0, |number, byte| (number << 8) | usize::from(*byte)))
 }

@@ -44,16 +44,17 @@ pub(super) fn read(book: &mut Xlsx<File<'_>>, bytes: &[u8], name: &str, grid: &m
 /// The library gives each format of cells its own copy of a font and of a number format.
 pub(super) fn check_styles(package: &mut Package<'_>, mut budget: Budget) -> Result<(), Error> {
     for part in package.ending_with("styles.xml") {
-        let mut longest = 0;
+        let mut longest = 0_usize;
         package.walk(&part, |event| {
             let Event::Start(element) = event else { return Ok(()) };
             match element.local_name().as_ref() {
-                "xf" => budget.spend(0, size_of::<Style>() + 2 * longest),
-                "font" | "fill" | "border" => budget.spend(0, size_of::<Style>()),
-                _ => {
-                    longest = longest.max(element.attributes_raw().len());
+                b"xf" => budget.spend(0, size_of::<Style>() + 2 * longest),
+                b"font" | b"fill" | b"border" => budget.spend(0, size_of::<Style>()),
+                b"name" | b"numFmt" => {
+                    longest = element.attributes_raw().len().max(longest);
                     Ok(())
                 }
+                _ => Ok(()),
             }
         })?;
     }

@@ -47,7 +47,7 @@ pub(super) fn detect_separator(text: &str, options: &Options) -> u8 {
             COMMON_SEPARATORS.. => score < counts.len().max(2),
             _ => SEPARATORS[index] != b',' && options.has_header() && is_occasional(&counts),
         };
-        (!is_text).then_some((index < COMMON_SEPARATORS, score))
+        (!is_text).then_some(score)
     };
     let scores = (0..SEPARATORS.len()).rev().filter_map(|index| Some((score(index)?, SEPARATORS[index])));
     scores.max_by_key(|(score, _)| *score).map_or(b',', |(_, separator)| separator)
@@ -86,7 +86,7 @@ fn sample(text: &str, first_row: usize) -> Vec<Counts> {
         }
         if number >= first_row && (!first.is_empty() || counts != Counts::default()) {
             let is_comment = rows.is_empty() && first.starts_with("# ") && comments.len() < SAMPLE_ROWS;
-            if is_comment { &mut comments } else { &mut rows }.push(counts);
+            if is_comment { comments.push(counts) } else { rows.push(counts) }
         }
         if rows.len() == SAMPLE_ROWS {
             break;

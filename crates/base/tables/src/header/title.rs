@@ -62,7 +62,7 @@ fn is_header(rows: &[Row], index: usize) -> bool {
     match named.len() {
         0 => is_set_apart && is_odd && row.filled() >= head.filled() && distinct(row) == row.filled(),
         1 => is_set_apart || is_odd || head.cells.iter().any(is_code),
-        _ => is_set_apart || is_odd || distinct(row) > 1,
+        _ => is_set_apart || is_odd || named.iter().any(|column| row.cells[*column] != row.cells[named[0]]),
     }
 }
 

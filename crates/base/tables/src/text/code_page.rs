@@ -34,7 +34,7 @@ pub(super) fn require_western(bytes: &[u8]) -> Result<(), Error> {
         let letter = context.character.to_string();
         Encoding::WINDOWS_1252.encode(&letter).and_then(|bytes| guess.decode(&bytes)) != Some(letter)
     };
-    let disputed = contexts.iter().filter(is_disputed).copied().collect();
+    let disputed: BTreeSet<_> = contexts.iter().filter(is_disputed).copied().collect();
     if is_possible(&contexts) && is_usual(&disputed, &text) {
         return Ok(());
     }

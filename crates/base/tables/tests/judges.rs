@@ -37,7 +37,7 @@ fn compare_cells(folder: &Path) -> usize {
         let bytes = fs::read(folder.join(sheet["file"].as_str().expect("a name"))).expect("a file");
         let name = sheet["sheet"].as_str().map(str::to_owned);
         let options = Options { sheet: name, uncalculated: Uncalculated::Formula, ..without_header() };
-        let mut cells = Vec::new();
+        let mut cells = Vec::<Value>::new();
         for row in read(&bytes, &options).expect("it is valid").rows {
             let filled = (1..).zip(row.cells).filter(|(_, value)| !value.is_null() && *value != "");
             cells.extend(filled.map(|(column, value)| json!([row.number, column, value])));
