@@ -35,22 +35,22 @@ fn one_cell_changes_in_files_of_other_programs() {
 fn libreoffice_calculates_the_totals_of_a_grown_table() {
     let office = LibreOffice::new();
     python(&office, &["create", "."]);
-    office.convert(&["report.xlsx"], "xlsx", "saved");
-    fs::rename(office.path().join("saved/report.xlsx"), office.path().join("saved.xlsx")).expect("it is saved");
     let mut sheet = client("sheet", office.path());
+    // LibreOffice only calculates the results that a write has removed.
+    fs::copy(office.path().join("report.xlsx"), office.path().join("copy.xlsx")).expect("a copy");
+    sheet.call("write", json!({"path": "copy.xlsx", "sheet": "P&L", "cells": {"B2": 1}}));
+    office.convert(&["copy.xlsx"], "xlsx", "saved");
+    fs::rename(office.path().join("saved/copy.xlsx"), office.path().join("saved.xlsx")).expect("it is saved");
     for path in ["report.xlsx", "saved.xlsx"] {
         let rows = json!([{"Item": "c", "Qty": 5}]);
-        sheet.call(
-            "write",
-            json!({"path": path, "sheet": "P&L", "append": true, "rows": rows, "cells": {"B2": 3, "B3": 4}}),
-        );
+        sheet.call("write", json!({"path": path, "sheet": "P&L", "append": true, "rows": rows}));
     }
     office.convert(&["report.xlsx", "saved.xlsx"], AS_TEXT, "shown");
     for name in ["report", "saved"] {
         let shown = |sheet| fs::read_to_string(office.path().join(format!("shown/{name}-{sheet}.csv"))).unwrap();
         let table: Vec<_> = shown("P&L").lines().map(|line| line.trim_end_matches(';').to_owned()).collect();
-        assert_eq!(table, ["Item;Qty;Double", "a;3;6", "b;4;8", "c;5;10", "Total;12;24"], "{name}");
-        assert_eq!(shown("Sums"), "12;24;12\n120;240;120\n13;25;13\n", "{name}");
+        assert_eq!(table, ["Item;Qty;Double", "a;1;2", "b;2;4", "c;5;10", "Total;8;16"], "{name}");
+        assert_eq!(shown("Sums"), "8;16;8\n80;160;80\n9;17;9\n", "{name}");
     }
 }
 

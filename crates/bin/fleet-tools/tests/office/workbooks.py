@@ -30,7 +30,7 @@ def create(folder):
         columns = [
             {"header": "Item", "total_string": "Total"},
             {"header": "Qty", "total_function": "sum"},
-            {"header": "Double", "formula": "=[@Qty]*2", "total_function": "sum"},
+            {"header": "Double", "formula": "=Sales[[#This Row],[Qty]]*2", "total_function": "sum"},
         ]
         sheet.add_table("A1:C4", {"name": "Sales", "data": [["a", 1], ["b", 2]], "columns": columns, "total_row": True})
         sheet.insert_chart("H2", chart(book, "column"))

@@ -67,6 +67,17 @@ pub(super) fn copied(formula: &str, from: Position, to: Position) -> String {
     with_references(formula, |_, reference| reference.copied(from, to))
 }
 
+/// The formula with the name of its `table` before each `[Column]` that has none.
+pub(super) fn qualified(formula: &str, table: &str) -> String {
+    let bare = tokens(formula).filter(|token| token.sheet.is_none() && matches!(token.kind, Kind::Table("", _)));
+    let (mut result, mut copied) = (String::new(), 0);
+    for Token { span, .. } in bare {
+        result.extend([&formula[copied..span.start], table]);
+        copied = span.start;
+    }
+    result + &formula[copied..]
+}
+
 /// The references of a formula to its own sheet.
 pub(super) fn local_references(formula: &str) -> impl Iterator<Item = Reference> {
     tokens(formula).filter_map(|token| match token {

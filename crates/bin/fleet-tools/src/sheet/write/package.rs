@@ -6,11 +6,12 @@ use std::collections::BTreeMap;
 use std::io::{Cursor, Read, Write};
 use std::rc::Rc;
 
+use fleet_tables::book::damaged;
 use percent_encoding::percent_decode_str;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipArchive, ZipWriter};
 
-use super::xml::{Element, Patch, damaged};
+use super::xml::{Element, Patch};
 
 const EXPANDED_BYTES_MAX: usize = 512 << 20;
 pub(super) const DECLARATION: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\" standalone=\"yes\"?>\n";

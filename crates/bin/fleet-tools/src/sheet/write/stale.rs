@@ -7,21 +7,20 @@ use std::collections::BTreeSet;
 use fleet_tables::area::{Area, Position};
 
 use super::area_index::AreaIndex;
-use super::inputs::Resolver;
+use super::formula::qualified;
+use super::inputs::{Inputs, Resolver};
 use super::reference::{only, top_left};
 use super::table::Table;
 use super::workbook::Workbook;
 use super::worksheet::{Formula, FormulaKind, Worksheet};
-use super::xml::{Element, Patch};
+use super::xml::{Element, Patch, escaped};
 
-/// The formulas of a workbook and the cells that they read.
-struct Dependencies {
-    /// The sheet and the cells that each formula can fill.
-    outputs: Vec<(usize, Area)>,
-    /// For each sheet, the areas that formulas read.
-    readers: Vec<Vec<(Area, usize)>>,
-    /// The formulas that may read any cell.
-    opaque: Vec<usize>,
+/// A formula in the graph of dependencies.
+struct Node {
+    sheet: usize,
+    output: Area,
+    inputs: Inputs,
+    has_result: bool,
 }
 
 /// Returns whether a formula depends on the `changed` areas of sheets.
@@ -29,60 +28,87 @@ pub(super) fn remove_results(book: &mut Workbook, changed: Vec<(usize, Area)>) -
     if changed.is_empty() {
         return Ok(false);
     }
-    let stale = Dependencies::of(book)?.stale(changed);
-    for (index, part) in book.grids() {
-        if !stale[index].is_empty() {
-            let source = book.package.read(&part)?;
-            let patch = without_results(&Worksheet::parse(&source)?, &stale[index])?;
-            book.package.apply(&part, &source, patch);
-        }
+    let tables = book.grids().into_iter().map(|(index, _)| Table::all_on(book, index));
+    let tables = tables.collect::<Result<Vec<_>, _>>()?.concat();
+    let (nodes, sheet_count) = (nodes(book, tables.clone())?, book.sheets.len());
+    let mut stale = dependents(&nodes, sheet_count, changed);
+    // LibreOffice would calculate the missing results from the placeholders.
+    if book.has_placeholders {
+        let needed = precedents(&nodes, sheet_count, &stale);
+        stale.extend(needed);
     }
-    Ok(stale.iter().any(|cells| !cells.is_empty()))
+    let mut cells = vec![BTreeSet::<Position>::new(); sheet_count];
+    for node in stale.iter().map(|number| &nodes[*number]) {
+        cells[node.sheet].insert(top_left(&node.output));
+    }
+    drop(nodes);
+    for (index, part) in book.grids().into_iter().filter(|(index, _)| !cells[*index].is_empty()) {
+        let source = book.package.read(&part)?;
+        let tables: Vec<_> = tables.iter().filter(|table| table.sheet == index).collect();
+        let patch = without_results(&Worksheet::parse(&source)?, &cells[index], &tables)?;
+        book.package.apply(&part, &source, patch);
+    }
+    Ok(!stale.is_empty())
 }
 
-impl Dependencies {
-    fn of(book: &Workbook) -> Result<Self, String> {
-        let tables = book.grids().into_iter().map(|(index, _)| Table::all_on(book, index));
-        let tables = tables.collect::<Result<Vec<_>, _>>()?.concat();
-        let mut resolver = Resolver::new(book.sheet_names(), tables, book.names()?);
-        let mut all = Self { outputs: Vec::new(), readers: vec![Vec::new(); book.sheets.len()], opaque: Vec::new() };
-        for (index, part) in book.grids() {
-            let source = book.package.read(&part)?;
-            // Most large sheets have no formula, and a search is much faster than a parser.
-            if !source.contains("</f") && !source.contains(":f") && !source.contains("dataTable") {
-                continue;
-            }
-            let sheet = Worksheet::parse(&source)?;
-            for formula in &sheet.formulas {
-                let (number, text) = (all.outputs.len(), sheet.text(formula));
-                all.outputs.push((index, output(formula)));
-                // A data table has no text.
-                match resolver.inputs(&text, index, Some(formula.position)).filter(|_| !text.is_empty()) {
-                    Some(inputs) => {
-                        inputs.into_iter().for_each(|(sheet, area)| all.readers[sheet].push((area, number)))
-                    }
-                    None => all.opaque.push(number),
-                }
-            }
+fn nodes(book: &Workbook, tables: Vec<Table>) -> Result<Vec<Node>, String> {
+    let (mut resolver, mut nodes) = (Resolver::new(book.sheet_names(), tables, book.names()?), Vec::new());
+    for (index, part) in book.grids() {
+        let source = book.package.read(&part)?;
+        // Most large sheets have no formula, and a search is much faster than a parser.
+        if !source.contains("<f") && !source.contains(":f") {
+            continue;
         }
-        Ok(all)
+        let sheet = Worksheet::parse(&source)?;
+        for formula in &sheet.formulas {
+            let text = sheet.text(formula);
+            // A data table has no text.
+            let inputs = resolver.inputs(&text, index, Some(formula.position)).filter(|_| !text.is_empty());
+            nodes.push(Node { sheet: index, output: output(formula), inputs, has_result: formula.has_result });
+        }
     }
+    Ok(nodes)
+}
 
-    /// For each sheet, the formulas that depend on the `changed` areas, directly or through other formulas.
-    fn stale(self, mut changed: Vec<(usize, Area)>) -> Vec<BTreeSet<Position>> {
-        let mut stale = vec![BTreeSet::new(); self.readers.len()];
-        let mut readers: Vec<_> = self.readers.into_iter().map(AreaIndex::new).collect();
-        let mut found = self.opaque;
-        loop {
-            for (sheet, area) in found.into_iter().map(|formula| &self.outputs[formula]) {
-                if stale[*sheet].insert(top_left(area)) {
-                    changed.push((*sheet, area.clone()));
-                }
-            }
-            let Some((sheet, area)) = changed.pop() else { return stale };
-            found = readers[sheet].take(&area);
-        }
+/// The formulas that read the `changed` areas, directly or through other formulas.
+fn dependents(nodes: &[Node], sheet_count: usize, mut changed: Vec<(usize, Area)>) -> BTreeSet<usize> {
+    let inputs = |node: &Node| node.inputs.clone().unwrap_or_default();
+    let opaque = (0..nodes.len()).filter(|number| nodes[*number].inputs.is_none());
+    changed.extend(opaque.clone().flat_map(|number| outputs(&nodes[number])));
+    reachable(nodes, sheet_count, changed, inputs, outputs).into_iter().chain(opaque).collect()
+}
+
+/// The formulas whose results are needed to calculate the `stale` ones and those without a result.
+fn precedents(nodes: &[Node], sheet_count: usize, stale: &BTreeSet<usize>) -> BTreeSet<usize> {
+    let everything = || (0..sheet_count).map(|sheet| (sheet, Area::ALL)).collect::<Vec<_>>();
+    let inputs = |node: &Node| node.inputs.clone().unwrap_or_else(everything);
+    let missing = nodes.iter().enumerate().filter(|(number, node)| !node.has_result || stale.contains(number));
+    reachable(nodes, sheet_count, missing.flat_map(|(_, node)| inputs(node)).collect(), outputs, inputs)
+}
+
+/// The formulas whose `entries` overlap a `pending` area. The `exits` of each one become pending in turn.
+fn reachable(
+    nodes: &[Node],
+    sheet_count: usize,
+    mut pending: Vec<(usize, Area)>,
+    entries: impl Fn(&Node) -> Vec<(usize, Area)>,
+    exits: impl Fn(&Node) -> Vec<(usize, Area)>,
+) -> BTreeSet<usize> {
+    let mut by_sheet: Vec<Vec<(Area, usize)>> = vec![Vec::new(); sheet_count];
+    for (number, node) in nodes.iter().enumerate() {
+        entries(node).into_iter().for_each(|(sheet, area)| by_sheet[sheet].push((area, number)));
     }
+    let mut indexes: Vec<_> = by_sheet.into_iter().map(AreaIndex::new).collect();
+    let mut found = BTreeSet::new();
+    while let Some((sheet, area)) = pending.pop() {
+        let new = indexes[sheet].take(&area).into_iter().filter(|number| found.insert(*number));
+        pending.extend(new.flat_map(|number| exits(&nodes[number])));
+    }
+    found
+}
+
+fn outputs(node: &Node) -> Vec<(usize, Area)> {
+    vec![(node.sheet, node.output.clone())]
 }
 
 /// The cells that a formula can fill, starting with its own.
@@ -95,17 +121,18 @@ fn output(formula: &Formula) -> Area {
     Area { rows: row..=row.max(*end.rows.end()), columns: column..=column.max(*end.columns.end()) }
 }
 
-fn without_results(sheet: &Worksheet, stale: &BTreeSet<Position>) -> Result<Patch, String> {
+fn without_results(sheet: &Worksheet, stale: &BTreeSet<Position>, tables: &[&Table]) -> Result<Patch, String> {
     let (mut patch, mut filled) = (Patch::default(), BTreeSet::new());
     for formula in stale.iter().filter_map(|position| sheet.formula_at(*position)) {
-        remove_result(&sheet.cell_of(formula)?, &mut patch);
+        let table = tables.iter().find(|table| table.area.contains(formula.position));
+        remove_result(&sheet.cell_of(formula)?, table.map(|table| table.name.as_str()), &mut patch);
         let Some(area) = formula.array().filter(|area| **area != only(formula.position)) else { continue };
         for row in sheet.rows(area.rows.clone()) {
             let row = row?;
             for (&column, cell) in row.cells.range(area.columns.clone()) {
                 let position = Position { row: row.number, column };
                 if sheet.formula_at(position).is_none() && filled.insert(position) {
-                    remove_result(cell, &mut patch);
+                    remove_result(cell, None, &mut patch);
                 }
             }
         }
@@ -113,11 +140,18 @@ fn without_results(sheet: &Worksheet, stale: &BTreeSet<Position>) -> Result<Patc
     Ok(patch)
 }
 
-fn remove_result(cell: &Element, patch: &mut Patch) {
-    // Only the first cell of an array has a formula, so the others would look empty. They get the empty formula with
-    // which Excel marks the cells of an array that it calculates on each opening.
-    let mark = || cell.new_tag("f").with("ca", 1).around("");
-    let formula = cell.child("f").map_or_else(mark, |formula| formula.xml().to_owned());
+/// `table` is the name of the table around the cell.
+fn remove_result(cell: &Element, table: Option<&str>, patch: &mut Patch) {
+    let formula = match (cell.child("f"), table) {
+        // LibreOffice cannot calculate the short form `[Column]` of older files.
+        (Some(formula), Some(table)) if formula.inner_xml().contains('[') => {
+            formula.tag().around(&escaped(&qualified(&formula.text(), table)))
+        }
+        (Some(formula), _) => formula.xml().to_owned(),
+        // Only the first cell of an array has a formula, so the others would look empty. They get the empty formula
+        // with which Excel marks the cells of an array that it calculates on each opening.
+        (None, _) => cell.new_tag("f").with("ca", 1).around(""),
+    };
     if formula != cell.inner_xml() {
         patch.replace(cell, cell.tag().without(&["t", "vm"]).around(&formula));
     }

@@ -2,7 +2,9 @@
 
 use std::collections::HashMap;
 
-use super::xml::{Element, Patch, damaged};
+use fleet_tables::book::damaged;
+
+use super::xml::{Element, Patch};
 
 /// Lower numbers are reserved for built-in number formats.
 const FIRST_CUSTOM_FORMAT: u32 = 164;

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::ops::RangeInclusive;
 
 use fleet_tables::area::{Area, Position};
+use fleet_tables::book::damaged;
 
 use super::changes::{Changes, Entry};
 use super::content::Content;
@@ -14,7 +15,7 @@ use super::rewrite::rewrite_formulas;
 use super::strings::{decoded, encoded};
 use super::workbook::Workbook;
 use super::worksheet::area_of;
-use super::xml::{Element, Patch, Tag, damaged, escaped};
+use super::xml::{Element, Patch, Tag, escaped};
 
 const NAME_CHARACTERS_MAX: usize = 255;
 

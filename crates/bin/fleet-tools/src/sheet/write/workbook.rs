@@ -1,9 +1,10 @@
 //! The main part of a workbook: its sheets, its names and its settings of calculation.
 
+use fleet_tables::book::damaged;
 use fleet_tables::find_sheet;
 
 use super::package::{DECLARATION, Package, Relationship, TYPES_PART, resolve};
-use super::xml::{Element, damaged};
+use super::xml::Element;
 
 const NAME_CHARACTERS_MAX: usize = 31;
 const MAIN: &str = "http://schemas.openxmlformats.org/spreadsheetml/2006/main";
@@ -21,6 +22,8 @@ pub(super) struct Workbook<'a> {
     pub(super) main: Relationship,
     pub(super) sheets: Vec<Sheet>,
     pub(super) is_1904: bool,
+    /// Whether the saved results are invalid. Libraries that do not calculate save 0 as every result.
+    pub(super) has_placeholders: bool,
 }
 
 /// A tab of a workbook.
@@ -67,7 +70,8 @@ impl<'a> Workbook<'a> {
         };
         let sheets = root.child("sheets").ok_or_else(foreign)?.children.iter().map(sheet).collect();
         let is_1904 = root.child("workbookPr").is_some_and(|settings| settings.flag("date1904"));
-        Ok(Self { package, main, sheets, is_1904 })
+        let has_placeholders = root.child("calcPr").is_some_and(|settings| settings.flag("fullCalcOnLoad"));
+        Ok(Self { package, main, sheets, is_1904, has_placeholders })
     }
 
     pub(super) fn sheet_names(&self) -> Vec<String> {
@@ -157,7 +161,7 @@ impl<'a> Workbook<'a> {
     pub(super) fn request_calculation(&mut self) -> Result<(), String> {
         self.package.edit(&self.main.part, |root, patch| {
             let is_manual = |settings: &Element| settings.attribute("calcMode").is_some_and(|mode| mode == "manual");
-            if let Some(settings) = root.child("calcPr").filter(|it| is_manual(it) || !it.flag("fullCalcOnLoad")) {
+            if let Some(settings) = root.child("calcPr").filter(|it| is_manual(it) || !self.has_placeholders) {
                 let mode: &[&str] = if is_manual(settings) { &["calcMode"] } else { &[] };
                 patch.set_tag(settings, &settings.tag().with("calcId", 0).without(mode));
             }

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::{Range, RangeBounds};
 
 use fleet_tables::area::{Area, Position};
+use fleet_tables::book::damaged;
 
 use super::formula;
 use super::reference::{Reference, bounds, only, top_left};
-use super::xml::{Element, damaged};
+use super::xml::Element;
 
 pub(super) struct Worksheet<'a> {
     source: &'a str,
@@ -36,6 +37,7 @@ pub(super) struct Row<'a> {
 pub(super) struct Formula<'a> {
     pub(super) position: Position,
     pub(super) kind: FormulaKind,
+    pub(super) has_result: bool,
     /// Empty in all cells of a group but one.
     text: Cow<'a, str>,
     cell: Range<usize>,
@@ -177,7 +179,7 @@ impl<'a> Formula<'a> {
             _ if formula.inner_xml().is_empty() => return None,
             _ => FormulaKind::Plain,
         };
-        Some(Self { position, kind, text: formula.text(), cell: span })
+        Some(Self { position, kind, has_result: cell.child("v").is_some(), text: formula.text(), cell: span })
     }
 
     /// The area of a formula that fills one.

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use std::fmt::Display;
 use std::ops::Range;
 
+use fleet_tables::book::damaged;
 use quick_xml::Reader;
 use quick_xml::escape::{escape, partial_escape, unescape};
 use quick_xml::events::Event;
@@ -34,10 +35,6 @@ pub(super) struct Tag {
 /// Replacements of parts of one document. They must not overlap.
 #[derive(Default)]
 pub(super) struct Patch(Vec<(Range<usize>, String)>);
-
-pub(super) fn damaged(cause: impl Display) -> String {
-    format!("it is damaged or incomplete ({cause})")
-}
 
 /// `text` as the content of an element. A parser would drop a literal carriage return.
 pub(super) fn escaped(text: &str) -> String {
