@@ -1,6 +1,7 @@
 """Creates workbooks with XlsxWriter, and judges with openpyxl and a byte comparison what a write has changed.
 
-`create FOLDER` writes the workbooks. `judge BEFORE AFTER` compares two folders; each file in AFTER has `robot` in AZ200.
+`create FOLDER` writes the workbooks.
+`judge BEFORE AFTER` compares two folders; each file in AFTER has `robot` in AZ200.
 """
 
 import re
@@ -18,7 +19,8 @@ DIMENSION = re.compile(rb"<dimension [^>]*>")
 
 def chart(book, kind):
     result = book.add_chart({"type": kind})
-    result.add_series({"values": "='P&L'!$B$2:$B$3", "trendline": {"type": "linear"}, "y_error_bars": {"type": "fixed"}})
+    extras = {"trendline": {"type": "linear"}, "y_error_bars": {"type": "fixed"}}
+    result.add_series({"values": "='P&L'!$B$2:$B$3", **extras})
     result.add_series({"values": "='P&L'!$C$2:$C$3", "y2_axis": True, "data_labels": {"value": True}})
     return result
 
