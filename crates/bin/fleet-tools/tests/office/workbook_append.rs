@@ -108,6 +108,13 @@ fn rows_go_beside_formulas_that_wait_for_them() {
 }
 
 #[test]
+fn prepared_rows_above_a_sum_are_used() {
+    let mut file = Xlsx::new(&["Item|Qty|Sum", "||=B2*2", "||=B3*2", "||=B4*2", "Total||=SUM(C2:C4)", "Note"]).open();
+    assert_eq!(file.write(two_rows()).0, "A2:C3");
+    file.refuses(two_rows(), "only 1 of the 2 rows fit above the sum");
+}
+
+#[test]
 fn list_passes_on_formats_and_filter_but_no_formulas() {
     let before = Xlsx::new(&["|Title", "", "|Day|Item|Qty|Sum", "|1|a|1|=D4"])
         .with_cell("B4", r#" s="1""#, "<v>45000</v>")

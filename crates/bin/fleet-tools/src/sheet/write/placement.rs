@@ -1,8 +1,9 @@
 //! Decides where appended rows go: below which header, into which table, and after which row.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
-use fleet_tables::area::Position;
+use fleet_tables::area::{Area, Position};
 use fleet_tool_server::files::table::{arrange, require_columns, unique_names};
 use serde_json::{Value, json};
 
@@ -14,6 +15,8 @@ use super::worksheet::{Row, Worksheet};
 
 /// How many rows from the top may be a title above the header.
 const HEADER_ROWS_MAX: usize = 20;
+/// How many rows from the bottom may be sums and notes below a list.
+const FOOTER_ROWS_MAX: u32 = 20;
 
 pub(super) struct Placement {
     /// The values, from the column of `above`.
@@ -42,21 +45,61 @@ impl Survey<'_, '_> {
         let values = rows.iter().flat_map(|row| (self.left..).zip(row));
         let written: BTreeSet<u32> = values.filter(|(_, value)| !value.is_null()).map(|(column, _)| column).collect();
         let table = self.find_table(is_named.then_some(header), &written)?;
-        let numbers = table.as_ref().map_or(1..u32::MAX, |it| *it.body().start()..it.body().end() + 1);
-        let mut last = None;
-        for row in self.sheet.rows(numbers.start..numbers.end.max(numbers.start)).rev() {
-            let row = row?;
-            if self.is_taken(&row, table.as_ref(), &written) {
-                last = Some(row.number);
-                break;
+        let mut numbers = table.as_ref().map_or(Area::ALL.rows, Table::body);
+        let mut last = self.last_taken(&numbers, table.as_ref(), &written)?;
+        if let (None, Some(footer)) = (&table, last)
+            && let Some(prepared) = self.summed_rows(footer, &written)?.filter(|it| *it.end() > header)
+        {
+            numbers = 1..=*prepared.end();
+            last = self.last_taken(&numbers, None, &written)?;
+            let room = (prepared.end() - last.unwrap_or(0)) as usize;
+            if rows.len() > room {
+                let count = rows.len();
+                return Err(format!(
+                    "only {room} of the {count} rows fit above the sum; insert rows in a spreadsheet program"
+                ));
             }
         }
         let model = match &table {
             Some(table) => last.or(table.body().next_back()),
             None => last.filter(|last| *last != header),
         };
-        let above = Position { row: last.unwrap_or(numbers.start - 1), column: self.left };
+        let above = Position { row: last.unwrap_or(numbers.start() - 1), column: self.left };
         Ok(Placement { rows, above, model, table })
+    }
+
+    fn last_taken(
+        &self,
+        numbers: &RangeInclusive<u32>,
+        table: Option<&Table>,
+        written: &BTreeSet<u32>,
+    ) -> Result<Option<u32>, String> {
+        for row in self.sheet.rows(*numbers.start()..numbers.end() + 1).rev() {
+            let row = row?;
+            if self.is_taken(&row, table, written) {
+                return Ok(Some(row.number));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The rows that a formula near the `last` row of a list adds up, if they end with a prepared row.
+    fn summed_rows(&self, last: u32, written: &BTreeSet<u32>) -> Result<Option<RangeInclusive<u32>>, String> {
+        let formulas = self.sheet.formulas.iter().rev().skip_while(|it| it.position.row > last);
+        for formula in formulas.take_while(|it| it.position.row + FOOTER_ROWS_MAX > last) {
+            let text = self.sheet.text(formula);
+            for Area { rows, columns } in local_references(&text).filter(|it| it.is_range()).map(|it| it.area()) {
+                let end = Position { row: *rows.end(), column: formula.position.column };
+                if end.row < formula.position.row
+                    && columns.contains(&end.column)
+                    && self.sheet.formula_at(end).is_some()
+                    && self.sheet.row(end.row)?.is_some_and(|row| !self.is_taken(&row, None, written))
+                {
+                    return Ok(Some(rows));
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// The number and the names of the first row that has all `wanted` names. The header of a table comes first.

@@ -60,13 +60,15 @@ impl Table {
                 formula: formula.map(|formula| (formula.text().into_owned(), formula.flag("array"))),
             }
         };
+        let has_total = root.number::<u32>("totalsRowCount").is_some_and(|count| count > 0);
+        let area = area_of(&root).filter(|area| !has_total || area.rows.start() < area.rows.end());
         Ok(Self {
-            area: area_of(&root).ok_or_else(|| damaged(format!("the table in `{part}` has no range")))?,
+            area: area.ok_or_else(|| damaged(format!("the table in `{part}` has no valid range")))?,
             part,
             sheet,
             name: root.attribute("displayName").unwrap_or_default().into_owned(),
             has_header: root.number("headerRowCount") != Some(0_u32),
-            has_total: root.number::<u32>("totalsRowCount").is_some_and(|count| count > 0),
+            has_total,
             columns: root.items("tableColumns").iter().map(column).collect(),
         })
     }
