@@ -48,12 +48,19 @@ impl Encoding {
     /// # Errors
     /// If the bytes seem to have another encoding, or two.
     pub fn detect(bytes: &[u8]) -> Result<Self, Error> {
-        let encoding = Self::assume(bytes)?;
-        // Binary data is refused for a better reason.
-        if encoding == Self::WINDOWS_1252 && !bytes.contains(&0) {
+        let assumed = Self::assume(bytes);
+        if assumed.as_ref().is_ok_and(|encoding| *encoding != Self::WINDOWS_1252) {
+            return assumed;
+        }
+        if bytes.contains(&0) {
+            return Err(not_text());
+        }
+        // In some code pages, a few characters are valid UTF-8 by chance.
+        let valid = || bytes.utf8_chunks().flat_map(|chunk| chunk.valid().chars()).filter(|one| !one.is_ascii());
+        if valid().count() < bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty()).count() {
             code_page::require_western(bytes)?;
         }
-        Ok(encoding)
+        assumed
     }
 
     /// Like [`Encoding::detect`], but takes every code page for Windows-1252. That suffices for ASCII characters.
@@ -122,7 +129,7 @@ pub fn decode(bytes: &[u8], label: Option<&str>) -> Result<(String, Encoding), E
         return Err(wrong_encoding("it is not valid ASCII"));
     }
     if text.contains('\0') {
-        return Err(Error::invalid("it is not a text file"));
+        return Err(not_text());
     }
     Ok((text, encoding))
 }
@@ -154,6 +161,10 @@ pub fn encode(text: &str, encoding: Encoding, label: Option<&str>, is_start: boo
 /// The library follows web browsers, which take `ascii` for Windows-1252.
 fn is_ascii(encoding: Encoding, label: Option<&str>) -> bool {
     encoding == Encoding::WINDOWS_1252 && label.is_some_and(|label| plain(label).ends_with("ascii"))
+}
+
+fn not_text() -> Error {
+    Error::invalid("it is not a text file")
 }
 
 fn wrong_encoding(cause: impl Into<String>) -> Error {

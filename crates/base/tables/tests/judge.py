@@ -11,7 +11,7 @@ from pathlib import Path
 import openpyxl
 import xlrd
 
-VALUES = ["", " a ", "Müller", "crème", "1,5", "007", 'say "x"', "a;b", "a|b", "a\tb", "two\nlines", "5 €", "# 1"]
+VALUES = ["", " a ", "Müller", "crème", "1,5", "007", 'say "x"', "a;b", "a|b", "a\tb", "5 €", "# 1"]
 
 
 def write_csv() -> list[dict[str, object]]:
@@ -25,7 +25,7 @@ def write_csv() -> list[dict[str, object]]:
         with path.open("w", encoding=encoding, newline="") as file:
             writer = csv.writer(file, delimiter=separator, lineterminator=line_end, quoting=quoting)
             writer.writerow(["id", *"abcd"[:width]])
-            writer.writerows([row, *choices.choices(VALUES, k=width)] for row in range(6))
+            writer.writerows([row, *choices.choices([*VALUES, f"two{line_end}lines"], k=width)] for row in range(6))
         with path.open(encoding=encoding, newline="") as file:
             files.append({"name": path.name, "rows": list(csv.reader(file, delimiter=separator))})
     return files
