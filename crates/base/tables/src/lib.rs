@@ -37,8 +37,12 @@ pub const CELLS_MAX: usize = 5_000_000;
 /// The only sheet of a CSV file.
 const CSV_SHEET: &str = "Sheet1";
 /// The first bytes and the names of formats that would pass for CSV.
-const OTHER_FORMATS: [(&str, &str); 3] =
-    [("%PDF-", "a PDF file"), ("<?xml", "an XML file"), ("MIME-Version:", "a web archive or an email")];
+const OTHER_FORMATS: [(&str, &str); 4] = [
+    ("%PDF-", "a PDF file"),
+    ("<?xml", "an XML file"),
+    ("ID;PWXL", "a SYLK file"),
+    ("MIME-Version:", "a web archive or an email"),
+];
 
 /// A file whose format is known.
 enum Source<'a> {

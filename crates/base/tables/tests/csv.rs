@@ -50,6 +50,7 @@ fn separators_in_names_and_values_do_not_mislead() {
 fn spaces_stay_unless_every_separator_has_them() {
     assert_eq!(rows("a,b\n 1 , 2 \n", &detected())[1], json!([" 1 ", " 2 "]));
     assert_eq!(rows("a, b\n1, 2\n3,4\n", &detected())[1], json!(["1", " 2"]));
+    assert_eq!(rows("a, b, c\n1,\"2\", 3\n", &detected())[1], json!(["1", "2", "3"]));
     assert_eq!(rows("a, b\n1, \" 2\"\n", &detected())[1], json!(["1", " 2"]));
 }
 
@@ -85,6 +86,7 @@ fn lines_beyond_the_size_of_a_sheet_are_kept() {
 fn other_formats_and_too_many_cells_are_refused() {
     refusal(b"%PDF-1.7\n%\xe2\xe3\xcf\xd3\n", &detected(), "a PDF file");
     refusal("<?xml version=\"1.0\"?>\n<Workbook><Table></Table></Workbook>", &detected(), "an XML file");
+    refusal("ID;PWXL;N;E\r\nP;PGeneral\r\n", &detected(), "a SYLK file");
     refusal(b"\x89PNG\r\n\x1a\n\0\0", &detected(), "not a text file");
     refusal(",".repeat(10), &Options { cells_max: Some(10), ..without_header() }, "more than 10 cells");
 }

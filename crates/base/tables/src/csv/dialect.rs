@@ -54,11 +54,13 @@ pub(super) fn detect_separator(text: &str, options: &Options) -> u8 {
 }
 
 /// If a space follows every separator, it is not a part of the values. The same holds for a space before each.
+/// Empty and quoted values need no space.
 pub(super) fn detect_padding(text: &str, separator: u8) -> Padding {
     let (mut is_after, mut is_before, mut follows_separator) = (false, true, false);
     for field in Fields::new(text, &[separator], Padding::After) {
         if follows_separator {
-            if separator == b' ' || !(field.raw.starts_with(' ') || is_after && field.raw.is_empty()) {
+            let needs_none = is_after && (field.raw.is_empty() || field.raw.starts_with('"'));
+            if separator == b' ' || !(field.raw.starts_with(' ') || needs_none) {
                 return Padding::None;
             }
             is_after = true;

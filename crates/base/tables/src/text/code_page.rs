@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
+use encoding_rs::WINDOWS_1254;
 
 use super::western::Context;
 use super::{Encoding, Kind, wrong_encoding};
@@ -19,6 +20,9 @@ const SAMPLE_BYTES: usize = 64 << 10;
 const EXCEPTION_RATE: usize = 5;
 /// Code pages for Western languages that the statistics do not know.
 const OTHER_WESTERN: [&str; 2] = ["cp850", "macintosh"];
+/// Icelandic letters whose bytes are `ğ` and `ş` in the Turkish code page, where `ý` is the frequent `ı`.
+const ICELANDIC_OR_TURKISH: [char; 3] = ['ð', 'þ', 'Þ'];
+const NOT_TURKISH: [char; 4] = ['á', 'í', 'ó', 'ú'];
 /// Longest word in a message, in characters.
 const EXAMPLE_CHARACTERS_MAX: usize = 30;
 
@@ -35,13 +39,16 @@ pub(super) fn require_western(bytes: &[u8]) -> Result<(), Error> {
         Encoding::WINDOWS_1252.encode(&letter).and_then(|bytes| guess.decode(&bytes)) != Some(letter)
     };
     let disputed: BTreeSet<_> = contexts.iter().filter(is_disputed).copied().collect();
-    if is_possible(&contexts) && is_usual(&disputed, &text) {
+    let is_turkish = text.contains(ICELANDIC_OR_TURKISH) && text.contains(['ý', 'Ý']) && !text.contains(NOT_TURKISH);
+    if !is_turkish && is_possible(&contexts) && is_usual(&disputed, &text) {
         return Ok(());
     }
     let reading = |encoding: Encoding| Some((encoding, encoding.decode(&sample)?));
     let mut western = OTHER_WESTERN.iter().filter_map(|label| reading(Encoding::named(label).ok()?));
     let western = western.find(|(_, other)| is_prose(other));
-    Err(uncertain(&text, western.or_else(|| reading(guess))))
+    let other =
+        if is_turkish { reading(Encoding(Kind::Web(WINDOWS_1254))) } else { western.or_else(|| reading(guess)) };
+    Err(uncertain(&text, other))
 }
 
 fn is_possible(contexts: &BTreeSet<Context>) -> bool {
@@ -51,8 +58,7 @@ fn is_possible(contexts: &BTreeSet<Context>) -> bool {
 }
 
 fn is_usual(contexts: &BTreeSet<Context>, text: &str) -> bool {
-    // Turkish text in Windows-1254 has the bytes of the first three letters, but not of the others.
-    let is_icelandic = text.contains(['ð', 'þ', 'Þ']) && text.contains(['á', 'í', 'ó', 'ú']);
+    let is_icelandic = text.contains(ICELANDIC_OR_TURKISH) && text.contains(NOT_TURKISH);
     let unusual = contexts.iter().filter(|context| context.is_impossible() || context.is_unusual(is_icelandic));
     unusual.count() * EXCEPTION_RATE <= contexts.len()
 }
