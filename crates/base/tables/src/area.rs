@@ -46,11 +46,6 @@ impl Position {
             _ => Err(format!("a sheet has at most {ROWS_MAX} rows and {COLUMNS_MAX} columns")),
         }
     }
-
-    /// In the order of the library that writes files.
-    pub fn pair(self) -> (u32, u32) {
-        (self.column, self.row)
-    }
 }
 
 impl fmt::Display for Position {
