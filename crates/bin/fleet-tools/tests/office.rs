@@ -5,7 +5,13 @@ mod email;
 mod libreoffice;
 mod pdf;
 mod sheet;
+mod sheet_read;
 mod sql;
+mod workbook_append;
+mod workbook_cells;
+mod workbook_judges;
+mod workbook_results;
+mod xlsx;
 
 use std::path::Path;
 

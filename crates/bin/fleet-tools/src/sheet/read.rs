@@ -1,25 +1,22 @@
 //! The tools `sheets` and `read`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use fleet_tables::book::is_workbook;
+use fleet_tables::{BYTES_MAX, Error, ErrorKind, Format, Options, Table};
 use fleet_tool_server::files::disk::{self, refuse};
-use fleet_tool_server::files::table::{CELLS_MAX, Row, Table};
+use fleet_tool_server::files::table;
 use fleet_tool_server::{Failure, FailureKind};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::area::Area;
-use super::book::{Book, Cell, too_many_cells};
-use super::{find_sheet, load};
 use crate::isolate::{DOCUMENT_TIME_MAX, isolate};
-
-const EXPANDED_BYTES_MAX: usize = 512 << 20;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Sheets {
-    /// The xlsx, xlsm, xls, ods or csv file.
+    /// The xlsx, xlsm, xlsb, xls, ods, csv or html file.
     path: PathBuf,
 }
 
@@ -35,7 +32,7 @@ enum Uncalculated {
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Read {
-    /// The xlsx, xlsm, xls, ods or csv file.
+    /// The xlsx, xlsm, xlsb, xls, ods, csv or html file.
     path: PathBuf,
     /// The name of the sheet. Default: the first visible one.
     sheet: Option<String>,
@@ -53,13 +50,25 @@ pub(super) struct Read {
     /// What to do with a formula that has no current result. Default: fail.
     #[serde(default)]
     uncalculated: Uncalculated,
+    /// Whether every cell of a merged range has its value. By default, only the first one has.
+    #[serde(default)]
+    fill_merged: bool,
+    /// Whether a number with a format such as 00000 becomes text such as 01234.
+    #[serde(default)]
+    leading_zeros: bool,
+    /// Whether to leave out the rows that are hidden or filtered away.
+    #[serde(default)]
+    skip_hidden_rows: bool,
+    /// The character between the values of a text file. Default: detected.
+    separator: Option<String>,
+    /// The encoding of a text file, such as windows-1252. Default: detected.
+    encoding: Option<String>,
 }
 
 pub(super) fn sheets(Sheets { path }: Sheets) -> Result<Value, Failure> {
     isolate(&format!("read `{}`", path.display()), DOCUMENT_TIME_MAX, move || {
-        let bytes = load(&path, EXPANDED_BYTES_MAX)?;
-        let book = Book::open(&bytes, &disk::extension(&path)).map_err(|reason| refuse("read", &path, reason))?;
-        Ok(json!({"sheets": book.names()}))
+        let names = fleet_tables::sheet_names(&load(&path, &Options::default())?);
+        Ok(json!({"sheets": names.map_err(|error| failure(&path, &error))?}))
     })
 }
 
@@ -68,54 +77,53 @@ pub(super) fn read(arguments: Read) -> Result<Value, Failure> {
 }
 
 fn read_sheet(arguments: Read) -> Result<Value, Failure> {
-    let Read { path, sheet, range, header, first_row, offset, limit, uncalculated } = arguments;
-    let refused = |reason: String| refuse("read", &path, reason);
-    let parse = |text| Area::parse(text).ok_or_else(|| refused(format!("`{text}` is not a range such as A1:C9")));
-    let area = range.as_deref().map_or(Ok(Area::ALL), parse)?;
-    let bytes = load(&path, EXPANDED_BYTES_MAX)?;
-    let book = Book::open(&bytes, &disk::extension(&path)).map_err(refused)?;
-    let names = book.names();
-    let index = sheet.as_deref().map_or(Some(book.first_visible()), |wanted| find_sheet(&names, wanted));
-    let Some(name) = index.and_then(|index| names.get(index)) else {
-        let reason = format!("it has no sheet `{}`; its sheets are {}", sheet.unwrap_or_default(), names.join(", "));
-        return Err(Failure { kind: FailureKind::NotFound, ..refused(reason) });
+    let options = Options {
+        sheet: arguments.sheet,
+        range: arguments.range,
+        header: arguments.header,
+        first_row: arguments.first_row,
+        separator: arguments.separator,
+        encoding: arguments.encoding,
+        uncalculated: match arguments.uncalculated {
+            Uncalculated::Fail => fleet_tables::Uncalculated::Fail,
+            Uncalculated::Blank => fleet_tables::Uncalculated::Blank,
+            Uncalculated::Formula => fleet_tables::Uncalculated::Formula,
+        },
+        fill_merged: arguments.fill_merged,
+        leading_zeros: arguments.leading_zeros,
+        skip_hidden_rows: arguments.skip_hidden_rows,
+        as_sheet: true,
+        ..Options::default()
     };
-    let mut cells = book.cells(name, &area).map_err(refused)?;
-    cells.retain(|cell| cell.position.row as usize >= first_row.unwrap_or(0));
-    let header = header.unwrap_or(area.rows.start() != area.rows.end());
-    // Arrays keep the positions of their columns. Objects need no names for a blank margin.
-    let margin = cells.iter().map(|cell| cell.position.column).min().filter(|_| header);
-    let rows = rows(cells, margin.unwrap_or(*area.columns.start()), uncalculated).map_err(refused)?;
-    let first_row = first_row.or((*area.rows.start() > 1).then_some(*area.rows.start() as usize));
-    let mut result = Table::new(rows, header, first_row).map_err(refused)?.page(offset, limit, &Value::Null)?;
-    result["sheet"] = name.as_str().into();
+    let bytes = load(&arguments.path, &options)?;
+    let table = fleet_tables::read(&bytes, &options).map_err(|error| failure(&arguments.path, &error))?;
+    let (sheet, format) = (json!(table.sheet), json!(table.format.name()));
+    let mut result = table::page(table, arguments.offset, arguments.limit, &Value::Null)?;
+    (result["sheet"], result["format"]) = (sheet, format);
     Ok(result)
 }
 
-/// Sorted `cells` as rows of equal width that start at the column `left`.
-fn rows(cells: Vec<Cell>, left: u32, uncalculated: Uncalculated) -> Result<Vec<Row>, String> {
-    let width = cells.iter().map(|cell| (cell.position.column - left) as usize + 1).max().unwrap_or(0);
-    if cells.chunk_by(|one, other| one.position.row == other.position.row).count() * width > CELLS_MAX {
-        return Err(too_many_cells());
+/// The bytes of a file. Any text is valid CSV, so a failed download that has the name of a workbook is refused here.
+fn load(path: &Path, options: &Options) -> Result<Vec<u8>, Failure> {
+    let bytes = disk::read(path, BYTES_MAX)?;
+    let is_named_text = ["csv", "tsv", "txt"].contains(&disk::extension(path).as_str());
+    if is_named_text || is_workbook(&bytes) || options.separator.is_some() {
+        return Ok(bytes);
     }
-    let mut rows: Vec<Row> = Vec::new();
-    for Cell { position, value, uncalculated: formula } in cells {
-        let value = match (formula, uncalculated) {
-            (None, _) => value,
-            (Some(_), Uncalculated::Blank) => Value::Null,
-            (Some(formula), Uncalculated::Formula) => json!({"formula": format!("={formula}")}),
-            (Some(_), Uncalculated::Fail) => {
-                return Err(format!(
-                    "the formula in {position} has no current result; save the file in a spreadsheet program, \
-                     or set `uncalculated` to `blank` or `formula`"
-                ));
-            }
-        };
-        let number = position.row as usize;
-        let mut row =
-            rows.pop_if(|row| row.number == number).unwrap_or_else(|| Row { number, cells: vec![Value::Null; width] });
-        row.cells[(position.column - left) as usize] = value;
-        rows.push(row);
+    let lines = Options { header: Some(false), encoding: options.encoding.clone(), ..Options::default() };
+    let is_message = |text: Table| {
+        text.format == Format::Csv && (bytes.starts_with(b"{") || text.rows.iter().all(|row| row.cells.len() < 2))
+    };
+    if fleet_tables::read(&bytes, &lines).is_ok_and(is_message) {
+        return Err(refuse("read", path, "it is neither a workbook nor text with columns; if it is CSV, name it .csv"));
     }
-    Ok(rows)
+    Ok(bytes)
+}
+
+fn failure(path: &Path, error: &Error) -> Failure {
+    let failure = refuse("read", path, table::explain(error));
+    match error.kind() {
+        ErrorKind::Invalid => failure,
+        ErrorKind::NotFound => Failure { kind: FailureKind::NotFound, ..failure },
+    }
 }

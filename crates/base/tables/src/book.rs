@@ -1,0 +1,176 @@
+//! A workbook that is open for reading.
+//!
+//! The library `calamine` reads the cells. It does not bound its memory, and it does not tell which rows are hidden. So a
+//! module for each format walks the file first.
+
+mod mask;
+mod ods;
+mod package;
+mod xls;
+mod xlsx;
+
+use std::io::Cursor;
+
+use calamine::{
+    Data, DataRef, Dimensions, Ods, Range, Reader, Sheet, SheetType, SheetVisible, Xls, XlsError, XlsOptions, Xlsb,
+    Xlsx, XlsxError,
+};
+
+pub use xlsx::{SETTINGS_PART, has_placeholders, settings};
+
+use crate::area::{Area, Position};
+use crate::budget::Budget;
+use crate::grid::{Cell, Grid, Layout};
+use crate::value::to_json;
+use crate::{Error, Options};
+use package::Package;
+
+/// The first bytes of an xls file, and of an encrypted xlsx file.
+const COMPOUND_FILE: &[u8] = b"\xd0\xcf\x11\xe0";
+
+type File<'a> = Cursor<&'a [u8]>;
+
+/// A workbook.
+pub struct Book<'a>(Kind<'a>);
+
+enum Kind<'a> {
+    Xlsx(Xlsx<File<'a>>, &'a [u8]),
+    Xlsb(Xlsb<File<'a>>),
+    /// With the layout of each sheet.
+    Xls(Xls<File<'a>>, Vec<Layout>),
+    Ods(Ods<File<'a>>, Vec<Layout>),
+}
+
+/// Whether a file starts like a workbook.
+pub fn is_workbook(bytes: &[u8]) -> bool {
+    bytes.starts_with(COMPOUND_FILE) || bytes.starts_with(b"PK\x03\x04")
+}
+
+/// The reason for the error of a parser.
+pub fn damaged(cause: impl std::fmt::Display) -> String {
+    format!("it is damaged or incomplete ({cause})")
+}
+
+impl<'a> Book<'a> {
+    /// Opens a workbook.
+    ///
+    /// # Errors
+    /// If it is encrypted, damaged or too large.
+    pub fn open(bytes: &'a [u8]) -> Result<Self, Error> {
+        Self::open_within(bytes, Budget::new(&Options::default()))
+    }
+
+    pub(crate) fn open_within(bytes: &'a [u8], budget: Budget) -> Result<Self, Error> {
+        if bytes.starts_with(COMPOUND_FILE) {
+            return Self::open_compound(bytes, budget.with_blanks());
+        }
+        let mut package = Package::open(bytes)?;
+        package.verify(budget)?;
+        let file = Cursor::new(bytes);
+        Ok(Self(if package.has("mimetype") && package.has(ods::CONTENT_PART) {
+            if ods::is_encrypted(&mut package)? {
+                return Err(encrypted());
+            }
+            let layouts = ods::survey(&mut package, budget.with_blanks())?;
+            Kind::Ods(Ods::new(file).map_err(unreadable)?, layouts)
+        } else if package.has("xl/workbook.bin") {
+            Kind::Xlsb(Xlsb::new(file).map_err(unreadable)?)
+        } else {
+            xlsx::check_styles(&mut package, budget)?;
+            Kind::Xlsx(Xlsx::new(file).map_err(unreadable)?, bytes)
+        }))
+    }
+
+    fn open_compound(bytes: &'a [u8], budget: Budget) -> Result<Self, Error> {
+        let layouts = xls::survey(bytes, budget)?;
+        let mut options = XlsOptions::default();
+        options.max_cells = budget.cells_max;
+        match Xls::new_with_options(Cursor::new(bytes), options) {
+            Ok(book) => Ok(Self(Kind::Xls(book, layouts))),
+            Err(XlsError::CellLimitExceeded { .. }) => Err(budget.too_many_cells()),
+            Err(XlsError::Password) => Err(encrypted()),
+            Err(_) if matches!(Xlsx::new(Cursor::new(bytes)), Err(XlsxError::Password)) => Err(encrypted()),
+            Err(error) => Err(unreadable(error)),
+        }
+    }
+
+    pub(crate) fn names(&self) -> Vec<String> {
+        self.sheets().iter().map(|sheet| sheet.name.clone()).collect()
+    }
+
+    /// The position of the first sheet with cells that a person sees.
+    pub fn first_visible(&self) -> usize {
+        let is_shown = |sheet: &Sheet| sheet.visible == SheetVisible::Visible && sheet.typ == SheetType::WorkSheet;
+        self.sheets().iter().position(is_shown).unwrap_or(0)
+    }
+
+    /// Adds the cells and the layout of a sheet to `grid`.
+    pub(crate) fn read(self, index: usize, grid: &mut Grid<'_>) -> Result<(), Error> {
+        let name = &self.sheets().get(index).ok_or_else(|| unreadable("it has no sheet"))?.name.clone();
+        let Options { fill_merged, leading_zeros, skip_hidden_rows, .. } = *grid.options;
+        if leading_zeros && !matches!(self.0, Kind::Xlsx(..)) {
+            return Err(Error::invalid("leading zeros can be read only from xlsx and xlsm files; save it as xlsx"));
+        }
+        match self.0 {
+            Kind::Xlsx(mut book, bytes) => xlsx::read(&mut book, bytes, name, grid),
+            Kind::Xlsb(_) if skip_hidden_rows => {
+                Err(Error::invalid("hidden rows cannot be recognized in an xlsb file; save it as xlsx"))
+            }
+            Kind::Xlsb(mut book) => {
+                if fill_merged {
+                    grid.layout.merged = areas(book.merge_cells_by_sheet_name(name).map_err(Error::damaged)?);
+                }
+                let mut reader = book.worksheet_cells_reader(name).map_err(Error::damaged)?;
+                while let Some(cell) = reader.next_cell().map_err(Error::damaged)? {
+                    if *cell.get_value() != DataRef::Empty {
+                        grid.add(Cell::new(position(cell.get_position()), to_json(cell.get_value().clone().into())))?;
+                    }
+                }
+                Ok(())
+            }
+            Kind::Xls(mut book, layouts) => {
+                grid.layout = layouts.into_iter().nth(index).unwrap_or_default();
+                grid.layout.merged = areas(book.merge_cells_by_sheet_name(name).map_err(Error::damaged)?);
+                add_range(&book.worksheet_range(name).map_err(Error::damaged)?, grid, xls::repaired)
+            }
+            Kind::Ods(mut book, layouts) => {
+                grid.layout = layouts.into_iter().nth(index).unwrap_or_default();
+                add_range(&book.worksheet_range(name).map_err(Error::damaged)?, grid, Data::clone)
+            }
+        }
+    }
+
+    fn sheets(&self) -> &[Sheet] {
+        match &self.0 {
+            Kind::Xlsx(book, _) => book.sheets_metadata(),
+            Kind::Xlsb(book) => book.sheets_metadata(),
+            Kind::Xls(book, _) => book.sheets_metadata(),
+            Kind::Ods(book, _) => book.sheets_metadata(),
+        }
+    }
+}
+
+fn add_range(range: &Range<Data>, grid: &mut Grid<'_>, convert: fn(&Data) -> Data) -> Result<(), Error> {
+    let (top, left) = range.start().unwrap_or_default();
+    range.used_cells().try_for_each(|(row, column, data)| {
+        grid.add(Cell::new(position((top + row as u32, left + column as u32)), to_json(convert(data))))
+    })
+}
+
+/// The library counts from 0.
+fn position((row, column): (u32, u32)) -> Position {
+    Position { row: row.saturating_add(1), column: column.saturating_add(1) }
+}
+
+fn areas(ranges: Vec<Dimensions>) -> Vec<Area> {
+    let corners = ranges.into_iter().map(|range| (position(range.start), position(range.end)));
+    corners.map(|(first, last)| Area { rows: first.row..=last.row, columns: first.column..=last.column }).collect()
+}
+
+fn encrypted() -> Error {
+    Error::invalid("it is encrypted; save it without a password")
+}
+
+fn unreadable(cause: impl std::fmt::Display) -> Error {
+    Error::invalid(format!("it is damaged, incomplete or not a spreadsheet ({cause})"))
+}
