@@ -1,8 +1,12 @@
 //! The server `email`: sends with SMTP, and reads and sorts with IMAP. Each call has its own connection.
 
+mod charset;
 mod compose;
+mod content;
+mod html;
 mod imap;
 mod message;
+mod mime;
 mod read;
 mod send;
 mod sort;

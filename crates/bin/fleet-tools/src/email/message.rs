@@ -1,31 +1,34 @@
 //! Decodes a received message. Its sender chooses all content, including the names of attachments. It does no I/O.
 
 use std::collections::HashSet;
+use std::path::Path;
 
-use mail_parser::{Address, Message, MessagePart, MimeHeaders};
+use mail_parser::{Address, MessageParser};
 use serde_json::{Value, json};
+
+use super::content::{Attachment, Content};
 
 /// Most bytes of the text or the HTML of one message. One long message must not block the reading of a folder.
 const TEXT_BYTES_MAX: usize = 100_000;
 const HEADER_BYTES_MAX: usize = 1000;
-/// Most attachments of a message, and most addresses of a header.
-const ITEMS_MAX: usize = 200;
+/// Most addresses of a header.
+const ADDRESSES_MAX: usize = 200;
 const NAME_BYTES_MAX: usize = 150;
 
-pub(super) struct Attachment<'a> {
-    /// A file name without a folder. It is unique in its message.
-    pub(super) name: String,
-    pub(super) media_type: String,
-    pub(super) bytes: &'a [u8],
-}
-
-/// The headers and the text of `message`.
-pub(super) fn describe(message: &Message<'_>, with_html: bool) -> Value {
+/// The result for the message `bytes`, and its attachments. Their names have no folder and are unique in the message.
+pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_>>) {
+    let message = MessageParser::default().parse_headers(bytes).unwrap_or_default();
     let sender = message.from().and_then(Address::first);
-    let parts = (0..message.text_body_count()).filter_map(|index| message.body_text(index));
-    let text = parts.collect::<Vec<_>>().join("\n").replace("\r\n", "\n");
-    let html =
-        message.html_part(0).filter(|part| with_html && part.is_text_html()).and_then(MessagePart::text_contents);
+    let mut content = Content::of(bytes);
+    let (text, html) = (content.text(), with_html.then(|| content.html()).flatten());
+    let is_long = text.len().max(html.as_ref().map_or(0, String::len)) > TEXT_BYTES_MAX;
+    let mut taken = HashSet::new();
+    for attachment in &mut content.attachments {
+        attachment.name = unique_name(&safe_name(&attachment.name), &mut taken);
+        if let Some(damage) = attachment.damage {
+            content.warnings.push(format!("the attachment `{}` may be damaged: {damage}", attachment.name));
+        }
+    }
     let mut result = json!({
         "messageId": message.message_id().map(header),
         "from": sender.and_then(|sender| sender.address()).map(header),
@@ -36,28 +39,35 @@ pub(super) fn describe(message: &Message<'_>, with_html: bool) -> Value {
         "subject": header(message.subject().unwrap_or_default()),
         "date": message.date().filter(|date| date.is_valid()).map(mail_parser::DateTime::to_rfc3339),
         "text": start(text.trim_end(), TEXT_BYTES_MAX),
-        "truncated": text.len().max(html.map_or(0, str::len)) > TEXT_BYTES_MAX || message.attachment_count() > ITEMS_MAX,
+        "truncated": is_long || content.is_truncated,
+        "warnings": content.warnings,
     });
     if with_html {
-        result["html"] = html.map(|html| start(html, TEXT_BYTES_MAX)).into();
+        result["html"] = html.as_deref().map(|html| start(html, TEXT_BYTES_MAX)).into();
     }
-    result
+    (result, content.attachments)
 }
 
-pub(super) fn attachments<'a>(message: &'a Message<'a>) -> Vec<Attachment<'a>> {
-    let mut taken = HashSet::new();
-    let attachment = |part: &'a MessagePart<'a>| {
-        let mut name = safe_name(part.attachment_name().unwrap_or(if part.is_message() { "message.eml" } else { "" }));
-        let (plain, mut number) = (name.clone(), 1);
-        while !taken.insert(name.to_lowercase()) {
-            number += 1;
-            name = format!("{number}-{plain}");
-        }
-        let kind = part.content_type().and_then(|kind| Some(format!("{}/{}", kind.ctype(), kind.subtype()?)));
-        let media_type = header(kind.as_deref().unwrap_or("application/octet-stream")).to_lowercase();
-        Attachment { name, media_type, bytes: part.contents() }
-    };
-    message.attachments().take(ITEMS_MAX).map(attachment).collect()
+/// The result for an attachment that is saved at `path`.
+pub(super) fn describe(attachment: &Attachment<'_>, path: Option<&Path>) -> Value {
+    json!({
+        "name": attachment.name,
+        "mediaType": header(&attachment.media_type),
+        "charset": attachment.charset.as_deref().map(header),
+        "size": attachment.bytes.len(),
+        "damaged": attachment.damage.is_some(),
+        "path": path,
+    })
+}
+
+/// Numbers a repeated name. Some file systems ignore case.
+fn unique_name(plain: &str, taken: &mut HashSet<String>) -> String {
+    let (mut name, mut number) = (plain.to_owned(), 1);
+    while !taken.insert(name.to_lowercase()) {
+        number += 1;
+        name = format!("{number}-{plain}");
+    }
+    name
 }
 
 /// The last part of `name`, without characters that a file system rejects or that hide an extension.
@@ -75,7 +85,7 @@ fn safe_name(name: &str) -> String {
 }
 
 fn addresses<'a>(list: Option<&'a Address<'_>>) -> Vec<&'a str> {
-    list.into_iter().flat_map(Address::iter).filter_map(|one| one.address()).map(header).take(ITEMS_MAX).collect()
+    list.into_iter().flat_map(Address::iter).filter_map(|one| one.address()).map(header).take(ADDRESSES_MAX).collect()
 }
 
 fn header(text: &str) -> &str {

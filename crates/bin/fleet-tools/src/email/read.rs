@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use fleet_tool_server::Failure;
 use fleet_tool_server::files::{RESULT_BYTES_MAX, disk, too_large};
-use mail_parser::MessageParser;
 use serde_json::{Value, json};
 
 use super::imap::{Imap, with_connection};
@@ -101,17 +100,17 @@ async fn fetch(imap: &mut Imap, uid: u32, arguments: &ReadMessages) -> Result<Op
     let is_too_large = summary.size > MESSAGE_BYTES_MAX;
     let fetched = imap.fetch(uid, if is_too_large { "BODY.PEEK[HEADER]" } else { "BODY.PEEK[]" }).await?;
     let Some(bytes) = fetched.bytes else { return Ok(None) };
-    let parsed = MessageParser::default().parse(&bytes).unwrap_or_default();
+    let (mut result, files) = message::decode(&bytes, arguments.html);
     let mut attachments = Vec::new();
-    for message::Attachment { name, media_type, bytes } in message::attachments(&parsed) {
-        let path = arguments.save_to.as_ref().map(|folder| folder.join(format!("{uid}-{name}")));
+    // Without its body, a message that consists of one file would give an empty file.
+    for file in files.iter().filter(|_| !is_too_large) {
+        let path = arguments.save_to.as_ref().map(|folder| folder.join(format!("{uid}-{}", file.name)));
         if let Some(path) = &path {
-            disk::write(path, bytes)?;
+            disk::write(path, &file.bytes)?;
         }
-        attachments.push(json!({"name": name, "mediaType": media_type, "size": bytes.len(), "path": path}));
+        attachments.push(message::describe(file, path.as_deref()));
     }
     let has_flag = |name| summary.flags.iter().any(|flag| flag == name);
-    let mut result = message::describe(&parsed, arguments.html);
     result["uid"] = uid.into();
     result["unread"] = (!has_flag("\\seen")).into();
     result["flagged"] = has_flag("\\flagged").into();

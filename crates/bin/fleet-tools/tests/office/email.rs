@@ -5,6 +5,8 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::path::Path;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use mail_parser::{MessageParser, MimeHeaders};
 use serde_json::{Value, json};
 
@@ -106,9 +108,8 @@ fn check_content(email: &mut Client, base: &Value, folder: &Path) {
     assert_eq!((attachment.attachment_name(), attachment.contents()), (Some("größe.csv"), &b"a\nb\n"[..]));
 }
 
-#[test]
-#[ignore = "needs dovecot"]
-fn messages_are_read_and_sorted_in_dovecot() {
+/// Starts Dovecot with the messages that `fill` writes to `mail/new`. Returns its ports without and with TLS.
+fn start_dovecot(fill: impl FnOnce(&Daemon)) -> (Daemon, u16, u16) {
     let dovecot = find("dovecot");
     let (mut daemon, plain, wrapped) = (Daemon::new(), free_port(), free_port());
     let id = |option| daemon.run(Path::new("id"), option);
@@ -116,12 +117,49 @@ fn messages_are_read_and_sorted_in_dovecot() {
     daemon
         .write("dovecot.conf", &settings.replace("PLAIN", &plain.to_string()).replace("WRAPPED", &wrapped.to_string()));
     daemon.run(Path::new("mkdir"), "-p mail/new mail/cur mail/tmp");
-    for (number, message) in (1..).zip(MESSAGES) {
-        let name = format!("mail/new/{number}.test");
-        daemon.write(&name, "");
-        fs::write(daemon.path().join(name), message).expect("it is written");
-    }
+    fill(&daemon);
     daemon.start(daemon.command(&dovecot, "-F -c ~/dovecot.conf"), "TERM", plain, "starting up");
+    (daemon, plain, wrapped)
+}
+
+#[test]
+#[ignore = "needs dovecot and python3"]
+fn attachments_have_the_bytes_that_python_reads() {
+    let mut expected: Vec<Value> = Vec::new();
+    let (daemon, port, _) = start_dovecot(|daemon| {
+        daemon.write("cases.py", include_str!("mailbox_cases.py"));
+        expected = serde_json::from_str(&daemon.run(&find("python3"), "cases.py")).expect("it is JSON");
+    });
+    let arguments = json!({"server": format!("imap://127.0.0.1:{port}"), "user": "robot", "password": "sesame",
+        "oldestFirst": true, "limit": 100, "saveTo": "saved"});
+    let read = client("email", daemon.path()).call("read", arguments);
+    assert!(!expected.is_empty() && read["count"] == expected.len(), "{}", read["count"]);
+    for (message, expected) in read["messages"].as_array().expect("a list").iter().zip(&expected) {
+        let (files, expected_files) = (&message["attachments"], &expected["attachments"]);
+        assert_eq!(message["text"], expected["text"]);
+        assert_eq!(each(files, "name"), each(expected_files, "name"));
+        for (index, file) in files.as_array().expect("a list").iter().enumerate() {
+            let bytes = fs::read(daemon.path().join(file["path"].as_str().expect("a path"))).expect("it is saved");
+            let actual = json!({"name": file["name"], "charset": file["charset"], "damaged": file["damaged"],
+                "base64": STANDARD.encode(&bytes)});
+            assert_eq!(actual, expected_files[index], "{file}");
+            assert_eq!(file["size"], bytes.len());
+            let name = format!("`{}`", file["name"].as_str().expect("a name"));
+            assert_eq!(file["damaged"], message["warnings"].to_string().contains(&name), "{message}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs dovecot"]
+fn messages_are_read_and_sorted_in_dovecot() {
+    let (daemon, plain, wrapped) = start_dovecot(|daemon| {
+        for (number, message) in (1..).zip(MESSAGES) {
+            let name = format!("mail/new/{number}.test");
+            daemon.write(&name, "");
+            fs::write(daemon.path().join(name), message).expect("it is written");
+        }
+    });
     let mut email = client("email", daemon.path());
     let base = json!({"server": format!("imap://127.0.0.1:{plain}"), "user": "robot", "password": "sesame"});
     check_decoding(&mut email, &base, daemon.path());

@@ -1,0 +1,248 @@
+//! Sorts the parts of a message into its text and its attachments. Every part with a file name is an attachment, and so
+//! is every part that is not shown as text. An attached message is one attachment.
+
+use std::borrow::Cow;
+
+use super::mime::{Decoded, Part};
+use super::{charset, html};
+
+/// Most attachments of a message.
+const ATTACHMENTS_MAX: usize = 200;
+const PARTS_MAX: usize = 2000;
+/// Deeper multipart bodies become attachments.
+const DEPTH_MAX: usize = 32;
+
+#[derive(Default)]
+pub(super) struct Content<'a> {
+    sections: Vec<Section>,
+    pub(super) attachments: Vec<Attachment<'a>>,
+    /// The damage to the structure and to the text.
+    pub(super) warnings: Vec<String>,
+    /// Whether a limit has left something out.
+    pub(super) is_truncated: bool,
+    part_count: usize,
+}
+
+pub(super) struct Attachment<'a> {
+    /// The name as the sender has chosen it. It may be empty.
+    pub(super) name: String,
+    pub(super) media_type: String,
+    pub(super) charset: Option<String>,
+    pub(super) bytes: Cow<'a, [u8]>,
+    /// Why the bytes may differ from those that were sent.
+    pub(super) damage: Option<&'static str>,
+}
+
+/// A part that is shown as text.
+struct Section {
+    text: String,
+    html: Option<String>,
+    /// Whether the message has the same content as plain text.
+    is_alternative: bool,
+}
+
+/// The position of a part in its message.
+#[derive(Clone, Copy, Default)]
+struct Place<'p> {
+    parent_type: &'p str,
+    depth: usize,
+    index: usize,
+    damage: Option<&'static str>,
+}
+
+impl<'a> Content<'a> {
+    pub(super) fn of(message: &'a [u8]) -> Self {
+        let mut content = Self::default();
+        content.add(&Part::parse(message), Place::default());
+        content
+    }
+
+    pub(super) fn text(&self) -> String {
+        let shown = self.sections.iter().filter(|section| !section.is_alternative);
+        shown.map(|section| section.text.as_str()).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Apple Mail continues the HTML in a new part after each attachment.
+    pub(super) fn html(&self) -> Option<String> {
+        let parts: Vec<_> = self.sections.iter().filter_map(|section| section.html.as_deref()).collect();
+        (!parts.is_empty()).then(|| parts.join("\n"))
+    }
+
+    fn add(&mut self, part: &Part<'a>, place: Place<'_>) {
+        let media_type = match part.content_type.value.as_str() {
+            "" if place.parent_type == "multipart/digest" => "message/rfc822",
+            media_type => media_type,
+        };
+        if media_type.starts_with("multipart/") {
+            return self.add_multipart(part, place);
+        }
+        let is_shown = matches!(media_type, "" | "text" | "text/plain" | "text/html")
+            && part.disposition.value != "attachment"
+            && match place.parent_type {
+                _ if place.index == 0 => true,
+                "multipart/alternative" => true,
+                "multipart/related" => false,
+                _ => part.content_type.text("name").is_none(),
+            };
+        if is_shown {
+            self.add_section(part);
+        }
+        if !is_shown || part.file_name().is_some() {
+            self.add_attachment(part, media_type, place.damage);
+        }
+    }
+
+    fn add_multipart(&mut self, part: &Part<'a>, place: Place<'_>) {
+        let parent_type = part.content_type.value.as_str();
+        if place.depth == DEPTH_MAX {
+            return self.add_attachment(part, parent_type, Some("its parts are nested too deeply to be separated"));
+        }
+        let Some(multipart) = part.split(PARTS_MAX + 1) else {
+            if !part.body.trim_ascii().is_empty() {
+                self.add_attachment(part, parent_type, Some("its parts have no boundary"));
+            }
+            return;
+        };
+        if !multipart.is_closed {
+            self.warn("the message may be incomplete: a closing boundary is missing".to_owned());
+        }
+        if multipart.is_reopened {
+            self.warn("the parts may be separated wrongly: some follow a closing boundary".to_owned());
+        }
+        let first_section = self.sections.len();
+        for (index, bytes) in multipart.parts.iter().enumerate() {
+            self.part_count += 1;
+            if self.part_count > PARTS_MAX {
+                self.is_truncated = true;
+                break;
+            }
+            let is_cut = !multipart.is_closed && index + 1 == multipart.parts.len();
+            let damage = is_cut.then_some("no boundary marks its end");
+            self.add(&Part::parse(bytes), Place { parent_type, depth: place.depth + 1, index, damage });
+        }
+        let sections = &mut self.sections[first_section..];
+        let has_plain_text = sections.iter().any(|section| section.html.is_none() && !section.text.trim().is_empty());
+        if parent_type == "multipart/alternative" {
+            for section in sections {
+                section.is_alternative |= section.html.is_some() == has_plain_text;
+            }
+        }
+    }
+
+    fn add_section(&mut self, part: &Part<'_>) {
+        let Decoded { bytes, damage } = part.decode();
+        let is_html = part.content_type.value == "text/html";
+        let label = part.content_type.text("charset").or_else(|| is_html.then(|| charset::of_html(&bytes)).flatten());
+        let decoded = charset::decode(&bytes, label.as_deref());
+        for damage in damage.into_iter().chain(decoded.damage) {
+            self.warn(format!("the text may be damaged: {damage}"));
+        }
+        let (text, html) = if is_html {
+            let rendered = html::to_text(&decoded.text);
+            self.is_truncated |= rendered.is_truncated;
+            (rendered.text, Some(decoded.text))
+        } else {
+            (decoded.text.replace("\r\n", "\n"), None)
+        };
+        self.sections.push(Section { text, html, is_alternative: false });
+    }
+
+    fn add_attachment(&mut self, part: &Part<'a>, media_type: &str, damage: Option<&'static str>) {
+        if self.attachments.len() == ATTACHMENTS_MAX {
+            self.is_truncated = true;
+            return;
+        }
+        let is_message = matches!(media_type, "message/rfc822" | "message/global");
+        let decoded = part.decode();
+        self.attachments.push(Attachment {
+            name: part.file_name().unwrap_or_else(|| if is_message { "message.eml" } else { "" }.to_owned()),
+            media_type: if media_type.contains('/') { media_type } else { "application/octet-stream" }.to_owned(),
+            charset: part.content_type.text("charset"),
+            bytes: decoded.bytes,
+            damage: damage.or(decoded.damage),
+        });
+    }
+
+    fn warn(&mut self, warning: String) {
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ATTACHMENTS_MAX, Content, PARTS_MAX};
+
+    fn multipart(kind: &str, parts: &[&str]) -> String {
+        let parts: String = parts.iter().map(|part| format!("--{kind}\n{part}\n")).collect();
+        format!("Content-Type: multipart/{kind}; boundary={kind}\n\n{parts}--{kind}--\n")
+    }
+
+    #[test]
+    fn plain_text_is_preferred_unless_it_is_blank() {
+        let html =
+            ["Content-Type: text/html\n\n<p>a</p>", "Content-Type: image/png\n\nx", "Content-Type: text/html\n\nb"];
+        for (plain, expected) in [("\nplain", "plain"), ("\n ", "a\nb")] {
+            let message = multipart("alternative", &[plain, &multipart("mixed", &html)]);
+            let content = Content::of(message.as_bytes());
+            assert_eq!((content.text().as_str(), content.html().as_deref()), (expected, Some("<p>a</p>\nb")));
+            assert_eq!(content.attachments.len(), 1);
+        }
+    }
+
+    #[test]
+    fn text_is_decoded_or_has_a_warning() {
+        let cases: [(&[u8], &str, usize); 8] = [
+            (b"Content-Type: text/plain; charset=us-ascii\n\nK\xc3\xb6ln", "Köln", 0),
+            (b"Content-Type: text/plain; charset=koi8-r (Russian)\n\n\xc4\xc1", "да", 0),
+            (b"Content-Type: text/plain\n\n\xff\xfeK\0\xf6\0", "Kö", 0),
+            (b"Content-Type: text/html\n\n<meta charset='windows-1254'>\xdeehir", "Şehir", 0),
+            (b"Subject: a\nstray line\nContent-Type: text/html\n\n<b>a</b>", "a", 0),
+            (b"Subject: a\nno blank line\nTotal: 5", "no blank line\nTotal: 5", 0),
+            (b"Subject: a\n\nK\xf6ln", "Köln", 1),
+            (b"Content-Type: text/plain; charset=utf-8\n\nK\xf6ln", "K\u{fffd}ln", 1),
+        ];
+        for (message, text, warnings) in cases {
+            let content = Content::of(message);
+            assert_eq!((content.text().as_str(), content.warnings.len()), (text, warnings));
+        }
+    }
+
+    /// Dovecot changes these bytes, so the test with Python cannot cover them.
+    #[test]
+    fn binary_attachments_keep_every_byte() {
+        let bytes: Vec<u8> = (0..=255).collect();
+        let message = [b"Content-Type: text/csv\nContent-Transfer-Encoding: binary\n\n", &bytes[..]].concat();
+        let content = Content::of(&message);
+        assert_eq!((&*content.attachments[0].bytes, content.attachments[0].damage), (&bytes[..], None));
+    }
+
+    #[test]
+    fn reused_boundary_loses_no_attachment() {
+        let message = multipart("mixed", &[&multipart("mixed", &["\ntext"]), "Content-Type: text/csv\n\na"]);
+        let content = Content::of(message.as_bytes());
+        assert_eq!((content.text().as_str(), content.attachments.len(), content.warnings.len()), ("text", 1, 1));
+    }
+
+    #[test]
+    fn limits_are_reported() {
+        for (part, limit) in [("Content-Type: image/png\n\nx", ATTACHMENTS_MAX), ("\nx", PARTS_MAX)] {
+            let is_truncated = |count| Content::of(multipart("mixed", &vec![part; count]).as_bytes()).is_truncated;
+            assert_eq!([limit, limit + 1, limit + 2].map(is_truncated), [false, true, true]);
+        }
+        let deep = (0..100).fold("\nx".to_owned(), |inner, level| multipart(&format!("m{level}"), &[&inner]));
+        assert!(Content::of(deep.as_bytes()).attachments[0].damage.is_some());
+    }
+
+    #[test]
+    fn cut_message_never_passes_for_complete() {
+        let file = "Content-Type: text/csv; name*=utf-8''%C3%A4\nContent-Transfer-Encoding: base64\n\nYWJj\nZGVm";
+        let message = multipart("mixed", &["\ntext", file]);
+        for end in message.find("YWJj").expect("the data")..=message.len() {
+            let content = Content::of(&message.as_bytes()[..end]);
+            let attachment = &content.attachments[0];
+            assert!(attachment.damage.is_some() || *attachment.bytes == *b"abcdef", "cut after {end} bytes");
+        }
+    }
+}

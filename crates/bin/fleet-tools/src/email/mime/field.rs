@@ -1,0 +1,127 @@
+//! A header field with parameters, such as `attachment; filename="a.csv"`.
+//!
+//! The sections of a long parameter (RFC 2231) are joined before they are decoded, because a sender may split a character.
+
+use std::collections::BTreeMap;
+
+use mail_parser::parsers::MessageStream;
+use percent_encoding::percent_decode;
+
+use crate::email::charset;
+
+/// The rest of a longer field is ignored.
+const FIELD_BYTES_MAX: usize = 16 << 10;
+
+pub(in crate::email) struct Field {
+    /// The first word, in lower case. It is empty if the field is missing.
+    pub(in crate::email) value: String,
+    /// Names in lower case, and values without quotes.
+    parameters: Vec<(String, Vec<u8>)>,
+}
+
+impl Field {
+    pub(super) fn parse(raw: &[u8]) -> Self {
+        let mut bytes = raw.iter().take(FIELD_BYTES_MAX).copied().filter(|byte| !matches!(byte, b'\r' | b'\n'));
+        let mut items = Vec::new();
+        while let Some(item) = next_item(&mut bytes) {
+            items.push(item);
+        }
+        let lower = |bytes: &[u8]| String::from_utf8_lossy(bytes).to_ascii_lowercase();
+        let first = items.first().map(|item| lower(item)).unwrap_or_default();
+        let value = first.split([' ', '\t', '(']).next().unwrap_or_default().to_owned();
+        let parameters = items.iter().filter_map(|item| {
+            let equals = item.iter().position(|byte| *byte == b'=')?;
+            // The last word, because some senders omit the semicolon before it.
+            let name = lower(&item[..equals]).split_whitespace().next_back()?.to_owned();
+            Some((name, item[equals + 1..].trim_ascii_start().to_vec()))
+        });
+        Self { value, parameters: parameters.collect() }
+    }
+
+    /// A parameter as it was sent.
+    pub(super) fn bytes(&self, name: &str) -> Option<Vec<u8>> {
+        self.extended(name).map(|(bytes, _)| bytes).or_else(|| self.plain(name).map(<[u8]>::to_vec))
+    }
+
+    /// A parameter as text, unless it is missing or empty.
+    pub(in crate::email) fn text(&self, name: &str) -> Option<String> {
+        let (bytes, label) = self.extended(name).or_else(|| Some((self.plain(name)?.to_vec(), None)))?;
+        Some(decode_words(&charset::decode(&bytes, label.as_deref()).text)).filter(|text| !text.is_empty())
+    }
+
+    fn plain(&self, name: &str) -> Option<&[u8]> {
+        self.parameters.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_slice())
+    }
+
+    /// The bytes and the charset of `name*`, or of the sections `name*0`, `name*1*` and so on.
+    fn extended(&self, name: &str) -> Option<(Vec<u8>, Option<String>)> {
+        let sections = self.parameters.iter().filter_map(|(key, value)| {
+            let suffix = key.strip_prefix(name)?.strip_prefix('*')?;
+            let number: u32 = if suffix.is_empty() { 0 } else { suffix.trim_end_matches('*').parse().ok()? };
+            Some((number, (key.ends_with('*'), value.as_slice())))
+        });
+        let (mut bytes, mut label) = (Vec::new(), None);
+        for (index, (is_encoded, mut value)) in sections.collect::<BTreeMap<_, _>>().into_values().enumerate() {
+            if !is_encoded {
+                bytes.extend_from_slice(value);
+                continue;
+            }
+            if index == 0
+                && let [charset, _language, rest] = value.splitn(3, |byte| *byte == b'\'').collect::<Vec<_>>()[..]
+            {
+                (label, value) = (Some(String::from_utf8_lossy(charset).into_owned()), rest);
+            }
+            bytes.extend(percent_decode(value));
+        }
+        (!bytes.is_empty()).then_some((bytes, label))
+    }
+}
+
+/// The bytes up to the next semicolon or the end of a quoted value, without the quotes.
+fn next_item(bytes: &mut impl Iterator<Item = u8>) -> Option<Vec<u8>> {
+    let mut item = Vec::new();
+    let mut next = Some(bytes.find(|byte| !byte.is_ascii_whitespace())?);
+    while let Some(byte) = next.filter(|byte| *byte != b';') {
+        if byte == b'"' && matches!(item.trim_ascii_end().last(), None | Some(b'=')) {
+            append_quoted(&mut item, bytes);
+            return Some(item);
+        }
+        item.push(byte);
+        next = bytes.next();
+    }
+    Some(without_comment(item.trim_ascii_end()).to_vec())
+}
+
+fn append_quoted(item: &mut Vec<u8>, bytes: &mut impl Iterator<Item = u8>) {
+    while let Some(byte) = bytes.next().filter(|byte| *byte != b'"') {
+        match (byte == b'\\').then(|| bytes.next()).flatten() {
+            Some(escaped @ (b'"' | b'\\')) => item.push(escaped),
+            // Windows paths arrive with single backslashes.
+            Some(other) => item.extend([byte, other]),
+            None => item.push(byte),
+        }
+    }
+}
+
+/// Parentheses count as a comment only at the end, because senders omit the quotes around names such as `a (1).pdf`.
+fn without_comment(item: &[u8]) -> &[u8] {
+    let start = item.iter().rposition(|byte| *byte == b'(').filter(|_| item.ends_with(b")"));
+    start.map_or(item, |start| item[..start].trim_ascii_end())
+}
+
+/// Decodes words such as `=?utf-8?q?a?=` (RFC 2047). The standard forbids them in parameters, but most senders use them.
+fn decode_words(mut rest: &str) -> String {
+    let (mut text, mut follows_word) = (String::new(), false);
+    while let Some(start) = rest.find("=?") {
+        let (before, after) = (&rest[..start], &rest[start + 1..]);
+        let mut stream = MessageStream::new(after.as_bytes());
+        let word = stream.decode_rfc2047();
+        if !(follows_word && word.is_some() && before.trim().is_empty()) {
+            text.push_str(before);
+        }
+        text.push_str(word.as_deref().unwrap_or("="));
+        follows_word = word.is_some();
+        rest = if follows_word { after.get(stream.offset()..).unwrap_or_default() } else { after };
+    }
+    text + rest
+}
