@@ -14,8 +14,8 @@ use self::element::{Element, Role, Spacing};
 use self::flow::Flow;
 use self::table::Table;
 
-/// Bounds the time for one document. Its text would exceed the limit of a message long before.
-const TOKENS_MAX: usize = 500_000;
+/// Bounds the time for one document. It is enough for the longest text that a message may return.
+const TOKENS_MAX: usize = 200_000;
 /// Deeper elements only separate their text. Inline elements, which senders often leave open, may fill half of it.
 const DEPTH_MAX: usize = 512;
 

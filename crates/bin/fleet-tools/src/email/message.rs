@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use mail_parser::{Address, MessageParser};
+use mail_parser::{Address, Message, MessageParser};
 use serde_json::{Value, json};
 
 use super::content::{Attachment, Content};
@@ -17,8 +17,9 @@ const NAME_BYTES_MAX: usize = 150;
 
 /// The result for the message `bytes`, and its attachments. Their names have no folder and are unique in the message.
 pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_>>) {
-    let message = MessageParser::default().parse_headers(bytes).unwrap_or_default();
-    let sender = message.from().and_then(Address::first);
+    let parsed = MessageParser::default().parse_headers(bytes);
+    let message = parsed.as_ref();
+    let sender = message.and_then(|message| message.from()).and_then(Address::first);
     let mut content = Content::of(bytes);
     let (text, html) = (content.text(), with_html.then(|| content.html()).flatten());
     let is_long = text.len().max(html.as_ref().map_or(0, String::len)) > TEXT_BYTES_MAX;
@@ -30,14 +31,14 @@ pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_
         }
     }
     let mut result = json!({
-        "messageId": message.message_id().map(header),
+        "messageId": message.and_then(Message::message_id).map(header),
         "from": sender.and_then(|sender| sender.address()).map(header),
         "fromName": sender.and_then(|sender| sender.name()).map(header),
-        "to": addresses(message.to()),
-        "cc": addresses(message.cc()),
-        "replyTo": addresses(message.reply_to()),
-        "subject": header(message.subject().unwrap_or_default()),
-        "date": message.date().filter(|date| date.is_valid()).map(mail_parser::DateTime::to_rfc3339),
+        "to": addresses(message.and_then(Message::to)),
+        "cc": addresses(message.and_then(Message::cc)),
+        "replyTo": addresses(message.and_then(Message::reply_to)),
+        "subject": header(message.and_then(Message::subject).unwrap_or_default()),
+        "date": message.and_then(Message::date).filter(|date| date.is_valid()).map(mail_parser::DateTime::to_rfc3339),
         "text": start(text.trim_end(), TEXT_BYTES_MAX),
         "truncated": is_long || content.is_truncated,
         "warnings": content.warnings,
@@ -94,4 +95,17 @@ fn header(text: &str) -> &str {
 
 fn start(text: &str, bytes_max: usize) -> &str {
     (0..=bytes_max.min(text.len())).rev().find_map(|end| text.get(..end)).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::decode;
+
+    #[test]
+    fn message_without_headers_is_read() {
+        for (message, text) in [("", ""), ("\r\ntext", "text"), ("only text\n\nmore", "only text\n\nmore")] {
+            let (result, _) = decode(message.as_bytes(), true);
+            assert_eq!([&result["subject"], &result["text"]], ["", text]);
+        }
+    }
 }

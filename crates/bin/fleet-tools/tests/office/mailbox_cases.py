@@ -136,7 +136,7 @@ def damage():
         file("padded-break.csv", b"a= \r\nb", "quoted-printable", content=b"ab"),
     ]
     # Dovecot replaces the zero byte.
-    yield [file("zero.bin", b"a\0b", "binary", content=b"a\x80b", is_damaged=True)]
+    yield [file("zero.bin", b"\1\0b", "binary", content=b"\1\x80b", is_damaged=True)]
 
 
 def serialize(part):

@@ -33,7 +33,7 @@ impl Field {
             let equals = item.iter().position(|byte| *byte == b'=')?;
             // The last word, because some senders omit the semicolon before it.
             let name = lower(&item[..equals]).split_whitespace().next_back()?.to_owned();
-            Some((name, item[equals + 1..].trim_ascii_start().to_vec()))
+            Some((name, item[equals + 1..].to_vec()))
         });
         Self { value, parameters: parameters.collect() }
     }
@@ -79,15 +79,16 @@ impl Field {
 
 /// The bytes up to the next semicolon or the end of a quoted value, without the quotes.
 fn next_item(bytes: &mut impl Iterator<Item = u8>) -> Option<Vec<u8>> {
-    let mut item = Vec::new();
+    let (mut item, mut has_name) = (Vec::new(), false);
     let mut next = Some(bytes.find(|byte| !byte.is_ascii_whitespace())?);
     while let Some(byte) = next.filter(|byte| *byte != b';') {
-        if byte == b'"' && matches!(item.trim_ascii_end().last(), None | Some(b'=')) {
+        if byte == b'"' && matches!(item.last(), None | Some(b'=')) {
             append_quoted(&mut item, bytes);
             return Some(item);
         }
         item.push(byte);
-        next = bytes.next();
+        let starts_value = byte == b'=' && !std::mem::replace(&mut has_name, true);
+        next = if starts_value { bytes.find(|byte| !byte.is_ascii_whitespace()) } else { bytes.next() };
     }
     Some(without_comment(item.trim_ascii_end()).to_vec())
 }

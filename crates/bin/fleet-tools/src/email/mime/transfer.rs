@@ -28,10 +28,14 @@ pub(super) fn decode<'a>(encoding: &str, body: &'a [u8]) -> Decoded<'a> {
     }
 }
 
-/// IMAP cannot carry zero bytes, and servers send 0x80 in their place. Only binary data and UTF-16 have any.
+/// IMAP cannot carry zero bytes, and servers send 0x80 in their place. In text, that byte is usually a euro sign or a part
+/// of a character, so it counts only in UTF-16 and in binary data.
 fn has_lost_zeros(encoding: &str, body: &[u8]) -> bool {
-    let may_have_zeros = encoding == "binary" || matches!(body, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
-    may_have_zeros && body.contains(&0x80) && !body.contains(&0) && std::str::from_utf8(body).is_err()
+    let is_utf16 = matches!(body, [0xff, 0xfe, ..] | [0xfe, 0xff, ..])
+        || body.windows(3).any(|bytes| matches!(bytes, b"\r\x80\n" | b"\x80\r\x80"));
+    let is_binary =
+        encoding == "binary" && body.iter().any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace());
+    (is_utf16 || is_binary) && body.contains(&0x80) && !body.contains(&0)
 }
 
 /// Some senders pad each line. Other text after the padding, such as the footer of a mailing list, is not data.
