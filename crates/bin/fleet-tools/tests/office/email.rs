@@ -123,7 +123,7 @@ fn start_dovecot(fill: impl FnOnce(&Daemon)) -> (Daemon, u16, u16) {
 }
 
 #[test]
-#[ignore = "needs dovecot and python3"]
+#[ignore = "slow: needs dovecot and python3"]
 fn attachments_have_the_bytes_that_python_reads() {
     let mut expected: Vec<Value> = Vec::new();
     let (daemon, port, _) = start_dovecot(|daemon| {
