@@ -26,19 +26,19 @@ do:
                   with: {url: '${ $context.url }', headless: '${ $context.headless }'}
               - name:
                   call: browser.type
-                  with: {label: Name, value: '${ $row.Name }'}
+                  with: {label: Name, value: '${ $row.Name }', strict: true}
               - email:
                   call: browser.type
-                  with: {label: Email, value: '${ $row.Email }'}
+                  with: {label: Email, value: '${ $row.Email }', strict: true}
               - country:
                   call: browser.select
-                  with: {label: Country, value: '${ $row.Country }'}
+                  with: {label: Country, value: '${ $row.Country }', strict: true}
               - save:
                   call: browser.click
-                  with: {role: button, name: Save}
+                  with: {role: button, name: Save, strict: true}
               - saved:
                   call: browser.wait
-                  with: {text: 'Saved ${ $row.Name }'}
+                  with: {text: 'Saved ${ $row.Name }', strict: true}
               - proof:
                   call: browser.screenshot
                   with: {fileName: '${ $row.Name }.png'}

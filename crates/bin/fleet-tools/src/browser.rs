@@ -4,9 +4,11 @@
 //! `page::Page`, which has the time limit of one call. `session` owns the browser and completes every result.
 
 mod arguments;
+mod choices;
 mod connection;
 mod diagnosis;
 mod download;
+mod entry;
 mod grid;
 mod input;
 mod keys;
@@ -18,10 +20,12 @@ mod output;
 mod page;
 mod reading;
 mod screenshot;
+mod script;
 mod selector;
 mod session;
 mod table;
 mod tabs;
+mod typing;
 mod url;
 
 use fleet_tool_server::{Call, Failure, Reply, Server, Toolset};
@@ -44,7 +48,7 @@ pub(crate) fn server() -> Box<dyn Server> {
             Session::open,
         )
         .tool("click", "Clicks an element, and waits for a page that the click opens.", on_page(input::click))
-        .tool("type", "Enters text into a field.", on_page(input::type_text))
+        .tool("type", "Enters text into a field, and verifies that the field has kept it.", on_page(typing::type_text))
         .tool("press", "Presses a key in an element, or in the element that has the focus.", on_page(input::press))
         .tool("select", "Chooses options of a `select` element. Returns their `values`.", on_page(input::select))
         .tool("check", "Sets a checkbox or radio button.", on_page(input::check))

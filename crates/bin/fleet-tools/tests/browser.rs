@@ -1,11 +1,13 @@
 //! The server `browser` with a real Chromium and pages on loopback. A start is slow, so a test covers a whole topic.
 
+mod choices;
 mod elements;
 mod failures;
 mod pages;
 mod processes;
 mod site;
 mod tables;
+mod typing;
 
 use std::ops::{Deref, DerefMut};
 use std::path::Path;

@@ -57,7 +57,11 @@ impl Tool {
             .collect();
         arguments.sort_by_key(|argument| !argument.is_required);
         let required = arguments.iter().filter(|argument| argument.is_required);
-        let with: String = required.map(|Argument { name, .. }| format!("\n  {name}: ${{ .{name} }}")).collect();
+        let mut with: String = required.map(|Argument { name, .. }| format!("\n  {name}: ${{ .{name} }}")).collect();
+        // A new task should fail rather than guess its element. The default is off for the sake of older workflows.
+        if server == "browser" && arguments.iter().any(|argument| argument.name == "strict") {
+            with.push_str("\n  strict: true");
+        }
         let call = format!("{server}.{name}");
         let body = if with.is_empty() { format!("call: {call}") } else { format!("call: {call}\nwith:{with}") };
         Self { call, name, description: text(&tool["description"]), body, arguments }

@@ -253,6 +253,14 @@ fn standard_tools_have_forms_from_their_schemas() {
 }
 
 #[test]
+fn browser_tasks_of_the_palette_are_strict() {
+    let body = |call: &str| palette::tools().into_iter().find(|entry| entry.word == call).unwrap().body;
+    assert_eq!(body("browser.click"), "call: browser.click\nwith:\n  strict: true");
+    assert_eq!(body("browser.type"), "call: browser.type\nwith:\n  value: ${ .value }\n  strict: true");
+    assert_eq!(body("browser.open"), "call: browser.open");
+}
+
+#[test]
 fn dry_run_retries_in_virtual_time() {
     let tasks = "do:\n- t:\n    try:\n    - get: {call: http, with: {method: get, endpoint: 'http://a.invalid'}}\n    \
                  catch: {retry: {delay: PT1H, limit: {attempt: {count: 3}}}}\n";

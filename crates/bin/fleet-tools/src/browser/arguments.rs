@@ -58,8 +58,10 @@ pub(super) struct Target {
     pub(super) xpath: Option<String>,
     /// Whether `name`, `text` and `label` must match the whole text and its case. Default: false.
     pub(super) exact: Option<bool>,
-    /// Which of several matches to use: 0 is the first, -1 the last. Default: the first visible one.
+    /// Which of several matches to use: 0 is the first, -1 the last. Default: the best visible one.
     pub(super) index: Option<i32>,
+    /// Whether to fail if several elements match equally well, and to ignore matches inside a word. Default: false.
+    pub(super) strict: Option<bool>,
     /// The selector of the `iframe` that contains the element. Separate nested frames with ` >>> `.
     pub(super) frame: Option<String>,
     /// Time limit of the call. Default: 30.
@@ -186,6 +188,8 @@ pub(super) struct Type {
     pub(super) key_by_key: Option<bool>,
     /// A key to press afterwards, such as `Enter` or `Tab`.
     pub(super) press: Option<String>,
+    /// Whether to fail if the field does not keep the text. It may format it. Default: true.
+    pub(super) verify: Option<bool>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -300,7 +304,7 @@ pub(super) struct Screenshot {
     pub(super) full_page: Option<bool>,
     /// The name of the job's file. Default: the name in `path`, or `screenshot.png`.
     pub(super) file_name: Option<String>,
-    /// A file to write too. The ending `.jpg` gives JPEG instead of PNG.
+    /// A file to write too. Its ending chooses the format: `.png` or `.jpg`.
     pub(super) path: Option<PathBuf>,
 }
 

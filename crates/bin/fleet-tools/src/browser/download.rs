@@ -35,7 +35,7 @@ pub(super) fn download(
     let source = page.downloads.join(id);
     let content = std::fs::File::open(&source).map_err(|error| Failure::io("read the download", &error))?;
     let destination = Destination::new(path, file_name, &suggested);
-    let keep = keep.unwrap_or(!destination.has_path());
+    let keep = keep.unwrap_or(destination.path().is_none());
     let reply = destination.store(content, keep);
     // Otherwise, it is deleted with the profile.
     let _deleted = std::fs::remove_file(source);

@@ -1,4 +1,6 @@
-// Finds elements by the steps of `selector.rs`. The search includes open shadow trees.
+// Finds elements by the steps of `selector.rs`, and chooses the best match. The search includes open shadow trees.
+//
+// A match is an element with `ranks`, one for each step. Of two matches, the first different rank decides.
 
 /** Ends an operation. `missing` and `waiting` allow another attempt; `invalid` does not. */
 class Problem {
@@ -7,121 +9,28 @@ class Problem {
   }
 }
 
-const ROLES = {
-  button: "button, summary, input:is([type=button], [type=submit], [type=reset], [type=image], [type=file])",
-  link: "a[href], area[href]",
-  checkbox: "input[type=checkbox]",
-  radio: "input[type=radio]",
-  searchbox: "input[type=search]",
-  spinbutton: "input[type=number]",
-  slider: "input[type=range]",
-  listbox: "select:is([multiple], [size]:not([size='1']))",
-  combobox: "select, input[list]",
-  textbox: "textarea, input:not([type=hidden]), [contenteditable]:not([contenteditable=false])",
-  option: "option",
-  heading: "h1, h2, h3, h4, h5, h6",
-  img: "img",
-  list: "ul, ol",
-  listitem: "li",
-  table: "table",
-  row: "tr",
-  cell: "td",
-  rowheader: "th[scope=row]",
-  columnheader: "th",
-  dialog: "dialog",
-  form: "form",
-  group: "fieldset, details",
-  navigation: "nav",
-  main: "main",
-  banner: "header",
-  contentinfo: "footer",
-  article: "article",
-  region: "section",
-  paragraph: "p",
-  progressbar: "progress",
-  status: "output",
-};
-const BUTTON_INPUT = "input:is([type=button], [type=submit], [type=reset])";
-const WITHOUT_TEXT = "head, head *, script, style, noscript, template";
+/** A label that only the layout shows ranks below a declared one with the same text. */
+const ADJACENT_PENALTY = 0.5;
+/** A container ranks below a matching one inside it, such as a layout table's row below the row of a record. */
+const OUTER_PENALTY = 0.25;
+const CLICKABLE = "button, a[href], [role=button], [role=link], [role=menuitem], [role=tab]";
 
-const normalized = (text) =>
-  (text ?? "")
-    .replace(/[\u00ad\u200b]/g, "")
-    .replace(/\s+/g, " ")
-    .trim();
-
-// The fields of a form hide its properties of the same name, so these functions use the prototypes.
-const is = (element, css) => Element.prototype.matches.call(element, css);
-const attribute = (element, name) => Element.prototype.getAttribute.call(element, name);
-const childrenOf = (element) => [
-  ...Reflect.get(Element.prototype, "children", element),
-  ...(element.shadowRoot?.children ?? []),
-];
-
-function isVisible(element) {
-  const style = getComputedStyle(element);
-  if (style.display === "contents") return childrenOf(element).some(isVisible);
-  const { width, height } = element.getBoundingClientRect();
-  return width > 0 && height > 0 && style.visibility === "visible" && element.checkVisibility();
+function rankOfNames(pattern, names, element) {
+  const adjacent = Math.max(bestRankOf(pattern, adjacentNamesOf(element)), RANK.decorated) + ADJACENT_PENALTY;
+  return Math.min(bestRankOf(pattern, names), adjacent);
 }
 
-/** The text that a user reads. */
-function textOf(element) {
-  if (is(element, BUTTON_INPUT)) return element.value || { submit: "Submit", reset: "Reset" }[element.type] || "";
-  const inner = element.shadowRoot ? [...element.shadowRoot.children].filter((child) => !is(child, WITHOUT_TEXT)) : [];
-  return [...inner.map(textOf), element.innerText ?? element.textContent].join(" ");
-}
-
-/** CSS may change the case of the shown text, so the text of the source counts too. */
-const textsOf = (element) => [textOf(element), ...(childrenOf(element).length ? [] : [element.textContent])];
-
-function labelsOf(element) {
-  const ids = attribute(element, "aria-labelledby")?.split(/\s+/) ?? [];
-  const referenced = ids.map((id) => element.getRootNode().getElementById(id)).filter(Boolean);
-  // A label may contain its field, whose options are not part of the label.
-  const without = (node) =>
-    node === element ? "" : node.contains(element) ? [...node.childNodes].map(without).join("") : node.textContent;
-  const labels = [
-    referenced.map(textOf).join(" "),
-    attribute(element, "aria-label"),
-    ...[...(element.labels ?? [])].map(without),
-  ];
-  return labels.filter(normalized);
-}
-
-/** The main cases of the accessible name, in their order of precedence. */
-function nameOf(element) {
-  const caption = element.querySelector(":scope > :is(caption, legend)");
-  const content = is(element, "select, textarea") ? "" : textOf(caption ?? element);
-  const picture = element.querySelector("[alt], [aria-label]");
-  const attributes = ["alt", "title", "placeholder"].map((name) => attribute(element, name));
-  const names = [...labelsOf(element), content, ...attributes, picture && nameOf(picture)];
-  return names.find(normalized) ?? "";
-}
-
-const roleOf = (element) =>
-  attribute(element, "role")?.trim().split(/\s+/)[0] || Object.keys(ROLES).find((role) => is(element, ROLES[role]));
-
-function fits(pattern, text, wholly) {
-  if (pattern.expression) return new RegExp(...pattern.expression).test(normalized(text));
-  if (pattern.part === undefined) return normalized(text) === normalized(pattern.whole);
-  const [own, wanted] = [text, pattern.part].map((one) => normalized(one).toLowerCase());
-  return wholly ? own === wanted : own.includes(wanted);
-}
-
-function meets(element, { role, name, label, text }, wholly) {
-  const any = (pattern, texts) => texts.some((one) => fits(pattern, one, wholly));
-  return (
-    (!role || roleOf(element) === role.toLowerCase()) &&
-    (!name || any(name, [nameOf(element)])) &&
-    (!label || any(label, [...labelsOf(element), attribute(element, "placeholder")])) &&
-    (!text || (!is(element, WITHOUT_TEXT) && any(text, textsOf(element))))
-  );
-}
-
-function byCss(root, css) {
-  const hosts = [root, ...root.querySelectorAll("*")].filter((element) => element.shadowRoot);
-  return [...root.querySelectorAll(css), ...hosts.flatMap((host) => byCss(host.shadowRoot, css))];
+function rankInStep(element, { role, name, label, text, has }, options) {
+  if (role && roleOf(element) !== role.toLowerCase()) return Infinity;
+  const ranks = [RANK.whole];
+  if (name) ranks.push(rankBetweenElements(name, element, rankOfNames(name, namesOf(element), element)));
+  if (label) ranks.push(rankOfNames(label, [...labelsOf(element), attribute(element, "placeholder")], element));
+  if (text) ranks.push(rankOfContent(text, element));
+  if (has.length) {
+    const inner = matchSteps(element, has, { ...options, keepsAll: true });
+    ranks.push(inner.reduce((best, match) => Math.min(best, Math.max(...match.ranks)), Infinity));
+  }
+  return Math.max(...ranks);
 }
 
 function byXpath(root, xpath) {
@@ -133,37 +42,128 @@ function byXpath(root, xpath) {
     .filter(Boolean);
 }
 
-function search(root, step) {
-  const { css, xpath, role, label, text } = step;
-  const candidates = xpath
-    ? byXpath(root, xpath).filter((element) => !css || is(element, css))
-    : byCss(root, css ?? "*");
-  const found = candidates.filter((element) => meets(element, step));
-  if (!text || css || xpath || role || label) return found;
-  // Text alone means the innermost element that has it.
-  const all = new Set(found);
-  return found.filter((element) => !childrenOf(element).some((child) => all.has(child)));
+/** CSS that begins with `:scope` may also describe the root itself or its siblings, which only its parent can find. */
+function byRelativeCss(root, css) {
+  if (root === document || !/^:scope(\s*[+~]|[.#:[])/.test(css)) return byCss(root, css);
+  if (!root.parentElement) return [root, ...byCss(root, css)].filter((element) => element !== root || is(root, css));
+  const position = [...root.parentElement.children].indexOf(root) + 1;
+  return [...root.parentElement.querySelectorAll(css.replace(":scope", `:scope > :nth-child(${position})`))];
 }
 
-function findAll({ steps, description }) {
+/** Text alone means the innermost element that has it. A slot has no box, so its parent stands for it. */
+function byText(root, pattern) {
+  const hasText = (element) => !is(element, WITHOUT_TEXT) && bestRankOf(pattern, textsOf(element)) < Infinity;
+  const found = new Set(byCss(root, "*").filter((element) => !is(element, "slot") && hasText(element)));
+  const hasInner = (element) =>
+    childrenOf(element).some((child) => found.has(child) || (is(child, "slot") && hasInner(child)));
+  const rank = (element) => {
+    const own = rankOfContent(pattern, element);
+    const parent = is(element, EMPHASIS) && drawnParentOf(element);
+    // An emphasis may be a part of a longer word, or of the text of a button.
+    const outer = parent && found.has(parent) ? rankOfContent(pattern, parent) : own;
+    return outer === RANK.inside || (parent && is(parent, CLICKABLE)) ? outer : own;
+  };
+  return [...found].filter((element) => !hasInner(element)).map((element) => ({ element, rank: rank(element) }));
+}
+
+function search(root, step, options) {
+  const { css, xpath, role, label, text } = step;
+  const candidates = () =>
+    xpath ? byXpath(root, xpath).filter((element) => !css || is(element, css)) : byRelativeCss(root, css ?? "*");
+  const found =
+    text && !(css || xpath || role || label)
+      ? byText(root, text)
+      : candidates().map((element) => ({ element, rank: rankInStep(element, step, options) }));
+  return found.filter(({ rank }) => rank < (options.isStrict ? RANK.inside : Infinity));
+}
+
+function compareRanks(first, second) {
+  const position = first.ranks.findIndex((rank, own) => rank !== second.ranks[own]);
+  return position < 0 ? 0 : first.ranks[position] - second.ranks[position];
+}
+
+/** The matches of a step inside the matches of the previous one. */
+function advance(roots, previous, step, options) {
+  const searches = roots.map((root) => ({ ...root, found: search(root.element, step, options) }));
+  const fruitful = searches.filter(({ found }) => found.length);
+  const innerRanks = new Map();
+  for (const { element, ranks } of previous?.text || previous?.has.length ? fruitful : []) {
+    for (const outer of lineageOf(element).slice(1)) {
+      innerRanks.set(outer, Math.min(innerRanks.get(outer) ?? Infinity, ranks.at(-1)));
+    }
+  }
+  const matches = new Map();
+  for (const root of fruitful) {
+    const isOuter = innerRanks.get(root.element) <= root.ranks.at(-1);
+    const earlier = isOuter ? root.ranks.with(-1, root.ranks.at(-1) + OUTER_PENALTY) : root.ranks;
+    for (const { element, rank } of root.found) {
+      const match = { element, ranks: [...earlier, rank] };
+      if (!matches.has(element) || compareRanks(match, matches.get(element)) < 0) matches.set(element, match);
+    }
+  }
+  return [...matches.values()];
+}
+
+/** If the row of "INV-10" lacks the wanted button, the row of "INV-100" must not stand in for it. */
+function withoutFragments(matches) {
+  const isBetter = (limit) => (match) => match.ranks.at(-1) < limit;
+  const limit = [RANK.compound, RANK.inside].find((own) =>
+    matches.some((match) => isBetter(own)(match) && isVisible(match.element)),
+  );
+  return limit ? matches.filter(isBetter(limit)) : matches;
+}
+
+function matchSteps(root, steps, options) {
+  let matches = [{ element: root, ranks: [] }];
+  for (const [position, step] of steps.entries()) {
+    if (step.index !== null) {
+      matches = [matches.at(step.index) ?? []].flat().map((one) => ({ ...one, ranks: [...one.ranks, RANK.whole] }));
+      continue;
+    }
+    matches = advance(matches, steps[position - 1], step, options);
+    // An index counts all matches of its step.
+    if (!options.keepsAll && steps[position + 1]?.index === null) matches = withoutFragments(matches);
+  }
+  return matches;
+}
+
+function findMatches({ steps, description, isStrict }, keepsAll) {
   try {
-    return steps.reduce(
-      (roots, step) => {
-        if (step.index !== null) return [roots.at(step.index)].filter(Boolean);
-        return [...new Set(roots.flatMap((root) => search(root, step)))];
-      },
-      [document],
-    );
+    return matchSteps(document, steps, { isStrict, keepsAll });
   } catch (error) {
     if (error.name !== "SyntaxError" && !error.message.includes("'evaluate'")) throw error;
     throw new Problem("invalid", `${description} is not a valid selector`);
   }
 }
 
-/** The first visible match. "Save" prefers the button "Save" to an earlier "Save as". */
-function findBest(selector) {
-  const all = findAll(selector);
-  const visible = all.filter(isVisible);
-  const candidates = visible.length ? visible : all;
-  return candidates.find((element) => meets(element, selector.steps.at(-1), true)) ?? candidates[0];
+const findAll = (selector) => findMatches(selector, true).map(({ element }) => element);
+
+/** Pages often hide a checkbox or a file field, and style its label. */
+const isShown = (element) =>
+  isVisible(element) || (is(element, `${TICKED_FIELD}, input[type=file]`) && ownLabelsOf(element).some(isVisible));
+
+/** The matches that are equally good and better than all others, in the order of the page. */
+function bestMatches(selector, isAction) {
+  const all = findMatches(selector, false);
+  const last = selector.steps.at(-1);
+  const isNamed = Boolean(last.name || last.label);
+  const visible = all.filter(({ element }) => (isNamed ? isShown : isVisible)(element));
+  const sorted = (visible.length ? visible : all).toSorted(compareRanks);
+  const best = sorted.filter((match) => compareRanks(match, sorted[0]) === 0);
+  // Text behind a dialog can still be read, so a banner about cookies does not replace the heading of its page.
+  if (best.length < 2 || !(isAction || isNamed)) return best;
+  const reachable = new Set(inFront(best.map(({ element }) => element)));
+  return best.filter(({ element }) => reachable.has(element));
+}
+
+const findBest = (selector) => bestMatches(selector, false)[0]?.element;
+
+/** Whether the selector probably means another element, which the page has not added yet. */
+function isPartial({ ranks }, steps, isAction) {
+  return steps.some(({ name, label }, position) => {
+    const isIndexed = (steps[position + 1]?.index ?? null) !== null;
+    // A container, or a text that is only read, usually has more words than its selector.
+    const needsWhole = name || label || (isAction && position === steps.length - 1);
+    return !isIndexed && Math.floor(ranks[position]) > (needsWhole ? RANK.line : RANK.words);
+  });
 }

@@ -4,22 +4,19 @@ use fleet_tool_server::files::reserved::{self, Extent};
 use fleet_tool_server::{Failure, FailureKind};
 use serde_json::{Value, json};
 
-use super::arguments::{Button, Check, Click, Hover, Press, Readiness, Select, Text, Type, Upload};
+use super::arguments::{Button, Check, Click, Hover, Press, Readiness, Select, Text, Upload};
 use super::connection::Problem;
 use super::keys;
 use super::navigation::follow;
 use super::page::{Page, Place};
 use super::selector::Locator;
 
-/// The most characters for `keyByKey`.
-const KEYS_MAX: usize = 10_000;
-
 /// Coordinates in a viewport.
 pub(super) type Point = [f64; 2];
 
 pub(super) fn click(page: &Page, Click { target, button, count, wait_until }: Click) -> Result<Value, Failure> {
     let count @ 1..=3 = count.unwrap_or(1) else { return Err(Failure::invalid("`count` must be 1, 2 or 3")) };
-    let (place, point) = reach(page, &Locator::required(&target)?, &["enabled"])?;
+    let (place, point) = reach(page, &Locator::required(&target)?, &["action", "enabled"])?;
     let since = begin_action(page);
     press_button(page, &place, point, button.unwrap_or_default(), count)?;
     follow(page, &place, since, wait_until.unwrap_or_default())?;
@@ -28,29 +25,36 @@ pub(super) fn click(page: &Page, Click { target, button, count, wait_until }: Cl
 
 /// A plain click. Returns whether it has opened a new document.
 pub(super) fn click_on(page: &Page, locator: &Locator) -> Result<bool, Failure> {
-    let (place, point) = reach(page, locator, &["enabled"])?;
+    let (place, point) = reach(page, locator, &["action", "enabled"])?;
     let since = begin_action(page);
     press_button(page, &place, point, Button::Left, 1)?;
     follow(page, &place, since, Readiness::Load)
 }
 
 pub(super) fn hover(page: &Page, Hover { target }: Hover) -> Result<Value, Failure> {
-    reach(page, &Locator::required(&target)?, &[])?;
+    reach(page, &Locator::required(&target)?, &["action"])?;
     Ok(json!({}))
 }
 
 pub(super) fn check(page: &Page, Check { target, checked }: Check) -> Result<Value, Failure> {
     let (locator, wanted) = (Locator::required(&target)?, json!({"checked": checked.unwrap_or(true)}));
-    let differs =
-        || Ok(page.run(&page.find(&locator, &["control", "checkable"])?.scope, "differs", wanted.clone())? == true);
-    if !page.poll(differs)? {
+    let differs = |locator: &Locator| {
+        let place = page.find(locator, &["action", "control", "checkable"])?;
+        Ok(page.run(&place.scope, "differs", wanted.clone())? == true)
+    };
+    if !page.poll(|| differs(&locator))? {
         return Ok(wanted);
     }
-    let (place, point) = reach(page, &locator, &["control", "enabled"])?;
+    let (place, point) = reach(page, &locator, &["action", "control", "enabled"])?;
     let since = begin_action(page);
     press_button(page, &place, point, Button::Left, 1)?;
     if !follow(page, &place, since, Readiness::Load)? {
-        page.poll(|| match differs() {
+        // The page may have drawn the checkbox again. Only then does another search follow, which could find its twin.
+        let still_differs = || match page.run(&place.scope, "differs", wanted.clone()) {
+            Err(Problem::Pending(_)) => differs(&locator.unreported()),
+            own => Ok(own? == true),
+        };
+        page.poll(|| match still_differs() {
             Ok(true) => Err(Problem::pending(FailureKind::Failed, "the click has not changed the checkbox")),
             // The page may remove a checkbox when it is checked.
             Ok(false) | Err(Problem::Pending(_)) => Ok(()),
@@ -60,43 +64,13 @@ pub(super) fn check(page: &Page, Check { target, checked }: Check) -> Result<Val
     Ok(wanted)
 }
 
-pub(super) fn type_text(page: &Page, Type { target, value, clear, key_by_key, press }: Type) -> Result<Value, Failure> {
-    let (locator, value, clear) = (Locator::required(&target)?, value.into_string(), clear != Some(false));
-    let last_key = press.as_deref().map(keys::events).transpose()?.unwrap_or_default();
-    if key_by_key == Some(true) && value.chars().count() > KEYS_MAX {
-        return Err(Failure::invalid(format!("with `keyByKey`, `value` must have at most {KEYS_MAX} characters")));
-    }
-    let (place, since, state) = page.poll(|| {
-        let (place, since) =
-            (page.find(&locator, &["control", "field", "visible", "enabled", "writable"])?, begin_action(page));
-        let state = page.run(&place.scope, "prepare", json!({"value": value, "clear": clear}))?;
-        Ok((place, since, state))
-    })?;
-    if state == "end" {
-        press_keys(page, &place, keys::events("End")?)?;
-    }
-    match value.as_str() {
-        _ if state == "done" => {}
-        "" if clear => press_keys(page, &place, keys::events("Delete")?)?,
-        text if key_by_key == Some(true) => {
-            for character in text.chars().filter(|character| *character != '\r') {
-                press_keys(page, &place, keys::events(&character.to_string())?)?;
-            }
-        }
-        text => dispatch(page, &place, "Input.insertText", json!({"text": text}))?,
-    }
-    press_keys(page, &place, last_key)?;
-    follow(page, &place, since, Readiness::Load)?;
-    Ok(json!({}))
-}
-
 pub(super) fn press(page: &Page, Press { target, key }: Press) -> Result<Value, Failure> {
     let (locator, events) = (Locator::new(&target)?, keys::events(&key)?);
     let place = page.poll(|| {
         if locator.element.is_none() {
             return page.enter(&locator.frames);
         }
-        let place = page.find(&locator, &["control", "visible", "enabled"])?;
+        let place = page.find(&locator, &["action", "control", "visible", "enabled"])?;
         page.run(&place.scope, "focus", Value::Null)?;
         Ok(place)
     })?;
@@ -113,7 +87,8 @@ pub(super) fn select(page: &Page, Select { target, value, values, position }: Se
     let values: Vec<_> = value.into_iter().chain(values.into_iter().flatten()).map(Text::into_string).collect();
     let locator = Locator::required(&target)?;
     let (place, since, chosen) = page.poll(|| {
-        let (place, since) = (page.find(&locator, &["control", "select", "visible", "enabled"])?, begin_action(page));
+        let place = page.find(&locator, &["action", "control", "select", "visible", "enabled"])?;
+        let since = begin_action(page);
         let chosen = page.run(&place.scope, "select", json!({"values": values, "position": position}))?;
         Ok((place, since, chosen))
     })?;
@@ -129,7 +104,7 @@ pub(super) fn upload(page: &Page, Upload { target, path, paths }: Upload) -> Res
     let locator = Locator::required(&target)?;
     // Pages often hide the field, so it need not be visible.
     let (place, field) = page.poll(|| {
-        let place = page.find(&locator, &["control", "enabled"])?;
+        let place = page.find(&locator, &["action", "control", "enabled"])?;
         let Value::Bool(allows_several) = page.run(&place.scope, "fileField", Value::Null)? else {
             return Ok((place, None));
         };
@@ -155,7 +130,7 @@ pub(super) fn upload(page: &Page, Upload { target, path, paths }: Upload) -> Res
 }
 
 /// Records that an action begins now, and returns the model's clock.
-fn begin_action(page: &Page) -> u64 {
+pub(super) fn begin_action(page: &Page) -> u64 {
     page.connection.model(|model| {
         model.acted_at = model.clock;
         model.clock
@@ -205,11 +180,11 @@ fn press_button(page: &Page, place: &Place, [x, y]: Point, button: Button, count
     Ok(())
 }
 
-fn press_keys(page: &Page, place: &Place, events: Vec<Value>) -> Result<(), Failure> {
+pub(super) fn press_keys(page: &Page, place: &Place, events: Vec<Value>) -> Result<(), Failure> {
     events.into_iter().try_for_each(|event| dispatch(page, place, "Input.dispatchKeyEvent", event))
 }
 
-fn dispatch(page: &Page, place: &Place, method: &'static str, event: Value) -> Result<(), Failure> {
+pub(super) fn dispatch(page: &Page, place: &Place, method: &'static str, event: Value) -> Result<(), Failure> {
     match page.command(&place.tab.session, method, event) {
         // The event may close its own tab. `follow` reports a crash.
         Err(Problem::Pending(_)) if page.connection.model(|model| !model.is_alive(&place.tab.session)) => Ok(()),

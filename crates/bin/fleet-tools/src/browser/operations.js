@@ -6,6 +6,9 @@ const CHARACTERS_MAX = 2 ** 20;
 const PICKERS = ["color", "date", "datetime-local", "month", "range", "time", "week"];
 const TEXT_FIELD =
   "textarea, input:not([type=checkbox], [type=radio], [type=file], [type=image], " + BUTTON_INPUT + ")";
+const MENTIONS_MAX = 5;
+/** The number of ancestors of a field that may hold its tags, or the other boxes of its code. */
+const WIDGET_DEPTH = 3;
 const CHECKABLE = "input:is([type=checkbox], [type=radio]), [aria-checked]";
 
 const problem = (kind, state) => new Problem(kind, `${globalThis.chosenAs} ${state}`);
@@ -28,6 +31,40 @@ const NEEDS = {
 function chosen() {
   if (!globalThis.chosen?.isConnected) throw new Problem("waiting", "the element is still changing");
   return globalThis.chosen;
+}
+
+function listOf(elements) {
+  const rest = elements.length > MENTIONS_MAX ? ` and ${elements.length - MENTIONS_MAX} more` : "";
+  return elements.slice(0, MENTIONS_MAX).map(mentionOf).join(", ") + rest;
+}
+
+function absence(selector) {
+  const near = selector.isStrict && findBest({ ...selector, isStrict: false });
+  const hint = near ? ` (\`strict\` ignores the match inside a word or number of ${mentionOf(near)})` : "";
+  return new Problem("missing", `no element matches ${selector.description}${hint}`);
+}
+
+/** A label stands for its field. */
+function controlOf(element) {
+  const label = !is(element, "input, select, textarea") && lineageOf(element).find((own) => is(own, "label"));
+  if (!label) return element;
+  return label.control ?? byCss(document, FORM_FIELD).find((field) => adjacentLabelOf(field) === label) ?? element;
+}
+
+const contentOf = (field) => (is(field, TEXT_FIELD) ? field.value : textOf(field));
+
+/** The places to which a field may pass its text: the tags before it, or the boxes after it. */
+function surroundingsOf(field) {
+  const widget =
+    lineageOf(field)
+      .slice(0, WIDGET_DEPTH + 1)
+      .findLast((own) => !is(own, "form, body, html")) ?? field;
+  const boxes = byCss(widget, TEXT_FIELD);
+  const following = boxes.slice(boxes.indexOf(field)).map(contentOf);
+  const range = new Range();
+  range.selectNodeContents(widget);
+  if (widget !== field && widget.contains(field)) range.setEndBefore(field);
+  return { code: following.every((text) => text.length <= 6) ? following.join("") : "", tags: range.toString() };
 }
 
 function notifyChange(element) {
@@ -87,16 +124,32 @@ function rowsOf(table) {
 }
 
 const OPERATIONS = {
-  find({ selector, needs }) {
-    const found = findBest(selector);
-    if (!found) throw new Problem("missing", `no element matches ${selector.description}`);
-    // For these needs, a label stands for its field.
-    const element =
-      (needs.includes("control") && !is(found, "input, select, textarea") && found.closest("label")?.control) || found;
-    Object.assign(globalThis, { chosen: element, chosenAs: selector.description });
+  /** With `mayWait`, a doubtful match is only reported as provisional. */
+  find({ selector, needs, mayWait }) {
+    const [{ description, steps, isStrict }, isAction] = [selector, needs.includes("action")];
+    const matches = bestMatches(selector, isAction);
+    if (!matches.length) throw absence(selector);
+    const found = [
+      ...new Set(matches.map(({ element }) => (needs.includes("control") ? controlOf(element) : element))),
+    ];
+    const [element, isAmbiguous] = [found[0], found.length > 1];
+    // A page may show its old and its new content for a moment.
+    if (mayWait && (isPartial(matches[0], steps, isAction) || (isStrict && isAmbiguous)))
+      return { isProvisional: true };
+    const warnings = [];
+    if (isAmbiguous) {
+      const list = `${found.length} elements match ${description} equally well: ${listOf(found)}`;
+      if (isStrict) throw new Problem("invalid", `${list}; narrow the selector, or choose one with \`index\``);
+      warnings.push(`${list}; the first was used`);
+    }
+    if (matches[0].ranks.some((rank) => rank >= RANK.inside)) {
+      warnings.push(`${description} matches only inside a word or number: ${mentionOf(element)}`);
+    }
+    Object.assign(globalThis, { chosen: element, chosenAs: description });
     for (const [test, kind, state] of needs.map((need) => NEEDS[need]).filter(Boolean)) {
       if (!test(element)) throw problem(kind, state);
     }
+    return { element: descriptionOf(element), warnings };
   },
 
   absent({ selector, mayBeHidden }) {
@@ -157,10 +210,11 @@ const OPERATIONS = {
     }
   },
 
-  /** Prepares a field for `value`. Returns `done` if it has the value, `end` if the cursor must move, otherwise `ready`. */
+  /** Prepares a field for `value`. Its `state` is `done` if it has the value, `end` if the cursor must move, or `ready`. */
   prepare({ value, clear }) {
     const field = chosen();
     OPERATIONS.focus();
+    const before = contentOf(field);
     const isPicker = is(field, "input") && PICKERS.includes(field.type);
     // The browser would drop or cut such a value silently. The messages omit the value, which may be a password.
     if (isPicker || field.type === "number") {
@@ -173,7 +227,7 @@ const OPERATIONS = {
     if (isPicker) {
       field.value = value;
       notifyChange(field);
-      return "done";
+      return { state: "done", before: clear ? before : "" };
     }
     if (!is(field, TEXT_FIELD)) {
       getSelection().selectAllChildren(field);
@@ -181,19 +235,27 @@ const OPERATIONS = {
     } else if (clear) {
       field.select();
     } else if (field.selectionStart === null) {
-      return "end";
+      return { state: "end", before };
     } else {
       field.setSelectionRange(field.value.length, field.value.length);
     }
-    return "ready";
+    return { state: "ready", before };
+  },
+
+  /** The field after the input. See `Field` in `typing.rs`. */
+  entered() {
+    const field = chosen();
+    const isTiny = (element) => getComputedStyle(element).overflow !== "visible" && element.offsetHeight <= 2;
+    const isProxy = !field.checkVisibility({ opacityProperty: true }) || lineageOf(field).slice(0, 2).some(isTiny);
+    return { content: contentOf(field), ...surroundingsOf(field), isMultiline: !is(field, "input"), isProxy };
   },
 
   select({ values, position }) {
     const list = chosen();
     const options = [...list.options];
     const byText = (value) =>
-      options.find((option) => fits({ whole: value }, option.label)) ??
-      options.find((option) => fits({ part: value }, option.label, true));
+      options.find((option) => rankOf({ whole: value }, option.label) === RANK.whole) ??
+      options.find((option) => rankOf({ part: value }, option.label) === RANK.whole);
     const wanted =
       position === null
         ? values.map((value) => options.find((option) => option.value === value) ?? byText(value))

@@ -30,8 +30,8 @@ impl Destination {
         Self { path: path.map(|path| if is_folder(&path) { path.join(&name) } else { path }), name }
     }
 
-    pub(super) fn has_path(&self) -> bool {
-        self.path.is_some()
+    pub(super) fn path(&self) -> Option<&Path> {
+        self.path.as_deref()
     }
 
     /// Writes `content` to the path, if there is one, and returns it as a file of the job if `keep` is set.

@@ -1,14 +1,19 @@
 //! The current tab during one call: commands, scripts and repeated attempts, all within the call's time limit.
 
+use std::cell::RefCell;
 use std::path::Path;
+use std::rc::Rc;
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
 use fleet_tool_server::{Failure, FailureKind};
 use serde_json::{Value, json};
 
+use super::choices::Choices;
 use super::connection::{Connection, Problem};
 use super::model::{Command, Model, Target, text};
-use super::selector::{Locator, Selector};
+use super::script;
+use super::selector::{self, Locator, Selector};
 
 /// The time after the limit in which an attempt may still end. It separates a missing element from a page that hangs.
 const GRACE: Duration = Duration::from_secs(3);
@@ -17,10 +22,17 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// The function that runs in pages. User text reaches it only as an argument.
 const SCRIPT: &str = concat!(
     "function (operation, argument) {\n",
+    include_str!("script/dom.js"),
+    include_str!("script/text.js"),
+    include_str!("script/rank.js"),
+    include_str!("script/labels.js"),
+    include_str!("script/names.js"),
+    include_str!("script/layers.js"),
     include_str!("find.js"),
     include_str!("operations.js"),
     "return run(operation, argument);\n}"
 );
+static LINKED_SCRIPT: LazyLock<String> = LazyLock::new(|| script::link(SCRIPT));
 
 pub(super) struct Page<'a> {
     pub(super) connection: &'a Connection,
@@ -28,6 +40,8 @@ pub(super) struct Page<'a> {
     pub(super) downloads: &'a Path,
     limit: Duration,
     pub(super) deadline: Instant,
+    /// Shared with the copies that have another limit.
+    pub(super) choices: Rc<RefCell<Choices>>,
 }
 
 /// The document of one frame. Scripts run in an isolated world, whose built-in functions the page cannot replace.
@@ -47,12 +61,12 @@ pub(super) struct Place {
 
 impl<'a> Page<'a> {
     pub(super) fn new(connection: &'a Connection, downloads: &'a Path, limit: Duration) -> Self {
-        Self { connection, downloads, limit, deadline: Instant::now() + limit }
+        Self { connection, downloads, limit, deadline: Instant::now() + limit, choices: Rc::default() }
     }
 
     /// The same page with a limit that begins now.
     pub(super) fn within(&self, limit: Duration) -> Self {
-        Self::new(self.connection, self.downloads, limit)
+        Self { choices: Rc::clone(&self.choices), ..Self::new(self.connection, self.downloads, limit) }
     }
 
     /// The same page with its whole limit again.
@@ -80,10 +94,15 @@ impl<'a> Page<'a> {
                 Err(Problem::Pending(failure)) if Instant::now() >= self.deadline => {
                     return Err(Problem::Pending(self.expired(failure.kind, &failure.message)));
                 }
-                Err(Problem::Pending(_)) => std::thread::sleep(PAUSE),
+                Err(Problem::Pending(_)) => self.pause(),
                 result => return result,
             }
         }
+    }
+
+    /// Waits between two attempts.
+    pub(super) fn pause(&self) {
+        std::thread::sleep(PAUSE);
     }
 
     /// Waits for events until `probe` returns a value. `state` describes the situation until then.
@@ -108,7 +127,7 @@ impl<'a> Page<'a> {
         let tab = self.tab()?;
         let mut place = Place { scope: self.scope(&tab.session, &tab.id)?, outer: Vec::new(), tab };
         for selector in frames {
-            self.run(&place.scope, "find", json!({"selector": selector, "needs": ["frame"]}))?;
+            self.choose(&place.scope, selector, &["frame"])?;
             let frame = text(&self.node(&place.scope, "globalThis.chosen")?["frameId"]);
             let own = self.connection.model(|model| model.target(&frame).map(|target| target.session.clone()));
             let inner = self.scope(own.as_ref().unwrap_or(&place.scope.session), &frame)?;
@@ -120,14 +139,37 @@ impl<'a> Page<'a> {
     /// Finds an element that meets `needs`, which `operations.js` defines.
     pub(super) fn find(&self, locator: &Locator, needs: &[&str]) -> Result<Place, Problem> {
         let place = self.enter(&locator.frames)?;
-        self.run(&place.scope, "find", json!({"selector": locator.element, "needs": needs}))?;
+        let selector = locator.element.as_ref().ok_or_else(selector::missing)?;
+        if let Some(element) = self.choose(&place.scope, selector, needs)? {
+            self.choices.borrow_mut().element = Some(element);
+        }
         Ok(place)
+    }
+
+    /// Makes the best match the element of `scope`. Returns its description if the result reports this selector.
+    fn choose(&self, scope: &Scope, selector: &Selector, needs: &[&str]) -> Result<Option<Value>, Problem> {
+        let mut choices = self.choices.borrow_mut();
+        let search = choices.search(&selector.description);
+        loop {
+            let may_wait = selector.is_reported && search.may_wait(Instant::now(), self.deadline);
+            let mut found =
+                self.run(scope, "find", json!({"selector": selector, "needs": needs, "mayWait": may_wait}))?;
+            if found["isProvisional"] == true {
+                search.note_provisional(Instant::now());
+                self.pause();
+            } else if selector.is_reported {
+                search.warnings = found["warnings"].as_array().cloned().unwrap_or_default();
+                return Ok(Some(found["element"].take()));
+            } else {
+                return Ok(None);
+            }
+        }
     }
 
     /// Runs an operation of `operations.js`.
     pub(super) fn run(&self, scope: &Scope, operation: &str, argument: Value) -> Result<Value, Problem> {
         let parameters = json!({
-            "functionDeclaration": SCRIPT,
+            "functionDeclaration": *LINKED_SCRIPT,
             "executionContextId": scope.context,
             "arguments": [{"value": operation}, {"value": argument}],
             "returnByValue": true,

@@ -1,6 +1,7 @@
 //! Takes pictures of the viewport, the whole page or one element.
 
 use std::io::Cursor;
+use std::path::Path;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -18,20 +19,15 @@ use super::selector::Locator;
 
 /// The browser cannot draw a longer side.
 const PIXELS_MAX: f64 = 16_384.0;
+/// The endings of pictures that have no entry in [`media_type`].
+const OTHER_PICTURES: [&str; 7] = ["avif", "bmp", "heic", "ico", "tif", "tiff", "webp"];
 
 pub(super) fn take(
     page: &Page,
     Screenshot { target, full_page, file_name, path }: Screenshot,
 ) -> Result<Reply, Failure> {
     let (locator, mut destination) = (Locator::new(&target)?, Destination::new(path, file_name, "screenshot.png"));
-    let format = match media_type(destination.name.as_ref()) {
-        "image/jpeg" => "jpeg",
-        "image/png" => "png",
-        _ => {
-            destination.name.push_str(".png");
-            "png"
-        }
-    };
+    let format = choose_format(&mut destination)?;
     let image = page.poll(|| {
         let (tab, mut options) = (page.tab()?, json!({"format": format}));
         if locator.element.is_some() || full_page == Some(true) {
@@ -41,6 +37,26 @@ pub(super) fn take(
         capture(page, &tab, options)
     })?;
     destination.store(Cursor::new(image), true)
+}
+
+/// The format that the endings of the path and the name ask for. A name without such an ending gains one.
+fn choose_format(destination: &mut Destination) -> Result<&'static str, Failure> {
+    let format_of = |path: &Path| media_type(path).strip_prefix("image/").filter(|own| ["png", "jpeg"].contains(own));
+    let named = format_of(destination.name.as_ref());
+    let format = named.or(destination.path().and_then(format_of)).unwrap_or("png");
+    if let Some(path) = destination.path() {
+        let is_picture = |ending: &&str| path.extension().is_some_and(|own| own.eq_ignore_ascii_case(ending));
+        let promises_format = media_type(path) != "application/octet-stream" || OTHER_PICTURES.iter().any(is_picture);
+        if promises_format && format_of(path) != Some(format) {
+            let advice = "end `path` and `fileName` both with `.png` or both with `.jpg`";
+            let (path, format) = (path.display(), format.to_uppercase());
+            return Err(Failure::invalid(format!("cannot write a {format} image to `{path}`; {advice}")));
+        }
+    }
+    if named.is_none() {
+        destination.name.push_str(if format == "png" { ".png" } else { ".jpg" });
+    }
+    Ok(format)
 }
 
 pub(super) fn capture(page: &Page, tab: &Target, options: Value) -> Result<Vec<u8>, Problem> {

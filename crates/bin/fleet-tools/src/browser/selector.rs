@@ -6,6 +6,10 @@ use serde::Serialize;
 use super::arguments::Target;
 
 const SELECTOR_BYTES_MAX: usize = 10_000;
+/// The most `:has()` with texts inside each other.
+const NESTING_MAX: usize = 5;
+/// The pseudo-classes that compare texts. Browsers do not know them.
+const TEXT_CLASSES: [&str; 2] = [":has-text(", ":text-is("];
 
 /// An element, and the nested frames around it.
 pub(super) struct Locator {
@@ -15,10 +19,14 @@ pub(super) struct Locator {
 
 /// Each step searches inside the matches of the previous one.
 #[derive(Clone, Serialize)]
+#[serde(rename_all = "camelCase")]
 pub(super) struct Selector {
     steps: Vec<Step>,
     /// The selector in messages.
-    description: String,
+    pub(super) description: String,
+    /// Whether the call waits for a better match, and its result describes the match.
+    pub(super) is_reported: bool,
+    is_strict: bool,
 }
 
 /// Conditions that an element must all meet.
@@ -30,6 +38,8 @@ struct Step {
     name: Option<Pattern>,
     text: Option<Pattern>,
     label: Option<Pattern>,
+    /// Steps that must find something inside the element.
+    has: Vec<Step>,
     /// Chooses among the matches of the previous step.
     index: Option<i32>,
 }
@@ -46,7 +56,7 @@ enum Pattern {
 impl Locator {
     /// The element is optional.
     pub(super) fn new(target: &Target) -> Result<Self, Failure> {
-        let Target { selector, role, name, text, label, css, xpath, exact, index, frame, .. } = target;
+        let Target { selector, role, name, text, label, css, xpath, exact, index, strict, frame, .. } = target;
         let given = [
             ("", selector),
             ("role=", role),
@@ -64,8 +74,8 @@ impl Locator {
         let pattern =
             |text: &Option<String>| text.clone().map(if *exact == Some(true) { Pattern::Whole } else { Pattern::Part });
         let (css, xpath, role) = (css.clone(), xpath.clone(), role.clone());
-        let mut own =
-            Step { css, xpath, role, name: pattern(name), text: pattern(text), label: pattern(label), index: None };
+        let [name, text, label] = [name, text, label].map(pattern);
+        let mut own = Step { css, xpath, role, name, text, label, ..Step::default() };
         let mut steps = selector.as_deref().map(parse).transpose()?.unwrap_or_default();
         // `selector` with only `text` means the match that has the text, as with `css`.
         if let Some(last) =
@@ -78,22 +88,39 @@ impl Locator {
             steps.extend(index.map(|index| Step { index: Some(index), ..Step::default() }));
             let parts = given.iter().map(|(key, value)| format!("{key}{value}"));
             let parts: Vec<_> = parts.chain(index.map(|index| format!("index={index}"))).collect();
-            Selector { steps, description: format!("`{}`", parts.join(" ")) }
+            Selector::new(steps, &parts.join(" "))
         });
-        Ok(Self { frames: frames(frame.as_deref())?, element })
+        Ok(Self { frames: frames(frame.as_deref())?, element }.with_mode(true, *strict == Some(true)))
     }
 
     pub(super) fn required(target: &Target) -> Result<Self, Failure> {
-        let missing =
-            || Failure::invalid("choose an element with `selector`, `role`, `text`, `label`, `css` or `xpath`");
         Some(Self::new(target)?).filter(|locator| locator.element.is_some()).ok_or_else(missing)
+    }
+
+    /// A copy for a search after the action, which must neither fail the call nor change its result.
+    pub(super) fn unreported(&self) -> Self {
+        self.with_mode(false, false)
+    }
+
+    fn with_mode(&self, is_reported: bool, is_strict: bool) -> Self {
+        let copy = |selector: &Selector| Selector { is_reported, is_strict, ..selector.clone() };
+        Self { frames: self.frames.iter().map(copy).collect(), element: self.element.as_ref().map(copy) }
     }
 }
 
 impl Selector {
     pub(super) fn parse(text: &str) -> Result<Self, Failure> {
-        Ok(Self { steps: parse(text)?, description: format!("`{}`", text.trim()) })
+        Ok(Self::new(parse(text)?, text.trim()))
     }
+
+    fn new(steps: Vec<Step>, description: &str) -> Self {
+        Self { steps, description: format!("`{description}`"), is_reported: false, is_strict: false }
+    }
+}
+
+/// The failure of a call that names no element.
+pub(super) fn missing() -> Failure {
+    Failure::invalid("choose an element with `selector`, `role`, `text`, `label`, `css` or `xpath`")
 }
 
 /// The selectors of nested frames.
@@ -131,30 +158,65 @@ fn parse(text: &str) -> Result<Vec<Step>, Failure> {
                 step.xpath = Some(part.to_owned())
             }
             _ if unquoted(part).is_some() => step.text = Some(pattern(part)),
-            _ => step = css(if engine == "css" { body } else { part }, &mut steps),
+            _ => {
+                steps.extend(css(if engine == "css" { body } else { part }, 0).ok_or_else(invalid)?);
+                continue;
+            }
         }
         steps.push(step);
     }
     Ok(steps)
 }
 
-/// CSS with `:has-text("...")`. Returns the last step, and adds earlier ones to `steps`.
-fn css(text: &str, steps: &mut Vec<Step>) -> Step {
-    let plain = |css: &str| Step { css: Some(css.to_owned()), ..Step::default() };
-    let Some((before, rest)) = text.split_once(":has-text(") else { return plain(text) };
-    let wanted = split(rest, ")")[0];
-    let (Some(part), Some(after)) = (unquoted(wanted.trim()), rest.get(wanted.len() + 1..)) else { return plain(text) };
-    let any = if before.is_empty() || before.ends_with([' ', '>']) { "*" } else { "" };
-    let step = Step { text: Some(Pattern::Part(part)), ..plain(&format!("{before}{any}")) };
-    if after.is_empty() {
-        step
-    } else if after.starts_with([' ', '>']) {
+/// CSS with `:has-text("...")` and `:text-is("...")`, also inside `:has()`. Each of them ends a step.
+fn css(mut text: &str, depth: usize) -> Option<Vec<Step>> {
+    let (mut steps, mut scope) = (Vec::new(), if depth == 0 { "" } else { ":scope " });
+    while let Some((before, class, argument, after)) = text_class(text) {
+        let own = format!("{scope}{before}");
+        let any = if own.is_empty() || own.ends_with([' ', '>', '+', '~']) { "*" } else { "" };
+        let mut step = Step { css: Some(own + any), ..Step::default() };
+        match class {
+            ":has-text(" => step.text = Some(Pattern::Part(unquoted(argument)?)),
+            ":text-is(" => step.text = Some(Pattern::Whole(unquoted(argument)?)),
+            _ if depth < NESTING_MAX => step.has = css(argument, depth + 1)?,
+            _ => return None,
+        }
+        if class == ":text-is(" && step.css.as_deref() == Some("*") {
+            // As with `text=`, this means the innermost element.
+            step.css = None;
+        }
         steps.push(step);
-        css(&format!(":scope{after}"), steps)
-    } else {
-        // The browser reports that it does not know this selector.
-        plain(text)
+        (text, scope) = (after, ":scope");
     }
+    // A list would lose the conditions before its comma.
+    if !steps.is_empty() && text.trim_start().starts_with(',') {
+        return None;
+    }
+    steps.extend((!text.is_empty()).then(|| Step { css: Some(format!("{scope}{text}")), ..Step::default() }));
+    Some(steps)
+}
+
+/// The first pseudo-class that needs a text comparison: the CSS before it, its name, its argument and the CSS after it.
+fn text_class(text: &str) -> Option<(&str, &str, &str, &str)> {
+    let (mut depth, mut opening) = (0_usize, 0);
+    for (position, character) in unquoted_characters(text) {
+        match (character, depth) {
+            ('(', 0) => (depth, opening) = (1, position + 1),
+            ('(', _) => depth += 1,
+            (')', 1) => {
+                depth = 0;
+                let (head, argument) = (&text[..opening], text[opening..position].trim());
+                let has_text = TEXT_CLASSES.iter().any(|class| split(argument, class).len() > 1);
+                let mut classes = TEXT_CLASSES.into_iter().chain(has_text.then_some(":has("));
+                if let Some((before, class)) = classes.find_map(|class| Some((head.strip_suffix(class)?, class))) {
+                    return Some((before, class, argument, &text[position + 1..]));
+                }
+            }
+            (')', _) => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+    }
+    None
 }
 
 /// `button` or `button[name="Save"]`.
@@ -192,23 +254,31 @@ fn unquoted(text: &str) -> Option<String> {
     Some(result)
 }
 
-/// Splits at separators outside of quotes. An apostrophe inside a word is not a quote.
+/// Splits at separators outside of quotes.
 fn split<'a>(text: &'a str, separator: &str) -> Vec<&'a str> {
-    let (mut parts, mut start, mut quote, mut previous) = (Vec::new(), 0, None, ' ');
-    for (position, character) in text.char_indices() {
-        let is_escaped = previous == '\\';
-        match quote {
-            _ if is_escaped || position < start => {}
-            Some(own) => quote = quote.filter(|_| character != own),
-            None if ['"', '\''].contains(&character) && !previous.is_alphanumeric() => quote = Some(character),
-            None if text[position..].starts_with(separator) => {
-                parts.push(&text[start..position]);
-                start = position + separator.len();
-            }
-            None => {}
+    let (mut parts, mut start) = (Vec::new(), 0);
+    for (position, _) in unquoted_characters(text) {
+        if position >= start && text[position..].starts_with(separator) {
+            parts.push(&text[start..position]);
+            start = position + separator.len();
         }
-        previous = if is_escaped { ' ' } else { character };
     }
     parts.push(&text[start..]);
     parts
+}
+
+/// The characters that are neither quoted nor escaped, with their positions. An apostrophe inside a word is not a quote.
+fn unquoted_characters(text: &str) -> impl Iterator<Item = (usize, char)> {
+    let (mut quote, mut previous) = (None, ' ');
+    text.char_indices().filter(move |&(_, character)| {
+        let (is_escaped, was_quoted) = (previous == '\\', quote.is_some());
+        match quote {
+            _ if is_escaped => {}
+            Some(own) => quote = quote.filter(|_| character != own),
+            None if ['"', '\''].contains(&character) && !previous.is_alphanumeric() => quote = Some(character),
+            None => {}
+        }
+        previous = if is_escaped { ' ' } else { character };
+        !is_escaped && !was_quoted && quote.is_none()
+    })
 }

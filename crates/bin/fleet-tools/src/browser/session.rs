@@ -45,7 +45,7 @@ impl Session {
         Ok(json!({"closed": self.browser.take().is_some()}))
     }
 
-    /// Runs a tool. A result gains the page's address and dialogs; a failure gains a picture of the page.
+    /// Runs a tool. A result gains its element, the page's address and dialogs; a failure gains a picture of the page.
     pub(super) fn run(
         &mut self,
         limit: Duration,
@@ -69,6 +69,7 @@ impl Session {
 }
 
 fn complete(page: &Page, mut reply: Reply) -> Result<Reply, Failure> {
+    page.choices.take().report(&mut reply.value);
     let (address, title) = diagnosis::identify(page);
     (reply.value["url"], reply.value["title"]) = (address.into(), title.into());
     let dialogs = page.connection.model(|model| std::mem::take(&mut model.dialogs));

@@ -17,7 +17,8 @@ fn login_keeps_its_cookie_until_the_browser_closes() {
     browser.call("type", json!({"label": "User", "value": "ada"}));
     browser.call("type", json!({"label": "Password", "value": "päss \"'<"}));
     let result = browser.call("click", json!({"role": "button", "name": "Sign in"}));
-    assert_eq!(result, json!({"url": account["url"], "title": "Account"}));
+    let element = json!({"role": "button", "name": "Sign in", "selector": "body > form > button"});
+    assert_eq!(result, json!({"element": element, "url": account["url"], "title": "Account"}));
     assert_eq!(browser.call("back", json!({}))["title"], "Sign in");
     assert_eq!(browser.call("forward", json!({}))["title"], "Account");
     browser.fails("forward", json!({}), "runtime 404", "no next page");
@@ -28,6 +29,22 @@ fn login_keeps_its_cookie_until_the_browser_closes() {
     assert_eq!(browser.call("read", json!({}))["value"], "Wrong: user=bob&password=");
     browser.call("close", json!({}));
     browser.fails("open", account, "authorization 403", "status 403");
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn basic_authentication_lasts_for_the_session() {
+    let mut browser = Browser::start();
+    let [page, file] = ["/basic", "/basic.txt"].map(|path| browser.site.url(path));
+    for url in [page.clone(), page.replace("//", "//ada:wrong@")] {
+        let failure = browser.fails("open", json!({"url": url}), "authorization 403", "cannot open");
+        assert!(!failure.message.contains("wrong"), "{}", failure.message);
+    }
+    let result = browser.call("open", json!({"url": page.replace("//", "//ada:p%40ss%3A%2F%C3%A4@")}));
+    assert_eq!(result, json!({"status": 200, "url": page, "title": "Intranet"}));
+    assert_eq!(browser.call("open", json!({"url": page}))["title"], "Intranet");
+    assert_eq!(browser.evaluate("(await fetch('/basic.txt')).text()"), "internal notes");
+    assert_eq!(browser.outcome("download", json!({"url": file})).files[0].1, b"internal notes");
 }
 
 #[test]
@@ -210,4 +227,30 @@ fn screenshots_have_the_size_of_their_subject() {
         [("a.jpg".to_owned(), std::fs::read(browser.folder.path().join("shots/a.jpg")).expect("it exists"))]
     );
     assert!(files[0].1.starts_with(b"\xFF\xD8"));
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn screenshot_has_the_format_of_its_ending_or_fails() {
+    let mut browser = Browser::start();
+    browser.show("<p>Page");
+    for (path, name) in [("page.pdf", None), ("page.WEBP", None), ("page.jpg", Some("a.png")), ("./", Some("page.gif"))]
+    {
+        browser.fails(
+            "screenshot",
+            json!({"path": path, "fileName": name}),
+            "validation 400",
+            "cannot write a PNG image",
+        );
+        assert!(!browser.folder.path().join(path).is_file());
+    }
+    let cases = [
+        (json!({"fileName": "J. Doe"}), "J. Doe.png", b"\x89P"),
+        (json!({"path": "run.7"}), "run.7.png", b"\x89P"),
+        (json!({"path": "a.JPEG", "fileName": "proof"}), "proof.jpg", b"\xFF\xD8"),
+    ];
+    for (arguments, name, start) in cases {
+        let outcome = browser.outcome("screenshot", arguments);
+        assert!(outcome.value["name"] == name && outcome.files[0].1.starts_with(start), "{}", outcome.message);
+    }
 }

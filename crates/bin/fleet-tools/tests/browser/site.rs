@@ -36,6 +36,8 @@ impl Site {
             .route("/account", get(|headers| private(headers, Html("<title>Account</title><h1>Welcome, Ada</h1>"))))
             .route("/report", get(|headers| private(headers, (attachment, "a;b\n1;2\n"))))
             .route("/notes.txt", get(|headers| private(headers, "plain notes")))
+            .route("/basic", get(|headers| basic(headers, Html("<title>Intranet</title>"))))
+            .route("/basic.txt", get(|headers| basic(headers, "internal notes")))
             .route("/moved", get(|| async { Redirect::to("/notes.txt") }))
             .route("/echo", post(|body: String| async { body }))
             .route("/empty", get(|| async { StatusCode::NO_CONTENT }))
@@ -90,6 +92,16 @@ async fn private(headers: HeaderMap, response: impl IntoResponse) -> Response {
     match headers.get(header::COOKIE).is_some_and(|cookie| cookie == "user=ada") {
         true => response.into_response(),
         false => (StatusCode::FORBIDDEN, "Sign in first").into_response(),
+    }
+}
+
+/// Requires basic authentication as `ada` with the password `p@ss:/ä`.
+async fn basic(headers: HeaderMap, response: impl IntoResponse) -> Response {
+    match headers.get(header::AUTHORIZATION).is_some_and(|own| own == "Basic YWRhOnBAc3M6L8Ok") {
+        true => response.into_response(),
+        false => {
+            (StatusCode::UNAUTHORIZED, [(header::WWW_AUTHENTICATE, "Basic realm=staff")], "Sign in").into_response()
+        }
     }
 }
 

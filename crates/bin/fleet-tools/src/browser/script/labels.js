@@ -1,0 +1,98 @@
+// The labels of fields: those that the page declares, and those that only the layout shows.
+
+import { attribute, childrenOf, is, isVisible, lineageOf, remembered } from "./dom.js";
+import { BUTTON_INPUT, normalized, textOf } from "./text.js";
+
+export const FORM_FIELD =
+  `input:not([type=hidden], [type=image], ${BUTTON_INPUT}), select, textarea, ` +
+  "[contenteditable]:not([contenteditable=false]), [role=textbox], [role=combobox], [role=checkbox], [role=radio]";
+/** Fields whose label usually follows them. */
+export const TICKED_FIELD = "input:is([type=checkbox], [type=radio]), [role=checkbox], [role=radio]";
+/** The most pixels between a label and the field below or above it. */
+const LABEL_DISTANCE_MAX = 60;
+
+/** @type {(element: Element) => Element[]} */
+export const ownLabelsOf = (element) => [.../** @type {HTMLInputElement} */ ((element).labels ?? [])];
+
+/** @type {(element: Element) => string[]} */
+export function labelsOf(element) {
+  const root = /** @type {Document | ShadowRoot} */ (element.getRootNode());
+  const ids = attribute(element, "aria-labelledby")?.split(/\s+/) ?? [];
+  const referenced = ids.flatMap((id) => root.getElementById(id) ?? []);
+  // A label may contain its field, whose options are not part of the label.
+  /** @type {(node: Node) => string} */
+  const without = (node) => {
+    if (node === element) return "";
+    if (node.contains(element)) return [...node.childNodes].map(without).join("");
+    const hasSlot = node instanceof Element && (is(node, "slot") || node.querySelector("slot"));
+    return hasSlot ? textOf(node) : (node.textContent ?? "");
+  };
+  const labels = [referenced.map(textOf).join(" "), attribute(element, "aria-label") ?? ""];
+  return [...labels, ...ownLabelsOf(element).map(without)].filter(normalized);
+}
+
+/** @type {(element: Element) => boolean} */
+const isLooseLabel = (element) => element instanceof HTMLLabelElement && !element.control;
+
+/**
+ * The visible fields and the labels without a field in an element, in the order of the page.
+ * @type {(element: Element) => Element[]}
+ */
+const formPartsOf = remembered((element) => {
+  if (is(element, FORM_FIELD)) return isVisible(element) ? [element] : [];
+  const inner = childrenOf(element).flatMap(formPartsOf);
+  return isLooseLabel(element) && isVisible(element) && normalized(textOf(element)) ? [element, ...inner] : inner;
+});
+
+const hasLooseLabel = remembered((/** @type {Element} */ element) => formPartsOf(element).some(isLooseLabel));
+
+/**
+ * The element that a user takes for the label of a field: an adjacent `label` without a field, or the previous cell.
+ * @type {(field: Element) => Element | undefined}
+ */
+export function adjacentLabelOf(field) {
+  if (!is(field, FORM_FIELD) || ownLabelsOf(field).length || !isVisible(field)) return undefined;
+  const lineage = lineageOf(field);
+  const group = lineage.find(hasLooseLabel);
+  const label = group && labelAmong(formPartsOf(group), field);
+  const cell = lineage.find((ancestor) => is(ancestor, "td, dd"));
+  const previous = cell && formPartsOf(cell)[0] === field ? cell.previousElementSibling : null;
+  const isHeading = previous && !formPartsOf(previous).length && normalized(textOf(previous));
+  // The heading of the field's own row is nearer than a label in another row.
+  return isHeading && !(label && cell?.parentElement?.contains(label)) ? previous : label;
+}
+
+/** @type {(parts: Element[], field: Element) => Element | undefined} */
+function labelAmong(parts, field) {
+  const position = parts.indexOf(field);
+  if (position < 0) return undefined;
+  const [previous, next] = [parts[position - 1], parts[position + 1]].map((part) =>
+    part && isLooseLabel(part) ? part : undefined,
+  );
+  const beside = (/** @type {Element | undefined} */ label) =>
+    label && gapBetween(label, field) < 0 ? label : undefined;
+  const near = (/** @type {Element | undefined} */ label) =>
+    label && gapBetween(label, field) <= LABEL_DISTANCE_MAX ? label : undefined;
+  const [startsWithLabel, endsWithLabel] = [parts[0], parts[parts.length - 1]].map(isLooseLabel);
+  if (is(field, TICKED_FIELD) && (endsWithLabel || !beside(previous)) && beside(next)) return next;
+  if (!startsWithLabel && endsWithLabel) return near(next);
+  // With a row of labels above a row of fields, the previous label belongs to the last field.
+  const isAbove = (/** @type {Element} */ part) => sharesColumn(part, field) && gapBetween(part, field) >= 0;
+  const above = parts.slice(0, position).findLast(isAbove);
+  return beside(previous) ?? near(above && isLooseLabel(above) ? above : undefined) ?? near(previous);
+}
+
+/**
+ * The vertical distance in pixels. It is negative if the elements share a line.
+ * @type {(first: Element, second: Element) => number}
+ */
+function gapBetween(first, second) {
+  const [one, other] = [first.getBoundingClientRect(), second.getBoundingClientRect()];
+  return Math.round(Math.max(one.top, other.top) - Math.min(one.bottom, other.bottom));
+}
+
+/** @type {(first: Element, second: Element) => boolean} */
+function sharesColumn(first, second) {
+  const [one, other] = [first.getBoundingClientRect(), second.getBoundingClientRect()];
+  return one.left < other.right && other.left < one.right;
+}

@@ -1,0 +1,105 @@
+// How well a text matches a pattern. A lower rank is better, and `Infinity` means no match.
+
+import { drawnNodesOf, is } from "./dom.js";
+import { WITHOUT_TEXT, normalized, textsOf } from "./text.js";
+
+/** @typedef {{part?: string, whole?: string, expression?: [string, string]}} Pattern */
+
+/** The comments show a text of each rank for the pattern `Order 10`. */
+export const RANK = {
+  /** `order 10` */
+  whole: 0,
+  /** `Order 10: *` */
+  decorated: 1,
+  /** A row with the cell `Order 10`. */
+  line: 2,
+  /** `Cancel order 10` */
+  words: 3,
+  /** `Order 10-B` */
+  compound: 4,
+  /** `Order 100`, `Order 10.5`, `Reorder 10` */
+  inside: 5,
+};
+
+/** Elements that may mark a part of a word, as in the results of a search. */
+export const EMPHASIS = "mark, b, strong, em, u";
+/** The marks of labels and of links to other pages. */
+const DECORATION = /^[ *:<>«»‹›←→]*$/;
+/** The characters on each side of a position that decide whether a word ends there. */
+const BOUNDARY_REACH = 30;
+
+/** @type {Intl.Segmenter | undefined} */
+let wordSegmenter;
+
+/** @type {(text: string, position: number) => boolean} */
+function isWordBoundary(text, position) {
+  const start = Math.max(position - BOUNDARY_REACH, 0);
+  wordSegmenter ??= new Intl.Segmenter("en", { granularity: "word" });
+  const word = wordSegmenter.segment(text.slice(start, position + BOUNDARY_REACH)).containing(position - start);
+  return !word || word.index === position - start;
+}
+
+/** @type {(text: string, start: number, end: number) => number} */
+function rankOfPlace(text, start, end) {
+  if (!isWordBoundary(text, start) || !isWordBoundary(text, end)) return RANK.inside;
+  const isJoined =
+    /[\p{L}\p{N}][-/.:@]$/u.test(text.slice(Math.max(start - 2, 0), start)) ||
+    /^[-/.@][\p{L}\p{N}]|^:\d/u.test(text.slice(end, end + 2));
+  return isJoined ? RANK.compound : RANK.words;
+}
+
+/** @type {(pattern: Pattern, text: string | null) => number} */
+export function rankOf({ part, whole, expression }, text) {
+  if (expression) return new RegExp(...expression).test(normalized(text)) ? RANK.whole : Infinity;
+  if (part === undefined) return normalized(text) === normalized(whole) ? RANK.whole : Infinity;
+  const [own, wanted] = [normalized(text).toLowerCase(), normalized(part).toLowerCase()];
+  if (own === wanted) return RANK.whole;
+  let best = Infinity;
+  for (let start = own.indexOf(wanted); start >= 0 && best > RANK.words; start = own.indexOf(wanted, start + 1)) {
+    const end = start + wanted.length;
+    if (DECORATION.test(own.slice(0, start)) && DECORATION.test(own.slice(end))) return RANK.decorated;
+    best = Math.min(best, rankOfPlace(own, start, end));
+  }
+  return best;
+}
+
+/** @type {(pattern: Pattern, texts: (string | null)[]) => number} */
+export const bestRankOf = (pattern, texts) =>
+  texts.reduce((best, text) => Math.min(best, rankOf(pattern, text)), Infinity);
+
+/**
+ * The rank of the text of an element, which may consist of lines, cells and other elements.
+ * @type {(pattern: Pattern, element: Element) => number}
+ */
+export function rankOfContent(pattern, element) {
+  if (is(element, WITHOUT_TEXT)) return Infinity;
+  const texts = textsOf(element);
+  const rank = bestRankOf(pattern, texts);
+  if (rank <= RANK.line || rank === Infinity) return rank;
+  if (bestRankOf(pattern, texts[0].split(/[\t\n]/)) <= RANK.decorated) return RANK.line;
+  return rankBetweenElements(pattern, element, rank);
+}
+
+/**
+ * Improves a rank inside a word if the border of an element ends the word, as in `Inbox<span>3</span>`.
+ * @type {(pattern: Pattern, element: Element, rank: number) => number}
+ */
+export const rankBetweenElements = (pattern, element, rank) =>
+  rank === RANK.inside ? Math.min(rank, Math.max(bestRankOf(pattern, runsOf(element)), RANK.words)) : rank;
+
+/**
+ * The texts between the borders of elements.
+ * @type {(element: Element) => string[]}
+ */
+function runsOf(element) {
+  const runs = [""];
+  for (const node of drawnNodesOf(element)) {
+    if (node instanceof Text || (node instanceof Element && is(node, EMPHASIS))) {
+      runs[runs.length - 1] += node.textContent;
+    } else if (node instanceof Element && !is(node, WITHOUT_TEXT)) {
+      for (const run of runsOf(node)) runs.push(run);
+      runs.push("");
+    }
+  }
+  return runs;
+}

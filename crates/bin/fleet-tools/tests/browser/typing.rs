@@ -1,0 +1,67 @@
+//! `type` fails if a field loses the text, and accepts fields that format it or pass it on.
+
+use serde_json::{Value, json};
+
+use super::Browser;
+
+const INVALID: &str = "validation 400";
+
+#[test]
+#[ignore = "needs chromium"]
+fn field_that_loses_the_text_fails_before_the_last_key() {
+    let mut browser = Browser::start();
+    browser.show(
+        r#"<title>open</title><form onsubmit="document.title = 'sent'; return false"><button>Send</button>
+        <input id=phone oninput="if (/\D/.test(value)) value = ''"><input id=amount oninput="value = value.replace(/\D/g, '')">
+        <input id=fixed value=old oninput="queueMicrotask(() => value = 'old')"><input id=day type=date oninput="value = ''">
+        <input id=pin type=password oninput="value = value.slice(0, 4)"></form>"#,
+    );
+    let cases = [
+        ("#phone", "+49 30 123", "it is empty"),
+        ("#amount", "12.5", "it has another text"),
+        ("#fixed", "new", "it has its earlier text"),
+        ("#fixed", "", "it has its earlier text"),
+        ("#day", "2030-12-31", "it is empty"),
+        ("#pin", "secret", "it has another text"),
+    ];
+    for (css, value, state) in cases {
+        let arguments = json!({"css": css, "value": value, "press": "Enter", "timeoutSeconds": 0});
+        let message = browser.fails("type", arguments, INVALID, state).message;
+        assert!(message.contains(r#"title: "open""#) && !message.contains("secr"), "{message}");
+    }
+    let unverified = json!({"css": "#phone", "value": "+49", "verify": false, "press": "Enter"});
+    assert_eq!(browser.call("type", unverified)["title"], "sent");
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn field_may_format_the_text_or_pass_it_on() {
+    let mut browser = Browser::start();
+    browser.show(
+        r#"<input id=iban oninput="value = value.toUpperCase().replace(/(\w{4})(?=\w)/g, '$1 ')">
+        <input id=amount oninput="value = Number(value).toLocaleString('de', {minimumFractionDigits: 2})">
+        <input id=late oninput="const own = value; value = ''; setTimeout(() => value = own, 100)">
+        <input id=phone oninput="value = '+49 ' + value"><input id=replaced oninput="replaceWith(cloneNode())">
+        <div><input id=code oninput="nextSibling.focus()"><input oninput="nextSibling.focus()"><input></div>
+        <div><input id=tags oninput="if (value.endsWith(',')) { before(value); value = '' }"></div>
+        <div style="height: 0; overflow: hidden"><textarea id=editor oninput="value = ''"></textarea></div>
+        <input id=first><input>"#,
+    );
+    let cases = [
+        (json!({"css": "#iban", "value": "de8937040044"}), None),
+        (json!({"css": "#amount", "value": 1234.5}), None),
+        (json!({"css": "#late", "value": "Ada"}), None),
+        (json!({"css": "#phone", "value": "30123"}), Some("has changed the text")),
+        (json!({"css": "#replaced", "value": "Ada"}), Some("cannot be verified")),
+        (json!({"css": "#code", "value": "123", "keyByKey": true}), Some("cannot be verified")),
+        (json!({"css": "#tags", "value": "red,blue", "keyByKey": true}), Some("cannot be verified")),
+        (json!({"css": "#editor", "value": "print(1)"}), Some("cannot be verified")),
+        (json!({"css": "#first", "value": "Ada\tLee", "keyByKey": true}), Some("cannot be verified")),
+    ];
+    for (arguments, warning) in cases {
+        let warnings = browser.call("type", arguments.clone())["warnings"].take();
+        let is_expected = warning.map_or(warnings == Value::Null, |part| warnings[0].to_string().contains(part));
+        assert!(is_expected, "{arguments}: {warnings}");
+    }
+    assert_eq!([browser.text("#iban"), browser.text("#amount")], ["DE89 3704 0044", "1.234,50"]);
+}
