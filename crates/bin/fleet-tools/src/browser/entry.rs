@@ -38,7 +38,7 @@ pub(super) fn judge(typed: &str, content: &str) -> Verdict {
 
 /// `typed` was added to the text `before`. A mask may have replaced parts of that text, such as `dd/mm/yyyy`.
 pub(super) fn judge_addition(typed: &str, before: &str, content: &str) -> Verdict {
-    match judge(&format!("{before}{typed}"), content) {
+    match judge(&(before.replace('_', "") + typed), content) {
         Verdict::Rejected if content != before => judge(typed, content).max(Verdict::Changed),
         verdict => verdict,
     }
@@ -119,20 +119,21 @@ struct Number {
 
 /// The verdict if both texts are numbers.
 fn judge_numbers(typed: &str, content: &str) -> Option<Verdict> {
-    let (wanted, found) = (readings(typed), readings(content));
-    if wanted.is_empty() || found.is_empty() {
+    let ((own, own_unit), (shown, shown_unit)) = (split_unit(typed), split_unit(content));
+    let (wanted, found) = (readings(own), readings(shown));
+    if wanted.is_empty() || found.is_empty() || !own_unit.is_empty() && !own_unit.eq_ignore_ascii_case(shown_unit) {
         return None;
     }
     let any = |test: &dyn Fn(&Number, &Number) -> bool| {
         wanted.iter().any(|wanted| found.iter().any(|found| test(wanted, found)))
     };
-    let is_plain = typed.chars().all(|character| character.is_ascii_digit());
+    let is_plain = own.chars().all(|character| character.is_ascii_digit());
     Some(if any(&|wanted, found| wanted == found) {
         // A leading zero matters in a postal code, but not in an amount.
-        if is_plain && essence(content).len() < typed.len() { Verdict::Changed } else { Verdict::Kept }
-    } else if any(&|wanted, found| is_rounded(wanted, found, decimals(content))) {
+        if is_plain && essence(shown).len() < own.len() { Verdict::Changed } else { Verdict::Kept }
+    } else if any(&|wanted, found| is_rounded(wanted, found, decimals(shown))) {
         Verdict::Changed
-    } else if is_plain && essence(content).trim_start_matches('0') == typed.trim_start_matches('0') {
+    } else if is_plain && essence(shown).trim_start_matches('0') == own.trim_start_matches('0') {
         // Some masks take an amount in cents, or a time without its separator.
         Verdict::Changed
     } else {
@@ -140,9 +141,18 @@ fn judge_numbers(typed: &str, content: &str) -> Option<Verdict> {
     })
 }
 
+/// The text without a short first or last word such as `CHF` or `kg`, and that word.
+fn split_unit(text: &str) -> (&str, &str) {
+    let is_unit = |word: &str| (1..=3).contains(&word.chars().count()) && word.chars().all(char::is_alphabetic);
+    let text = text.trim();
+    let suffixed = text.rsplit_once(char::is_whitespace);
+    let prefixed = text.split_once(char::is_whitespace).map(|(unit, rest)| (rest, unit));
+    suffixed.into_iter().chain(prefixed).find(|(_, unit)| is_unit(unit)).unwrap_or((text, ""))
+}
+
 /// The numbers that `text` may mean. `1,234` has two, because both the comma and the point can be the decimal mark.
 fn readings(text: &str) -> Vec<Number> {
-    let text = text.trim_matches(|character: char| character.is_whitespace() || "$€£¥₺₹%".contains(character));
+    let text = text.trim_matches(|character: char| character.is_whitespace() || "$€£¥₺₹%_".contains(character));
     let (is_negative, text) = match text.strip_prefix(['-', '−']) {
         Some(rest) => (true, rest.trim_start_matches(['$', '€', '£', '¥', '₺', '₹'])),
         None => (false, text),
@@ -195,6 +205,7 @@ mod tests {
             ("1234.5", "1.234,50 €"),
             ("-1234567", "-12,34,567"),
             ("12", "12__"),
+            ("12", "CHF 12.00"),
             ("straße", "STRASSE"),
             ("a\r\nb ", "a\nb"),
         ];
@@ -235,6 +246,8 @@ mod tests {
             ("12.50", "1,250"),
             ("12.5", "1.25"),
             ("12.5", "12"),
+            ("1234.5", "12,345 CHF"),
+            ("12 kg", "12"),
             ("-5", "5"),
             ("10", "100"),
             ("12", "0.0120"),

@@ -138,25 +138,28 @@ function findMatches({ steps, description, isStrict }, keepsAll) {
 
 const findAll = (selector) => findMatches(selector, true).map(({ element }) => element);
 
+const isByName = ({ steps }) => Boolean(steps.at(-1).name || steps.at(-1).label);
+
 /** Pages often hide a checkbox or a file field, and style its label. */
 const isShown = (element) =>
   isVisible(element) || (is(element, `${TICKED_FIELD}, input[type=file]`) && ownLabelsOf(element).some(isVisible));
 
 /** The matches that are equally good and better than all others, in the order of the page. */
-function bestMatches(selector, isAction) {
+function bestMatches(selector) {
   const all = findMatches(selector, false);
-  const last = selector.steps.at(-1);
-  const isNamed = Boolean(last.name || last.label);
-  const visible = all.filter(({ element }) => (isNamed ? isShown : isVisible)(element));
+  const visible = all.filter(({ element }) => (isByName(selector) ? isShown : isVisible)(element));
   const sorted = (visible.length ? visible : all).toSorted(compareRanks);
-  const best = sorted.filter((match) => compareRanks(match, sorted[0]) === 0);
-  // Text behind a dialog can still be read, so a banner about cookies does not replace the heading of its page.
-  if (best.length < 2 || !(isAction || isNamed)) return best;
-  const reachable = new Set(inFront(best.map(({ element }) => element)));
-  return best.filter(({ element }) => reachable.has(element));
+  return sorted.filter((match) => compareRanks(match, sorted[0]) === 0);
 }
 
-const findBest = (selector) => bestMatches(selector, false)[0]?.element;
+/** Text behind a dialog can still be read, so a banner about cookies does not replace the heading of its page. */
+function reachableAmong(matches, selector, isAction) {
+  if (matches.length < 2 || !(isAction || isByName(selector))) return matches;
+  const reachable = new Set(inFront(matches.map(({ element }) => element)));
+  return matches.filter(({ element }) => reachable.has(element));
+}
+
+const findBest = (selector) => reachableAmong(bestMatches(selector), selector, false)[0]?.element;
 
 /** Whether the selector probably means another element, which the page has not added yet. */
 function isPartial({ ranks }, steps, isAction) {

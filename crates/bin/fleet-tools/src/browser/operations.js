@@ -44,6 +44,12 @@ function absence(selector) {
   return new Problem("missing", `no element matches ${selector.description}${hint}`);
 }
 
+/** Whether a dialog has the match only because it is still open, after an action in it that may close it. */
+function mayBeClosing(first, reachable) {
+  const { actedOn } = globalThis;
+  return first !== reachable && actedOn?.isConnected && !inFront([first, actedOn]).includes(first);
+}
+
 /** A label stands for its field. */
 function controlOf(element) {
   const label = !is(element, "input, select, textarea") && lineageOf(element).find((own) => is(own, "label"));
@@ -127,15 +133,16 @@ const OPERATIONS = {
   /** With `mayWait`, a doubtful match is only reported as provisional. */
   find({ selector, needs, mayWait }) {
     const [{ description, steps, isStrict }, isAction] = [selector, needs.includes("action")];
-    const matches = bestMatches(selector, isAction);
-    if (!matches.length) throw absence(selector);
+    const best = bestMatches(selector);
+    if (!best.length) throw absence(selector);
+    const matches = reachableAmong(best, selector, isAction);
     const found = [
       ...new Set(matches.map(({ element }) => (needs.includes("control") ? controlOf(element) : element))),
     ];
     const [element, isAmbiguous] = [found[0], found.length > 1];
     // A page may show its old and its new content for a moment.
-    if (mayWait && (isPartial(matches[0], steps, isAction) || (isStrict && isAmbiguous)))
-      return { isProvisional: true };
+    const isUnsettled = (isStrict && isAmbiguous) || mayBeClosing(best[0].element, matches[0].element);
+    if (mayWait && (isUnsettled || isPartial(matches[0], steps, isAction))) return { isProvisional: true };
     const warnings = [];
     if (isAmbiguous) {
       const list = `${found.length} elements match ${description} equally well: ${listOf(found)}`;
@@ -247,7 +254,9 @@ const OPERATIONS = {
     const field = chosen();
     const isTiny = (element) => getComputedStyle(element).overflow !== "visible" && element.offsetHeight <= 2;
     const isProxy = !field.checkVisibility({ opacityProperty: true }) || lineageOf(field).slice(0, 2).some(isTiny);
-    return { content: contentOf(field), ...surroundingsOf(field), isMultiline: !is(field, "input"), isProxy };
+    const isCompleting = field.selectionStart > 0 && field.selectionEnd > field.selectionStart;
+    const isMultiline = !is(field, "input");
+    return { content: contentOf(field), ...surroundingsOf(field), isMultiline, isCompleting, isProxy };
   },
 
   select({ values, position }) {

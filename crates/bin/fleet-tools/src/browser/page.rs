@@ -198,10 +198,11 @@ impl<'a> Page<'a> {
         Ok(described?["node"].take())
     }
 
-    /// Lets the document run the tasks that it has queued, such as the submission of a form.
+    /// Ends an action: notes its element, and lets the document run its queued tasks, such as the submission of a form.
     pub(super) fn yield_to(&self, scope: &Scope) -> Result<(), Failure> {
         // Unlike a timer, a task also runs in a sandboxed frame without scripts.
-        let expression = "scheduler.postTask(() => {}, {priority: 'background'})";
+        let expression =
+            "globalThis.actedOn = globalThis.chosen, scheduler.postTask(() => {}, {priority: 'background'})";
         let parameters = json!({"expression": expression, "contextId": scope.context, "awaitPromise": true});
         match self.command(&scope.session, "Runtime.evaluate", parameters) {
             Ok(_) | Err(Problem::Pending(_)) => Ok(()),

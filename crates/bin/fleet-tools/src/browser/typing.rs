@@ -41,6 +41,8 @@ struct Field {
     /// The text before it, where a field for several entries shows the finished ones.
     tags: String,
     is_multiline: bool,
+    /// Whether it proposes a completion, as selected text after the input.
+    is_completing: bool,
     /// Whether it only receives the keys for an editor that draws the text itself.
     is_proxy: bool,
 }
@@ -104,6 +106,7 @@ impl Input {
             match self.judge(before, &field.content) {
                 Verdict::Kept => return Ok(None),
                 Verdict::Changed => return Ok(Some(CHANGED)),
+                Verdict::Rejected if field.is_completing => return Ok(Some(CHANGED)),
                 Verdict::Rejected if self.has_left(&field) => return Ok(Some(UNVERIFIED)),
                 Verdict::Rejected if Instant::now() >= end => return Err(rejection(before, &field.content)),
                 Verdict::Rejected => page.pause(),

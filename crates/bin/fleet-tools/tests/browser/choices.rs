@@ -174,6 +174,18 @@ fn slots_put_their_text_where_it_is_shown() {
 
 #[test]
 #[ignore = "needs chromium"]
+fn closing_dialog_does_not_receive_a_second_click() {
+    let mut browser = Browser::start();
+    browser.show(
+        "<button onclick=\"document.title += 'page'\">Save</button><dialog id=own>
+        <button onclick=\"document.title += 'dialog,'; setTimeout(() => own.close(), 700)\">Save</button></dialog><script>own.showModal()</script>",
+    );
+    browser.call("click", json!({"text": "Save"}));
+    assert_eq!(browser.call("click", json!({"text": "Save"}))["title"], "dialog,page");
+}
+
+#[test]
+#[ignore = "needs chromium"]
 fn element_in_a_modal_dialog_wins_over_its_twin() {
     let mut browser = Browser::start();
     let page = "<h1>Orders</h1><button style='position: fixed; bottom: 0'>Delete</button><p style='height: 2000px'></p><button>Delete</button>";
@@ -193,6 +205,12 @@ fn element_in_a_modal_dialog_wins_over_its_twin() {
         let result = browser.call("click", json!({"role": "button", "name": "Delete", "strict": true}));
         assert_eq!((&result["title"], browser.text("h1")), (&json!("dialog"), json!("Orders")), "{dialog}");
     }
+    let slotted = "<template shadowrootmode=open><button><slot></slot></button></template>Delete";
+    browser.show(&format!(
+        "{page}<div style='position: fixed; inset: 0'></div><div style='position: fixed; inset: 30%'><x-b>{slotted}</x-b></div>"
+    ));
+    let result = browser.call("hover", json!({"text": "Delete", "strict": true}));
+    assert!(result["element"]["selector"].to_string().contains("x-b"), "{result}");
     browser.show(&format!("{page}<dialog open>{content}</dialog>"));
     browser.fails("click", json!({"text": "Delete", "strict": true, "timeoutSeconds": 0}), INVALID, "3 elements match");
 }

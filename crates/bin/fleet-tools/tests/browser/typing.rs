@@ -41,17 +41,18 @@ fn field_may_format_the_text_or_pass_it_on() {
         r#"<input id=iban oninput="value = value.toUpperCase().replace(/(\w{4})(?=\w)/g, '$1 ')">
         <input id=amount oninput="value = Number(value).toLocaleString('de', {minimumFractionDigits: 2})">
         <input id=late oninput="const own = value; value = ''; setTimeout(() => value = own, 100)">
-        <input id=phone oninput="value = '+49 ' + value"><input id=replaced oninput="replaceWith(cloneNode())">
+        <input id=phone oninput="value = '+49 ' + value"><input id=replaced oninput="this.replaceWith(cloneNode())">
         <div><input id=code oninput="nextSibling.focus()"><input oninput="nextSibling.focus()"><input></div>
-        <div><input id=tags oninput="if (value.endsWith(',')) { before(value); value = '' }"></div>
+        <div><input id=tags oninput="if (value.endsWith(',')) { this.before(value); value = '' }"></div>
         <div style="height: 0; overflow: hidden"><textarea id=editor oninput="value = ''"></textarea></div>
-        <input id=first><input>"#,
+        <input id=zip oninput="value = '10115'; setSelectionRange(3, 5)"><input id=first><input>"#,
     );
     let cases = [
         (json!({"css": "#iban", "value": "de8937040044"}), None),
         (json!({"css": "#amount", "value": 1234.5}), None),
         (json!({"css": "#late", "value": "Ada"}), None),
         (json!({"css": "#phone", "value": "30123"}), Some("has changed the text")),
+        (json!({"css": "#zip", "value": 101}), Some("has changed the text")),
         (json!({"css": "#replaced", "value": "Ada"}), Some("cannot be verified")),
         (json!({"css": "#code", "value": "123", "keyByKey": true}), Some("cannot be verified")),
         (json!({"css": "#tags", "value": "red,blue", "keyByKey": true}), Some("cannot be verified")),

@@ -1,6 +1,6 @@
 // The labels of fields: those that the page declares, and those that only the layout shows.
 
-import { attribute, childrenOf, is, isVisible, lineageOf, remembered } from "./dom.js";
+import { attribute, byCss, childrenOf, is, isVisible, lineageOf, remembered } from "./dom.js";
 import { BUTTON_INPUT, normalized, textOf } from "./text.js";
 
 export const FORM_FIELD =
@@ -11,8 +11,19 @@ export const TICKED_FIELD = "input:is([type=checkbox], [type=radio]), [role=chec
 /** The most pixels between a label and the field below or above it. */
 const LABEL_DISTANCE_MAX = 60;
 
+/** The property `labels` would search the whole document for each field. */
+const labelsByField = remembered((/** @type {Document} */ page) => {
+  /** @type {Map<Element | null, Element[]>} */
+  const labels = new Map();
+  for (const label of byCss(page, "label")) {
+    const field = label instanceof HTMLLabelElement ? label.control : null;
+    if (field) labels.set(field, [...(labels.get(field) ?? []), label]);
+  }
+  return labels;
+});
+
 /** @type {(element: Element) => Element[]} */
-export const ownLabelsOf = (element) => [.../** @type {HTMLInputElement} */ ((element).labels ?? [])];
+export const ownLabelsOf = (element) => labelsByField(document).get(element) ?? [];
 
 /** @type {(element: Element) => string[]} */
 export function labelsOf(element) {

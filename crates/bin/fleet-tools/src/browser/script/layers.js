@@ -31,7 +31,12 @@ function coverOfPage() {
 /** @type {(element: Element) => boolean} */
 function isOnTop(element) {
   const { left, top, width, height } = element.getBoundingClientRect();
-  return lineageOf(elementAt(left + width / 2, top + height / 2)).includes(element);
+  const hit = elementAt(left + width / 2, top + height / 2);
+  // For text in a slot, the browser returns the host, and not the element around the slot.
+  const slots = hit?.shadowRoot
+    ? [...hit.childNodes].flatMap((node) => (node instanceof Text && node.assignedSlot) || [])
+    : [];
+  return [hit, ...slots].flatMap(lineageOf).includes(element);
 }
 
 /**

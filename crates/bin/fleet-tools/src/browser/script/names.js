@@ -87,11 +87,14 @@ function pathOf(element) {
   return parentElement && element !== document.body ? `${pathOf(parentElement)} > ${own}` : host + own;
 }
 
-/** @type {(text: string | null | undefined) => string} */
+/**
+ * Cuts no word of ASCII characters, because a robot can only mask a secret that is whole.
+ * @type {(text: string | null | undefined) => string}
+ */
 function excerptOf(text) {
-  const characters = Array.from(normalized(text).slice(0, 2 * DESCRIPTION_CHARACTERS_MAX + 1));
-  const isCut = characters.length > DESCRIPTION_CHARACTERS_MAX;
-  return characters.slice(0, DESCRIPTION_CHARACTERS_MAX).join("") + (isCut ? "…" : "");
+  const whole = normalized(text);
+  if (whole.length <= DESCRIPTION_CHARACTERS_MAX) return whole;
+  return `${whole.slice(0, DESCRIPTION_CHARACTERS_MAX).replace(/[!-~]+$|[\ud800-\udbff]$/, "")}…`;
 }
 
 /**
