@@ -60,7 +60,7 @@ fn whole_texts_win_over_words_and_words_over_fragments() {
 }
 
 #[test]
-#[ignore = "needs chromium"]
+#[ignore = "slow: needs chromium"]
 fn exact_match_wins_although_it_appears_later() {
     let mut browser = Browser::start();
     browser.show("<button onclick='document.title = id' id=all>Delete all</button>");
@@ -185,7 +185,7 @@ fn closing_dialog_does_not_receive_a_second_click() {
 }
 
 #[test]
-#[ignore = "needs chromium"]
+#[ignore = "slow: needs chromium"]
 fn element_in_a_modal_dialog_wins_over_its_twin() {
     let mut browser = Browser::start();
     let page = "<h1>Orders</h1><button style='position: fixed; bottom: 0'>Delete</button><p style='height: 2000px'></p><button>Delete</button>";
