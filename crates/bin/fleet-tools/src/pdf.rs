@@ -1,13 +1,16 @@
 //! The server `pdf`: the text and the pages of PDF files.
 
 mod assemble;
+mod layout;
+mod node;
 mod selection;
 mod source;
+mod text;
 
 use std::path::{Path, PathBuf};
 
 use fleet_tool_server::files::disk::{self, refuse};
-use fleet_tool_server::files::{bounded, stateless};
+use fleet_tool_server::files::{RESULT_BYTES_MAX, bounded, stateless, too_large};
 use fleet_tool_server::{Failure, Server, Toolset};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -20,6 +23,7 @@ use source::Source;
 
 /// Most bytes that one call writes.
 const OUTPUT_BYTES_MAX: usize = 512 << 20;
+const READ_IN_PARTS: &str = "read the file in parts with `pages`";
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -95,18 +99,36 @@ fn info(Info { path, password }: Info) -> Result<Value, Failure> {
 fn text(Text { path, pages, password }: Text) -> Result<Value, Failure> {
     with_source(path, password, move |source| {
         let numbers = source.select(pages.as_ref())?;
-        let texts = numbers.iter().map(|number| source.text(*number)).collect::<Result<Vec<_>, _>>()?;
+        let texts = page_texts(source, &numbers)?;
         let all = || numbers.iter().zip(&texts);
         let without_text: Vec<_> = all().filter(|(_, text)| text.is_empty()).map(|(number, _)| number).collect();
         if without_text.len() == numbers.len() {
             return Err(source.refuse("its pages have no text; a scan needs text recognition (OCR) first"));
         }
+        let with_unknown: Vec<_> =
+            all().filter(|(_, text)| text::has_unknown_characters(text)).map(|(number, _)| number).collect();
         let pages: Vec<_> = all().map(|(number, text)| json!({"number": number, "text": text})).collect();
         let result = json!({
-            "text": texts.join("\n\n"), "pages": pages, "pagesWithoutText": without_text, "pageCount": source.pages.len(),
+            "text": texts.join("\n\n"), "pages": pages, "pagesWithoutText": without_text,
+            "pagesWithUnknownCharacters": with_unknown, "pageCount": source.pages.len(),
         });
-        bounded(result, "read the file in parts with `pages`")
+        bounded(result, READ_IN_PARTS)
     })
+}
+
+fn page_texts(source: &Source, numbers: &[u32]) -> Result<Vec<String>, Failure> {
+    let mut reader = text::Reader::new(&source.document);
+    if reader.is_dynamic_form() {
+        return Err(source.refuse("it is a dynamic XFA form; print it to a new PDF file with Adobe Reader first"));
+    }
+    let mut size = 0;
+    let read = |number: &u32| {
+        let refuse = |reason| source.refuse(&format!("page {number} {reason}; omit it in `pages`"));
+        let text = reader.text(source.pages[number]).map_err(refuse)?;
+        size += text.len();
+        if size > RESULT_BYTES_MAX { Err(too_large(READ_IN_PARTS)) } else { Ok(text) }
+    };
+    numbers.iter().map(read).collect()
 }
 
 fn pages(Pages { path, pages, to, password }: Pages) -> Result<Value, Failure> {

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use fleet_tool_server::Failure;
 use lopdf::{Dictionary, Document, Object, ObjectId, dictionary};
 
+use super::node::Node;
 use super::source::Source;
 
 /// The entries that a page takes from the nodes above it.
-const INHERITED: [&[u8]; 4] = [b"Resources", b"MediaBox", b"CropBox", b"Rotate"];
+const INHERITED: [&str; 4] = ["Resources", "MediaBox", "CropBox", "Rotate"];
 
 pub(super) struct Assembly {
     document: Document,
@@ -41,7 +42,7 @@ impl Assembly {
         for (old, new) in pages {
             let mut page = source.document.get_dictionary(old).cloned().unwrap_or_default();
             for key in INHERITED {
-                if let Some(value) = source.inherited(old, key) {
+                if let Some(value) = Node::with_id(&source.document, old).holder_of(key).entry(key) {
                     page.set(key, value.clone());
                 }
             }

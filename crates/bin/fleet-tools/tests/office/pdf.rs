@@ -1,5 +1,8 @@
 //! The server `pdf`, with files from LibreOffice and broken ones.
 
+mod crafted;
+mod judged;
+
 use std::fs;
 use std::path::Path;
 

@@ -1,0 +1,118 @@
+//! Finds running text that is set in columns, and orders it column by column.
+//!
+//! Dividing a table would take values away from their labels, which is worse than leaving two columns side by side.
+//! So a gutter counts only if the lines on both sides are long, and many of them continue a sentence.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use super::phrases::Phrase;
+use super::rows::{self, Row};
+
+/// The narrowest column.
+const COLUMN_EM: f64 = 10.0;
+/// The narrowest gutter.
+const GUTTER_EM: f64 = 0.7;
+/// A wider gap within a line separates the cells of a table.
+const CELL_GAP_EM: f64 = 2.0;
+/// A wider distance between two rows ends the columns.
+const BREAK_EM: f64 = 3.5;
+/// The fewest long lines in a column.
+const LINES_MIN: usize = 4;
+/// Most gutters that are tried on a page.
+const GUTTERS_MAX: usize = 32;
+
+/// An empty vertical strip. A column starts at its right edge.
+#[derive(Clone, Copy)]
+struct Gutter {
+    left: f64,
+    right: f64,
+}
+
+/// `rows` are from top to bottom.
+pub(super) fn reading_order(rows: Vec<Row>, is_right_to_left: bool) -> Vec<Row> {
+    let gutters = candidates(&rows);
+    divide(rows, &gutters, is_right_to_left)
+}
+
+/// The strips before the positions at which several long lines start, from left to right.
+fn candidates(rows: &[Row]) -> Vec<Gutter> {
+    let mut starts = BTreeMap::<i64, Vec<&Phrase>>::new();
+    for phrase in rows.iter().flatten().filter(|phrase| phrase.right - phrase.left >= COLUMN_EM * phrase.size) {
+        starts.entry(phrase.left.floor() as i64).or_default().push(phrase);
+    }
+    let gutter =
+        |first: &Phrase| Gutter { left: first.left - GUTTER_EM * first.size, right: first.left - 0.2 * first.size };
+    starts.values().filter(|phrases| phrases.len() > 1).map(|phrases| gutter(phrases[0])).take(GUTTERS_MAX).collect()
+}
+
+fn divide(mut rows: Vec<Row>, gutters: &[Gutter], is_right_to_left: bool) -> Vec<Row> {
+    let Some((gutter, others)) = gutters.split_first() else { return rows };
+    // From the bottom, so that the remaining ranges stay valid.
+    let mut parts = Vec::new();
+    for range in gutter.columns(&rows).into_iter().rev() {
+        parts.push(divide(rows.split_off(range.end), others, is_right_to_left));
+        let (left, right) = rows.drain(range).flatten().partition(|phrase| phrase.left < gutter.left);
+        let (left, right) = (rows::arrange(left), divide(rows::arrange(right), others, is_right_to_left));
+        parts.extend(if is_right_to_left { [left, right] } else { [right, left] });
+    }
+    parts.push(divide(rows, others, is_right_to_left));
+    parts.into_iter().rev().flatten().collect()
+}
+
+impl Gutter {
+    /// The ranges of rows that have running text on both sides.
+    fn columns(self, rows: &[Row]) -> Vec<Range<usize>> {
+        let is_clear = |row: &Row| row.iter().all(|phrase| phrase.right <= self.left || phrase.left >= self.right);
+        let is_near = |above: &Row, below: &Row| above[0].y - below[0].y < BREAK_EM * above[0].size.max(below[0].size);
+        let (mut ranges, mut start) = (Vec::new(), 0);
+        for band in rows.chunk_by(|above, below| is_clear(above) && is_clear(below) && is_near(above, below)) {
+            let Range { start: first, end } = self.without_tables(band);
+            let (left, right): (Vec<_>, Vec<_>) = band[first..end].iter().map(|row| self.sides(row)).unzip();
+            let has_one_cell = |line: &&[Phrase]| first_cell(line).len() == line.len();
+            let is_one_column = 4 * left.iter().copied().filter(has_one_cell).count() >= 3 * left.len();
+            if is_one_column && is_running_text(&left) && is_running_text(&right) {
+                ranges.push(start + first..start + end);
+            }
+            start += band.len();
+        }
+        ranges
+    }
+
+    fn sides(self, row: &[Phrase]) -> (&[Phrase], &[Phrase]) {
+        row.split_at(row.partition_point(|phrase| phrase.left < self.left))
+    }
+
+    /// The rows of a band without the labels and values that precede or follow its running text.
+    fn without_tables(self, band: &[Row]) -> Range<usize> {
+        let is_text = |row: &Row| <[_; 2]>::from(self.sides(row)).into_iter().any(|side| is_long(first_cell(side)));
+        let is_pair = |row: &Row| <[_; 2]>::from(self.sides(row)).iter().all(|side| !side.is_empty());
+        let (Some(first), Some(last)) = (band.iter().position(is_text), band.iter().rposition(is_text)) else {
+            return 0..0;
+        };
+        let start = band[..first].iter().rposition(is_pair).map_or(0, |index| index + 1);
+        start..band[last + 1..].iter().position(is_pair).map_or(band.len(), |index| last + 1 + index)
+    }
+}
+
+fn first_cell(line: &[Phrase]) -> &[Phrase] {
+    line.chunk_by(|a, b| b.left - a.right < CELL_GAP_EM * a.size).next().unwrap_or_default()
+}
+
+fn is_long(cell: &[Phrase]) -> bool {
+    let (Some(first), Some(last)) = (cell.first(), cell.last()) else { return false };
+    let is_label = last.letters.last().is_some_and(|letter| letter.glyph.text.ends_with(':'));
+    last.right - first.left >= COLUMN_EM * first.size && !is_label
+}
+
+fn is_running_text(lines: &[&[Phrase]]) -> bool {
+    let cells: Vec<_> = lines.iter().map(|line| first_cell(line)).filter(|cell| !cell.is_empty()).collect();
+    let long: Vec<_> = cells.iter().filter(|cell| is_long(cell)).collect();
+    let width = |cell: &[Phrase]| cell[cell.len() - 1].right - cell[0].left;
+    let usual = super::median(long.iter().map(|cell| width(cell)).collect());
+    let full = long.iter().filter(|cell| width(cell) > 0.85 * usual).count();
+    let continues =
+        |cell: &[Phrase]| cell[0].letters[0].glyph.text.starts_with(|c: char| c.is_alphabetic() && !c.is_uppercase());
+    let continuing = long.iter().filter(|cell| continues(cell)).count();
+    full >= LINES_MIN && 2 * full > cells.len() && 3 * continuing >= long.len()
+}

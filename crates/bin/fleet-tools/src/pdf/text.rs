@@ -1,0 +1,93 @@
+//! Reads the text of pages.
+//!
+//! `lopdf` parses the file. [`content`] follows the operators of a page and places its glyphs, [`font`] finds their
+//! characters, and [`annotations`] adds the values of form fields. [`layout`] then orders the glyphs.
+//!
+//! Viewers skip what they cannot read. This module reports it, because a missing line can change an amount.
+
+mod annotations;
+mod content;
+mod font;
+mod matrix;
+mod state;
+
+use std::fmt;
+
+use lopdf::{Document, Object, ObjectId};
+
+use super::layout::{self, Glyph};
+use super::node::Node;
+use content::Canvas;
+use font::Fonts;
+
+/// Stands for a glyph whose character the file does not tell.
+const UNKNOWN: &str = "\u{fffd}";
+
+pub(super) struct Reader<'a> {
+    document: &'a Document,
+    fonts: Fonts,
+}
+
+/// Why a page has no reliable text.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Unreadable {
+    Damaged(&'static str),
+    /// The characters of most glyphs are unknown.
+    Illegible,
+    TooComplex,
+}
+
+impl fmt::Display for Unreadable {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Damaged(cause) => write!(formatter, "is damaged ({cause})"),
+            Self::Illegible => {
+                formatter.write_str("has fonts that do not name their characters, and needs text recognition (OCR)")
+            }
+            Self::TooComplex => formatter.write_str("has too much content"),
+        }
+    }
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(document: &'a Document) -> Self {
+        Self { document, fonts: Fonts::default() }
+    }
+
+    /// Whether the pages are only placeholders for a form that the viewer builds from XML.
+    pub(super) fn is_dynamic_form(&self) -> bool {
+        self.catalog().get("NeedsRendering").is_true() && self.catalog().get("AcroForm").get("XFA").exists()
+    }
+
+    /// The text of a page, without blank lines.
+    pub(super) fn text(&mut self, page: ObjectId) -> Result<String, Unreadable> {
+        let (page, catalog) = (Node::with_id(self.document, page), self.catalog());
+        let mut canvas = Canvas::new(&mut self.fonts, catalog);
+        canvas.draw_page(page)?;
+        annotations::draw(&mut canvas, page, catalog.get("AcroForm"))?;
+        let mut glyphs = canvas.glyphs;
+        if let Some([left, bottom, right, top]) =
+            ["CropBox", "MediaBox"].iter().find_map(|key| page.inherited(key).rectangle())
+        {
+            glyphs.retain(|Glyph { x, y, size, .. }| {
+                (left - size..right + size).contains(x) && (bottom - size..top + size).contains(y)
+            });
+        }
+        if is_illegible(&glyphs) { Err(Unreadable::Illegible) } else { Ok(layout::text(glyphs)) }
+    }
+
+    fn catalog(&self) -> Node<'a> {
+        Node::new(self.document, self.document.trailer.get(b"Root").unwrap_or(&Object::Null))
+    }
+}
+
+pub(super) fn has_unknown_characters(text: &str) -> bool {
+    text.contains(UNKNOWN)
+}
+
+/// A few characters for private use are icons. A page full of them has an encoding of its own.
+fn is_illegible(glyphs: &[Glyph]) -> bool {
+    let is_unknown =
+        |glyph: &&Glyph| *glyph.text == *UNKNOWN || glyph.text.starts_with(|c| ('\u{e000}'..='\u{f8ff}').contains(&c));
+    2 * glyphs.iter().filter(is_unknown).count() > glyphs.iter().filter(|glyph| !glyph.is_space()).count()
+}

@@ -1,0 +1,119 @@
+//! Adds what lies on top of a page: the values of form fields, stamps, and text boxes.
+//!
+//! A field has a value and a stored picture of it. Programs that fill forms often leave the picture empty or outdated,
+//! so the value counts.
+
+use super::content::Canvas;
+use super::font::clean;
+use super::matrix::Matrix;
+use super::state::State;
+use super::{UNKNOWN, Unreadable};
+use crate::pdf::layout::Glyph;
+use crate::pdf::node::Node;
+
+/// Flags of annotations.
+const HIDDEN: u32 = 2;
+const NOT_ON_SCREEN: u32 = 6;
+/// Flags of fields.
+const MULTILINE: u32 = 13;
+const PASSWORD: u32 = 14;
+const PUSH_BUTTON: u32 = 17;
+/// The size that a value has in the layout if its field is high enough.
+const FONT_SIZE: f64 = 10.0;
+
+/// `form` has the settings for all fields of the file.
+pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, form: Node<'_>) -> Result<(), Unreadable> {
+    for annotation in page.get("Annots").items() {
+        let Some(rectangle) = annotation.get("Rect").rectangle() else { continue };
+        let flags = annotation.get("F");
+        if flags.has_flag(HIDDEN) || flags.has_flag(NOT_ON_SCREEN) || canvas.is_hidden(annotation.get("OC")) {
+            continue;
+        }
+        let (value, count) = (value(annotation), canvas.glyphs.len());
+        // A script formats the value, so only the picture shows what a person sees.
+        let is_formatted = annotation.inherited("AA").get("F").exists() && !form.get("NeedAppearances").is_true();
+        let mut fallback = value.as_deref();
+        if value.is_none() || is_formatted {
+            match draw_picture(canvas, annotation, rectangle, form.get("DR").or(page.inherited("Resources"))) {
+                Ok(()) if canvas.glyphs[count..].iter().any(|glyph| !glyph.is_space()) => continue,
+                Ok(()) => {}
+                Err(Unreadable::Damaged(_)) => fallback = fallback.or(Some(UNKNOWN)),
+                Err(other) => return Err(other),
+            }
+            canvas.glyphs.truncate(count);
+        }
+        canvas.glyphs.extend(fallback.into_iter().flat_map(|text| place(text, annotation, rectangle)));
+    }
+    Ok(())
+}
+
+/// The value of a field as text.
+fn value(field: Node<'_>) -> Option<String> {
+    let (value, flags) = (field.inherited("V"), field.inherited("Ff"));
+    match field.inherited("FT").name() {
+        b"Btn" if !flags.has_flag(PUSH_BUTTON) => Some(if is_checked(field) { "[x]" } else { "[ ]" }.to_owned()),
+        b"Tx" if flags.has_flag(PASSWORD) => Some(String::new()),
+        b"Tx" => value.text(),
+        b"Ch" if value.exists() => {
+            // An option is a text, or a pair of the stored and the shown text.
+            let options = || {
+                field.inherited("Opt").items().map(|option| option.items().filter_map(Node::text).collect::<Vec<_>>())
+            };
+            let shown = |stored| {
+                options()
+                    .find(|option| option.first() == Some(&stored))
+                    .and_then(|mut option| option.pop())
+                    .unwrap_or(stored)
+            };
+            Some(value.items().filter_map(Node::text).map(shown).collect::<Vec<_>>().join(", "))
+        }
+        _ => None,
+    }
+}
+
+/// The buttons of a group share one value, which is the name of a picture of the chosen button.
+fn is_checked(button: Node<'_>) -> bool {
+    let is_on = |state: &[u8]| !matches!(state, b"" | b"Off");
+    let (value, pictures) = (button.inherited("V"), button.get("AP").get("N"));
+    let value = value.object.as_str().unwrap_or(value.name());
+    is_on(button.get("AS").name())
+        || is_on(value) && (pictures.get(value).exists() || !button.get("AS").exists() && !pictures.exists())
+}
+
+/// Draws the stored picture of an annotation so that it fills `rectangle`.
+fn draw_picture(
+    canvas: &mut Canvas<'_>,
+    annotation: Node<'_>,
+    rectangle: [f64; 4],
+    resources: Node<'_>,
+) -> Result<(), Unreadable> {
+    let pictures = annotation.get("AP").get("N");
+    let picture =
+        if pictures.object.as_stream().is_ok() { pictures } else { pictures.get(annotation.get("AS").name()) };
+    let Some([x1, y1, x2, y2]) = picture.get("BBox").rectangle() else { return Ok(()) };
+    let matrix = picture.get("Matrix").numbers().map(Matrix).unwrap_or_default();
+    let corners = [(x1, y1), (x1, y2), (x2, y1), (x2, y2)].map(|(x, y)| matrix.point(x, y));
+    let extreme = |pick: fn(f64, f64) -> f64| corners.iter().fold(corners[0], |a, b| (pick(a.0, b.0), pick(a.1, b.1)));
+    let (low, high, [left, bottom, right, top]) = (extreme(f64::min), extreme(f64::max), rectangle);
+    let scale = Matrix::scale((right - left) / (high.0 - low.0), (top - bottom) / (high.1 - low.1));
+    let fit = Matrix::translation(-low.0, -low.1).then(scale).then(Matrix::translation(left, bottom));
+    canvas.draw_form(picture, resources, State::new(fit))
+}
+
+/// One glyph for each line of a value. Spaces keep it apart from a label that touches the field.
+fn place(text: &str, field: Node<'_>, [left, bottom, right, top]: [f64; 4]) -> Vec<Glyph> {
+    let angle = field.get("MK").get("R").number().unwrap_or_default().to_radians();
+    let (sine, cosine) = angle.sin_cos();
+    let (width, height) = if sine.abs() > 0.5 { (top - bottom, right - left) } else { (right - left, top - bottom) };
+    let from_center = Matrix([cosine, sine, -sine, cosine, (left + right) / 2.0, (bottom + top) / 2.0]);
+    let lines: Vec<_> = text.split(['\r', '\n']).map(str::trim).filter(|line| !line.is_empty()).collect();
+    let size = FONT_SIZE.min(height / lines.len() as f64);
+    let starts_at_top = lines.len() > 1 || field.inherited("Ff").has_flag(MULTILINE) && height > 2.5 * size;
+    let first_baseline = if starts_at_top { height / 2.0 - size } else { -0.3 * size };
+    let glyph = |(index, line): (usize, &str)| {
+        let (x, y) = from_center.point(-width / 2.0, first_baseline - index as f64 * size);
+        let width = width.min(line.chars().count() as f64 * size / 2.0);
+        Glyph { text: clean(&format!(" {line} ")), x, y, angle, width, size }
+    };
+    lines.into_iter().enumerate().map(glyph).collect()
+}

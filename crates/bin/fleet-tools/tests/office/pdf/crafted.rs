@@ -1,0 +1,216 @@
+//! `text` with small files, each of which has one peculiarity of real ones.
+
+use std::fs;
+
+use lopdf::{Dictionary, Document, Object, Stream, dictionary, text_string};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::INVALID;
+use crate::client::Outcome;
+use crate::office::client;
+
+/// A file with one page. `/F` is Helvetica.
+struct File {
+    document: Document,
+    content: Stream,
+    fonts: Dictionary,
+    resources: Dictionary,
+    page: Dictionary,
+    catalog: Dictionary,
+}
+
+impl File {
+    fn new(content: &str) -> Self {
+        Self {
+            document: Document::with_version("1.7"),
+            content: Stream::new(dictionary! {}, content.into()),
+            fonts: dictionary! {"F" => dictionary! {"Subtype" => "Type1", "BaseFont" => "Helvetica"}},
+            resources: dictionary! {},
+            page: dictionary! {"Type" => "Page", "MediaBox" => numbers(&[0, 0, 595, 842])},
+            catalog: dictionary! {"Type" => "Catalog"},
+        }
+    }
+
+    /// The page shows `string` in the font `/G`.
+    fn with_font(font: impl FnOnce(&mut Self) -> Dictionary, string: &str) -> Self {
+        let mut file = Self::new(&format!("BT /G 10 Tf 50 700 Td {string} Tj ET"));
+        let font = font(&mut file);
+        file.fonts.set("G", font);
+        file
+    }
+
+    fn stream(&mut self, entries: Dictionary, content: &str) -> Object {
+        self.document.add_object(Stream::new(entries, content.into())).into()
+    }
+
+    fn bytes(self) -> Vec<u8> {
+        let Self { mut document, content, fonts, mut resources, mut page, mut catalog } = self;
+        let root = document.new_object_id();
+        resources.set("Font", fonts);
+        page.set("Contents", document.add_object(content));
+        page.set("Parent", root);
+        let kids = vec![document.add_object(page).into()];
+        document
+            .set_object(root, dictionary! {"Type" => "Pages", "Count" => 1, "Kids" => kids, "Resources" => resources});
+        catalog.set("Pages", root);
+        let catalog = document.add_object(catalog);
+        document.trailer.set("Root", catalog);
+        document.reference_table.cross_reference_type = lopdf::xref::XrefType::CrossReferenceTable;
+        let mut bytes = Vec::new();
+        document.save_to(&mut bytes).expect("it is written");
+        bytes
+    }
+
+    #[track_caller]
+    fn text(self) -> Value {
+        let outcome = read(&self.bytes());
+        assert_eq!(outcome.message, "");
+        outcome.value["text"].clone()
+    }
+}
+
+fn numbers(numbers: &[i64]) -> Object {
+    Object::Array(numbers.iter().copied().map(Object::from).collect())
+}
+
+fn read(bytes: &[u8]) -> Outcome {
+    let folder = TempDir::new().expect("a folder");
+    fs::write(folder.path().join("a.pdf"), bytes).expect("it is written");
+    client("pdf", folder.path()).outcome("text", json!({"path": "a.pdf"}))
+}
+
+#[track_caller]
+fn assert_refused(bytes: &[u8], reason: &str) {
+    let outcome = read(bytes);
+    assert!(outcome.error == INVALID && outcome.message.contains(reason), "{outcome:?}");
+}
+
+fn composite(encoding: &str, collection: &str) -> Dictionary {
+    let system = dictionary! {"Registry" => text_string("Adobe"), "Ordering" => text_string(collection)};
+    let descendants = vec![dictionary! {"CIDSystemInfo" => system}.into()];
+    dictionary! {"Subtype" => "Type0", "Encoding" => encoding, "DescendantFonts" => descendants}
+}
+
+#[test]
+fn values_that_are_drawn_first_follow_their_labels() {
+    let content =
+        "BT /F 10 Tf 120 700 Td (4711) Tj -70 0 Td (Invoice no:) Tj 20 TL 250 0 Td (119.00) ' -100 0 Td (19.00) Tj
+        -150 0 Td [(T) 80 (otal) -3000 (100.00)] TJ ET";
+    assert_eq!(File::new(content).text(), "Invoice no: 4711\nTotal 100.00 19.00 119.00");
+}
+
+#[test]
+fn forms_are_drawn_at_their_place_and_hidden_text_is_not() {
+    let mut file = File::new(
+        "q 2 0 0 2 0 0 cm /Value Do Q BT /F 10 Tf 50 700 Td (Total) Tj 0 900 Td (outside) Tj ET
+         /OC /Draft BDC BT 80 700 Td (draft) Tj ET EMC
+         /Span <</ActualText (Ltd)>> BDC BT 50 680 Td (xy) Tj ET EMC",
+    );
+    let form = dictionary! {"Subtype" => "Form", "Matrix" => numbers(&[1, 0, 0, 1, 100, 350])};
+    let (form, layer) = (file.stream(form, "BT /F 5 Tf (12.50) Tj ET"), file.document.add_object(dictionary! {}));
+    file.resources =
+        dictionary! {"XObject" => dictionary! {"Value" => form}, "Properties" => dictionary! {"Draft" => layer}};
+    file.catalog.set("OCProperties", dictionary! {"D" => dictionary! {"OFF" => vec![layer.into()]}});
+    assert_eq!(file.text(), "Total 12.50\nLtd");
+}
+
+#[test]
+fn each_kind_of_encoding_gives_the_right_characters() {
+    let simple =
+        |name: &str, encoding: Object| dictionary! {"Subtype" => "Type1", "BaseFont" => name, "Encoding" => encoding};
+    let differences = vec![0xe9.into(), "eacute".into(), "f_i".into(), "uni0141".into()];
+    let cases = [
+        (simple("Times-Roman", Object::Null), r"(-5 \351)", "-5 Ø"),
+        (simple("Times-Roman", "WinAnsiEncoding".into()), r"(\351 \200)", "é €"),
+        (simple("Courier", "MacRomanEncoding".into()), r"(\216)", "é"),
+        (simple("Times-Bold", dictionary! {"Differences" => differences}.into()), r"(a\351\352\353)", "aéfiŁ"),
+        (simple("Symbol", Object::Null), "(abg)", "αβγ"),
+        (simple("ZapfDingbats", Object::Null), "(4)", "✔"),
+        (composite("90ms-RKSJ-H", "Japan1"), "<90bf8b818f91 41>", "請求書A"),
+        (composite("UniGB-UCS2-V", "GB1"), "<53d17968>", "发票"),
+    ];
+    for (font, string, text) in cases {
+        assert_eq!(File::with_font(|_| font, string).text(), text);
+    }
+}
+
+#[test]
+fn unknown_characters_are_marked_or_refuse_the_page() {
+    let font = |file: &mut File| {
+        let table = "2 beginbfchar <0009> <> <0008> <0000> endbfchar 1 beginbfrange <0001> <0003> <0061> endbfrange";
+        let mut font = composite("Identity-H", "Identity");
+        font.set("ToUnicode", file.stream(dictionary! {}, table));
+        font
+    };
+    let result = read(&File::with_font(font, "<0001 0002 0007 0003>").bytes()).value;
+    assert_eq!(json!([result["text"], result["pagesWithUnknownCharacters"]]), json!(["ab\u{fffd}c", [1]]));
+    let result = read(&File::with_font(font, "<0001 0002 0009>").bytes()).value;
+    assert_eq!(json!([result["text"], result["pagesWithUnknownCharacters"]]), json!(["ab", []]));
+    assert_refused(&File::with_font(font, "<0001 0007 0008>").bytes(), "page 1 has fonts that do not name");
+}
+
+#[test]
+fn fields_show_their_values_beside_their_labels() {
+    let mut file =
+        File::new("BT /F 10 Tf 20 TL 50 720 Td (Name) ' (Land) ' (Paid) ' (Sent) ' (PIN) ' (Sum) ' (Note) ' ET");
+    let mut picture = |text: &str| {
+        let form = file
+            .stream(dictionary! {"BBox" => numbers(&[0, 0, 100, 14])}, &format!("BT /F 9 Tf 2 4 Td ({text}) Tj ET"));
+        dictionary! {"N" => form}
+    };
+    let options = vec![Object::Array(vec![text_string("de"), text_string("Germany")])];
+    let fields = [
+        dictionary! {"Parent" => dictionary! {"FT" => "Tx", "V" => text_string("Zoë")}, "AP" => picture("outdated")},
+        dictionary! {"FT" => "Ch", "V" => text_string("de"), "Opt" => options},
+        dictionary! {"FT" => "Btn", "V" => "Yes", "AS" => "Yes"},
+        dictionary! {"Parent" => dictionary! {"FT" => "Btn", "V" => "Other"}, "AS" => "Off"},
+        dictionary! {"FT" => "Tx", "V" => text_string("1234"), "Ff" => 1 << 13},
+        dictionary! {"FT" => "Tx", "V" => text_string("1250"), "AA" => dictionary! {"F" => dictionary! {}}, "AP" => picture("1,250.00")},
+        dictionary! {"Subtype" => "FreeText", "AP" => picture("urgent")},
+        dictionary! {"FT" => "Tx", "V" => text_string("hidden"), "F" => 2},
+    ];
+    let place = |(row, mut field): (i64, Dictionary)| {
+        field.set("Rect", numbers(&[77, 696 - 20 * row, 177, 710 - 20 * row]));
+        Object::from(field)
+    };
+    file.page.set("Annots", (0..).zip(fields).map(place).collect::<Vec<_>>());
+    assert_eq!(file.text(), "Name Zoë\nLand Germany\nPaid [x]\nSent [ ]\nPIN\nSum 1,250.00\nNote urgent");
+}
+
+#[test]
+fn a_dynamic_form_does_not_return_its_placeholder() {
+    let mut file = File::new("BT /F 10 Tf 50 700 Td (Please wait) Tj ET");
+    file.catalog.set("NeedsRendering", true);
+    file.catalog.set("AcroForm", dictionary! {"XFA" => numbers(&[])});
+    assert_refused(&file.bytes(), "XFA");
+}
+
+#[test]
+fn a_damaged_page_is_not_returned_in_part() {
+    let start = "BT /F 10 Tf 50 700 Td (Total) Tj\n";
+    for rest in ["(12.50 Tj ET", "} (12.50) Tj ET", "9 Td (12.50) Tj", "(12.50) Tx", "(12.50)", "ET /Lost Do"] {
+        assert_refused(&File::new(&format!("{start}{rest}")).bytes(), "page 1 is damaged");
+    }
+    let compressed = |change: fn(&mut Vec<u8>)| {
+        let mut file = File::new(&format!("{start}{}", "0 0 m\n".repeat(500)));
+        file.content.compress().expect("it is compressed");
+        let mut data = file.content.content.clone();
+        change(&mut data);
+        file.content.set_content(data);
+        file
+    };
+    assert_refused(&compressed(|data| data.truncate(data.len() - 8)).bytes(), "cannot be decompressed");
+    assert_refused(&compressed(|data| data[20] ^= 1).bytes(), "cannot be decompressed");
+    assert_eq!(compressed(|data| data.truncate(data.len() - 4)).text(), "Total", "only the checksum is missing");
+}
+
+#[test]
+fn flaws_of_the_index_pass_and_a_cut_revision_does_not() {
+    let bytes = File::new("BT /F 10 Tf 50 700 Td (Total) Tj ET").bytes();
+    let source = String::from_utf8_lossy(&bytes);
+    for flawed in [source.replace(" n \n", " n\n").replace(" f \n", " f\n"), format!("{source}\n<html></html>")] {
+        assert_eq!(read(flawed.as_bytes()).value["text"], "Total");
+    }
+    assert_refused(&[&bytes[..], b"\n2 0 obj\n<</Length 99>>stream\nBT"].concat(), "incomplete");
+}
