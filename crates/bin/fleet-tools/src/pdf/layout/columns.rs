@@ -86,7 +86,10 @@ impl Gutter {
     /// The rows of a band without the labels and values that precede or follow its running text.
     fn without_tables(self, band: &[Row]) -> Range<usize> {
         let is_text = |row: &Row| <[_; 2]>::from(self.sides(row)).into_iter().any(|side| is_long(first_cell(side)));
-        let is_pair = |row: &Row| <[_; 2]>::from(self.sides(row)).iter().all(|side| !side.is_empty());
+        let is_pair = |row: &Row| {
+            let (left, right) = self.sides(row);
+            !left.is_empty() && !right.is_empty() && !continues_sentence(left)
+        };
         let (Some(first), Some(last)) = (band.iter().position(is_text), band.iter().rposition(is_text)) else {
             return 0..0;
         };
@@ -101,8 +104,13 @@ fn first_cell(line: &[Phrase]) -> &[Phrase] {
 
 fn is_long(cell: &[Phrase]) -> bool {
     let (Some(first), Some(last)) = (cell.first(), cell.last()) else { return false };
-    let is_label = last.letters.last().is_some_and(|letter| letter.glyph.text.ends_with(':'));
+    let is_label = last.words.last().is_some_and(|word| word.last().text.ends_with(':'));
     last.right - first.left >= COLUMN_EM * first.size && !is_label
+}
+
+fn continues_sentence(line: &[Phrase]) -> bool {
+    let is_small_letter = |character: char| character.is_alphabetic() && !character.is_uppercase();
+    line.first().is_some_and(|phrase| phrase.words[0].first().text.starts_with(is_small_letter))
 }
 
 fn is_running_text(lines: &[&[Phrase]]) -> bool {
@@ -111,8 +119,6 @@ fn is_running_text(lines: &[&[Phrase]]) -> bool {
     let width = |cell: &[Phrase]| cell[cell.len() - 1].right - cell[0].left;
     let usual = super::median(long.iter().map(|cell| width(cell)).collect());
     let full = long.iter().filter(|cell| width(cell) > 0.85 * usual).count();
-    let continues =
-        |cell: &[Phrase]| cell[0].letters[0].glyph.text.starts_with(|c: char| c.is_alphabetic() && !c.is_uppercase());
-    let continuing = long.iter().filter(|cell| continues(cell)).count();
+    let continuing = long.iter().filter(|cell| continues_sentence(cell)).count();
     full >= LINES_MIN && 2 * full > cells.len() && 3 * continuing >= long.len()
 }

@@ -7,7 +7,7 @@ use unicode_bidi::{BidiClass, Level, ParagraphBidiInfo, bidi_class};
 use unicode_normalization::UnicodeNormalization;
 
 use super::Glyph;
-use super::phrases::{self, KERNING_EM, Phrase, WORD_GAP_EM};
+use super::phrases::{self, KERNING_EM, WORD_GAP_EM, Word};
 use super::rows::Row;
 
 /// A wider gap separates cells, whose directions are independent.
@@ -16,17 +16,16 @@ const CELL_GAP_EM: f64 = 1.0;
 const CELL_SEPARATOR: &str = "\t";
 const BRACKETS: [(&str, &str); 3] = [("(", ")"), ("[", "]"), ("{", "}")];
 
-pub(super) fn text(mut row: Row, is_page_right_to_left: bool) -> String {
-    row.dedup_by(|next, phrase| is_repeated(phrase, next));
+pub(super) fn text(row: Row, is_page_right_to_left: bool) -> String {
+    // A value may be drawn into a gap of a phrase, as on a printed form.
+    let mut words: Vec<_> = row.into_iter().flat_map(|phrase| phrase.words).collect();
+    words.sort_by(|a, b| a.first().x.total_cmp(&b.first().x));
+    words.dedup_by(|next, word| is_repeated(word, next));
     let mut parts = Vec::new();
-    for (index, phrase) in row.iter().enumerate() {
-        parts.extend(index.checked_sub(1).map(|before| separator(&row[before], phrase)));
-        for letter in &phrase.letters {
-            parts.extend(letter.starts_word.then_some(" "));
-            parts.push(&*letter.glyph.text);
-        }
+    for (index, word) in words.iter().enumerate() {
+        parts.extend(index.checked_sub(1).and_then(|before| separator(&words[before], word)));
+        parts.extend(word.glyphs.iter().map(|glyph| &*glyph.text));
     }
-    parts.retain(|part| !part.is_empty());
     if parts.iter().any(|part| is_right_to_left(part)) {
         let has_other_letters = parts.iter().any(|part| class(part) == Some(BidiClass::L));
         parts = logical_order(&parts, is_page_right_to_left || !has_other_letters);
@@ -51,20 +50,19 @@ fn class(text: &str) -> Option<BidiClass> {
     classes().find(|class| matches!(class, BidiClass::L | BidiClass::R | BidiClass::AL)).or_else(|| classes().next())
 }
 
-fn is_repeated(phrase: &Phrase, next: &Phrase) -> bool {
-    phrase.letters.len() == next.letters.len()
-        && phrase.letters.iter().zip(&next.letters).all(|(a, b)| phrases::is_repeated(&a.glyph, &b.glyph))
+fn is_repeated(word: &Word, next: &Word) -> bool {
+    word.glyphs.len() == next.glyphs.len()
+        && word.glyphs.iter().zip(&next.glyphs).all(|(a, b)| phrases::is_repeated(a, b))
 }
 
-/// Phrases that touch are parts of one word, which was not drawn from left to right.
-fn separator(phrase: &Phrase, next: &Phrase) -> &'static str {
-    let (last, first) = (&phrase.letters[phrase.letters.len() - 1].glyph, &next.letters[0].glyph);
-    let gap_em = (next.left - phrase.right) / phrase.size.min(next.size);
-    let touches = (-KERNING_EM..=WORD_GAP_EM).contains(&gap_em) && !phrases::is_raised_number(last, first);
+/// Words that touch are parts of one word, which was not drawn from left to right.
+fn separator(word: &Word, next: &Word) -> Option<&'static str> {
+    let (last, first) = (word.last(), next.first());
+    let gap_em = (first.x - last.end()) / last.size.min(first.size);
+    let is_apart = word.has_space_after || next.has_space_before || phrases::is_raised_number(last, first);
     match gap_em {
-        CELL_GAP_EM.. => CELL_SEPARATOR,
-        _ if touches && !phrase.ends_with_space => "",
-        _ => " ",
+        CELL_GAP_EM.. => Some(CELL_SEPARATOR),
+        _ => (is_apart || !(-KERNING_EM..=WORD_GAP_EM).contains(&gap_em)).then_some(" "),
     }
 }
 

@@ -34,21 +34,32 @@ const ACCENTS: [(&str, char); 13] = [
     ("˛", '\u{328}'),
 ];
 
-/// A glyph within a phrase.
-pub(super) struct Letter {
-    pub(super) glyph: Glyph,
-    pub(super) starts_word: bool,
+pub(super) struct Word {
+    /// From left to right, without spaces. It is not empty.
+    pub(super) glyphs: Vec<Glyph>,
+    /// Whether the file draws a space next to it.
+    pub(super) has_space_before: bool,
+    pub(super) has_space_after: bool,
 }
 
 pub(super) struct Phrase {
-    /// From left to right, without spaces. It is not empty.
-    pub(super) letters: Vec<Letter>,
+    /// It is not empty.
+    pub(super) words: Vec<Word>,
     pub(super) left: f64,
     pub(super) right: f64,
     /// The baseline and size of most of the letters.
     pub(super) y: f64,
     pub(super) size: f64,
-    pub(super) ends_with_space: bool,
+}
+
+impl Word {
+    pub(super) fn first(&self) -> &Glyph {
+        &self.glyphs[0]
+    }
+
+    pub(super) fn last(&self) -> &Glyph {
+        &self.glyphs[self.glyphs.len() - 1]
+    }
 }
 
 pub(super) fn collect(glyphs: Vec<Glyph>) -> Vec<Phrase> {
@@ -119,38 +130,42 @@ fn continues(glyph: &Glyph, next: &Glyph) -> bool {
     let (smaller, larger) = (glyph.size.min(next.size), glyph.size.max(next.size));
     (-KERNING_EM..PHRASE_GAP_EM).contains(&gap_em(glyph, next))
         && (glyph.y - next.y).abs() < f64::min(SCRIPT_SHIFT_EM * larger, smaller)
+        && !(glyph.is_space() && next.is_space())
 }
 
 fn phrase(glyphs: &[Glyph]) -> Option<Phrase> {
-    let mut letters = Vec::new();
-    let mut start = 0;
+    let (mut words, mut start) = (Vec::new(), 0);
     for run in glyphs.split(Glyph::is_space) {
         let with_spaces = &glyphs[start.max(1) - 1..glyphs.len().min(start + run.len() + 1)];
         let widest = letter_spacing_em(with_spaces) + WORD_GAP_EM;
-        letters.extend(run.iter().enumerate().map(|(index, glyph)| {
-            let starts_word = match index.checked_sub(1).map(|index| &run[index]) {
-                Some(before) => gap_em(before, glyph) > widest || is_raised_number(before, glyph),
-                None => start > 0,
-            };
-            Letter { glyph: glyph.clone(), starts_word }
-        }));
-        start += run.len() + 1;
+        for word in run.chunk_by(|glyph, next| gap_em(glyph, next) <= widest && !is_raised_number(glyph, next)) {
+            let has_space_before = glyphs[..start].last().is_some_and(Glyph::is_space);
+            start += word.len();
+            let has_space_after = glyphs.get(start).is_some_and(Glyph::is_space);
+            words.push(Word { glyphs: word.to_vec(), has_space_before, has_space_after });
+        }
+        start += 1;
     }
-    let (left, right) = (letters.first()?.glyph.x, letters.last()?.glyph.end());
-    let size = median(letters.iter().map(|letter| -letter.glyph.size).collect()).abs();
-    let full_size = letters.iter().filter(|letter| letter.glyph.size >= size);
-    let y = median(full_size.map(|letter| letter.glyph.y).collect());
-    Some(Phrase { letters, left, right, y, size, ends_with_space: glyphs.last()?.is_space() })
+    let (left, right) = (words.first()?.first().x, words.last()?.last().end());
+    let letters = || words.iter().flat_map(|word| &word.glyphs);
+    // Of two sizes that are equally frequent, the smaller is that of a superscript.
+    let size = -median(letters().map(|glyph| -glyph.size).collect());
+    let y = median(letters().filter(|glyph| glyph.size >= size).map(|glyph| glyph.y).collect());
+    Some(Phrase { words, left, right, y, size })
 }
 
 /// The usual gap in a run of glyphs that has spaces at most at its ends.
 fn letter_spacing_em(glyphs: &[Glyph]) -> f64 {
     let spacing = median(glyphs.windows(2).map(|pair| gap_em(&pair[0], &pair[1])).collect());
-    // Without drawn spaces, single digits or signs that stand a space apart are separate values.
-    let is_word = || {
-        let letters = glyphs.iter().filter(|glyph| glyph.text.starts_with(char::is_alphabetic)).count();
-        glyphs.iter().any(Glyph::is_space) || 4 * letters >= 3 * glyphs.len()
+    if spacing < 0.02 || glyphs.len() < 3 {
+        return 0.0;
+    }
+    let share = |test: fn(char) -> bool| {
+        glyphs.iter().filter(|glyph| glyph.text.starts_with(test)).count() as f64 / glyphs.len() as f64
     };
-    let is_spaced = spacing > 0.02 && glyphs.len() >= 3 && (spacing < SPACE_EM || is_word());
+    // Without drawn spaces, a gap may be a space itself: between single digits, or the dots that lead to a number.
+    let is_spaced = glyphs.iter().any(Glyph::is_space)
+        || share(char::is_alphabetic) >= 0.75
+        || spacing < SPACE_EM && share(|character| character == '.') < 0.4;
     if is_spaced { spacing } else { 0.0 }
 }

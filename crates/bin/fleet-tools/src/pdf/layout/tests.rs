@@ -58,6 +58,13 @@ fn overlapping_texts_are_not_interleaved() {
 }
 
 #[test]
+fn values_fill_the_gaps_of_a_printed_form() {
+    assert_eq!(page(&[("No:      Date:", 0.0, 0.0), ("May", 75.0, 0.0), ("47", 20.0, 0.0)]), "No: 47 Date: May");
+    assert_eq!(page(&[("No: ____ Date:", 0.0, 0.0), ("47", 22.0, 1.0)]), "No: ____ 47 Date:");
+    assert_eq!(page(&[("M", 0.0, 0.0), ("ller", 10.0, 0.0), ("ü", 5.0, 0.0)]), "Müller");
+}
+
+#[test]
 fn a_neighbor_does_not_divide_a_label_from_its_value() {
     assert_eq!(page(&[("Road", 0.0, 4.8), ("Date", 99.0, 0.0), ("May", 150.0, -0.5)]), "Road Date May");
     let mut glyphs = glyphs(&[("one", 99.0, 12.0), ("two", 99.0, 0.0)]);
@@ -82,6 +89,7 @@ fn letter_spacing_does_not_split_words() {
         assert_eq!(text(spaced("INVOICE", 0.0, 0.0, spacing)), "INVOICE", "{spacing}");
     }
     assert_eq!(text(spaced("1234", 0.0, 0.0, 3.0)), "1 2 3 4");
+    assert_eq!(text(spaced("A....7", 0.0, 0.0, 1.7)), "A . . . . 7");
 }
 
 #[test]

@@ -51,7 +51,8 @@ pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, form: Node<'_>) -> R
 fn value(field: Node<'_>) -> Option<String> {
     let (value, flags) = (field.inherited("V"), field.inherited("Ff"));
     match field.inherited("FT").name() {
-        b"Btn" if !flags.has_flag(PUSH_BUTTON) => Some(if is_checked(field) { "[x]" } else { "[ ]" }.to_owned()),
+        b"Btn" if flags.has_flag(PUSH_BUTTON) => Some(String::new()),
+        b"Btn" => Some(if is_checked(field) { "[x]" } else { "[ ]" }.to_owned()),
         b"Tx" if flags.has_flag(PASSWORD) => Some(String::new()),
         b"Tx" => value.text(),
         b"Ch" if value.exists() => {

@@ -1,7 +1,7 @@
 //! Finds the characters and widths for the codes in a string.
 //!
 //! A font usually has a table from codes to Unicode. Without it, the characters follow from the names of the glyphs or
-//! from the embedded font program. If nothing tells them, they are [`UNKNOWN`]; they are never guessed.
+//! from the embedded font program. If nothing tells them, they are [`UNKNOWN`].
 
 mod composite;
 mod simple;
@@ -16,6 +16,9 @@ use super::UNKNOWN;
 use crate::pdf::node::Node;
 use composite::Composite;
 use simple::Simple;
+
+/// Most brackets of dictionaries in a table. The parser recurses for each, and a stack overflow would end the process.
+const BRACKETS_MAX: usize = 1000;
 
 #[derive(Clone)]
 pub(super) struct Character {
@@ -96,7 +99,12 @@ fn unicode_table(font: Node<'_>) -> Option<CMap> {
     // The parser gives up on irregular headers and trailers, and on glyphs without text. All three are common.
     let entries =
         source.find("beginbf").and_then(|start| source.get(start..source.find("endcmap").unwrap_or(source.len())));
-    CMap::parse(entries.unwrap_or(&source).trim().replace("<>", "<200B>").as_bytes(), load_embedded)
+    parse_table(entries.unwrap_or(&source).replace("<>", "<200B>").as_bytes())
+}
+
+fn parse_table(source: &[u8]) -> Option<CMap> {
+    let brackets = source.windows(2).filter(|pair| matches!(pair, [b'<', b'<'] | [b'>', b'>'])).count();
+    (brackets <= BRACKETS_MAX).then(|| CMap::parse(source, load_embedded))?
 }
 
 /// Programs fill gaps in a table with control characters or U+FFFD, which count as no entry.

@@ -136,6 +136,27 @@ fn each_kind_of_encoding_gives_the_right_characters() {
 }
 
 #[test]
+fn the_encoding_of_an_embedded_font_counts() {
+    // A font in the Compact Font Format with the glyphs `a` and `eacute`. The standard encoding has `Ø` at 0xe9.
+    let program = [
+        &[1, 0, 4, 1][..],                           // header
+        &[0, 1, 1, 1, 2, b'G'],                      // names
+        &[0, 1, 1, 1, 7, 164, 15, 169, 16, 173, 17], // offsets of the last three parts, plus 139
+        &[0, 0, 0, 0],                               // no strings and subroutines
+        &[0, 0, 66, 0, 207],                         // names of the glyphs
+        &[0, 2, b'a', 0xe9],                         // their codes
+        &[0, 3, 1, 1, 2, 3, 4, 14, 14, 14],          // empty outlines
+    ];
+    for (program, text) in [(program.concat(), "aaé"), (b"unreadable".to_vec(), "aa\u{fffd}")] {
+        let font = |file: &mut File| {
+            let program = file.document.add_object(Stream::new(dictionary! {}, program));
+            dictionary! {"Subtype" => "Type1", "FontDescriptor" => dictionary! {"FontFile3" => program}}
+        };
+        assert_eq!(File::with_font(font, r"(aa\351)").text(), text);
+    }
+}
+
+#[test]
 fn unknown_characters_are_marked_or_refuse_the_page() {
     let font = |file: &mut File| {
         let table = "2 beginbfchar <0009> <> <0008> <0000> endbfchar 1 beginbfrange <0001> <0003> <0061> endbfrange";
@@ -148,6 +169,16 @@ fn unknown_characters_are_marked_or_refuse_the_page() {
     let result = read(&File::with_font(font, "<0001 0002 0009>").bytes()).value;
     assert_eq!(json!([result["text"], result["pagesWithUnknownCharacters"]]), json!(["ab", []]));
     assert_refused(&File::with_font(font, "<0001 0007 0008>").bytes(), "page 1 has fonts that do not name");
+}
+
+#[test]
+fn a_deeply_nested_table_does_not_end_the_server() {
+    let font = |file: &mut File| {
+        let mut font = composite("Identity-H", "Identity");
+        font.set("ToUnicode", file.stream(dictionary! {}, &"<<".repeat(2_000_000)));
+        font
+    };
+    assert_refused(&File::with_font(font, "<0001>").bytes(), "page 1 has fonts that do not name");
 }
 
 #[test]

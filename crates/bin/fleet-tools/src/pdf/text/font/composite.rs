@@ -7,7 +7,7 @@ use lopdf::Object;
 use read_fonts::tables::cmap::CmapIterLimits;
 use read_fonts::{FontRef, TableProvider};
 
-use super::{Character, look_up, text_or_unknown, unicode_table};
+use super::{Character, look_up, parse_table, text_or_unknown, unicode_table};
 use crate::pdf::node::Node;
 
 pub(in crate::pdf::text) struct Composite {
@@ -30,7 +30,7 @@ impl Composite {
         let descendant = font.get("DescendantFonts").items().next().unwrap_or(font);
         let encoding = match font.get("Encoding").object {
             Object::Name(name) => predefined(CMapName::from_bytes(name)),
-            _ => font.get("Encoding").data().ok().and_then(|data| CMap::parse(&data, load_embedded)),
+            _ => font.get("Encoding").data().ok().and_then(|data| parse_table(&data)),
         };
         let system = |key| descendant.get("CIDSystemInfo").get(key).object.as_str().unwrap_or_default();
         let family = CidFamily::from_registry_ordering(system("Registry"), system("Ordering"));

@@ -110,6 +110,10 @@ fn base_encoding(font: Node<'_>, standard: Standard) -> Table {
         _ => built_in_encoding(descriptor).unwrap_or_else(|| match font.get("Subtype").name() {
             _ if standard.has_own_encoding() => table(|code| standard.sign(code)),
             b"TrueType" => code_page(WINDOWS_1252),
+            // The encoding of an unreadable font program may differ from the standard, above all beyond ASCII.
+            _ if descriptor.get("FontFile").or(descriptor.get("FontFile3")).exists() => {
+                table(|code| named(PredefinedEncoding::Standard.name(code)).filter(|_| code.is_ascii()))
+            }
             _ => table(|code| named(PredefinedEncoding::Standard.name(code))),
         }),
     }
