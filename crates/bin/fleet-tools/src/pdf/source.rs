@@ -77,7 +77,7 @@ impl Source {
     }
 }
 
-/// Whether the file ends before or within a revision. The library would return an earlier one, or the parts that it finds.
+/// Whether the file ends before or within a revision. The library would return an earlier one, or only parts.
 fn is_cut_off(bytes: &[u8]) -> bool {
     let end = bytes.windows(5).rposition(|marker| marker == b"%%EOF");
     end.is_none_or(|end| bytes[end..].windows(6).any(|start| start == b" 0 obj"))

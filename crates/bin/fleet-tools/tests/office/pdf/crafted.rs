@@ -191,13 +191,14 @@ fn fields_show_their_values_beside_their_labels() {
         dictionary! {"N" => form}
     };
     let options = vec![Object::Array(vec![text_string("de"), text_string("Germany")])];
+    let script = dictionary! {"F" => dictionary! {}};
     let fields = [
         dictionary! {"Parent" => dictionary! {"FT" => "Tx", "V" => text_string("Zoë")}, "AP" => picture("outdated")},
         dictionary! {"FT" => "Ch", "V" => text_string("de"), "Opt" => options},
         dictionary! {"FT" => "Btn", "V" => "Yes", "AS" => "Yes"},
         dictionary! {"Parent" => dictionary! {"FT" => "Btn", "V" => "Other"}, "AS" => "Off"},
         dictionary! {"FT" => "Tx", "V" => text_string("1234"), "Ff" => 1 << 13},
-        dictionary! {"FT" => "Tx", "V" => text_string("1250"), "AA" => dictionary! {"F" => dictionary! {}}, "AP" => picture("1,250.00")},
+        dictionary! {"FT" => "Tx", "V" => text_string("1250"), "AA" => script, "AP" => picture("1,250.00")},
         dictionary! {"Subtype" => "FreeText", "AP" => picture("urgent")},
         dictionary! {"FT" => "Tx", "V" => text_string("hidden"), "F" => 2},
     ];

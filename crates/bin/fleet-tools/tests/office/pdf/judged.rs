@@ -77,7 +77,8 @@ fn write_html(folder: &Path, invoice: &Invoice, variant: usize) -> String {
     };
     let html = format!(
         "<!doctype html><html><head><meta charset=utf-8><style>td, p {{{}}}</style></head><body><h1>Invoice</h1>
-         <table width=100%>{}</table><p>Thank you for your order.</p><table width=100% border={}>{}</table></body></html>",
+         <table width=100%>{}</table><p>Thank you for your order.</p>
+         <table width=100% border={}>{}</table></body></html>",
         styles[variant % styles.len()],
         invoice.facts.iter().enumerate().map(fact).collect::<String>(),
         variant % 2,
