@@ -113,6 +113,6 @@ fn look_up(table: Option<&CMap>, code: u32) -> Option<String> {
         BfString::Char(character) => character.into(),
         BfString::String(text) => text,
     };
-    let is_filler = |c: char| c.is_control() && !c.is_whitespace() || c >= '\u{fffd}' && c <= '\u{ffff}';
+    let is_filler = |c: char| c.is_control() && !c.is_whitespace() || ('\u{fffd}'..='\u{ffff}').contains(&c);
     (!text.chars().all(is_filler)).then(|| text.replace('\0', ""))
 }
