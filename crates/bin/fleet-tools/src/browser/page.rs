@@ -19,6 +19,7 @@ const SCRIPT: &str = concat!(
     "function (operation, argument) {\n",
     include_str!("find.js"),
     include_str!("operations.js"),
+    include_str!("table/operations.js"),
     "return run(operation, argument);\n}"
 );
 
