@@ -1,38 +1,51 @@
-// The operations that read a table.
+// The operations of `table.rs`. A scan takes many frames, so it runs in the background while the tool asks for its result.
 
-function rowsOf(table) {
-  const cell = (element) => ({
-    text: normalized(textOf(element)),
-    rows: element.rowSpan ?? 1,
-    columns: element.colSpan ?? 1,
-    isHeader: is(element, "th, [role=columnheader]"),
-  });
-  const rows = [...(table.rows ?? table.querySelectorAll("[role=row]"))].filter(
-    (row) => row.checkVisibility() && row.parentElement !== table.tFoot,
-  );
-  return rows.map((row) => {
-    const cells = [...(row.cells ?? row.querySelectorAll("[role$=cell], [role$=header]"))];
-    return { isHead: row.parentElement === table.tHead, cells: cells.filter((one) => one.checkVisibility()).map(cell) };
-  });
-}
+import { Problem, findBest, isVisible } from "../find.js";
+import { OPERATIONS, chosen, problem } from "../operations.js";
+import { tableAt } from "./parts.js";
+import { Scan } from "./scan.js";
+import { isUsable } from "./signs.js";
+
+/** @typedef {{scan: Scan, outcome?: {table: object} | {error: {problem?: string, message: string}}}} Job */
+
+/** The globals of the isolated world outlast an operation. */
+const world = /** @type {{tableJob?: Job}} */ (globalThis);
 
 Object.assign(OPERATIONS, {
-  table() {
-    const css = "table, [role=table], [role=grid], [role=treegrid]";
-    const table = is(chosen(), css) ? chosen() : (chosen().querySelector(css) ?? chosen().closest(css));
+  /** @param {import("./scan.js").Options} options */
+  startScan(options) {
+    const table = tableAt(chosen());
     if (!table) throw problem("missing", "has no table");
-    if (table.closest("[aria-busy=true]")) throw problem("waiting", "is busy");
-    return rowsOf(table);
+    /** @type {Job} */
+    const job = (world.tableJob = { scan: new Scan(table, options) });
+    job.scan.run().then(
+      (table) => (job.outcome = { table }),
+      (error) => (job.outcome = { error }),
+    );
   },
 
-  /** Whether the link to the next page of a table is usable. Many sites mark it only with a class. */
+  /**
+   * The table, or null while the scan runs.
+   * @param {{isPageLoading: boolean}} news
+   */
+  scanResult({ isPageLoading }) {
+    const job = world.tableJob;
+    if (!job) throw new Problem("waiting", "the page is still changing");
+    job.scan.watch.isPageLoading = isPageLoading;
+    if (!job.outcome) return null;
+    delete world.tableJob;
+    if ("table" in job.outcome) return job.outcome.table;
+    // Each operation defines its own class `Problem`.
+    const { error } = job.outcome;
+    throw error.problem ? new Problem(error.problem, error.message) : error;
+  },
+
+  /**
+   * Whether the link to the next page of a table is usable.
+   * @param {{selector: object}} options
+   */
   hasNext({ selector }) {
     const next = findBest(selector);
-    return (
-      Boolean(next) &&
-      isVisible(next) &&
-      isEnabled(next) &&
-      ![next, next.parentElement].some((one) => is(one, ".disabled"))
-    );
+    return Boolean(next) && isVisible(next) && isUsable(next);
   },
 });

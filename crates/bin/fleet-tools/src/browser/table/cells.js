@@ -1,0 +1,127 @@
+// Reads the cells of a row. A field in a cell stands for its value.
+
+import { is, isVisible, normalized, textOf } from "../find.js";
+
+/**
+ * @typedef {object} Cell
+ * @property {string} text
+ * @property {number} rows The number of rows that it spans; 0 means all remaining ones.
+ * @property {number} columns
+ * @property {boolean} isHeader
+ * @property {number | null} place Orders the cells of a row that has gaps. The same place means the same column.
+ */
+
+const CELL = "td, th, [role=cell], [role=gridcell], [role=rowheader], [role=columnheader]";
+const HEADER = "[role=columnheader]";
+const TICK = "input:is([type=checkbox], [type=radio]), [role=checkbox], [role=radio], [role=switch]";
+const FIELD = `input, select, textarea, ${TICK}`;
+/** Widgets often keep their value in an `aria-hidden` field, beside the text that they show. */
+const WITHOUT_VALUE =
+  "[aria-hidden=true], [type=password], [type=file], [type=image], [type=button], [type=submit], [type=reset]";
+
+/** @type {(element: Element, name: string) => number | null} */
+export const numberIn = (element, name) => {
+  const number = parseInt(element.getAttribute(name) ?? "");
+  return Number.isNaN(number) ? null : number;
+};
+
+/**
+ * The visible cells of a row. A header that contains other headers is a group of columns, and they replace it.
+ * @type {(row: Element) => Element[]}
+ */
+export const cellsIn = (row) =>
+  [...row.children].flatMap((child) => {
+    if (!is(child, CELL) || (is(child, HEADER) && child.querySelector(HEADER))) return cellsIn(child);
+    return child.checkVisibility() ? [child] : [];
+  });
+
+/** @param {Element} cell */
+export const isColumnHeader = (cell) => is(cell, HEADER);
+
+/**
+ * @param {Element} element
+ * @param {boolean} isHead Whether the cell names a column. Its fields are then filters, and not part of the name.
+ * @returns {Cell}
+ */
+export function readCell(element, isHead) {
+  const native = element instanceof HTMLTableCellElement ? element : null;
+  const isHeader = is(element, `th, ${HEADER}`);
+  const text = isHead ? `${groupsOf(element)} ${contentOf(element, () => "")}` : valueOfCell(element);
+  return {
+    text: normalized(text),
+    rows: Math.max(numberIn(element, "aria-rowspan") ?? native?.rowSpan ?? 1, 0),
+    columns: Math.max(numberIn(element, "aria-colspan") ?? native?.colSpan ?? 1, 1),
+    isHeader,
+    place: numberIn(element, "aria-colindex"),
+  };
+}
+
+/**
+ * The titles of the headers around a header.
+ * @param {Element} header
+ * @returns {string}
+ */
+function groupsOf(header) {
+  const group = header.parentElement?.closest(`${HEADER}, [role=columngroup], [role=row], tr`);
+  if (!group || is(group, "[role=row], tr")) return "";
+  const title = [...group.children].filter((child) => !isColumnHeader(child) && !child.querySelector(HEADER));
+  return [groupsOf(group), ...title.map(textOf)].join(" ");
+}
+
+/**
+ * A tick box counts only in a cell without other content. Beside a text, it usually selects the row.
+ * @param {Element} cell
+ */
+function valueOfCell(cell) {
+  const ticks = fieldsIn(cell).filter((field) => is(field, TICK) && [field, ...labelsOfTick(field)].some(isVisible));
+  const text = contentOf(cell, valueOfField);
+  if (!ticks.length) return text;
+  if (!normalized(text)) return ticks.map(isTicked).join(", ");
+  if (ticks.length === 1) return text;
+  const labels = ticks.map((tick) => normalized(textOf(labelsOfTick(tick)[0] ?? tick) || tick.nextSibling?.textContent));
+  return labels.every(Boolean) ? labels.filter((_, position) => isTicked(ticks[position])).join(", ") : text;
+}
+
+/** @param {Element} tick */
+const labelsOfTick = (tick) => (tick instanceof HTMLInputElement ? [...(tick.labels ?? [])] : []);
+
+/** @param {Element} tick */
+const isTicked = (tick) => is(tick, ":checked, :not(input)[aria-checked=true]");
+
+/** @param {Element} field */
+function valueOfField(field) {
+  if (is(field, `${TICK}, ${WITHOUT_VALUE}`) || !isVisible(field)) return "";
+  if (field instanceof HTMLSelectElement) return [...field.selectedOptions].map((option) => option.label).join(", ");
+  return /** @type {HTMLInputElement} */ (field).value;
+}
+
+/**
+ * The nodes that an element shows.
+ * @param {Element} element
+ */
+function shownIn(element) {
+  const assigned = element instanceof HTMLSlotElement ? element.assignedNodes() : [];
+  return assigned.length ? assigned : [...(element.shadowRoot ?? element).childNodes];
+}
+
+/** @type {(element: Element) => Element[]} */
+const fieldsIn = (element) =>
+  shownIn(element).flatMap((node) => (node instanceof Element ? (is(node, FIELD) ? [node] : fieldsIn(node)) : []));
+
+/**
+ * The text of an element, with the results of `read` in the places of its fields.
+ * @param {Element} element
+ * @param {(field: Element) => string} read
+ * @returns {string}
+ */
+function contentOf(element, read) {
+  if (!fieldsIn(element).length) return textOf(element);
+  const parts = shownIn(element).map((node) => {
+    if (!(node instanceof Element)) return node instanceof Text ? node.data : "";
+    if (is(node, "input, select, textarea")) return ` ${read(node)} `;
+    const { display } = getComputedStyle(node);
+    if (display === "none") return "";
+    return display === "inline" ? contentOf(node, read) : ` ${contentOf(node, read)} `;
+  });
+  return parts.join("");
+}

@@ -1,0 +1,76 @@
+// Finds the elements that make up a table. Pages often fix a header by giving it a table of its own.
+
+import { byCss, is, isVisible } from "../find.js";
+import { cellsIn } from "./cells.js";
+
+const GRID = "[role=table], [role=grid], [role=treegrid]";
+export const TABLE = `table, ${GRID}`;
+export const ROW = "tr, [role=row]";
+/** The most pixels between a header and its body. A line of text does not fit in between. */
+const GAP_MAX = 12;
+
+/**
+ * The table that an element is, contains, or is part of.
+ * @param {Element} element
+ */
+export function tableAt(element) {
+  const inner = is(element, TABLE) ? [element] : byCss(element, TABLE);
+  const table = inner.find(isVisible) ?? inner[0] ?? element.closest(TABLE);
+  return table && ownerOf(table);
+}
+
+/**
+ * A grid may lay out its rows with several tables. A table inside one of its cells is a table of its own.
+ * @param {Element} table
+ */
+function ownerOf(table) {
+  const outer = is(table, GRID) ? null : table.parentElement?.closest(`${GRID}, ${ROW}`);
+  return outer && is(outer, GRID) ? outer : table;
+}
+
+/**
+ * The rows of a table, without those of nested tables.
+ * @param {Element} table
+ * @returns {Element[]}
+ */
+export function rowsIn(table) {
+  if (table instanceof HTMLTableElement && table.rows.length) return [...table.rows];
+  /** @type {(element: Element) => Element[]} */
+  const below = (element) =>
+    [...element.children, ...(element.shadowRoot?.children ?? [])].flatMap((child) => {
+      if (is(child, ROW)) return [child];
+      return is(child, GRID) && !is(child, "table") ? [] : below(child);
+    });
+  return below(table);
+}
+
+/**
+ * The table with the header and the table with the body, if `table` is one of such a pair.
+ * @param {Element} table
+ */
+export function pairOf(table) {
+  const all = [.../** @type {ParentNode} */ (table.getRootNode()).querySelectorAll(TABLE)];
+  const others = all.filter((one) => one === table || (!table.contains(one) && !one.contains(table) && isVisible(one)));
+  const position = others.indexOf(table);
+  const pairs = [others.slice(position, position + 2), others.slice(Math.max(position - 1, 0), position + 1)];
+  return pairs.find(([head, body]) => body && isPair(head, body));
+}
+
+/** @type {(head: Element, body: Element) => boolean} */
+function isPair(head, body) {
+  /** @param {Element} table */
+  const shownRows = (table) => rowsIn(table).filter((row) => row.getBoundingClientRect().height > 1);
+  /** @param {Element} row */
+  const isHeader = (row) =>
+    Boolean(row.closest("thead")) || cellsIn(row).every((cell) => is(cell, "th, [role=columnheader]"));
+  const names = shownRows(head);
+  if (!names.length || !names.every(isHeader)) return false;
+  const [first] = shownRows(body);
+  if (first && isHeader(first)) return false;
+  // The body may be scrolled, so the box that counts is that of its outermost wrapper.
+  let wrapper = body;
+  while (wrapper.parentElement && !wrapper.parentElement.contains(head)) wrapper = wrapper.parentElement;
+  const [above, below] = [head.getBoundingClientRect(), wrapper.getBoundingClientRect()];
+  const hasTitle = !wrapper.textContent.trim().startsWith(body.textContent.trim().slice(0, 100));
+  return Math.abs(below.top - above.bottom) <= GAP_MAX && below.left < above.right && !hasTitle;
+}

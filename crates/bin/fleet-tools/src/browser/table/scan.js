@@ -1,0 +1,257 @@
+// Reads all rows of a table by scrolling through it from its start.
+//
+// Each step scrolls the last known row to the top of the viewport, so that consecutive views overlap and no row can be
+// skipped. The table ends where scrolling and waiting bring no further row.
+
+import { Problem } from "../find.js";
+import { Columns } from "./columns.js";
+import { pagerOf } from "./signs.js";
+import { isBlankRow, stitch } from "./stitch.js";
+import { rememberPositions } from "./viewport.js";
+import { Watch } from "./watch.js";
+
+/** @typedef {import("./stitch.js").Row} Row */
+/** @typedef {import("./view.js").View} View */
+/** @typedef {import("./watch.js").Doubt} Doubt */
+/**
+ * @typedef {object} Options
+ * @property {boolean} hasHeader
+ * @property {boolean} hasPages Whether further rows come from a link, and so not from scrolling to the end.
+ * @property {number | null} rowsMax The scan may end when it has more rows.
+ * @property {number} limitMs The whole time limit.
+ * @property {number} remainingMs The part of it that is left.
+ */
+
+/** How long to wait for rows, depending on how likely they are. */
+const PATIENCE_MS = {
+  /** Any table may be filled in several steps. */
+  steps: 150,
+  /** The table is empty, or has been scrolled to its end. */
+  possible: 1_000,
+  /** The table has blank rows or room for rows, it has grown before, or the page is still loading. */
+  likely: 5_000,
+};
+
+export class Scan {
+  /** @type {Row[]} */
+  #rows = [];
+  #isVirtual = false;
+  /** The greatest offset at which the table has ended so far. */
+  #length = 0;
+  #hasGrown = false;
+  /** Whether blank rows have outlasted a wait. Further ones are then expected to stay blank too. */
+  #hasBlanks = false;
+
+  /**
+   * @param {Element} table
+   * @param {Options} options
+   */
+  constructor(table, options) {
+    this.watch = new Watch(table, options);
+    this.columns = new Columns(this.watch);
+  }
+
+  async run() {
+    const { containers, table } = this.watch.view();
+    const restore = rememberPositions([...containers, table]);
+    /** @type {(() => void)[]} */
+    const restorers = [restore];
+    try {
+      const view = await this.#awaitRows();
+      // A table that was empty had no viewport.
+      restorers.unshift(rememberPositions(view.containers));
+      return await this.#read(view);
+    } finally {
+      this.watch.close();
+      restorers.forEach((one) => one());
+      await this.watch.frame();
+    }
+  }
+
+  /** Waits until the table has rows and their number is steady, or until it proves to be empty. */
+  #awaitRows() {
+    return this.watch.until((view) => {
+      const count = view.body.length;
+      const isEmpty = !view.body.some((line) => isData(line.cells, view));
+      const expectsRows = this.watch.isPageLoading || (view.rowCount ?? 0) > view.head.length + count + 1;
+      return [
+        { state: `the number of rows is still changing: it is ${count}`, patienceMs: PATIENCE_MS.steps },
+        isEmpty && { state: "the table has no rows", patienceMs: PATIENCE_MS[expectsRows ? "likely" : "possible"] },
+      ];
+    });
+  }
+
+  /** @param {View} initial */
+  async #read(initial) {
+    let view = await this.#goToStart(initial);
+    const first = await this.columns.read(view);
+    // A pager may follow the scroll position.
+    const { hasPrevious } = pagerOf(view);
+    let band = first;
+    let isCut = false;
+    for (;;) {
+      const before = this.#rows.length;
+      if (!stitch(this.#rows, band.body)) throw new Problem("waiting", "the rows are changing while they are read");
+      this.#isVirtual ||= this.#rows.length > band.body.length;
+      isCut = this.#hasEnough(view);
+      const isOver = this.#rows.length === 0 || (before === 0 && isAllVisible(view));
+      const next = isCut || isOver ? null : await this.#advance(view, this.#rows.length > before);
+      if (!next) break;
+      [view, band] = [next, await this.columns.read(next)];
+    }
+    const last = this.watch.view();
+    const body = this.#rows;
+    const [top, bottom] = [first.top, isCut ? [] : band.bottom].map((pinned) => withoutCopies(pinned, body));
+    const mayLackValues = (this.#isVirtual || last.rowCount === -1) && body.some(isBlankRow);
+    return {
+      head: first.head.map((row) => row.cells),
+      body: [...top, ...body, ...bottom].map((row) => row.cells),
+      announced: Math.max((last.rowCount ?? 0) - first.head.length - last.foot.length, 0),
+      isPart: isCut || mayLackValues,
+      hasPrevious,
+      hasNext: pagerOf(last).hasNext,
+    };
+  }
+
+  /** @param {View} view */
+  #hasEnough(view) {
+    const { rowsMax } = this.watch.options;
+    // The first row may turn out to be the header.
+    const isEnough = (/** @type {Row[]} */ rows) => rowsMax !== null && rows.length > rowsMax + 1;
+    return isEnough(this.#rows) && isEnough(this.#rows.filter((row) => isData(row.cells, view) || isBlankRow(row)));
+  }
+
+  /** @param {View} view */
+  async #goToStart(view) {
+    if (!view.body.length) return view;
+    if (view.vertical.isOwn) view.vertical.element.scrollIntoView({ block: "nearest", behavior: "instant" });
+    if (!isAllVisible(this.watch.view())) {
+      view.vertical.scrollTo(0);
+      await this.watch.frame();
+      const { vertical, table, visible } = this.watch.view();
+      const distance = table.getBoundingClientRect().top - vertical.start;
+      if (!visible.length && !vertical.isOwn) vertical.scrollTo(distance);
+    }
+    return this.#look((next) => {
+      const { start, size, isOwn } = next.vertical;
+      const [line] = next.body;
+      const above = [...next.head, ...next.top].map((one) => one.bottom);
+      const edge = Math.max(isOwn ? start : next.table.getBoundingClientRect().top, ...above);
+      const room = line ? line.top - edge : 0;
+      const state = "the table does not draw its first rows";
+      if (isOwn && room > size) return [{ state }];
+      const isLate = room > 0.9 * (line?.height ?? 0) && view.vertical.position > 0;
+      return [isLate && { state, patienceMs: PATIENCE_MS.possible }];
+    });
+  }
+
+  /**
+   * Scrolls on, and returns a view that has further rows, or `null` at the end of the table.
+   * @param {View} view
+   * @param {boolean} hasProgressed Whether the previous step has added rows.
+   */
+  async #advance(view, hasProgressed) {
+    const count = this.#rows.length;
+    const advice = "set `limit`, or raise `timeoutSeconds`";
+    const last = this.#rows[count - 1];
+    const { vertical } = view;
+    this.#length = Math.max(this.#length, view.end - vertical.start + vertical.position);
+    // Two known rows stay visible below the header, to confirm the overlap.
+    const covered = Math.max(0, ...[...view.head, ...view.top].map((line) => line.bottom - vertical.start));
+    const anchor = this.#rows[Math.max(count - 2, 0)].offset;
+    const wanted = Math.max(anchor - Math.min(covered, vertical.size / 2), last.offset - vertical.size / 2);
+    const position = wanted > vertical.position + 1 ? wanted : last.offset;
+    vertical.scrollTo(position);
+
+    /** @param {View} next */
+    const hasNew = (next) => {
+      const line = next.body.at(-1);
+      if (!line) return false;
+      const isLater = (line.index ?? 0) > (last.index ?? 0) || next.offsetOf(line) > last.offset + line.height / 2;
+      return isLater || next.body.length > count;
+    };
+    const next = await this.#look((one) => (hasNew(one) ? [gapIn(one)] : [gapIn(one), this.#doubtAtEnd(one)]));
+    if (!hasNew(next)) return null;
+    if (!hasProgressed && next.vertical.position === vertical.position) {
+      throw new Problem("waiting", "the table does not draw all of its rows");
+    }
+    this.#hasGrown ||= next.body.some((line) => next.offsetOf(line) > this.#length);
+    this.watch.checkTime(`the table has more than the ${count} rows that were read (${advice})`);
+    return next;
+  }
+
+  /**
+   * The reason to wait for more rows when the last known one is the last one drawn.
+   * @param {View} view
+   * @returns {Doubt | false}
+   */
+  #doubtAtEnd(view) {
+    const state = `the table has room for more than its ${this.#rows.length} rows`;
+    const line = view.body.at(-1);
+    if (!line) return { state };
+    const pinned = [...view.bottom, ...view.foot].reduce((sum, one) => sum + one.height, 0);
+    const room = view.end - line.bottom - pinned;
+    if (room > view.vertical.size) return { state };
+    const shown = view.head.length + view.top.length + this.#rows.length + view.bottom.length + view.foot.length;
+    if (room < line.height && (shown === view.rowCount || this.watch.options.hasPages)) return false;
+    const isLikely = this.#hasGrown || (this.#isVirtual && room > 2 * line.height);
+    const patienceMs = PATIENCE_MS[isLikely ? "likely" : "possible"];
+    return { state: `the table may have more than the ${this.#rows.length} rows that were read`, patienceMs };
+  }
+
+  /**
+   * Waits for a view without these doubts, and without blank rows that may be placeholders.
+   * @param {(view: View) => (Doubt | false)[]} doubtsOf
+   */
+  async #look(doubtsOf) {
+    /** @param {View} view */
+    const hasBlanks = (view) =>
+      (this.#isVirtual || view.rowCount !== null || !view.isPlain) && view.body.some((line) => line.isBlank);
+    const patienceMs = PATIENCE_MS[this.#hasBlanks ? "steps" : "likely"];
+    const state = "the table has blank rows";
+    const view = await this.watch.until((one) => [
+      ...doubtsOf(one),
+      hasBlanks(one) && one.visible.some((line) => line.isBlank) && { state, patienceMs },
+    ]);
+    this.#hasBlanks ||= hasBlanks(view) && view.visible.some((line) => line.isBlank);
+    return view;
+  }
+}
+
+/**
+ * Whether these are the cells of a row with values, and not of a header or a notice.
+ * @type {(cells: import("./cells.js").Cell[], view: View) => boolean}
+ */
+function isData(cells, view) {
+  const isNotice = cells.length === 1 && (cells[0].columns > 1 || (view.head[0]?.cells.length ?? 0) > 1);
+  return !isNotice && cells.some((cell) => !cell.isHeader && cell.text);
+}
+
+/**
+ * Whether the table has no need to scroll.
+ * @param {View} view
+ */
+function isAllVisible({ table, vertical, end }) {
+  return !vertical.isOwn && table.getBoundingClientRect().top >= vertical.start && end <= vertical.end;
+}
+
+/**
+ * Grids may draw the rows of a view in any order.
+ * @param {View} view
+ * @returns {Doubt | false}
+ */
+function gapIn({ body, isPlain }) {
+  const hasGap = !isPlain && body.some((line, position) => body[position - 1]?.hasGapTo(line));
+  return hasGap && { state: "the table has a gap between its rows", patienceMs: PATIENCE_MS.possible };
+}
+
+/**
+ * Some grids draw a pinned row also in its usual place.
+ * @type {(pinned: Row[], body: Row[]) => Row[]}
+ */
+function withoutCopies(pinned, body) {
+  const textsOfRow = (/** @type {Row} */ row) => JSON.stringify(row.cells.map((cell) => cell.text));
+  return pinned.filter(
+    (row) => row.index === null || !body.some((one) => one.index === row.index && textsOfRow(one) === textsOfRow(row)),
+  );
+}

@@ -1,0 +1,113 @@
+// Waits until a view of a table can be trusted, and gives up at the time limit.
+
+import { Problem } from "../find.js";
+import { pairOf } from "./parts.js";
+import { isLoading } from "./signs.js";
+import { View } from "./view.js";
+
+/**
+ * @typedef {object} Doubt A reason to wait.
+ * @property {string} state Describes the table, for the error at the time limit.
+ * @property {number} [patienceMs] After this time, the state counts as final. Without it, the state must end.
+ */
+
+const PAUSE_MS = 25;
+/** The browser draws no frames for a document of another site while it is outside of the window. */
+const FRAME_MS_MAX = 300;
+/** Some tables, such as those with a clock, never stop changing. */
+const CHANGES_MS_MAX = 400;
+
+/**
+ * Unlike a timer, a task also runs in a sandboxed frame without scripts.
+ * @type {(delay: number) => Promise<void>}
+ */
+const pause = (delay) => Reflect.get(globalThis, "scheduler").postTask(() => {}, { delay });
+
+export class Watch {
+  #changedAt = 0;
+  #observer = new MutationObserver(() => (this.#changedAt = performance.now()));
+
+  /**
+   * @param {Element} table
+   * @param {import("./scan.js").Options} options
+   */
+  constructor(table, options) {
+    this.table = table;
+    this.options = options;
+    this.deadline = performance.now() + options.remainingMs;
+    /** Whether the document still has its first requests open. */
+    this.isPageLoading = false;
+  }
+
+  close() {
+    this.#observer.disconnect();
+  }
+
+  view() {
+    if (!this.table.isConnected) throw new Problem("waiting", "the table is still changing");
+    const pair = pairOf(this.table) ?? [this.table];
+    const tables = this.options.hasHeader || pair[0] === this.table ? pair : [this.table];
+    for (const table of tables) this.#observer.observe(table, { childList: true, characterData: true, subtree: true });
+    return new View(tables);
+  }
+
+  /** @param {string} state */
+  checkTime(state) {
+    if (performance.now() > this.deadline) throw new Problem("waiting", state);
+  }
+
+  /** Lets the page handle a change of the scroll position. */
+  async frame() {
+    const drawn = new Promise((resolve) => requestAnimationFrame(() => resolve(true)));
+    if (!(await Promise.race([drawn, pause(FRAME_MS_MAX)])) && window !== top) {
+      this.table.scrollIntoView({ block: "nearest", inline: "nearest", behavior: "instant" });
+    }
+    await pause(0);
+  }
+
+  /**
+   * Returns the first view without a doubt. A patience runs from the moment at which its doubt first appears.
+   * @param {(view: View) => (Doubt | false)[]} doubtsOf
+   */
+  async until(doubtsOf) {
+    /** @type {Map<string, number>} */
+    const appeared = new Map();
+    for (;;) {
+      const before = this.#changedAt;
+      await this.frame();
+      const [view, now] = [this.view(), performance.now()];
+      const isChanging = this.#changedAt !== before;
+      const doubts = [...usualDoubts(view, isChanging), ...doubtsOf(view)].filter((doubt) => doubt !== false);
+      for (const { state } of doubts) appeared.set(state, appeared.get(state) ?? now);
+      const open = doubts.find(({ state, patienceMs }) => now - Number(appeared.get(state)) < this.#fit(patienceMs));
+      if (!open) return view;
+      // The rows that follow a sign of loading deserve the whole patience.
+      if (open.patienceMs === undefined) appeared.clear();
+      this.checkTime(open.state);
+      if (!isChanging) await pause(PAUSE_MS);
+    }
+  }
+
+  /**
+   * A short time limit shortens every patience, so that it leaves time for the rest.
+   * @param {number | undefined} patienceMs
+   */
+  #fit(patienceMs) {
+    return patienceMs === undefined ? Infinity : Math.min(patienceMs, this.options.limitMs / 3);
+  }
+}
+
+/** @type {(view: View, isChanging: boolean) => (Doubt | false)[]} */
+function usualDoubts(view, isChanging) {
+  const rows = new Set(view.body.flatMap((line) => line.rows));
+  const isMoving = document.getAnimations().some(({ effect, playState }) => {
+    const target = effect instanceof KeyframeEffect && effect.target;
+    return playState === "running" && target && rows.has(target) && !view.isPlain;
+  });
+  return [
+    view.body.length + view.head.length === 0 && !view.table.checkVisibility() && { state: "the table is not visible" },
+    isLoading(view) && { state: "the table is still loading" },
+    isMoving && { state: "the rows are still moving", patienceMs: 2_000 },
+    isChanging && { state: "the table is still changing", patienceMs: CHANGES_MS_MAX },
+  ];
+}
