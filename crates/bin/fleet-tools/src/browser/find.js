@@ -3,7 +3,7 @@
 // A match is an element with `ranks`, one for each step. Of two matches, the first different rank decides.
 
 /** Ends an operation. `missing` and `waiting` allow another attempt; `invalid` does not. */
-class Problem {
+export class Problem {
   constructor(problem, message) {
     Object.assign(this, { problem, message });
   }
@@ -156,7 +156,7 @@ function bestMatches(selector, isAction) {
   return best.filter(({ element }) => reachable.has(element));
 }
 
-const findBest = (selector) => bestMatches(selector, false)[0]?.element;
+export const findBest = (selector) => bestMatches(selector, false)[0]?.element;
 
 /** Whether the selector probably means another element, which the page has not added yet. */
 function isPartial({ ranks }, steps, isAction) {

@@ -1,4 +1,4 @@
-//! Turns the cells of an HTML table into named columns and rows.
+//! Turns the cells of a table into named columns and rows.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ const BYTES_MAX: usize = 64 << 20;
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Row {
-    /// Whether it is in `thead`.
+    /// Whether the page marks it as part of the header.
     is_head: bool,
     cells: Vec<Cell>,
 }
@@ -25,6 +25,8 @@ struct Cell {
     rows: usize,
     columns: usize,
     is_header: bool,
+    /// Equal for the cells of one column, and greater for later columns.
+    place: Option<i64>,
 }
 
 impl Cell {
@@ -70,11 +72,12 @@ impl Grid {
 fn expand(rows: &[Row]) -> Result<Vec<Vec<String>>, Failure> {
     // For each column: the text from above, and the number of rows that it still covers.
     let mut spans: Vec<(&str, usize)> = Vec::new();
-    let (mut result, mut bytes) = (Vec::new(), 0);
+    let (mut result, mut bytes, places) = (Vec::new(), 0, places(rows));
     for row in rows {
         let mut column = 0;
         for cell in &row.cells {
             column += spans.iter().skip(column).take_while(|(_, left)| *left > 0).count();
+            column = column.max(cell.place.and_then(|place| places.binary_search(&place).ok()).unwrap_or_default());
             let end = column + cell.columns.clamp(1, COLUMNS_MAX);
             spans.resize(spans.len().max(end), ("", 0));
             spans[column..end].fill((&cell.text, cell.height()));
@@ -88,6 +91,13 @@ fn expand(rows: &[Row]) -> Result<Vec<Vec<String>>, Failure> {
         spans.iter_mut().for_each(|(_, left)| *left = left.saturating_sub(1));
     }
     Ok(result)
+}
+
+/// The place of each column, if a row may lack a cell in the middle. Otherwise, the order of the cells is enough.
+fn places(rows: &[Row]) -> Vec<i64> {
+    let is_regular = rows.iter().all(|row| row.cells.len() == rows[0].cells.len());
+    let places: Option<BTreeSet<_>> = rows.iter().flat_map(|row| &row.cells).map(|cell| cell.place).collect();
+    places.filter(|_| !is_regular).into_iter().flatten().collect()
 }
 
 /// Joins the texts above each column. Empty names become `column1` and so on, and repeated ones gain a number.

@@ -11,7 +11,7 @@ const MENTIONS_MAX = 5;
 const WIDGET_DEPTH = 3;
 const CHECKABLE = "input:is([type=checkbox], [type=radio]), [aria-checked]";
 
-const problem = (kind, state) => new Problem(kind, `${globalThis.chosenAs} ${state}`);
+export const problem = (kind, state) => new Problem(kind, `${globalThis.chosenAs} ${state}`);
 const isEnabled = (element) => !is(element, ":disabled") && !element.closest("[aria-disabled=true]");
 const isChecked = (element) => (is(element, "input") ? element.checked : attribute(element, "aria-checked") === "true");
 const brief = (element) =>
@@ -28,7 +28,7 @@ const NEEDS = {
   checkable: [(element) => is(element, CHECKABLE), "invalid", "is not a checkbox or radio button"],
 };
 
-function chosen() {
+export function chosen() {
   if (!globalThis.chosen?.isConnected) throw new Problem("waiting", "the element is still changing");
   return globalThis.chosen;
 }
@@ -107,7 +107,7 @@ function middleOf(element) {
   return [middle(box.left, box.right, innerWidth), middle(box.top, box.bottom, innerHeight)];
 }
 
-const OPERATIONS = {
+export const OPERATIONS = {
   /** With `mayWait`, a doubtful match is only reported as provisional. */
   find({ selector, needs, mayWait }) {
     const [{ description, steps, isStrict }, isAction] = [selector, needs.includes("action")];

@@ -30,7 +30,19 @@ const SCRIPT: &str = concat!(
     include_str!("script/layers.js"),
     include_str!("find.js"),
     include_str!("operations.js"),
+    // The files for tables have a scope of their own, so their names cannot replace others.
+    "(() => {\n",
+    include_str!("table/cells.js"),
+    include_str!("table/parts.js"),
+    include_str!("table/viewport.js"),
+    include_str!("table/view.js"),
+    include_str!("table/signs.js"),
+    include_str!("table/stitch.js"),
+    include_str!("table/watch.js"),
+    include_str!("table/columns.js"),
+    include_str!("table/scan.js"),
     include_str!("table/operations.js"),
+    "})();\n",
     "return run(operation, argument);\n}"
 );
 static LINKED_SCRIPT: LazyLock<String> = LazyLock::new(|| script::link(SCRIPT));

@@ -1,43 +1,77 @@
 //! Reads a table, over several pages if it has a link to the next one. Each page has the whole time limit.
+//!
+//! The scripts in `table/` read one page; `table/scan.js` explains how. A result has `more` if the tool has stopped
+//! early, or if the page shows in any way that the table has other rows.
+
+use std::time::{Duration, Instant};
 
 use fleet_tool_server::{Failure, FailureKind};
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::arguments::Table;
+use super::arguments::{Readiness, Table, Timed};
 use super::connection::Problem;
-use super::grid::Grid;
+use super::grid::{Grid, Row};
 use super::input::click_on;
 use super::output::check_size;
-use super::page::Page;
+use super::page::{Page, Scope};
 use super::selector::{Locator, Selector};
 
 const PAGES_DEFAULT: u32 = 100;
 const PAGES_MAX: u32 = 1_000;
+/// The tables inside a grid are its parts.
+const ANY_TABLE: &str = ":is(table, [role=table], [role$=grid]):not([role=table] *, [role$=grid] *)";
+/// A scan needs several frames, also if the time limit is zero.
+const SCAN_MIN: Duration = Duration::from_secs(1);
+/// The time in which a scan must notice its limit.
+const SCAN_GRACE: Duration = Duration::from_secs(3);
 
 struct Source {
     table: Locator,
     next: Option<Locator>,
     has_header: bool,
+    /// The number of rows after which a page need not be read further.
+    rows_max: Option<usize>,
+    limit: Duration,
 }
 
-pub(super) fn read(
-    page: &Page,
-    Table { target, header, next, max_pages, offset, limit }: Table,
-) -> Result<Value, Failure> {
-    let max_pages @ 1..=PAGES_MAX = max_pages.unwrap_or(PAGES_DEFAULT) else {
+/// The result of `table/scan.js`.
+#[derive(Deserialize)]
+struct Scan {
+    rows: Vec<Row>,
+    #[serde(flatten)]
+    extent: Extent,
+}
+
+/// What one page tells about the rows that it lacks.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Extent {
+    /// The number of its rows below the header, with notices.
+    shown: usize,
+    /// The number of such rows on all pages according to `aria-rowcount`, or 0.
+    announced: usize,
+    /// Whether the scan has stopped early, or has found rows whose values may be missing.
+    is_part: bool,
+    has_previous: bool,
+    has_next: bool,
+}
+
+pub(super) fn read(page: &Page, arguments: Table) -> Result<Value, Failure> {
+    let max_pages @ 1..=PAGES_MAX = arguments.max_pages.unwrap_or(PAGES_DEFAULT) else {
         return Err(Failure::invalid(format!("`maxPages` must be between 1 and {PAGES_MAX}")));
     };
-    let mut table = Locator::new(&target)?;
-    table.element.get_or_insert(Selector::parse("table, [role=table], [role=grid]")?);
-    let next = next.as_deref().filter(|next| !next.is_empty()).map(Selector::parse).transpose()?;
-    let next = next.map(|next| Locator { frames: table.frames.clone(), element: Some(next) });
-    let source = Source { table, next, has_header: header != Some(false) };
+    let (mut to_skip, limit) = (arguments.offset.unwrap_or_default(), arguments.limit.unwrap_or(usize::MAX));
+    let source = Source::new(arguments)?;
 
-    let mut grid = page.poll(|| source.grid(page))?;
-    let (columns, limit) = (grid.columns.clone(), limit.unwrap_or(usize::MAX));
-    let (mut rows, mut pages, mut bytes) = (Vec::new(), 1, 0);
-    let (mut to_skip, mut repeated) = (offset.unwrap_or_default(), 0);
-    let more = loop {
+    let (mut grid, mut extent) = page.poll(|| source.scan(page))?;
+    let columns = grid.columns.clone();
+    let (mut rows, mut pages, mut bytes, mut repeated) = (Vec::new(), 1, 0, 0);
+    // With `next`, the caller has chosen the first page.
+    let (mut shown, mut lacks_rows) = (0, extent.has_previous && source.next.is_none());
+    let has_rest = loop {
+        shown += extent.shown.saturating_sub(repeated);
+        lacks_rows |= extent.is_part;
         let new = &grid.rows[repeated..];
         let wanted = &new[to_skip.min(new.len())..];
         to_skip = to_skip.saturating_sub(new.len());
@@ -52,22 +86,43 @@ pub(super) fn read(
         let page = &page.renewed();
         let next = source.usable_next(page)?;
         let Some(next) = next.filter(|_| rows.len() < limit && pages < max_pages) else {
-            break wanted.len() > room || next.is_some();
+            break wanted.len() > room || next.is_some() || extent.has_next;
         };
-        let Some(following) = source.turn(page, next, &grid)? else { break false };
+        let Some((following, its_extent)) = source.turn(page, next, &grid)? else { break false };
         // A button such as "Show more" keeps the earlier rows.
         repeated = if following.rows.starts_with(&grid.rows) { grid.rows.len() } else { 0 };
-        (grid, pages) = (following, pages + 1);
+        (grid, extent, pages) = (following, its_extent, pages + 1);
     };
+    let more = has_rest || lacks_rows || shown < extent.announced;
     Ok(json!({"columns": columns, "count": rows.len(), "rows": rows, "pages": pages, "more": more}))
 }
 
 impl Source {
-    fn grid(&self, page: &Page) -> Result<Grid, Problem> {
-        let rows = page.run(&page.find(&self.table, &[])?.scope, "table", Value::Null)?;
-        let rows = serde_json::from_value(rows)
+    fn new(arguments: Table) -> Result<Self, Failure> {
+        let time_limit = arguments.limit()?;
+        let Table { mut target, header, next, offset, limit, .. } = arguments;
+        if Locator::new(&target)?.element.is_none() {
+            target.css = Some(ANY_TABLE.to_owned());
+        }
+        let table = Locator::new(&target)?;
+        let next = next.as_deref().filter(|next| !next.is_empty()).map(Selector::parse).transpose()?;
+        let next = next.map(|next| Locator { frames: table.frames.clone(), element: Some(next) });
+        let rows_max = limit.map(|limit| limit.saturating_add(offset.unwrap_or_default()));
+        Ok(Self { table, next, has_header: header != Some(false), rows_max, limit: time_limit })
+    }
+
+    /// Reads the rows of the current page.
+    fn scan(&self, page: &Page) -> Result<(Grid, Extent), Problem> {
+        let scope = page.find(&self.table, &[])?.scope;
+        let remaining = page.deadline.saturating_duration_since(Instant::now()).max(SCAN_MIN);
+        let options = json!({
+            "hasHeader": self.has_header, "hasPages": self.next.is_some(), "rowsMax": self.rows_max,
+            "limitMs": self.limit.max(SCAN_MIN).as_millis(), "remainingMs": remaining.as_millis(),
+        });
+        page.run(&scope, "startScan", options)?;
+        let Scan { rows, extent } = serde_json::from_value(await_scan(&page.within(remaining + SCAN_GRACE), &scope)?)
             .map_err(|error| Failure::invalid(format!("cannot read the table: {error}")))?;
-        Ok(Grid::new(rows, self.has_header)?)
+        Ok((Grid::new(rows, self.has_header)?, extent))
     }
 
     fn usable_next(&self, page: &Page) -> Result<Option<&Locator>, Problem> {
@@ -78,22 +133,32 @@ impl Source {
     }
 
     /// Shows the next page. The result is `None` if the link has loaded the same rows again, as on some last pages.
-    fn turn(&self, page: &Page, next: &Locator, previous: &Grid) -> Result<Option<Grid>, Problem> {
+    fn turn(&self, page: &Page, next: &Locator, previous: &Grid) -> Result<Option<(Grid, Extent)>, Problem> {
         let is_new_document = click_on(page, next)?;
-        let mut last = None;
         page.poll(|| {
-            let grid = self.grid(page)?;
-            // A script may empty the table first, or fill it in several steps.
-            let is_changed = !grid.rows.is_empty() && grid.rows != previous.rows;
-            let is_last = grid.rows.is_empty() && is_new_document && self.usable_next(page)?.is_none();
+            let (grid, extent) = self.scan(page)?;
             if is_new_document && grid.rows == previous.rows {
                 return Ok(None);
             }
-            if (is_changed || is_last) && last.as_ref() == Some(&grid) {
-                return Ok(Some(grid));
+            // A script may empty the table first.
+            let is_changed = !grid.rows.is_empty() && grid.rows != previous.rows;
+            if is_changed || grid.rows.is_empty() && is_new_document && self.usable_next(page)?.is_none() {
+                return Ok(Some((grid, extent)));
             }
-            last = Some(grid);
             Err(Problem::pending(FailureKind::Timeout, "`next` was clicked, but the table has no new rows"))
         })
+    }
+}
+
+/// Waits for the running scan, and tells it whether the document is still loading.
+fn await_scan(page: &Page, scope: &Scope) -> Result<Value, Problem> {
+    loop {
+        let stage = page.connection.model(|model| model.frames.get(&scope.frame).map(|frame| frame.stage));
+        let is_loading = stage.is_some_and(|stage| stage < Readiness::NetworkIdle);
+        match page.run(scope, "scanResult", json!({"isPageLoading": is_loading}))? {
+            Value::Null if Instant::now() < page.deadline => page.pause(),
+            Value::Null => return Err(Failure::new(FailureKind::Timeout, "the page is not responding").into()),
+            scan => return Ok(scan),
+        }
     }
 }

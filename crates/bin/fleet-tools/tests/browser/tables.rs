@@ -1,5 +1,8 @@
 //! Tables, on one page and on several.
 
+mod libraries;
+mod scrolling;
+
 use serde_json::{Value, json};
 
 use super::Browser;
@@ -66,4 +69,120 @@ fn pagination_reads_every_row_once() {
     // The page is then drawn and at rest, so the click needs only its first attempt.
     browser.call("hover", json!({"css": "button"}));
     browser.fails("table", json!({"next": "button", "timeoutSeconds": 3}), "timeout 408", "no new rows");
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn fields_in_cells_give_their_values() {
+    let mut browser = Browser::start();
+    let cells = [
+        ("<input value=12>", "12"),
+        ("<input id=typed value=old> kg", "new kg"),
+        ("<input type=checkbox checked>", "true"),
+        ("<span role=switch aria-checked=false style='padding: 9px'></span>", "false"),
+        ("<input type=checkbox checked> INV-7", "INV-7"),
+        ("<label><input type=radio>no</label><label><input type=radio checked>yes</label>", "yes"),
+        ("<select><option>kg<option value=7 selected>pcs<option>m</select>", "pcs"),
+        ("<select multiple><option selected>a<option>b<option selected>c</select>", "a, c"),
+        ("<textarea>two\nlines</textarea>", "two lines"),
+        ("<input type=hidden value=token><input type=password value=secret><a href=/d>open</a>", "open"),
+    ];
+    let rows: String = cells.iter().map(|(html, _)| format!("<tr><td>{html}")).collect();
+    browser.show(&format!("<table><thead><tr><th>N <select><option>All<option>Open</select><tbody>{rows}</table>"));
+    browser.call("type", json!({"css": "#typed", "value": "new"}));
+    assert_eq!(browser.call("table", json!({}))["rows"], json!(cells.map(|(_, text)| json!({"N": text}))));
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn header_and_body_may_be_separate_tables() {
+    let mut browser = Browser::start();
+    let (head, body) = ("<table><thead><tr><th>N<th>M</table>", "<tr><td>1<td>a<tr><td>2<td>b</table>");
+    browser.show(&format!("<div id=both>{head}<div><table id=body>{body}</div></div>"));
+    for arguments in [json!({}), json!({"css": "#both"}), json!({"css": "#body"})] {
+        assert_eq!(browser.call("table", arguments)["rows"], json!([{"N": "1", "M": "a"}, {"N": "2", "M": "b"}]));
+    }
+    assert_eq!(browser.call("table", json!({"css": "#body", "header": false}))["count"], 2);
+    // An empty table does not take the rows of its neighbor.
+    for neighbor in ["<table><tr><th>N<th>M", "<div><b>Closed</b><table>", "<p>Closed</p><table>"] {
+        browser.show(&format!("{head}{neighbor}{body}"));
+        assert_eq!(browser.call("table", json!({"timeoutSeconds": 1}))["rows"], json!([]), "{neighbor}");
+    }
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn table_is_named_and_may_have_to_be_unique() {
+    let mut browser = Browser::start();
+    let table = |id: &str| format!("<table id={id}><tr><th>N<tr><td>{id}</table>");
+    browser.show(&(table("open") + &table("closed")));
+    let first = browser.call("table", json!({}));
+    assert!(first["element"].to_string().contains("open"), "{first}");
+    assert!(first["warnings"][0].to_string().contains("2 elements match"), "{first}");
+    browser.fails("table", json!({"strict": true, "timeoutSeconds": 1}), "validation 400", "closed");
+    assert_eq!(numbers(&browser.call("table", json!({"strict": true, "index": 1}))), "closed");
+    browser.show(&format!("<div role=treegrid>{}</div>", table("inner")));
+    assert_eq!(numbers(&browser.call("table", json!({"strict": true}))), "inner");
+}
+
+#[test]
+#[ignore = "slow: waits for rows; needs chromium"]
+fn late_rows_are_awaited_and_empty_tables_succeed() {
+    let mut browser = Browser::start();
+    let page = |rows: &str, sign: &str| {
+        format!(
+            "<table style='width: 400px'><thead><tr><th>N<th>M<tbody id=rows>{rows}</table><div id=sign>{sign}</div>"
+        )
+    };
+    let spinner = "<style>@keyframes turn { to { rotate: 1turn } }</style>
+        <div style='width: 20px; height: 20px; margin-left: 190px; animation: turn 1s infinite'></div>";
+    let loading = [
+        page("<tr><td colspan=2>Loading…", ""),
+        page("<tr><td colspan=2>Daten werden geladen", ""),
+        page("<tr><td><div class=skeleton>&nbsp;</div><td>", ""),
+        page("<tr><td>old<td>", "<progress></progress>"),
+        page("<tr><td>old<td>", spinner),
+        page("", "Please wait..."),
+    ];
+    let fill = "rows.innerHTML = '<tr><td>1<td>a<tr><td>2<td>b'; sign.remove()";
+    for html in &loading {
+        browser.show(html);
+        browser.fails("table", json!({"timeoutSeconds": 0}), "timeout 408", "still loading");
+        browser.evaluate(&format!("setTimeout(() => {{ {fill} }}, 500)"));
+        assert_eq!(numbers(&browser.call("table", json!({}))), "12", "{html}");
+    }
+    let request = format!("<script>fetch('/slow/0').then(() => {{ {fill} }})</script>");
+    browser.show(&(page("", "") + &request));
+    assert_eq!(numbers(&browser.call("table", json!({}))), "12");
+
+    let finished = [
+        (page("", ""), 0),
+        (page("<tr><td colspan=2>No results", "<p hidden>Loading…"), 0),
+        (page("<tr><td colspan=2>Loading dock<tr><td>Processing<td><tr><td>job<td><progress></progress>", ""), 2),
+    ];
+    for (html, count) in finished {
+        browser.show(&html);
+        let table = browser.call("table", json!({"timeoutSeconds": 0}));
+        assert_eq!((&table["count"], &table["more"]), (&json!(count), &json!(false)), "{html}");
+    }
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn one_page_of_several_has_more() {
+    let mut browser = Browser::start();
+    let cases = [
+        ("aria-rowcount=51", "", true),
+        ("", "<a href=/page/9>Next ›</a>", true),
+        ("", "<p><button>Previous</button> 3 <button disabled>Next</button>", true),
+        ("", "<button>Load more</button>", true),
+        ("aria-rowcount=2", "<p><button disabled>Previous</button> 1 <button disabled>Next</button>", false),
+        ("", "<p><button>Back</button><button>Next</button>", false),
+    ];
+    for (attribute, below, more) in cases {
+        browser.show(&format!("<table {attribute}><tr><th>N<tr><td>1</table>{below}"));
+        assert_eq!(browser.call("table", json!({}))["more"], more, "{attribute} {below}");
+    }
+    browser.show("<table><tr><th>N<tr><td>1</table><a href=/page/9>Next</a>");
+    assert_eq!(browser.call("table", json!({"next": "#misspelled"}))["more"], true);
 }

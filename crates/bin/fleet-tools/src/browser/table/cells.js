@@ -1,6 +1,8 @@
 // Reads the cells of a row. A field in a cell stands for its value.
 
-import { is, isVisible, normalized, textOf } from "../find.js";
+import { childrenOf, drawnNodesOf, is, isVisible } from "../script/dom.js";
+import { ownLabelsOf } from "../script/labels.js";
+import { normalized, textOf } from "../script/text.js";
 
 /**
  * @typedef {object} Cell
@@ -30,7 +32,7 @@ export const numberIn = (element, name) => {
  * @type {(row: Element) => Element[]}
  */
 export const cellsIn = (row) =>
-  [...row.children].flatMap((child) => {
+  childrenOf(row).flatMap((child) => {
     if (!is(child, CELL) || (is(child, HEADER) && child.querySelector(HEADER))) return cellsIn(child);
     return child.checkVisibility() ? [child] : [];
   });
@@ -46,7 +48,7 @@ export const isColumnHeader = (cell) => is(cell, HEADER);
 export function readCell(element, isHead) {
   const native = element instanceof HTMLTableCellElement ? element : null;
   const isHeader = is(element, `th, ${HEADER}`);
-  const text = isHead ? `${groupsOf(element)} ${contentOf(element, () => "")}` : valueOfCell(element);
+  const text = isHead ? `${groupsOf(element)} ${textWithFields(element, () => "")}` : valueOfCell(element);
   return {
     text: normalized(text),
     rows: Math.max(numberIn(element, "aria-rowspan") ?? native?.rowSpan ?? 1, 0),
@@ -73,17 +75,14 @@ function groupsOf(header) {
  * @param {Element} cell
  */
 function valueOfCell(cell) {
-  const ticks = fieldsIn(cell).filter((field) => is(field, TICK) && [field, ...labelsOfTick(field)].some(isVisible));
-  const text = contentOf(cell, valueOfField);
+  const ticks = fieldsIn(cell).filter((field) => is(field, TICK) && [field, ...ownLabelsOf(field)].some(isVisible));
+  const text = textWithFields(cell, valueOfField);
   if (!ticks.length) return text;
   if (!normalized(text)) return ticks.map(isTicked).join(", ");
   if (ticks.length === 1) return text;
-  const labels = ticks.map((tick) => normalized(textOf(labelsOfTick(tick)[0] ?? tick) || tick.nextSibling?.textContent));
+  const labels = ticks.map((tick) => normalized(textOf(ownLabelsOf(tick)[0] ?? tick) || tick.nextSibling?.textContent));
   return labels.every(Boolean) ? labels.filter((_, position) => isTicked(ticks[position])).join(", ") : text;
 }
-
-/** @param {Element} tick */
-const labelsOfTick = (tick) => (tick instanceof HTMLInputElement ? [...(tick.labels ?? [])] : []);
 
 /** @param {Element} tick */
 const isTicked = (tick) => is(tick, ":checked, :not(input)[aria-checked=true]");
@@ -95,18 +94,8 @@ function valueOfField(field) {
   return /** @type {HTMLInputElement} */ (field).value;
 }
 
-/**
- * The nodes that an element shows.
- * @param {Element} element
- */
-function shownIn(element) {
-  const assigned = element instanceof HTMLSlotElement ? element.assignedNodes() : [];
-  return assigned.length ? assigned : [...(element.shadowRoot ?? element).childNodes];
-}
-
 /** @type {(element: Element) => Element[]} */
-const fieldsIn = (element) =>
-  shownIn(element).flatMap((node) => (node instanceof Element ? (is(node, FIELD) ? [node] : fieldsIn(node)) : []));
+const fieldsIn = (element) => childrenOf(element).flatMap((child) => (is(child, FIELD) ? [child] : fieldsIn(child)));
 
 /**
  * The text of an element, with the results of `read` in the places of its fields.
@@ -114,14 +103,14 @@ const fieldsIn = (element) =>
  * @param {(field: Element) => string} read
  * @returns {string}
  */
-function contentOf(element, read) {
+function textWithFields(element, read) {
   if (!fieldsIn(element).length) return textOf(element);
-  const parts = shownIn(element).map((node) => {
+  const parts = drawnNodesOf(element).map((node) => {
     if (!(node instanceof Element)) return node instanceof Text ? node.data : "";
     if (is(node, "input, select, textarea")) return ` ${read(node)} `;
     const { display } = getComputedStyle(node);
     if (display === "none") return "";
-    return display === "inline" ? contentOf(node, read) : ` ${contentOf(node, read)} `;
+    return display === "inline" ? textWithFields(node, read) : ` ${textWithFields(node, read)} `;
   });
   return parts.join("");
 }

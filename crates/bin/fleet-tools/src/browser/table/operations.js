@@ -1,7 +1,8 @@
 // The operations of `table.rs`. A scan takes many frames, so it runs in the background while the tool asks for its result.
 
-import { Problem, findBest, isVisible } from "../find.js";
+import { Problem, findBest } from "../find.js";
 import { OPERATIONS, chosen, problem } from "../operations.js";
+import { isVisible } from "../script/dom.js";
 import { tableAt } from "./parts.js";
 import { Scan } from "./scan.js";
 import { isUsable } from "./signs.js";

@@ -1,6 +1,6 @@
 // Finds the elements that make up a table. Pages often fix a header by giving it a table of its own.
 
-import { byCss, is, isVisible } from "../find.js";
+import { byCss, childrenOf, is, isVisible } from "../script/dom.js";
 import { cellsIn } from "./cells.js";
 
 const GRID = "[role=table], [role=grid], [role=treegrid]";
@@ -37,7 +37,7 @@ export function rowsIn(table) {
   if (table instanceof HTMLTableElement && table.rows.length) return [...table.rows];
   /** @type {(element: Element) => Element[]} */
   const below = (element) =>
-    [...element.children, ...(element.shadowRoot?.children ?? [])].flatMap((child) => {
+    childrenOf(element).flatMap((child) => {
       if (is(child, ROW)) return [child];
       return is(child, GRID) && !is(child, "table") ? [] : below(child);
     });

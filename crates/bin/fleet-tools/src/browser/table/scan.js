@@ -102,10 +102,11 @@ export class Scan {
     const last = this.watch.view();
     const body = this.#rows;
     const [top, bottom] = [first.top, isCut ? [] : band.bottom].map((pinned) => withoutCopies(pinned, body));
+    const data = [...top, ...body, ...bottom];
     const mayLackValues = (this.#isVirtual || last.rowCount === -1) && body.some(isBlankRow);
     return {
-      head: first.head.map((row) => row.cells),
-      body: [...top, ...body, ...bottom].map((row) => row.cells),
+      rows: [...first.head, ...data].map(({ cells }, position) => ({ cells, isHead: position < first.head.length })),
+      shown: data.length,
       announced: Math.max((last.rowCount ?? 0) - first.head.length - last.foot.length, 0),
       isPart: isCut || mayLackValues,
       hasPrevious,
@@ -133,10 +134,9 @@ export class Scan {
       if (!visible.length && !vertical.isOwn) vertical.scrollTo(distance);
     }
     return this.#look((next) => {
-      const { start, size, isOwn } = next.vertical;
+      const { size, isOwn } = next.vertical;
       const [line] = next.body;
-      const above = [...next.head, ...next.top].map((one) => one.bottom);
-      const edge = Math.max(isOwn ? start : next.table.getBoundingClientRect().top, ...above);
+      const edge = isOwn ? next.start : Math.max(next.table.getBoundingClientRect().top, next.start);
       const room = line ? line.top - edge : 0;
       const state = "the table does not draw its first rows";
       if (isOwn && room > size) return [{ state }];
@@ -157,7 +157,7 @@ export class Scan {
     const { vertical } = view;
     this.#length = Math.max(this.#length, view.end - vertical.start + vertical.position);
     // Two known rows stay visible below the header, to confirm the overlap.
-    const covered = Math.max(0, ...[...view.head, ...view.top].map((line) => line.bottom - vertical.start));
+    const covered = view.start - vertical.start;
     const anchor = this.#rows[Math.max(count - 2, 0)].offset;
     const wanted = Math.max(anchor - Math.min(covered, vertical.size / 2), last.offset - vertical.size / 2);
     const position = wanted > vertical.position + 1 ? wanted : last.offset;

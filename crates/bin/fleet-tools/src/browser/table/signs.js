@@ -1,8 +1,9 @@
 // Recognizes how pages show that a table is not whole: rows that are still loading, and links to other pages.
 
-import { is, nameOf, normalized } from "../find.js";
+import { is, lineageOf } from "../script/dom.js";
+import { nameOf } from "../script/names.js";
+import { normalized } from "../script/text.js";
 import { ROW, TABLE } from "./parts.js";
-import { pathOf } from "./viewport.js";
 
 /** @typedef {import("./view.js").View} View */
 /** @typedef {import("./view.js").Line} Line */
@@ -169,7 +170,7 @@ export function pagerOf(view) {
  * @type {(control: Element, view: View) => boolean}
  */
 function isInPager(control, view) {
-  const around = pathOf(control).slice(0, 4);
+  const around = lineageOf(control).slice(0, 4);
   const own = around.filter((one) => !one.contains(view.table));
   return own.some((one) => is(one, "a, nav, [class*=pagin i], [class*=pager i]") || /\d/.test(one.textContent));
 }

@@ -3,7 +3,8 @@
 // A grid may draw one row as several elements, such as one for its pinned columns and one for the others, and may
 // keep its elements in any order. A line joins the elements that are shown side by side.
 
-import { is } from "../find.js";
+import { is, lineageOf } from "../script/dom.js";
+import { textOf } from "../script/text.js";
 import { cellsIn, isColumnHeader, numberIn, readCell } from "./cells.js";
 import { rowsIn } from "./parts.js";
 import { Viewport, overflows, pathOf } from "./viewport.js";
@@ -98,7 +99,9 @@ export class View {
     const joined = (band) => (this.isPlain ? linesOf(band) : join(linesOf(band)));
     this.head = joined("head");
     this.top = joined("top");
-    this.body = this.isPlain ? joined("body") : withoutStrays(joined("body"), this.vertical);
+    /** Where the rows begin that the header and the pinned rows do not cover. */
+    this.start = Math.max(this.vertical.start, ...[...this.head, ...this.top].map((line) => line.bottom));
+    this.body = this.isPlain ? joined("body") : withoutStrays(joined("body"), this.start + 1, this.vertical.end);
     this.bottom = joined("bottom");
     this.foot = joined("foot");
     /** The lines of the body that are in the viewport. */
@@ -130,12 +133,12 @@ export class View {
   #dataLines(rows) {
     if (this.isPlain) return rows.map((row) => new Line(row, "body"));
     const { element: scroller, start, end, isOwn } = this.vertical;
-    const isInside = isOwn && !pathOf(this.table).slice(1).includes(scroller);
+    const isInside = isOwn && !lineageOf(this.table).slice(1).includes(scroller);
     let hasBody = false;
     return rows.map((row) => {
       const line = new Line(row, "body");
       const path = pathOf(cellsIn(row)[0] ?? row, this.table);
-      const inner = path.includes(scroller) ? path.slice(0, path.indexOf(scroller)) : path;
+      const inner = path.includes(scroller) ? pathOf(path[0], scroller) : path;
       const sticky = inner.map((one) => getComputedStyle(one)).filter((style) => style.position === "sticky");
       // Pinned columns may be outside of the viewport too, but a script scrolls them with it.
       const isOutside = isInside && scroller !== this.table && !path.includes(scroller);
@@ -194,11 +197,8 @@ function isHeadRow(row, previous) {
   if (cells.some(isColumnHeader)) return cells.every((cell) => isColumnHeader(cell) || !cell.textContent.trim());
   const group = row.parentElement;
   const isBelowNames = previous?.parentElement === group && row === group?.lastElementChild;
-  return isBelowNames && isPlacedFreely(row) && !cells.some((cell) => normalizedText(cell));
+  return isBelowNames && isPlacedFreely(row) && !cells.some((cell) => textOf(cell).trim());
 }
-
-/** @param {Element} cell */
-const normalizedText = (cell) => (cell instanceof HTMLElement ? cell.innerText.trim() : "");
 
 /**
  * Sorts the lines of one band, and joins those that are parts of one row.
@@ -218,9 +218,9 @@ function join(parts) {
 
 /**
  * A virtual grid keeps the row that has the focus, however far from the viewport it is.
- * @type {(lines: Line[], viewport: Viewport) => Line[]}
+ * @type {(lines: Line[], start: number, end: number) => Line[]}
  */
-function withoutStrays(lines, { start, end }) {
+function withoutStrays(lines, start, end) {
   /** @param {number} position */
   const followsGap = (position) => {
     const [previous, line] = [lines[position - 1], lines[position]];

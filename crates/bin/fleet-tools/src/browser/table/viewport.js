@@ -1,5 +1,7 @@
 // Finds and moves the element that scrolls a table along one axis.
 
+import { lineageOf } from "../script/dom.js";
+
 /** An element that overflows by fewer pixels hides no cell. */
 const OVERFLOW_MIN = 8;
 
@@ -11,21 +13,13 @@ const AXES = /** @type {const} */ ({
 
 /** @typedef {keyof typeof AXES} Axis */
 
-/** @type {(element: Element) => Element | null} */
-const parentOf = (element) =>
-  element.assignedSlot ??
-  element.parentElement ??
-  (element.parentNode instanceof ShadowRoot ? element.parentNode.host : null);
-
 /**
  * The element and its ancestors, up to but without `end`.
- * @param {Element} element
- * @param {Element} [end]
+ * @type {(element: Element, end: Element) => Element[]}
  */
 export function pathOf(element, end) {
-  const path = [];
-  for (let one = /** @type {Element | null} */ (element); one && one !== end; one = parentOf(one)) path.push(one);
-  return path;
+  const lineage = lineageOf(element);
+  return lineage.includes(end) ? lineage.slice(0, lineage.indexOf(end)) : lineage;
 }
 
 /** @type {(element: Element, axis: Axis) => boolean} */
@@ -41,10 +35,10 @@ export class Viewport {
    */
   constructor(table, containers, axis) {
     this.names = AXES[axis];
-    const around = [...new Set([...containers, table].flatMap((one) => pathOf(one)))].filter(
+    const around = [...new Set([...containers, table].flatMap(lineageOf))].filter(
       (one) => one !== pageScroller() && one !== document.documentElement && overflows(one, axis),
     );
-    const outside = new Set(pathOf(table).slice(1));
+    const outside = new Set(lineageOf(table).slice(1));
     /** @type {(one: Element, values: string[]) => boolean} */
     const has = (one, values) => values.includes(getComputedStyle(one)[this.names.overflow]);
     // The overflow of the body belongs to the page, unless the root element has its own.
@@ -79,7 +73,7 @@ export class Viewport {
  * @param {Element[]} elements
  */
 export function rememberPositions(elements) {
-  const all = [...new Set(elements.flatMap((element) => pathOf(element)))];
+  const all = [...new Set(elements.flatMap(lineageOf))];
   const positions = all.map((element) => ({ element, left: element.scrollLeft, top: element.scrollTop }));
   return () => positions.forEach(({ element, left, top }) => element.scrollTo({ left, top, behavior: "instant" }));
 }
