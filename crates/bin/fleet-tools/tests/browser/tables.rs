@@ -103,6 +103,8 @@ fn header_and_body_may_be_separate_tables() {
         assert_eq!(browser.call("table", arguments)["rows"], json!([{"N": "1", "M": "a"}, {"N": "2", "M": "b"}]));
     }
     assert_eq!(browser.call("table", json!({"css": "#body", "header": false}))["count"], 2);
+    browser.show(&format!("<table><tr><th>Title</table><table id=own><tr><td>N<td>M{body}"));
+    assert_eq!(numbers(&browser.call("table", json!({"css": "#own"}))), "12");
     // An empty table does not take the rows of its neighbor.
     for neighbor in ["<table><tr><th>N<th>M", "<div><b>Closed</b><table>", "<p>Closed</p><table>"] {
         browser.show(&format!("{head}{neighbor}{body}"));
@@ -140,8 +142,8 @@ fn late_rows_are_awaited_and_empty_tables_succeed() {
         page("<tr><td colspan=2>Loading…", ""),
         page("<tr><td colspan=2>Daten werden geladen", ""),
         page("<tr><td><div class=skeleton>&nbsp;</div><td>", ""),
-        page("<tr><td>old<td>", "<progress></progress>"),
-        page("<tr><td>old<td>", spinner),
+        page("<tr><td>old<td>", "<progress style='position: absolute; top: 30px'></progress>"),
+        page("", spinner),
         page("", "Please wait..."),
     ];
     let fill = "rows.innerHTML = '<tr><td>1<td>a<tr><td>2<td>b'; sign.remove()";
@@ -155,7 +157,12 @@ fn late_rows_are_awaited_and_empty_tables_succeed() {
     browser.show(&(page("", "") + &request));
     assert_eq!(numbers(&browser.call("table", json!({}))), "12");
 
+    // A sign below rows may belong to something else, so it only casts doubt.
+    browser.show(&page("<tr><td>1<td>a", "Loading…"));
+    assert_eq!(browser.call("table", json!({"timeoutSeconds": 1}))["more"], true);
+
     let finished = [
+        (format!("<div hidden>{}</div>No results", page("", "")), 0),
         (page("", ""), 0),
         (page("<tr><td colspan=2>No results", "<p hidden>Loading…"), 0),
         (page("<tr><td colspan=2>Loading dock<tr><td>Processing<td><tr><td>job<td><progress></progress>", ""), 2),

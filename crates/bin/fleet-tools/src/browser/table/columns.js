@@ -1,10 +1,12 @@
 // Reads all columns of the rows in a viewport. A grid may draw only the columns that are near the viewport.
 
+import { numberIn } from "./cells.js";
 import { distinct, isSamePlace } from "./stitch.js";
 import { pathOf } from "./viewport.js";
 
 /** @typedef {import("./stitch.js").Row} Row */
 /** @typedef {import("./view.js").Line} Line */
+/** @typedef {import("./view.js").ShownCell} ShownCell */
 /** @typedef {import("./view.js").View} View */
 /** @typedef {Record<"head" | "top" | "body" | "bottom", Row[]>} Band The rows at one vertical position. */
 
@@ -14,6 +16,7 @@ const HOLE_MIN = 30;
 const BORDER_MAX = 3;
 /** Puts the columns that are pinned to the far side after all others. */
 const FAR = 1e9;
+const LACKS_COLUMNS = "the table does not draw all of its columns";
 
 export class Columns {
   /**
@@ -23,6 +26,8 @@ export class Columns {
   #isVirtual;
   /** @type {number[]} */
   #places = [];
+  /** Whether the grid has left a part of the viewport without cells, or announces further columns. */
+  mayLack = false;
 
   /** @param {import("./watch.js").Watch} watch */
   constructor(watch) {
@@ -36,10 +41,19 @@ export class Columns {
    */
   async read(view) {
     const { total, size, isOwn } = view.horizontal;
-    const mayOmit = isOwn && total > size + HOLE_MIN && view.visible.length > 0;
-    if (mayOmit) this.#isVirtual ??= !view.visible.some((line) => isWhole(line, view));
-    if (!mayOmit || !this.#isVirtual) return bandOf(view, () => null);
+    const mayOmit = isOwn && total > size + HOLE_MIN && view.visible.some((line) => line.cells.length > 1);
+    const omits = () => mayOmit && !view.visible.some((line) => isWhole(line, view));
+    if (mayOmit && this.#isVirtual === undefined) {
+      this.#isVirtual = omits() || (await this.#changesWhenScrolled(view));
+      view = await this.watch.until(() => []);
+    }
+    if (mayOmit && this.#isVirtual) return this.#sweep(view);
+    this.mayLack ||= omits();
+    return bandOf(view, (line) => line.cells);
+  }
 
+  /** @param {View} view */
+  async #sweep(view) {
     // Each sweep begins at the side at which the previous one has ended.
     const stops = stopsOf(view);
     if (view.horizontal.isAtEnd) stops.reverse();
@@ -47,43 +61,68 @@ export class Columns {
     let all;
     for (const stop of stops) {
       if (Math.abs(view.horizontal.position - stop) > 1 || !all) view = await this.#show(view, stop);
-      const seen = bandOf(view, (cell) => this.#known(placeOf(cell, view)));
+      this.mayLack ||= view.visible.every((line) => hasHole(line, view));
+      const seen = bandOf(view, (line) => this.#measured(line, view));
       const partial = view.body.map((line) => hasHole(line, view) && !view.visible.includes(line));
       const from = view.body.indexOf(view.visible[0]);
       const end = partial.indexOf(true, from);
       seen.body = seen.body.slice(partial.lastIndexOf(true, from) + 1, end < 0 ? undefined : end);
       all = all ? combine(all, seen) : seen;
     }
+    this.mayLack ||= this.#places.length < (numberIn(view.table, "aria-colcount") ?? 0);
     return /** @type {Band} */ (all);
   }
 
   /**
-   * The cells of a column may differ by the width of a border.
-   * @param {number} place
+   * Whether the header has other names at the other side. Blank cells may hold the room of omitted columns, so a row
+   * that reaches from side to side is no proof.
+   * @param {View} view
    */
-  #known(place) {
-    const known = this.#places.find((one) => Math.abs(one - place) <= BORDER_MAX);
-    if (known === undefined) this.#places.push(place);
-    return known ?? place;
+  async #changesWhenScrolled(view) {
+    const { horizontal } = view;
+    const namesOf = (/** @type {View} */ one) => one.head.flatMap((line) => line.cells.map((cell) => cell.text)).join();
+    const before = namesOf(view);
+    horizontal.scrollTo(horizontal.position < (horizontal.total - horizontal.size) / 2 ? horizontal.total : 0);
+    const doubt = { state: LACKS_COLUMNS, patienceMs: 100 };
+    const after = namesOf(await this.watch.until((next) => [namesOf(next) === before && doubt]));
+    horizontal.scrollTo(horizontal.position);
+    return after !== before;
+  }
+
+  /**
+   * The cells of a line with their places. A blank cell outside of the viewport may only hold the room of others.
+   * @type {(line: Line, view: View) => ShownCell[]}
+   */
+  #measured(line, view) {
+    const cells = line.cells.filter(({ text, element }) => {
+      const { left, right, width } = element.getBoundingClientRect();
+      return text || (width > BORDER_MAX && right > view.horizontal.start + 1 && left < view.horizontal.end - 1);
+    });
+    return cells.map((cell) => {
+      const place = placeOf(cell.element, view);
+      // The cells of a column may differ by the width of a border.
+      const known = this.#places.find((one) => Math.abs(one - place) <= BORDER_MAX);
+      if (known === undefined) this.#places.push(place);
+      return { ...cell, place: known ?? place };
+    });
   }
 
   /** @type {(view: View, position: number) => Promise<View>} */
   #show(view, position) {
     view.horizontal.scrollTo(position);
-    const state = "the table does not draw all of its columns";
     return this.watch.until((next) => {
       const lines = [...next.head.slice(-1), ...next.visible].filter((line) => line.cells.length > 1);
       const holes = lines.filter((line) => hasHole(line, next)).length;
-      return [holes > 0 && { state, patienceMs: holes > lines.length / 2 ? 2_000 : 300 }];
+      return [holes > 0 && { state: LACKS_COLUMNS, patienceMs: holes > lines.length / 2 ? 2_000 : 300 }];
     });
   }
 }
 
-/** @type {(view: View, measure: (cell: Element) => number | null) => Band} */
-function bandOf(view, measure) {
+/** @type {(view: View, cellsOf: (line: Line) => ShownCell[]) => Band} */
+function bandOf(view, cellsOf) {
   /** @type {(line: Line) => Row} */
   const rowOf = (line) => {
-    const cells = line.cells.map(({ element, ...cell }) => ({ ...cell, place: measure(element) ?? cell.place }));
+    const cells = cellsOf(line).map(({ text, rows, columns, isHeader, place }) => ({ text, rows, columns, isHeader, place }));
     return { cells: distinct(cells), index: line.index, offset: view.offsetOf(line), element: line.rows[0] };
   };
   const [head, top, body, bottom] = BANDS.map((band) => view[band].map(rowOf));
@@ -114,7 +153,9 @@ function isPinned(cell, { table, horizontal }) {
     ({ position, left, right }, level) =>
       position === "sticky" && (left !== "auto" || right !== "auto") && inner[level].scrollWidth < horizontal.size,
   );
-  return sticks || ![...path, table].some((one) => one.scrollWidth > horizontal.total - HOLE_MIN);
+  // A script may scroll a header that is outside of the viewport.
+  const follows = path.some((one) => one.scrollWidth > horizontal.total - HOLE_MIN);
+  return sticks || !(follows || horizontal.element.contains(cell));
 }
 
 /**
@@ -147,12 +188,16 @@ function stopsOf(view) {
  * @type {(line: Line, view: View) => boolean}
  */
 function isWhole(line, view) {
-  const { start, end, sign, position, total } = view.horizontal;
-  const from = sign > 0 ? start - position : end + position - total;
+  const { element: scroller, start, end, sign, position, total } = view.horizontal;
   const boxes = line.cells.map(({ element }) => element.getBoundingClientRect());
-  const inside = line.cells.filter(({ element }) => view.horizontal.element.contains(element));
-  const width = inside.reduce((sum, { element }) => sum + element.getBoundingClientRect().width, 0);
-  return line.cells.length > 1 && (width > total - HOLE_MIN || covers(boxes, from, from + total));
+  // The browser makes a plain table as wide as its cells, whatever margins it has.
+  const isAround = view.isPlain && scroller.contains(view.table) && !view.table.hasAttribute("aria-colcount");
+  const padding = parseFloat(getComputedStyle(scroller).paddingLeft);
+  const from = (sign > 0 ? start - position : end + position - total) + padding;
+  // Pinned cells have left their places, so only their widths count.
+  const inside = boxes.filter((_, number) => scroller.contains(line.cells[number].element));
+  const width = inside.reduce((sum, box) => sum + box.width, 2 * padding);
+  return line.cells.length > 1 && (isAround || width > total - HOLE_MIN || covers(boxes, from, from + total - 2 * padding));
 }
 
 /** @type {(line: Line, view: View) => boolean} */

@@ -3,9 +3,9 @@
 import { Problem, findBest } from "../find.js";
 import { OPERATIONS, chosen, problem } from "../operations.js";
 import { isVisible } from "../script/dom.js";
+import { isUsable } from "./pager.js";
 import { tableAt } from "./parts.js";
 import { Scan } from "./scan.js";
-import { isUsable } from "./signs.js";
 
 /** @typedef {{scan: Scan, outcome?: {table: object} | {error: {problem?: string, message: string}}}} Job */
 

@@ -1,7 +1,7 @@
 // Finds the elements that make up a table. Pages often fix a header by giving it a table of its own.
 
 import { byCss, childrenOf, is, isVisible } from "../script/dom.js";
-import { cellsIn } from "./cells.js";
+import { cellsIn, readCell } from "./cells.js";
 
 const GRID = "[role=table], [role=grid], [role=treegrid]";
 export const TABLE = `table, ${GRID}`;
@@ -66,11 +66,22 @@ function isPair(head, body) {
   const names = shownRows(head);
   if (!names.length || !names.every(isHeader)) return false;
   const [first] = shownRows(body);
-  if (first && isHeader(first)) return false;
+  if (first && (isHeader(first) || !hasSameColumns(names[0], first))) return false;
   // The body may be scrolled, so the box that counts is that of its outermost wrapper.
   let wrapper = body;
   while (wrapper.parentElement && !wrapper.parentElement.contains(head)) wrapper = wrapper.parentElement;
   const [above, below] = [head.getBoundingClientRect(), wrapper.getBoundingClientRect()];
   const hasTitle = !wrapper.textContent.trim().startsWith(body.textContent.trim().slice(0, 100));
   return Math.abs(below.top - above.bottom) <= GAP_MAX && below.left < above.right && !hasTitle;
+}
+
+/**
+ * A header may have one more cell, above the scroll bar. A notice in the body spans any number of columns.
+ * @type {(names: Element, row: Element) => boolean}
+ */
+function hasSameColumns(names, row) {
+  const [above, below] = [names, row].map((one) => cellsIn(one).map((cell) => readCell(cell, true)));
+  const [wide, own] = [above, below].map((cells) => cells.reduce((sum, cell) => sum + cell.columns, 0));
+  if (above.length === 1 || below.length === 1) return below.length === 1 && (above.length > 1) === (own > 1);
+  return wide === own || (wide === own + 1 && !above.at(-1)?.text);
 }

@@ -5,11 +5,14 @@
 
 import { Problem } from "../find.js";
 import { Columns } from "./columns.js";
-import { pagerOf } from "./signs.js";
+import { endsWithDots, lacksValues, loadingSignOf } from "./loading.js";
+import { pagerOf } from "./pager.js";
+import { ROW, rowsIn } from "./parts.js";
 import { isBlankRow, stitch } from "./stitch.js";
-import { rememberPositions } from "./viewport.js";
-import { Watch } from "./watch.js";
+import { overflows, rememberPositions } from "./viewport.js";
+import { LOADING_DOUBT, Watch } from "./watch.js";
 
+/** @typedef {import("./columns.js").Band} Band */
 /** @typedef {import("./stitch.js").Row} Row */
 /** @typedef {import("./view.js").View} View */
 /** @typedef {import("./watch.js").Doubt} Doubt */
@@ -53,14 +56,12 @@ export class Scan {
 
   async run() {
     const { containers, table } = this.watch.view();
-    const restore = rememberPositions([...containers, table]);
-    /** @type {(() => void)[]} */
-    const restorers = [restore];
+    const restorers = [rememberPositions([...containers, table])];
     try {
       const view = await this.#awaitRows();
       // A table that was empty had no viewport.
       restorers.unshift(rememberPositions(view.containers));
-      return await this.#read(view);
+      return await this.#read(await this.#goToStart(view));
     } finally {
       this.watch.close();
       restorers.forEach((one) => one());
@@ -73,45 +74,52 @@ export class Scan {
     return this.watch.until((view) => {
       const count = view.body.length;
       const isEmpty = !view.body.some((line) => isData(line.cells, view));
-      const expectsRows = this.watch.isPageLoading || (view.rowCount ?? 0) > view.head.length + count + 1;
+      const isAnnounced = (view.rowCount ?? 0) > view.head.length + count + 1;
+      const isLikely = this.watch.isPageLoading || isAnnounced || hasHiddenRows(view) || endsWithDots(view);
+      const hasSign = loadingSignOf(view) === "beside";
       return [
+        hasSign && (isEmpty ? LOADING_DOUBT : { ...LOADING_DOUBT, patienceMs: PATIENCE_MS.likely }),
         { state: `the number of rows is still changing: it is ${count}`, patienceMs: PATIENCE_MS.steps },
-        isEmpty && { state: "the table has no rows", patienceMs: PATIENCE_MS[expectsRows ? "likely" : "possible"] },
+        isEmpty && { state: "the table has no rows", patienceMs: PATIENCE_MS[isLikely ? "likely" : "possible"] },
       ];
     });
   }
 
-  /** @param {View} initial */
-  async #read(initial) {
-    let view = await this.#goToStart(initial);
-    const first = await this.columns.read(view);
+  /** @param {View} view */
+  async #read(view) {
     // A pager may follow the scroll position.
     const { hasPrevious } = pagerOf(view);
-    let band = first;
-    let isCut = false;
-    for (;;) {
-      const before = this.#rows.length;
-      if (!stitch(this.#rows, band.body)) throw new Problem("waiting", "the rows are changing while they are read");
-      this.#isVirtual ||= this.#rows.length > band.body.length;
-      isCut = this.#hasEnough(view);
-      const isOver = this.#rows.length === 0 || (before === 0 && isAllVisible(view));
-      const next = isCut || isOver ? null : await this.#advance(view, this.#rows.length > before);
-      if (!next) break;
-      [view, band] = [next, await this.columns.read(next)];
-    }
-    const last = this.watch.view();
-    const body = this.#rows;
-    const [top, bottom] = [first.top, isCut ? [] : band.bottom].map((pinned) => withoutCopies(pinned, body));
-    const data = [...top, ...body, ...bottom];
-    const mayLackValues = (this.#isVirtual || last.rowCount === -1) && body.some(isBlankRow);
+    const first = await this.columns.read(view);
+    const { band, isCut } = await this.#collect(view, first);
+    const [last, body] = [this.watch.view(), this.#rows];
+    const data = [...withoutCopies(first.top, body), ...body, ...withoutCopies(isCut ? [] : band.bottom, body)];
+    const mayLackValues = this.columns.mayLack || ((this.#isVirtual || last.rowCount === -1) && body.some(isBlankRow));
+    const mayLackRows = mayBeLoading(last) || hasHiddenRows(last) || hasForeignScrollBar(last);
     return {
       rows: [...first.head, ...data].map(({ cells }, position) => ({ cells, isHead: position < first.head.length })),
       shown: data.length,
       announced: Math.max((last.rowCount ?? 0) - first.head.length - last.foot.length, 0),
-      isPart: isCut || mayLackValues,
+      isPart: isCut || mayLackValues || mayLackRows,
       hasPrevious,
       hasNext: pagerOf(last).hasNext,
     };
+  }
+
+  /**
+   * Adds the rows of this view and of all later ones. Returns the last band, and whether rows remain.
+   * @type {(view: View, band: Band) => Promise<{band: Band, isCut: boolean}>}
+   */
+  async #collect(view, band) {
+    for (;;) {
+      const [before, seen] = [this.#rows.length, withoutUnloaded(band.body, view)];
+      if (!stitch(this.#rows, seen)) throw new Problem("waiting", "the rows are changing while they are read");
+      this.#isVirtual ||= this.#rows.length > seen.length;
+      const isCut = this.#hasEnough(view);
+      const isOver = this.#rows.length === 0 || (before === 0 && isAllVisible(view));
+      const next = isCut || isOver ? null : await this.#advance(view, this.#rows.length > before);
+      if (!next) return { band, isCut };
+      [view, band] = [next, await this.columns.read(next)];
+    }
   }
 
   /** @param {View} view */
@@ -194,7 +202,7 @@ export class Scan {
     if (room > view.vertical.size) return { state };
     const shown = view.head.length + view.top.length + this.#rows.length + view.bottom.length + view.foot.length;
     if (room < line.height && (shown === view.rowCount || this.watch.options.hasPages)) return false;
-    const isLikely = this.#hasGrown || (this.#isVirtual && room > 2 * line.height);
+    const isLikely = this.#hasGrown || mayBeLoading(view) || (this.#isVirtual && room > 2 * line.height);
     const patienceMs = PATIENCE_MS[isLikely ? "likely" : "possible"];
     return { state: `the table may have more than the ${this.#rows.length} rows that were read`, patienceMs };
   }
@@ -243,6 +251,30 @@ function isAllVisible({ table, vertical, end }) {
 function gapIn({ body, isPlain }) {
   const hasGap = !isPlain && body.some((line, position) => body[position - 1]?.hasGapTo(line));
   return hasGap && { state: "the table has a gap between its rows", patienceMs: PATIENCE_MS.possible };
+}
+
+/**
+ * Ends the rows before the first one below the viewport that lacks its values. A later step will show it.
+ * @type {(rows: Row[], view: View) => Row[]}
+ */
+function withoutUnloaded(rows, { vertical }) {
+  const end = rows.findIndex((row) => row.offset >= vertical.position + vertical.size && lacksValues(row.cells));
+  return end > 0 ? rows.slice(0, end) : rows;
+}
+
+/** @param {View} view */
+const mayBeLoading = (view) => loadingSignOf(view) !== null || endsWithDots(view);
+
+/** @param {View} view */
+const hasHiddenRows = ({ table }) => !table.checkVisibility() && rowsIn(table).length > 1;
+
+/**
+ * Whether the grid has a scroll bar that is not around its rows. A script then replaces the rows, out of reach of a scan.
+ * @param {View} view
+ */
+function hasForeignScrollBar({ table, vertical, isPlain }) {
+  const scrolls = (/** @type {Element} */ one) => overflows(one, "y") && /auto|scroll/.test(getComputedStyle(one).overflowY);
+  return !isPlain && !vertical.isOwn && [...table.querySelectorAll("*")].some((one) => scrolls(one) && !one.closest(ROW));
 }
 
 /**

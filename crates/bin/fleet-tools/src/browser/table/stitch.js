@@ -24,6 +24,9 @@ export const isSamePlace = (one, other) => (one.index === null ? hasSameOffset(o
 /** @param {Row} row */
 export const isBlankRow = (row) => row.cells.every((cell) => !cell.text);
 
+/** @param {Row} row */
+const isNotice = ({ cells }) => cells.length === 1 && cells[0].columns > 1;
+
 /**
  * Continues `known` with the rows of a view that also has the last known row.
  * @param {Row[]} known
@@ -57,11 +60,11 @@ function positionOfLast(known, seen) {
 
 /**
  * Whether two readings show the same rows. Values such as prices may change, if a column that tells the rows apart
- * does not. A blank row may have been filled.
+ * does not. A blank row or a notice may have been replaced.
  * @type {(earlier: Row[], later: Row[]) => boolean}
  */
 function agree(earlier, later) {
-  const pairs = earlier.flatMap((row, position) => (isBlankRow(row) ? [] : [[row.cells, later[position].cells]]));
+  const pairs = earlier.flatMap((row, position) => (isBlankRow(row) || isNotice(row) ? [] : [[row.cells, later[position].cells]]));
   const width = pairs.reduce((most, [cells]) => Math.max(most, cells.length), 0);
   const columns = Array.from({ length: width }, (_, column) => column);
   const steady = columns.filter((column) => pairs.every(([one, other]) => one[column]?.text === other[column]?.text));
@@ -76,6 +79,8 @@ function agree(earlier, later) {
  */
 export function distinct(cells) {
   if (cells.some((cell) => cell.place === null)) return cells;
-  const byPlace = new Map(cells.map((cell) => [Number(cell.place), cell]));
+  // A grid may hide the text of a cell that a copy covers.
+  const blankFirst = cells.toSorted((one, other) => Number(Boolean(one.text)) - Number(Boolean(other.text)));
+  const byPlace = new Map(blankFirst.map((cell) => [Number(cell.place), cell]));
   return [...byPlace].sort(([one], [other]) => one - other).map(([, cell]) => cell);
 }

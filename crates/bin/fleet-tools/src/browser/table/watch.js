@@ -1,8 +1,8 @@
 // Waits until a view of a table can be trusted, and gives up at the time limit.
 
 import { Problem } from "../find.js";
+import { loadingSignOf } from "./loading.js";
 import { pairOf } from "./parts.js";
-import { isLoading } from "./signs.js";
 import { View } from "./view.js";
 
 /**
@@ -10,6 +10,8 @@ import { View } from "./view.js";
  * @property {string} state Describes the table, for the error at the time limit.
  * @property {number} [patienceMs] After this time, the state counts as final. Without it, the state must end.
  */
+
+export const LOADING_DOUBT = { state: "the table is still loading" };
 
 const PAUSE_MS = 25;
 /** The browser draws no frames for a document of another site while it is outside of the window. */
@@ -105,8 +107,7 @@ function usualDoubts(view, isChanging) {
     return playState === "running" && target && rows.has(target) && !view.isPlain;
   });
   return [
-    view.body.length + view.head.length === 0 && !view.table.checkVisibility() && { state: "the table is not visible" },
-    isLoading(view) && { state: "the table is still loading" },
+    loadingSignOf(view) === "on" && LOADING_DOUBT,
     isMoving && { state: "the rows are still moving", patienceMs: 2_000 },
     isChanging && { state: "the table is still changing", patienceMs: CHANGES_MS_MAX },
   ];
