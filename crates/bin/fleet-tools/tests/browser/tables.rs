@@ -153,7 +153,9 @@ fn late_rows_are_awaited_and_empty_tables_succeed() {
         browser.evaluate(&format!("setTimeout(() => {{ {fill} }}, 500)"));
         assert_eq!(numbers(&browser.call("table", json!({}))), "12", "{html}");
     }
-    let request = format!("<script>fetch('/slow/0').then(() => {{ {fill} }})</script>");
+    // Together, these requests outlast the wait for an empty table.
+    let requests = "for (const number of [1, 2, 3, 4]) await fetch('/slow/0?' + number)";
+    let request = format!("<script type=module>{requests}; {fill}</script>");
     browser.show(&(page("", "") + &request));
     assert_eq!(numbers(&browser.call("table", json!({}))), "12");
 

@@ -122,7 +122,13 @@ export class Columns {
 function bandOf(view, cellsOf) {
   /** @type {(line: Line) => Row} */
   const rowOf = (line) => {
-    const cells = cellsOf(line).map(({ text, rows, columns, isHeader, place }) => ({ text, rows, columns, isHeader, place }));
+    const cells = cellsOf(line).map(({ text, rows, columns, isHeader, place }) => ({
+      text,
+      rows,
+      columns,
+      isHeader,
+      place,
+    }));
     return { cells: distinct(cells), index: line.index, offset: view.offsetOf(line), element: line.rows[0] };
   };
   const [head, top, body, bottom] = BANDS.map((band) => view[band].map(rowOf));
@@ -178,7 +184,10 @@ function stopsOf(view) {
   const { total, size, start, end } = view.horizontal;
   const pinned = view.visible[0].cells.filter(({ element }) => isPinned(element, view));
   const widths = pinned.map(({ element }) => element.getBoundingClientRect());
-  const covered = widths.reduce((sum, box) => sum + Math.max(Math.min(box.right, end) - Math.max(box.left, start), 0), 0);
+  const covered = widths.reduce(
+    (sum, box) => sum + Math.max(Math.min(box.right, end) - Math.max(box.left, start), 0),
+    0,
+  );
   const count = Math.ceil((total - size) / Math.max(size - covered, HOLE_MIN));
   return Array.from({ length: count + 1 }, (_, number) => Math.round((number * (total - size)) / count));
 }
@@ -197,7 +206,9 @@ function isWhole(line, view) {
   // Pinned cells have left their places, so only their widths count.
   const inside = boxes.filter((_, number) => scroller.contains(line.cells[number].element));
   const width = inside.reduce((sum, box) => sum + box.width, 2 * padding);
-  return line.cells.length > 1 && (isAround || width > total - HOLE_MIN || covers(boxes, from, from + total - 2 * padding));
+  return (
+    line.cells.length > 1 && (isAround || width > total - HOLE_MIN || covers(boxes, from, from + total - 2 * padding))
+  );
 }
 
 /** @type {(line: Line, view: View) => boolean} */

@@ -93,7 +93,9 @@ const spinning = () =>
 function noticesAround(table) {
   /** @param {Node} node */
   const filter = (node) =>
-    node instanceof Element && is(node, ROW) && table.contains(node) ? NodeFilter.FILTER_REJECT : NodeFilter.FILTER_ACCEPT;
+    node instanceof Element && is(node, ROW) && table.contains(node)
+      ? NodeFilter.FILTER_REJECT
+      : NodeFilter.FILTER_ACCEPT;
   const walker = document.createTreeWalker(table.getRootNode(), NodeFilter.SHOW_ELEMENT | NodeFilter.SHOW_TEXT, filter);
   const notices = [];
   for (let node = walker.nextNode(); node; node = walker.nextNode()) {

@@ -1,4 +1,4 @@
-// The operations of `table.rs`. A scan takes many frames, so it runs in the background while the tool asks for its result.
+// The operations of `table.rs`. A scan takes many frames, so it runs in the background while the tool polls.
 
 import { Problem, findBest } from "../find.js";
 import { OPERATIONS, chosen, problem } from "../operations.js";

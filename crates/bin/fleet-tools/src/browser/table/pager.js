@@ -10,7 +10,8 @@ import { DISTANCE_MAX, boxOf, canBeSeen, distanceOf, isInOtherTable } from "./su
 
 const CONTROL = "a[href], a[onclick], button, input:is([type=button], [type=submit]), [role=button], [role=link]";
 const MORE = /^(?:load|show|view|see) (?:\d+ )?more(?: rows| results| items| entries)?\W*$|^mehr (?:laden|anzeigen)/i;
-const NEXT = /^(?:go to )?(?:next|weiter|nächste|suivante?|siguiente|próxim[ao]|volgende)(?: page| seite)?\W*$|^[›»>→]$/i;
+const NEXT =
+  /^(?:go to )?(?:next|weiter|nächste|suivante?|siguiente|próxim[ao]|volgende)(?: page| seite)?\W*$|^[›»>→]$/i;
 const PREVIOUS = /^\W*(?:go to )?(?:prev|previous|vorherige|précédente?|anterior|vorige)(?: page| seite)?$|^[‹«<←]$/i;
 
 /**

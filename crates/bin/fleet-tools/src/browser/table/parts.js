@@ -82,6 +82,6 @@ function isPair(head, body) {
 function hasSameColumns(names, row) {
   const [above, below] = [names, row].map((one) => cellsIn(one).map((cell) => readCell(cell, true)));
   const [wide, own] = [above, below].map((cells) => cells.reduce((sum, cell) => sum + cell.columns, 0));
-  if (above.length === 1 || below.length === 1) return below.length === 1 && (above.length > 1) === (own > 1);
+  if (above.length === 1 || below.length === 1) return below.length === 1 && above.length > 1 === own > 1;
   return wide === own || (wide === own + 1 && !above.at(-1)?.text);
 }

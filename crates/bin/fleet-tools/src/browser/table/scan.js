@@ -184,7 +184,7 @@ export class Scan {
       throw new Problem("waiting", "the table does not draw all of its rows");
     }
     this.#hasGrown ||= next.body.some((line) => next.offsetOf(line) > this.#length);
-    this.watch.checkTime(`the table has more than the ${count} rows that were read (${advice})`);
+    this.watch.checkTime({ state: `the table has more than the ${count} rows that were read (${advice})` });
     return next;
   }
 
@@ -199,9 +199,10 @@ export class Scan {
     if (!line) return { state };
     const pinned = [...view.bottom, ...view.foot].reduce((sum, one) => sum + one.height, 0);
     const room = view.end - line.bottom - pinned;
-    if (room > view.vertical.size) return { state };
     const shown = view.head.length + view.top.length + this.#rows.length + view.bottom.length + view.foot.length;
-    if (room < line.height && (shown === view.rowCount || this.watch.options.hasPages)) return false;
+    if (room > view.vertical.size && shown !== view.rowCount) return { state };
+    if (room < line.height && this.watch.options.hasPages) return false;
+    // Even a matching `aria-rowcount` is no proof: an endless grid may count the rows that it has loaded.
     const isLikely = this.#hasGrown || mayBeLoading(view) || (this.#isVirtual && room > 2 * line.height);
     const patienceMs = PATIENCE_MS[isLikely ? "likely" : "possible"];
     return { state: `the table may have more than the ${this.#rows.length} rows that were read`, patienceMs };
@@ -214,14 +215,11 @@ export class Scan {
   async #look(doubtsOf) {
     /** @param {View} view */
     const hasBlanks = (view) =>
-      (this.#isVirtual || view.rowCount !== null || !view.isPlain) && view.body.some((line) => line.isBlank);
+      (this.#isVirtual || view.rowCount !== null || !view.isPlain) && view.visible.some((line) => line.isBlank);
     const patienceMs = PATIENCE_MS[this.#hasBlanks ? "steps" : "likely"];
     const state = "the table has blank rows";
-    const view = await this.watch.until((one) => [
-      ...doubtsOf(one),
-      hasBlanks(one) && one.visible.some((line) => line.isBlank) && { state, patienceMs },
-    ]);
-    this.#hasBlanks ||= hasBlanks(view) && view.visible.some((line) => line.isBlank);
+    const view = await this.watch.until((one) => [...doubtsOf(one), hasBlanks(one) && { state, patienceMs }]);
+    this.#hasBlanks ||= hasBlanks(view);
     return view;
   }
 }
@@ -269,12 +267,15 @@ const mayBeLoading = (view) => loadingSignOf(view) !== null || endsWithDots(view
 const hasHiddenRows = ({ table }) => !table.checkVisibility() && rowsIn(table).length > 1;
 
 /**
- * Whether the grid has a scroll bar that is not around its rows. A script then replaces the rows, out of reach of a scan.
+ * Whether the grid has a scroll bar that is not around its rows. A scan cannot follow the script that replaces them.
  * @param {View} view
  */
 function hasForeignScrollBar({ table, vertical, isPlain }) {
-  const scrolls = (/** @type {Element} */ one) => overflows(one, "y") && /auto|scroll/.test(getComputedStyle(one).overflowY);
-  return !isPlain && !vertical.isOwn && [...table.querySelectorAll("*")].some((one) => scrolls(one) && !one.closest(ROW));
+  const scrolls = (/** @type {Element} */ one) =>
+    overflows(one, "y") && /auto|scroll/.test(getComputedStyle(one).overflowY);
+  return (
+    !isPlain && !vertical.isOwn && [...table.querySelectorAll("*")].some((one) => scrolls(one) && !one.closest(ROW))
+  );
 }
 
 /**

@@ -54,8 +54,11 @@ function positionOfLast(known, seen) {
   const exact = [hasSameOffset, isSamePlace].map((isSame) => seen.findIndex((row) => isSame(last, row))).find(fits);
   if (exact !== undefined || last.index !== null) return exact ?? null;
   // A grid with rows of different heights estimates their positions, and corrects them while it scrolls.
-  const candidates = [...seen.keys()].filter(fits);
-  return candidates.length === 1 ? candidates[0] : (candidates.find((one) => seen[one].element === last.element) ?? null);
+  // The texts must then find the overlap, and a single row could agree by chance.
+  const candidates = [...seen.keys()].filter((position) => position > 0 && fits(position));
+  return candidates.length === 1
+    ? candidates[0]
+    : (candidates.find((one) => seen[one].element === last.element) ?? null);
 }
 
 /**
@@ -64,7 +67,9 @@ function positionOfLast(known, seen) {
  * @type {(earlier: Row[], later: Row[]) => boolean}
  */
 function agree(earlier, later) {
-  const pairs = earlier.flatMap((row, position) => (isBlankRow(row) || isNotice(row) ? [] : [[row.cells, later[position].cells]]));
+  const pairs = earlier.flatMap((row, position) =>
+    isBlankRow(row) || isNotice(row) ? [] : [[row.cells, later[position].cells]],
+  );
   const width = pairs.reduce((most, [cells]) => Math.max(most, cells.length), 0);
   const columns = Array.from({ length: width }, (_, column) => column);
   const steady = columns.filter((column) => pairs.every(([one, other]) => one[column]?.text === other[column]?.text));

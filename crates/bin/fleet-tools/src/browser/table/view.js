@@ -59,7 +59,8 @@ export class Line {
    * @param {Line} next
    */
   hasGapTo(next) {
-    const mayLack = this.index === null || next.index === null ? isPlacedFreely(next.rows[0]) : next.index > this.index + 1;
+    const mayLack =
+      this.index === null || next.index === null ? isPlacedFreely(next.rows[0]) : next.index > this.index + 1;
     return mayLack && next.top - this.bottom > 0.9 * Math.min(this.height, next.height);
   }
 

@@ -18,6 +18,8 @@ const PAUSE_MS = 25;
 const FRAME_MS_MAX = 300;
 /** Some tables, such as those with a clock, never stop changing. */
 const CHANGES_MS_MAX = 400;
+/** A wait that ends by itself may pass the time limit by this much. */
+const OVERTIME_MS = 1_500;
 
 /**
  * Unlike a timer, a task also runs in a sandboxed frame without scripts.
@@ -53,9 +55,10 @@ export class Watch {
     return new View(tables);
   }
 
-  /** @param {string} state */
-  checkTime(state) {
-    if (performance.now() > this.deadline) throw new Problem("waiting", state);
+  /** @param {Doubt} doubt */
+  checkTime({ state, patienceMs }) {
+    if (performance.now() > this.deadline + (patienceMs === undefined ? 0 : OVERTIME_MS))
+      throw new Problem("waiting", state);
   }
 
   /** Lets the page handle a change of the scroll position. */
@@ -85,7 +88,7 @@ export class Watch {
       if (!open) return view;
       // The rows that follow a sign of loading deserve the whole patience.
       if (open.patienceMs === undefined) appeared.clear();
-      this.checkTime(open.state);
+      this.checkTime(open);
       if (!isChanging) await pause(PAUSE_MS);
     }
   }

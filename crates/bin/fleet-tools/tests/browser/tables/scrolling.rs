@@ -50,13 +50,9 @@ fn virtual_table_gives_all_rows_or_fails() {
     browser.fails("table", json!({"timeoutSeconds": 2}), "timeout 408", "room for more than its 12 rows");
     assert_eq!(browser.evaluate("box.scrollTop"), 0);
 
-    // A new first row moves all others while they are read.
-    browser.show(&virtual_table("row - (window.added ?? 0)", "if (box.scrollTop > 900) window.added = 1; draw()"));
-    let table = browser.call("table", json!({}));
-    assert_eq!(
-        (column(&table)[0], &column(&table)[1..]),
-        ("-1", &counted(99).iter().map(String::as_str).collect::<Vec<_>>()[..])
-    );
+    // The page sorts the rows while they are read.
+    browser.show(&virtual_table("window.isSorted ? 99 - row : row", "window.isSorted ||= box.scrollTop > 900; draw()"));
+    assert_eq!(column(&browser.call("table", json!({}))), counted(100).into_iter().rev().collect::<Vec<_>>());
 }
 
 #[test]
