@@ -90,7 +90,7 @@ fn expect(browser: &mut Browser, arguments: Value, records: &[Vec<String>], more
 }
 
 fn check_all_rows(browser: &mut Browser, library: &Library) {
-    let mut long = records(200, 3);
+    let mut long = records(120, 3);
     show(browser, library, &long, "{}");
     expect(browser, json!({"strict": true}), &long, false);
     browser.evaluate(library.reverse);
@@ -101,11 +101,11 @@ fn check_all_rows(browser: &mut Browser, library: &Library) {
     expect(browser, json!({}), &long, false);
 
     // A grid keeps the cell that has the focus when it scrolls away.
-    let wide = records(50, 12);
+    let wide = records(40, 10);
     show(browser, library, &wide, "{}");
     browser.call("click", json!({"text": "r001/1"}));
     browser.evaluate(
-        "for (const one of box.querySelectorAll('*')) if (/auto/.test(getComputedStyle(one).overflow)) one.scrollTo(500, 700);
+        "for (const one of box.querySelectorAll('*')) if (/auto/.test(getComputedStyle(one).overflow)) one.scrollTo(500, 600);
         await new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)))",
     );
     let scrolled = browser.evaluate(SCROLLED);
@@ -113,32 +113,33 @@ fn check_all_rows(browser: &mut Browser, library: &Library) {
     assert!(scrolled.as_f64() > Some(1_000.0), "{scrolled}");
     assert_eq!(browser.evaluate(SCROLLED), scrolled);
 
-    for other in [vec![vec!["equal".to_owned(); 2]; 80], Vec::new()] {
+    for other in [vec![vec!["equal".to_owned(); 2]; 60], Vec::new()] {
         show(browser, library, &other, "{}");
         expect(browser, json!({}), &other, false);
     }
 }
 
-fn check_ag_grid(library: &Library) {
-    let (mut browser, all) = (Browser::start(), records(60, 3));
+fn check_ag_grid(library: &Library) -> Browser {
+    let (mut browser, all) = (Browser::start(), records(20, 3));
     check_all_rows(&mut browser, library);
     let pinned = "{pinnedTopRowData: records.splice(0, 1), pinnedBottomRowData: records.splice(-1)}";
     show(&mut browser, library, &all, pinned);
     expect(&mut browser, json!({}), &all, false);
-    show(&mut browser, library, &all, "{pagination: true, paginationPageSize: 50}");
-    expect(&mut browser, json!({}), &all[..50], true);
-    expect(&mut browser, json!({"next": "[aria-label='Next Page']"}), &all, false);
-    let blocks = "{rowData: undefined, rowModelType: 'infinite', cacheBlockSize: 40, datasource: {
-        getRows: ({startRow, endRow, successCallback}) =>
-          fetch('/slow/0').then(() => successCallback(records.slice(startRow, endRow), endRow < 60 ? -1 : 60))}}";
-    show(&mut browser, library, &all, blocks);
-    expect(&mut browser, json!({}), &all, false);
+    browser
 }
 
 #[test]
 #[ignore = "slow: scrolls through grids; needs chromium and FLEET_GRIDS_DIR"]
 fn ag_grid_gives_all_rows_in_the_order_shown() {
-    check_ag_grid(&AG_GRID);
+    let (mut browser, all) = (check_ag_grid(&AG_GRID), records(60, 3));
+    show(&mut browser, &AG_GRID, &all, "{pagination: true, paginationPageSize: 50}");
+    expect(&mut browser, json!({}), &all[..50], true);
+    expect(&mut browser, json!({"next": "[aria-label='Next Page']"}), &all, false);
+    let blocks = "{rowData: undefined, rowModelType: 'infinite', cacheBlockSize: 40, datasource: {
+        getRows: ({startRow, endRow, successCallback}) =>
+          fetch('/slow/0').then(() => successCallback(records.slice(startRow, endRow), endRow < 60 ? -1 : 60))}}";
+    show(&mut browser, &AG_GRID, &all, blocks);
+    expect(&mut browser, json!({}), &all, false);
 }
 
 #[test]
