@@ -94,7 +94,7 @@ fn fields_in_cells_give_their_values() {
 }
 
 #[test]
-#[ignore = "needs chromium"]
+#[ignore = "slow: waits for rows; needs chromium"]
 fn header_and_body_may_be_separate_tables() {
     let mut browser = Browser::start();
     let (head, body) = ("<table><thead><tr><th>N<th>M</table>", "<tr><td>1<td>a<tr><td>2<td>b</table>");
