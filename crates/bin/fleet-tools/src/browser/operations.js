@@ -11,7 +11,7 @@ const MENTIONS_MAX = 5;
 const WIDGET_DEPTH = 3;
 const CHECKABLE = "input:is([type=checkbox], [type=radio]), [aria-checked]";
 
-const problem = (kind, state) => new Problem(kind, `${globalThis.chosenAs} ${state}`);
+export const problem = (kind, state) => new Problem(kind, `${globalThis.chosenAs} ${state}`);
 const isEnabled = (element) => !is(element, ":disabled") && !element.closest("[aria-disabled=true]");
 const isChecked = (element) => (is(element, "input") ? element.checked : attribute(element, "aria-checked") === "true");
 const brief = (element) =>
@@ -28,7 +28,7 @@ const NEEDS = {
   checkable: [(element) => is(element, CHECKABLE), "invalid", "is not a checkbox or radio button"],
 };
 
-function chosen() {
+export function chosen() {
   if (!globalThis.chosen?.isConnected) throw new Problem("waiting", "the element is still changing");
   return globalThis.chosen;
 }
@@ -113,23 +113,7 @@ function middleOf(element) {
   return [middle(box.left, box.right, innerWidth), middle(box.top, box.bottom, innerHeight)];
 }
 
-function rowsOf(table) {
-  const cell = (element) => ({
-    text: normalized(textOf(element)),
-    rows: element.rowSpan ?? 1,
-    columns: element.colSpan ?? 1,
-    isHeader: is(element, "th, [role=columnheader]"),
-  });
-  const rows = [...(table.rows ?? table.querySelectorAll("[role=row]"))].filter(
-    (row) => row.checkVisibility() && row.parentElement !== table.tFoot,
-  );
-  return rows.map((row) => {
-    const cells = [...(row.cells ?? row.querySelectorAll("[role$=cell], [role$=header]"))];
-    return { isHead: row.parentElement === table.tHead, cells: cells.filter((one) => one.checkVisibility()).map(cell) };
-  });
-}
-
-const OPERATIONS = {
+export const OPERATIONS = {
   /** With `mayWait`, a doubtful match is only reported as provisional. */
   find({ selector, needs, mayWait }) {
     const [{ description, steps, isStrict }, isAction] = [selector, needs.includes("action")];
@@ -310,25 +294,6 @@ const OPERATIONS = {
       .slice(start, start + (options.limit ?? Infinity))
       .map((element) => part(propertyOf(element, options), {}));
     return { values, count: all.length };
-  },
-
-  table() {
-    const css = "table, [role=table], [role=grid], [role=treegrid]";
-    const table = is(chosen(), css) ? chosen() : (chosen().querySelector(css) ?? chosen().closest(css));
-    if (!table) throw problem("missing", "has no table");
-    if (table.closest("[aria-busy=true]")) throw problem("waiting", "is busy");
-    return rowsOf(table);
-  },
-
-  /** Whether the link to the next page of a table is usable. Many sites mark it only with a class. */
-  hasNext({ selector }) {
-    const next = findBest(selector);
-    return (
-      Boolean(next) &&
-      isVisible(next) &&
-      isEnabled(next) &&
-      ![next, next.parentElement].some((one) => is(one, ".disabled"))
-    );
   },
 
   frames: () =>

@@ -1,0 +1,52 @@
+// The operations of `table.rs`. A scan takes many frames, so it runs in the background while the tool polls.
+
+import { Problem, findBest } from "../find.js";
+import { OPERATIONS, chosen, problem } from "../operations.js";
+import { isVisible } from "../script/dom.js";
+import { isUsable } from "./pager.js";
+import { tableAt } from "./parts.js";
+import { Scan } from "./scan.js";
+
+/** @typedef {{scan: Scan, outcome?: {table: object} | {error: {problem?: string, message: string}}}} Job */
+
+/** The globals of the isolated world outlast an operation. */
+const world = /** @type {{tableJob?: Job}} */ (globalThis);
+
+Object.assign(OPERATIONS, {
+  /** @param {import("./scan.js").Options} options */
+  startScan(options) {
+    const table = tableAt(chosen());
+    if (!table) throw problem("missing", "has no table");
+    /** @type {Job} */
+    const job = (world.tableJob = { scan: new Scan(table, options) });
+    job.scan.run().then(
+      (table) => (job.outcome = { table }),
+      (error) => (job.outcome = { error }),
+    );
+  },
+
+  /**
+   * The table, or null while the scan runs.
+   * @param {{isPageLoading: boolean}} news
+   */
+  scanResult({ isPageLoading }) {
+    const job = world.tableJob;
+    if (!job) throw new Problem("waiting", "the page is still changing");
+    job.scan.watch.isPageLoading = isPageLoading;
+    if (!job.outcome) return null;
+    delete world.tableJob;
+    if ("table" in job.outcome) return job.outcome.table;
+    // Each operation defines its own class `Problem`.
+    const { error } = job.outcome;
+    throw error.problem ? new Problem(error.problem, error.message) : error;
+  },
+
+  /**
+   * Whether the link to the next page of a table is usable.
+   * @param {{selector: object}} options
+   */
+  hasNext({ selector }) {
+    const next = findBest(selector);
+    return Boolean(next) && isVisible(next) && isUsable(next);
+  },
+});
