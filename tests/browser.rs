@@ -87,6 +87,12 @@ async fn operator_reruns_approves_reschedules_and_drains() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: adds thousands of jobs; needs chromium, node and playwright-core"]
+async fn batch_is_previewed_corrected_added_and_watched() {
+    run_on_fleet("batch", 1, json!({})).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs chromium, node and playwright-core"]
 async fn pages_about_work_fit_and_are_accessible() {
     run_on_fleet("busy", 2, json!({ "half": "work" })).await;

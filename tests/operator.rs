@@ -2,6 +2,7 @@
 //! scripts, so the tests check each of them.
 
 mod api;
+mod batches;
 mod browser;
 mod clients;
 mod continuing;
@@ -29,6 +30,7 @@ mod retries;
 mod roles;
 mod scopes;
 mod sign_in;
+mod tables;
 mod terminals;
 mod viewer;
 mod workers;

@@ -10,7 +10,7 @@ use crate::harness::wait::until;
 const HELLO: &str = "examples/hello";
 
 /// A browser without scripts.
-struct Visitor {
+pub(super) struct Visitor {
     port: u16,
     cookie: String,
 }
@@ -28,9 +28,9 @@ fn encoded(text: &str) -> String {
         .collect()
 }
 
-/// The fields that a browser sends for the form in `page`.
-fn fields(page: &str) -> Vec<(String, String)> {
-    let form = page.split_once("<form class=\"ask\"").unwrap_or_else(|| panic!("no form in {page}")).1;
+/// The fields that a browser sends for the form with this `class` in `page`.
+fn fields(page: &str, class: &str) -> Vec<(String, String)> {
+    let form = page.split_once(&format!("<form class=\"{class}\"")).unwrap_or_else(|| panic!("no form in {page}")).1;
     let field = |(at, _): (usize, &str)| {
         let (tag, rest) = form[at..].split_once('>')?;
         let value = match tag.split(' ').next()? {
@@ -87,9 +87,23 @@ impl Visitor {
         let query = between(&page, &start, "\"").unwrap_or_else(|| panic!("no button for {action} in {page}"));
         let address = start + &query;
         let entered = entered.iter().map(|(name, value)| (format!("/{name}"), (*value).to_owned()));
-        let all = fields(&self.page(&address).await).into_iter().chain(entered);
-        let body: Vec<String> = all.map(|(name, value)| [name, encoded(&value)].join("=")).collect();
-        self.request("POST", &address, &body.join("&")).await
+        self.post(&address, fields(&self.page(&address).await, "ask").into_iter().chain(entered)).await
+    }
+
+    async fn post(&self, address: &str, fields: impl Iterator<Item = (String, String)>) -> (u16, String) {
+        let body: Vec<String> = fields.map(|(name, value)| [name, encoded(&value)].join("=")).collect();
+        self.request("POST", address, &body.join("&")).await
+    }
+
+    /// Previews the `entered` data, and asks to add it to `queue`. The status is 303 if all jobs were added.
+    pub(super) async fn add_jobs(&self, queue: &str, entered: &[(&str, &str)]) -> (u16, String) {
+        let address = format!("/queues/{queue}/add");
+        let mut response = (200, self.page(&address).await);
+        for changes in [entered, &[("do", "add")]] {
+            let changes = changes.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+            response = self.post(&address, fields(&response.1, "adding").into_iter().chain(changes)).await;
+        }
+        response
     }
 
     async fn press(&self, path: &str, action: &str, entered: &[(&str, &str)]) -> String {
@@ -104,7 +118,7 @@ fn secret_in(page: &str) -> String {
 }
 
 /// A development fleet with a deployed workflow.
-async fn start(name: &str) -> (Cluster, Operator, Visitor) {
+pub(super) async fn start(name: &str) -> (Cluster, Operator, Visitor) {
     let cluster = Cluster::start(name, 1, 4).await;
     let (port, operator) = (cluster.nodes[0].http_port, Operator::at(cluster.nodes[0].endpoint()));
     operator.until_accepted(&["workflow", "deploy", "docs/examples/hello.yaml"]).await;
@@ -127,7 +141,7 @@ async fn forms_manage_a_queue_and_its_dead_letters() {
 
     visitor.press("/queues/orders", "queue_pause", &[]).await;
     assert!(visitor.page("/queues").await.contains("queues, 1 paused"));
-    assert!(visitor.press("/queues/orders", "queue_add", &[("items", "- a: 1\n- a: 2")]).await.contains("2 jobs"));
+    assert_eq!(visitor.add_jobs("orders", &[("text", "- a: 1\n- a: 2")]).await.0, 303);
     visitor.until_shown("/dead-letters?queue=orders", "2 dead letters").await;
     visitor.press("/dead-letters?queue=orders", "jobs_discard", &[("note", "too old")]).await;
     assert!(visitor.page("/dead-letters").await.contains("No dead letters"));

@@ -17,10 +17,11 @@ macro_rules! joined {
 }
 
 /// Name, media type and content.
-const FILES: [(&str, &str, &str); 6] = [
+const FILES: [(&str, &str, &str); 7] = [
     ("fleet.css", CSS, joined!("base.css", "parts.css", "pages.css", "manage.css", "graph.css", "designer.css")),
     ("fleet.js", SCRIPT, joined!("live.js", "keys.js", "parts.js", "graph.js")),
     ("designer.js", SCRIPT, joined!("designer.js")),
+    ("adding.js", SCRIPT, joined!("adding.js")),
     ("demon.js", SCRIPT, joined!("demon.js")),
     ("theme.js", SCRIPT, joined!("theme.js")),
     ("icon.svg", "image/svg+xml", joined!("icon.svg")),

@@ -39,6 +39,7 @@ pub(crate) fn routes() -> Routes {
     Routes::new()
         .route("/queues", show(queues::list))
         .route("/queues/{name}", show(queues::one))
+        .route("/queues/{name}/add", show(queues::adding::ask).post(queues::adding::run))
         .route("/dead-letters", show(dead_letters::page))
         .route("/schedules", show(schedules::list))
         .route("/schedules/{name}", show(schedules::one))

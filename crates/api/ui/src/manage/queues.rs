@@ -1,6 +1,7 @@
 //! The list of queues, and the page of one.
 
 mod actions;
+pub(super) mod adding;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -15,7 +16,7 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 
 pub(super) use self::actions::ACTIONS;
-use self::actions::{ADD, CHANGE, CREATE, DELETE, PAUSE, RESUME};
+use self::actions::{CHANGE, CREATE, DELETE, PAUSE, RESUME};
 use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
 use crate::fields::plain;
@@ -84,7 +85,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         tokio::join!(Box::pin(latest_jobs(&visit, "queue", name)), Box::pin(waiting(&visit, &queue)));
     let fixed = [("queue", name)];
     let buttons = html! {
-        (ADD.button(&visit, &fixed, Look::Main))
+        (adding::button(&visit, name))
         (switch(&visit, &queue, Look::Plain))
         (CHANGE.button(&visit, &fixed, Look::Plain))
         (DELETE.button(&visit, &fixed, Look::Plain))
@@ -94,6 +95,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         @if queue.paused {
             (notice::warning(html! { "The queue starts no jobs until it is resumed" }, html! { "Running jobs continue." }, html! {}))
         }
+        (adding::outcome(&visit, &queue))
         (numbers(&visit, &queue))
         div.columns {
             div.stack { (waiting) (latest) }

@@ -1,7 +1,6 @@
 //! `queue`: creates, changes and shows queues, and adds jobs to them.
 
 mod add;
-mod items;
 mod rules;
 
 use clap::{Args, Subcommand};

@@ -138,13 +138,15 @@ fn parse_name(text: &str) -> Result<Which, Error> {
 pub(crate) async fn file_of(session: &Session, given: &str) -> Result<Vec<u8>, Error> {
     let is_file = given == STDIN || Path::new(given).exists();
     match parse_name(given) {
-        Ok(name) if !is_file => {
-            // This is part of new work, so it also waits for a node that restarts.
-            let found = session.call(workflows::GET.call(session.calls_at(None, true)?, name)).await?;
-            Ok(found.file.unwrap_or_default().into_bytes())
-        }
+        Ok(_) if !is_file => deployed_file(session, given).await,
         _ => read_workflow(given),
     }
+}
+
+/// The file of the deployed workflow `name`. This is part of new work, so it also waits for a node that restarts.
+pub(crate) async fn deployed_file(session: &Session, name: &str) -> Result<Vec<u8>, Error> {
+    let found = session.call(workflows::GET.call(session.calls_at(None, true)?, parse_name(name)?)).await?;
+    Ok(found.file.unwrap_or_default().into_bytes())
 }
 
 /// The same as the input of an operation.

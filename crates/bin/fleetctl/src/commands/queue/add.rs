@@ -1,39 +1,40 @@
 //! `queue add`: adds one job for each item of the data, in as many requests as needed.
 //!
+//! All items are checked before the first one is sent, so a corrected file can simply be added again. The exception is a
+//! stream of JSON Lines, which may never end.
+//!
 //! The id of a job is derived from the idempotency key and the line of its item. So an interrupted command can be
 //! repeated.
 
+mod data;
+mod dry_run;
+mod report;
+mod spool;
+
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use fleet_core::limits::INPUT_BYTES_MAX;
+use fleet_batch::{Batch, Entry, Item, Items, Schema, unchecked};
 use fleet_core::{Error, ErrorKind, JobId, Timestamp};
 use fleet_operations::input::{Moment, Text};
 use fleet_operations::queues;
-use fleet_operations::views::AddedJobs;
-use fleet_operations::views::queue::AddedJob;
-use serde_json::Value;
+use fleet_operations::workflows::Source;
 
-use super::items::{Item, Items};
+use self::data::{Data, DataFlags};
+use self::report::Report;
+use self::spool::Spool;
 use crate::commands::selection::quoted;
-use crate::commands::workflow::source_of;
+use crate::commands::workflow::{deployed_file, source_of};
 use crate::error::Failure;
 use crate::input::{parse_moment, parse_priority};
 use crate::render::{self, Format};
 use crate::session::Session;
 use crate::{interruption, progress};
 
-/// Most items in one request.
-const ITEMS_MAX: usize = 500;
-/// Bytes of input after which a request is sent. With the largest item, it stays below the limit of 2 MiB.
-const ITEMS_BYTES: usize = 1024 * 1024;
-/// Most refused items that are printed.
-const REFUSED_SHOWN_MAX: usize = 20;
-
 /// Examples below the help.
 const AFTER_HELP: &str = "\
 Examples:
   fleetctl queue add orders --data '{\"order\": 7}'
-  fleetctl queue add orders --data @orders.jsonl --reference-field order
+  fleetctl queue add orders --data @orders.xlsx --reference-field order --dry-run
   cat orders.csv | fleetctl queue add orders --data - --not-before 18:00";
 
 /// Flags of `queue add`.
@@ -42,13 +43,14 @@ Examples:
 pub(crate) struct AddFlags {
     /// Name of the queue
     queue: String,
-    /// Items: JSON, `@FILE`, or `-` for standard input. A file has one JSON value per line, a JSON array, or CSV with a
-    /// header line
-    #[arg(long, value_name = "JSON|@FILE|-")]
-    data: String,
-    /// Field of the items with a reference, which is unique in the queue; an item with a known one adds no job
-    #[arg(long, value_name = "FIELD")]
-    reference_field: Option<String>,
+    #[command(flatten)]
+    data: DataFlags,
+    /// Show the first items and all problems, and add nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Add the valid items although others are bad; the exit code is still 2
+    #[arg(long)]
+    skip_invalid: bool,
     /// Workflow for these items: a file or a deployed workflow [default: the workflow of the queue]
     #[arg(long, value_name = "FILE|NAMESPACE/NAME[:VERSION]")]
     workflow: Option<String>,
@@ -73,59 +75,119 @@ pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failur
     // Also without items, a wrong name of a site is refused.
     session.client_at(flags.site.as_deref())?;
     let source = source_of(session, flags.workflow.as_deref()).await?;
+    let Data { reader, options, is_stream } = flags.data.open()?;
+    let (schema, warning) =
+        match workflow_file(session, &flags, &source).await?.and_then(|file| Schema::of_workflow(&file)) {
+            Ok(schema) => (schema, None),
+            Err(reason) => (None, Some(unchecked(&reason))),
+        };
+    let items = Items::read(reader, &options, schema.as_ref())?;
+    let warnings: Vec<String> = warning.into_iter().chain(items.layout().warning.clone()).collect();
+    for warning in &warnings {
+        render::say(&render::one_line(&format!("warning: {warning}")));
+    }
+    if flags.dry_run {
+        return dry_run::run(session.format, &flags.queue, items, &warnings);
+    }
     let key = flags.idempotency_key.clone().unwrap_or_else(|| JobId::generate().to_string());
-    let mut report = Report { keeps_all: session.format != Format::Table, ..Report::default() };
-    let send = async |items, report: &mut Report| {
-        let (queue, idempotency_key) = (flags.queue.clone(), Some(Text(key.clone())));
-        let items = queues::Items { queue, source: source.clone(), items, idempotency_key };
-        interruption::advise(how_to_continue(report, &key))?;
-        let added = session.run(queues::ADD, flags.site.as_deref(), items).await?;
+    let sender = Sender { session, flags: &flags, source, key };
+    let mut report = Report::new(items.layout().unit, session.format != Format::Table);
+    let sent = if is_stream && items.layout().is_json_lines {
+        sender.send_all(items.endless(), &mut report).await
+    } else {
+        let valid = check_all(items, &mut report)?;
+        if report.refused > 0 && !flags.skip_invalid {
+            let printed = report.print(session.format, &flags.queue);
+            render::say("No job was added. Correct the data, or add only the valid items with `--skip-invalid`.");
+            return printed;
+        }
+        sender.send_all(valid.items()?.map(|item| item.map(Ok)), &mut report).await
+    };
+    progress::show("");
+    sent.map_err(|error| interrupted(error, &report, &sender.key))?;
+    report.print(session.format, &flags.queue)
+}
+
+/// The workflow that the items will run, or the reason why it is unknown. A caller may be allowed to add jobs only.
+async fn workflow_file(session: &Session, flags: &AddFlags, source: &Source) -> Result<Result<Vec<u8>, String>, Error> {
+    if let Some(file) = &source.bytes {
+        return Ok(Ok(file.clone()));
+    }
+    let which = queues::Which { queue: flags.queue.clone() };
+    let workflow = match session.call(queues::GET.call(session.calls_at(flags.site.as_deref(), true)?, which)).await {
+        Err(error) if error.kind == ErrorKind::PermissionDenied => {
+            return Ok(Err("you may not read the queue; name its workflow with `--workflow`".to_owned()));
+        }
+        queue => queue?.rules.workflow,
+    };
+    let Some(workflow) = workflow else { return Ok(Err("the queue names no workflow that you can see".to_owned())) };
+    match deployed_file(session, &workflow).await {
+        Err(error) if matches!(error.kind, ErrorKind::PermissionDenied | ErrorKind::NotFound) => {
+            Ok(Err(format!("cannot read {workflow}: {}", error.message)))
+        }
+        file => file.map(Ok),
+    }
+}
+
+/// Reads all data. Returns the valid items, and adds the others to `report`.
+fn check_all(items: Items<'_>, report: &mut Report) -> Result<Spool, Error> {
+    let mut valid = Spool::new();
+    for entry in items {
+        match entry? {
+            Ok(item) => valid.push(&item)?,
+            Err(refusal) => report.refuse(&refusal),
+        }
+    }
+    Ok(valid)
+}
+
+/// Sends the requests of one command.
+struct Sender<'a> {
+    session: &'a Session,
+    flags: &'a AddFlags,
+    source: Source,
+    key: String,
+}
+
+impl Sender<'_> {
+    async fn send_all(
+        &self,
+        entries: impl Iterator<Item = Result<Entry, Error>>,
+        report: &mut Report,
+    ) -> Result<(), Error> {
+        let mut batch = Batch::default();
+        for entry in entries {
+            match entry?.map(|item| batch.push(item)) {
+                Ok(Some(items)) => self.send(items, report).await?,
+                Ok(None) => {}
+                Err(refusal) => report.refuse(&refusal),
+            }
+        }
+        match batch.finish() {
+            Some(items) => self.send(items, report).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn send(&self, items: Vec<Item>, report: &mut Report) -> Result<(), Error> {
+        let Self { session, flags, source, key } = self;
+        let moment = |ms: Option<u64>| Moment(Timestamp(ms.unwrap_or_default()));
+        let job = |Item { line, input, reference }| queues::Item {
+            input: Some(input),
+            reference,
+            not_before: moment(flags.not_before),
+            deadline: moment(flags.deadline),
+            priority: flags.priority,
+            line: Some(line),
+        };
+        let (items, idempotency_key) = (items.into_iter().map(job).collect(), Some(Text(key.clone())));
+        let request = queues::Items { queue: flags.queue.clone(), source: source.clone(), items, idempotency_key };
+        interruption::advise(how_to_continue(report, key))?;
+        let added = session.run(queues::ADD, flags.site.as_deref(), request).await?;
         added.jobs.into_iter().for_each(|job| report.add(job));
         progress::show(&format!("{} …", report.summary()));
-        interruption::advise(how_to_continue(report, &key))
-    };
-    let sent = send_all(&flags, &mut report, send).await;
-    progress::show("");
-    sent.map_err(|error| interrupted(error, &report, &key))?;
-    report.print(session, &flags.queue)
-}
-
-/// Reads the data, and gives its items to `send` in batches.
-async fn send_all(
-    flags: &AddFlags,
-    report: &mut Report,
-    send: impl AsyncFn(Vec<queues::Item>, &mut Report) -> Result<(), Error>,
-) -> Result<(), Error> {
-    let (mut items, mut batch) = (Items::open(&flags.data)?, Batch::default());
-    while let Some(Item { line, input }) = items.next()? {
-        match input.and_then(|input| job_item(flags, line, input)) {
-            Ok((item, bytes)) => batch.push(item, bytes),
-            Err(reason) => report.add(AddedJob { line, error: Some(reason), ..AddedJob::default() }),
-        }
-        if batch.is_full() {
-            send(std::mem::take(&mut batch).items, report).await?;
-        }
+        interruption::advise(how_to_continue(report, key))
     }
-    if batch.items.is_empty() { Ok(()) } else { send(batch.items, report).await }
-}
-
-/// The item in `line` with the size of its input, or the reason why it cannot be one.
-fn job_item(flags: &AddFlags, line: u64, input: Value) -> Result<(queues::Item, usize), String> {
-    let reference = match &flags.reference_field {
-        None => String::new(),
-        Some(field) => match &input[field.as_str()] {
-            Value::String(text) if !text.is_empty() => text.clone(),
-            Value::Number(number) => number.to_string(),
-            _ => return Err(format!("the field `{field}` has no text or number for the reference")),
-        },
-    };
-    let bytes = input.to_string().len();
-    if bytes > INPUT_BYTES_MAX {
-        return Err(format!("the item has {bytes} bytes, at most {INPUT_BYTES_MAX} are allowed"));
-    }
-    let [not_before, deadline] = [flags.not_before, flags.deadline].map(|ms| Moment(Timestamp(ms.unwrap_or_default())));
-    let (input, line) = (Some(input), Some(line));
-    Ok((queues::Item { input, reference, not_before, deadline, priority: flags.priority, line }, bytes))
 }
 
 /// Adds to `error` how to continue, if some of the items may have been added.
@@ -141,157 +203,16 @@ fn how_to_continue(report: &Report, key: &str) -> String {
     format!("{added} jobs were added. Repeat the command with `--idempotency-key {key}` to add only the others.")
 }
 
-/// The items of the next request.
-#[derive(Default)]
-struct Batch {
-    items: Vec<queues::Item>,
-    bytes: usize,
-}
-
-impl Batch {
-    fn push(&mut self, item: queues::Item, bytes: usize) {
-        self.bytes += bytes;
-        self.items.push(item);
-    }
-
-    fn is_full(&self) -> bool {
-        self.items.len() >= ITEMS_MAX || self.bytes >= ITEMS_BYTES
-    }
-}
-
-/// The results so far.
-#[derive(Debug, Default)]
-struct Report {
-    added: u64,
-    existing: u64,
-    refused: u64,
-    /// All results, or only the first one and some refused ones.
-    results: Vec<AddedJob>,
-    keeps_all: bool,
-}
-
-impl Report {
-    fn add(&mut self, result: AddedJob) {
-        let (is_first, is_refused) = (self.count() == 0, result.error.is_some());
-        let count = match (is_refused, result.existing) {
-            (true, _) => &mut self.refused,
-            (false, true) => &mut self.existing,
-            (false, false) => &mut self.added,
-        };
-        *count += 1;
-        if self.keeps_all || is_first || (is_refused && self.results.len() < REFUSED_SHOWN_MAX) {
-            self.results.push(result);
-        }
-    }
-
-    fn count(&self) -> u64 {
-        self.added + self.existing + self.refused
-    }
-
-    fn summary(&self) -> String {
-        let jobs = if self.added == 1 { "job" } else { "jobs" };
-        let mut text = format!("{} {jobs} added", self.added);
-        for (count, what) in [(self.existing, "already in the queue"), (self.refused, "refused")] {
-            if count > 0 {
-                text.push_str(&format!(", {count} {what}"));
-            }
-        }
-        text
-    }
-
-    /// The id of the only job, or the numbers of several items.
-    fn text(&self) -> String {
-        match self.results.first() {
-            Some(only) if self.added == 1 && self.count() == 1 => only.job_id.clone().unwrap_or_default(),
-            _ => self.summary(),
-        }
-    }
-
-    /// Prints the results. Fails if an item was refused.
-    fn print(&self, session: &Session, queue: &str) -> Result<(), Failure> {
-        render::data(session.format, &AddedJobs::new(queue, self.results.clone()), || self.text())?;
-        if self.refused == 0 {
-            return Ok(());
-        }
-        let refused = self
-            .results
-            .iter()
-            .filter_map(|result| Some((result.line, result.error.as_ref()?)))
-            .take(REFUSED_SHOWN_MAX);
-        for (line, error) in refused {
-            render::say(&render::one_line(&format!("line {line}: {error}")));
-        }
-        let more = self.refused.saturating_sub(REFUSED_SHOWN_MAX as u64);
-        if more > 0 {
-            render::say(&format!("and {more} more"));
-        }
-        Err(Failure::Printed(ErrorKind::InvalidInput))
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use clap::Parser;
-    use serde_json::json;
-
     use super::*;
-
-    /// A command with only these flags.
-    #[derive(Debug, Parser)]
-    struct Line {
-        #[command(flatten)]
-        flags: AddFlags,
-    }
-
-    fn flags(more: &[&str]) -> AddFlags {
-        let line = [["add", "orders", "--data", "-"].as_slice(), more].concat();
-        Line::try_parse_from(line).expect("the flags are valid").flags
-    }
-
-    #[test]
-    fn reference_is_a_text_or_number_of_the_item() {
-        let flags = flags(&["--reference-field", "order"]);
-        let reference = |input: Value| job_item(&flags, 1, input).map(|(item, _)| item.reference);
-        assert_eq!(reference(json!({"order": "o-1"})), Ok("o-1".to_owned()));
-        assert_eq!(reference(json!({"order": 7})), Ok("7".to_owned()));
-        for input in [json!({}), json!({"order": null}), json!({"order": ""}), json!({"order": [1]}), json!(7)] {
-            assert!(reference(input.clone()).is_err(), "{input}");
-        }
-    }
-
-    #[test]
-    fn requests_are_limited_in_number_and_size() {
-        let mut batch = Batch::default();
-        for _ in 1..ITEMS_MAX {
-            batch.push(queues::Item::default(), 0);
-        }
-        assert!(!batch.is_full());
-        batch.push(queues::Item::default(), 0);
-        assert!(batch.is_full());
-        let mut batch = Batch::default();
-        batch.push(queues::Item::default(), ITEMS_BYTES);
-        assert!(batch.is_full());
-    }
-
-    #[test]
-    fn report_counts_every_item_and_keeps_few() {
-        let added = || AddedJob { job_id: fleet_operations::views::job_id(&[1; 16]), ..AddedJob::default() };
-        let refused = |line| AddedJob { line, error: Some("not JSON".to_owned()), ..AddedJob::default() };
-        let mut report = Report::default();
-        report.add(added());
-        assert_eq!(report.text(), "01010101-0101-0101-0101-010101010101");
-        report.add(AddedJob { existing: true, ..added() });
-        for line in 3..100 {
-            report.add(refused(line));
-        }
-        assert_eq!(report.text(), "1 job added, 1 already in the queue, 97 refused");
-        assert_eq!(report.results.len(), REFUSED_SHOWN_MAX);
-    }
 
     #[test]
     fn interrupted_command_can_be_continued() {
         let lost = || Error::new(ErrorKind::Unavailable, "no connection");
-        let next_step = interrupted(lost(), &Report { added: 500, ..Report::default() }, "k").next_step;
+        let mut report = Report::default();
+        report.added = 500;
+        let next_step = interrupted(lost(), &report, "k").next_step;
         let expected = "500 jobs were added. Repeat the command with `--idempotency-key k` to add only the others.";
         assert_eq!(next_step.as_deref(), Some(expected));
         let unknown = Error::new(ErrorKind::NotFound, "queue `a` does not exist");

@@ -1,0 +1,106 @@
+//! Adds jobs to a queue from an uploaded file or pasted text: first a preview, then the jobs in steps.
+//!
+//! The node keeps nothing between two requests, so each one has all the data. Jobs are added only for data whose preview the
+//! visitor has seen. Their ids derive from a key of that preview, so a repeated step adds no job twice.
+
+mod checking;
+mod draft;
+mod editing;
+mod progress;
+
+use axum::body::Body;
+use axum::response::{IntoResponse, Redirect, Response};
+use fleet_batch::Item;
+use fleet_core::Error;
+use fleet_operations::input::Text;
+use fleet_operations::queues;
+use fleet_operations::workflows::Source;
+use maud::{Markup, html};
+
+use self::checking::{Checked, check};
+use self::draft::{Draft, Intent};
+pub(super) use self::progress::outcome;
+use self::progress::{Stop, Tally};
+use crate::action::Look;
+use crate::address::Address;
+use crate::page::{Page, respond};
+use crate::parts::form;
+use crate::visit::Visit;
+
+/// The link to this page; nothing if the visitor may not add jobs.
+pub(super) fn button(visit: &Visit, queue: &str) -> Markup {
+    let address = visit.to("/queues").below(queue).below("add");
+    html! { @if visit.may(&queues::ADD) { a class=(Look::Main.class()) href=(address) { "Add jobs" } } }
+}
+
+fn queue_page(visit: &Visit) -> Address {
+    visit.to("/queues").below(visit.segment("name"))
+}
+
+pub(in crate::manage) async fn ask(visit: Visit) -> Result<Page, Error> {
+    visit.check(&queues::ADD)?;
+    Ok(editing::page(&visit, &Draft::default(), None))
+}
+
+pub(in crate::manage) async fn run(visit: Visit, body: Body) -> Response {
+    let posted = async {
+        visit.check(&queues::ADD)?;
+        Ok(form::posted(&fleet_http_server::read_body(body).await?))
+    };
+    let filled = match posted.await {
+        Ok(filled) => filled,
+        Err(error) => return respond(&visit, Err(error)).await,
+    };
+    let (tally, draft) = (Tally::read(|name| filled.get(name).map_or("", String::as_str)), Draft::new(filled));
+    if !draft.has_data() {
+        return respond(&visit, Ok(editing::page(&visit, &draft, None))).await;
+    }
+    let page = match Box::pin(check(&visit, &draft, tally.last_line)).await {
+        Ok(checked) if draft.intent().allows(&checked.preview) => {
+            return Box::pin(add(&visit, &draft, checked, tally)).await;
+        }
+        Err(error) if tally.last_line > 0 && draft.intent() != Intent::Preview => {
+            progress::page(&visit, &draft, &tally, &Stop { error: Some(error), ..Stop::default() })
+        }
+        checked => editing::page(&visit, &draft, Some(&checked)),
+    };
+    respond(&visit, Ok(page)).await
+}
+
+/// Adds the items of one step, and shows the progress or the result.
+async fn add(visit: &Visit, draft: &Draft, checked: Checked, mut tally: Tally) -> Response {
+    let mut stop = Stop { unit: checked.layout.unit, ..Stop::default() };
+    (tally.valid, tally.skipped) = (checked.preview.valid, checked.preview.refused);
+    for items in checked.requests {
+        match visit.call(queues::ADD, request(visit, draft, items)).await {
+            Ok(added) => {
+                tally.count(&added);
+                stop.refused.extend(added.jobs.into_iter().filter(|job| job.error.is_some()));
+            }
+            Err(error) => {
+                stop.error = Some(error);
+                break;
+            }
+        }
+    }
+    stop.is_finished = stop.error.is_none() && tally.last_line >= checked.last_line;
+    if stop.is_finished && stop.refused.is_empty() && visit.may(&queues::GET) {
+        return Redirect::to(&tally.in_address(queue_page(visit)).to_string()).into_response();
+    }
+    respond(visit, Ok(progress::page(visit, draft, &tally, &stop))).await
+}
+
+fn request(visit: &Visit, draft: &Draft, items: Vec<Item>) -> queues::Items {
+    let job = |Item { line, input, reference }| queues::Item {
+        input: Some(input),
+        reference,
+        line: Some(line),
+        ..queues::Item::default()
+    };
+    queues::Items {
+        queue: visit.segment("name").to_owned(),
+        source: Source { workflow: draft.setting(draft::WORKFLOW).into(), ..Source::default() },
+        items: items.into_iter().map(job).collect(),
+        idempotency_key: Some(Text(draft.key().to_owned())),
+    }
+}

@@ -1,0 +1,87 @@
+//! Reads a draft by the input schema of its workflow.
+
+use fleet_batch::{Batch, Item, Items, Layout, Options, Preview, Schema, unchecked};
+use fleet_core::{Error, ErrorKind};
+use fleet_operations::{queues, workflows};
+
+use super::draft::{Draft, WORKFLOW};
+use crate::heavy;
+use crate::parts::text;
+use crate::visit::Visit;
+
+/// Most items of a draft. Each step reads all of them again.
+const ITEMS_MAX: u64 = 100_000;
+/// Requests of one step.
+const REQUESTS_MAX: usize = 4;
+/// Bad items that a page lists.
+const REFUSALS_MAX: usize = 200;
+/// The next step for data beyond the limits of this page.
+pub(super) const USE_COMMAND: &str = "Split it, or add it with `fleetctl queue add`.";
+
+pub(super) struct Checked {
+    pub(super) layout: Layout,
+    pub(super) preview: Preview,
+    pub(super) warnings: Vec<String>,
+    /// The items of the next step.
+    pub(super) requests: Vec<Vec<Item>>,
+    /// The line of the last valid item.
+    pub(super) last_line: u64,
+}
+
+/// The next step begins after the line `added_until`.
+pub(super) async fn check(visit: &Visit, draft: &Draft, added_until: u64) -> Result<Checked, Error> {
+    let (data, options, file) = (draft.data()?, draft.options()?, workflow_file(visit, draft).await?);
+    heavy::run(move || {
+        let schema = file.and_then(|file| Schema::of_workflow(file.as_bytes()));
+        let mut checked = read(&data, &options, schema.as_ref().ok().and_then(Option::as_ref), added_until)?;
+        checked.warnings.extend(schema.err().map(|reason| unchecked(&reason)));
+        Ok(checked)
+    })
+    .await?
+}
+
+/// The workflow that the items will run, or the reason why the visitor cannot read it.
+async fn workflow_file(visit: &Visit, draft: &Draft) -> Result<Result<String, String>, Error> {
+    let reading = async {
+        let workflow = match draft.setting(WORKFLOW) {
+            Some(given) => Some(given),
+            None => {
+                visit.read(queues::GET, queues::Which { queue: visit.segment("name").to_owned() }).await?.rules.workflow
+            }
+        };
+        let Some(workflow) = workflow else {
+            let error = Error::new(ErrorKind::FailedPrecondition, "the queue has no workflow for its items");
+            return Err(error.with_next_step("Enter one under `More settings`, or change the queue."));
+        };
+        let (path, version) = workflow.split_once(':').unwrap_or((&workflow, ""));
+        let wrong = || Error::new(ErrorKind::InvalidInput, "name the workflow as `namespace/name`");
+        let (namespace, name) = path.split_once('/').ok_or_else(wrong)?;
+        let [namespace, name, version] = [namespace, name, version].map(str::to_owned);
+        visit.read(workflows::GET, workflows::Which { namespace, name, version }).await
+    };
+    match reading.await {
+        Err(error) if error.kind == ErrorKind::PermissionDenied => Ok(Err(error.message)),
+        found => Ok(Ok(found?.file.unwrap_or_default())),
+    }
+}
+
+fn read(data: &[u8], options: &Options, schema: Option<&Schema>, added_until: u64) -> Result<Checked, Error> {
+    let items = Items::read(data, options, schema)?;
+    let (layout, mut preview) = (items.layout().clone(), Preview::new(REFUSALS_MAX));
+    let (mut requests, mut batch, mut last_line) = (Vec::new(), Batch::default(), 0);
+    for entry in items {
+        let entry = entry?;
+        preview.add(&entry);
+        if preview.valid + preview.refused > ITEMS_MAX {
+            let message = format!("the data has more than {}", text::count(ITEMS_MAX, "item"));
+            return Err(Error::new(ErrorKind::InvalidInput, message).with_next_step(USE_COMMAND));
+        }
+        let Ok(item) = entry else { continue };
+        last_line = item.line;
+        if item.line > added_until && requests.len() < REQUESTS_MAX {
+            requests.extend(batch.push(item));
+        }
+    }
+    requests.extend(batch.finish());
+    Ok(Checked { warnings: Vec::from_iter(layout.warning.clone()), layout, preview, requests, last_line })
+}

@@ -1,0 +1,140 @@
+//! Shows how many items have been added, and then how many jobs of the queue have ended. Pure.
+
+use fleet_core::Error;
+use fleet_operations::views::queue::AddedJob;
+use fleet_operations::views::{AddedJobs, Queue};
+use maud::{Markup, html};
+
+use super::draft::Draft;
+use super::queue_page;
+use crate::address::Address;
+use crate::page::Page;
+use crate::pages::jobs::FAILED;
+use crate::parts::{self, notice, text};
+use crate::visit::Visit;
+
+/// The names of the numbers of a [`Tally`] in forms and addresses.
+const NAMES: [&str; 6] = ["valid", "skipped", "added", "existing", "refused", "last-line"];
+/// Items that the node has refused, whose reasons are shown.
+const REASONS_MAX: usize = 200;
+
+/// The results of all steps so far.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Tally {
+    /// The items to send.
+    pub(super) valid: u64,
+    /// The bad items that the visitor has left out.
+    pub(super) skipped: u64,
+    added: u64,
+    existing: u64,
+    refused: u64,
+    /// The line of the last item that was sent.
+    pub(super) last_line: u64,
+}
+
+/// How a step has ended.
+#[derive(Default)]
+pub(super) struct Stop {
+    pub(super) is_finished: bool,
+    pub(super) error: Option<Error>,
+    /// The items that the node has refused, and what their numbers count.
+    pub(super) refused: Vec<AddedJob>,
+    pub(super) unit: &'static str,
+}
+
+impl Tally {
+    pub(super) fn read<'a>(field: impl Fn(&str) -> &'a str) -> Self {
+        let [valid, skipped, added, existing, refused, last_line] =
+            NAMES.map(|name| field(name).parse::<u32>().unwrap_or_default().into());
+        Self { valid, skipped, added, existing, refused, last_line }
+    }
+
+    fn fields(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        NAMES.into_iter().zip([self.valid, self.skipped, self.added, self.existing, self.refused, self.last_line])
+    }
+
+    pub(super) fn count(&mut self, result: &AddedJobs) {
+        self.added += result.added as u64;
+        self.existing += result.existing as u64;
+        self.refused += result.refused as u64;
+        self.last_line = result.jobs.last().map_or(self.last_line, |job| job.line);
+    }
+
+    /// The page of the queue with the [`outcome`].
+    pub(super) fn in_address(&self, queue_page: Address) -> Address {
+        let results = Self { valid: 0, last_line: 0, ..*self };
+        results.fields().filter(|(_, count)| *count > 0).fold(queue_page, |page, (name, count)| page.and(name, count))
+    }
+
+    fn sent(&self) -> u64 {
+        self.added + self.existing + self.refused
+    }
+
+    fn summary(&self) -> Markup {
+        let others = [(self.existing, "already in the queue"), (self.refused, "refused"), (self.skipped, "left out")];
+        html! {
+            h2 {
+                (text::count(self.added, "job")) " added"
+                @for (count, words) in others { @if count > 0 { ", " (text::number(count)) " " (words) } }
+            }
+            @if self.existing > 0 {
+                p.quiet {
+                    "An item adds no job while another job has its reference. To replace a dead letter, run "
+                    code { "fleetctl deadletter discard ID --free-reference" } " first."
+                }
+            }
+        }
+    }
+}
+
+/// The page after a step. The script continues with the next one, unless the visitor has something to read.
+pub(super) fn page(visit: &Visit, draft: &Draft, tally: &Tally, stop: &Stop) -> Page {
+    let title = format!("Add jobs to {}", visit.segment("name"));
+    let reasons = html! {
+        ul { @for job in stop.refused.iter().take(REASONS_MAX) {
+            li { (text::capital(stop.unit)) " " (job.line) ": " (text::message(job.error.as_deref().unwrap_or_default())) }
+        } }
+    };
+    let content = html! {
+        (parts::heading(&title, html! {}, html! { a.button href=(queue_page(visit)) { "Back to the queue" } }))
+        @if let Some(error) = &stop.error { (notice::error(error, html! {})) }
+        section.sheet.progress {
+            (tally.summary())
+            @if !stop.is_finished {
+                progress value=(tally.sent()) max=(tally.valid.max(1)) aria-label="Sent items" {}
+                p { (text::number(tally.sent())) " of " (text::count(tally.valid, "item")) " sent. Leave this page to stop." }
+                form method="post" action=(visit.here()) data-continue[stop.error.is_none() && stop.refused.is_empty()] {
+                    (visit.token_field())
+                    (draft.repeated())
+                    @for (name, count) in tally.fields() { input type="hidden" name=(name) value=(count); }
+                    button.main { "Continue" }
+                }
+            }
+        }
+        @if !stop.refused.is_empty() {
+            (notice::fault(html! { "The queue has refused " (text::count(stop.refused.len(), "item")) }, reasons, html! {}))
+        }
+    };
+    stop.error.iter().fold(Page::new(title, content), Page::failing)
+}
+
+/// For the page of `queue`: the result in its address, and the progress of the jobs. Nothing without such a result.
+pub(in crate::manage::queues) fn outcome(visit: &Visit, queue: &Queue) -> Markup {
+    let tally = Tally::read(|name| visit.query(name));
+    let has_ended = |state: &str| FAILED.contains(&state) || ["completed", "cancelled"].contains(&state);
+    let unfinished: u64 = queue.jobs.iter().filter(|(state, _)| !has_ended(state)).map(|(_, count)| count).sum();
+    html! {
+        @if tally.sent() > 0 {
+            section.sheet.progress {
+                (tally.summary())
+                @if tally.added > 0 {
+                    progress value=(tally.added.saturating_sub(unfinished)) max=(tally.added) aria-label="Ended jobs" {}
+                    p role="status" {
+                        @if unfinished == 0 { "All jobs of the queue have ended." }
+                        @else { "The queue has " (text::count(unfinished, "unfinished job")) "." }
+                    }
+                }
+            }
+        }
+    }
+}

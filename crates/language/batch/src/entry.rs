@@ -1,0 +1,78 @@
+//! The result for one line, row or element of the data.
+
+use std::fmt;
+
+use fleet_core::text::cut;
+use serde_json::Value;
+
+/// Bytes of a value that a message repeats.
+const SHOWN_BYTES_MAX: usize = 60;
+
+/// An item, or the reasons why this part of the data is none.
+pub type Entry = Result<Item, Refusal>;
+
+/// A job to add.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Item {
+    /// Its line or row, from 1; in a list, its position.
+    pub line: u64,
+    /// The input of the job.
+    pub input: Value,
+    /// The reference of the job; empty if it has none.
+    pub reference: String,
+}
+
+/// A bad item.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Refusal {
+    /// As [`Item::line`].
+    pub line: u64,
+    /// At least one.
+    pub problems: Vec<Problem>,
+}
+
+/// One fault of an item.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Problem {
+    /// The column or member, such as `amount` or `items.0.price`; `None` if the fault concerns the whole item.
+    pub field: Option<String>,
+    /// The cause, and the correction unless it is obvious.
+    pub message: String,
+}
+
+impl Problem {
+    pub(crate) fn of_item(message: impl Into<String>) -> Self {
+        Self { field: None, message: message.into() }
+    }
+
+    pub(crate) fn of_field(field: &str, message: impl Into<String>) -> Self {
+        Self { field: Some(field.to_owned()), message: message.into() }
+    }
+
+    /// The problem of the value that the names in `path` lead to.
+    pub(crate) fn at(path: &[String], message: impl Into<String>) -> Self {
+        Self { field: (!path.is_empty()).then(|| path.join(".")), message: message.into() }
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.field {
+            Some(field) => write!(formatter, "field `{field}`: {}", self.message),
+            None => formatter.write_str(&self.message),
+        }
+    }
+}
+
+impl Refusal {
+    /// All problems as one text.
+    pub fn reason(&self) -> String {
+        self.problems.iter().map(Problem::to_string).collect::<Vec<_>>().join("; ")
+    }
+}
+
+/// `text` as a message quotes it.
+pub(crate) fn shown(text: &str) -> String {
+    let start = cut(text, SHOWN_BYTES_MAX);
+    format!("`{start}{}`", if start.len() < text.len() { "…" } else { "" })
+}

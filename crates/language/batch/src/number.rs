@@ -1,0 +1,133 @@
+//! Reads numbers as people of any country write them, and never changes their value.
+//!
+//! Text is read once with a decimal point and once with a decimal comma. Most numbers have only one valid reading. The
+//! others, such as `1.234`, need the decimal mark from the caller or from the other [`Marks`] of their column.
+
+use serde_json::Number;
+
+use crate::entry::shown;
+
+const MARKS: [char; 2] = ['.', ','];
+/// Separators of thousands besides the two marks.
+const GROUPING: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '’'];
+/// Digits that distinguish all floating-point numbers. Many programs write that many.
+const FLOAT_DIGITS: usize = 17;
+
+/// Why text does not become a number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fault {
+    NoNumber,
+    /// Its mark may separate decimals or thousands.
+    Ambiguous,
+    /// It is probably an identifier, such as a postal code.
+    LeadingZero,
+    TooPrecise,
+}
+
+impl Fault {
+    pub(crate) fn cause(self, text: &str) -> String {
+        let cause = match self {
+            Self::NoNumber => "is not a number",
+            Self::Ambiguous => "may have decimals or a separator of thousands",
+            Self::LeadingZero => "would lose its leading zero as a number",
+            Self::TooPrecise => "has more digits than a number can hold",
+        };
+        format!("{} {cause}", shown(text))
+    }
+}
+
+/// The number in `text`, whose `decimal` mark may be known.
+pub(crate) fn parse(text: &str, decimal: Option<char>) -> Result<Number, Fault> {
+    let literal = match MARKS.map(|mark| as_json(text, mark).filter(|_| decimal.is_none_or(|known| known == mark))) {
+        [None, None] => return Err(Fault::NoNumber),
+        [Some(one), Some(other)] if one != other => return Err(Fault::Ambiguous),
+        [Some(literal), _] | [None, Some(literal)] => literal,
+    };
+    match literal.trim_start_matches('-').as_bytes() {
+        [b'0', b'0'..=b'9', ..] => Err(Fault::LeadingZero),
+        _ => exact(&literal).ok_or(Fault::TooPrecise),
+    }
+}
+
+/// `text` in the notation of JSON, if it is a number with this `decimal` mark. Leading zeros stay.
+fn as_json(text: &str, decimal: char) -> Option<String> {
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    let text = text.trim();
+    let (sign, text) = match text.strip_prefix(['-', '−']) {
+        Some(rest) => ("-", rest),
+        None => ("", text.strip_prefix('+').unwrap_or(text)),
+    };
+    let (text, exponent) = match text.split_once(['e', 'E']) {
+        Some((text, exponent)) => (text, format!("e{}", exponent.parse::<i32>().ok()?)),
+        None => (text, String::new()),
+    };
+    let (whole, fraction) = match text.split_once(decimal) {
+        Some((_, fraction)) if !is_digits(fraction) => return None,
+        Some((whole, fraction)) => (if whole.is_empty() { "0" } else { whole }, fraction.trim_end_matches('0')),
+        None => (text, ""),
+    };
+    let is_grouped_by = |separator: char| {
+        let mut groups = whole.split(separator);
+        groups.next().is_some_and(|first| is_digits(first) && first.len() <= 3 && !first.starts_with('0'))
+            && groups.all(|group| is_digits(group) && group.len() == 3)
+    };
+    if !(is_digits(whole) || exponent.is_empty() && MARKS.into_iter().chain(GROUPING).any(is_grouped_by)) {
+        return None;
+    }
+    let (whole, point) =
+        (whole.replace(|one: char| !one.is_ascii_digit(), ""), if fraction.is_empty() { "" } else { "." });
+    Some(format!("{sign}{whole}{point}{fraction}{exponent}"))
+}
+
+/// The number for a `literal` of JSON, unless it would be rounded.
+pub(crate) fn exact(literal: &str) -> Option<Number> {
+    let number: Number = literal.parse().ok()?;
+    let Some(float) = number.as_f64().filter(|_| number.is_f64()) else { return Some(number) };
+    let written = significant_digits(literal);
+    // Such as 0.10000000000000001, which is the number 0.1 as C prints it.
+    let is_printed_float = || {
+        literal.contains('.')
+            && (1..=FLOAT_DIGITS).contains(&written.len())
+            && written == significant_digits(&format!("{float:.decimals$e}", decimals = written.len() - 1))
+    };
+    (written == significant_digits(&format!("{float:e}")) || is_printed_float()).then_some(number)
+}
+
+fn significant_digits(literal: &str) -> String {
+    let mantissa = literal.split(['e', 'E']).next().unwrap_or_default();
+    mantissa.replace(['-', '.'], "").trim_matches('0').to_owned()
+}
+
+/// What the unambiguous numbers of a column show about the two [`MARKS`].
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Marks {
+    /// Whether a number can only be read with this decimal mark.
+    is_decimal: [bool; 2],
+    /// Whether such a number contains the mark.
+    is_used: [bool; 2],
+}
+
+impl Marks {
+    pub(crate) fn observe(&mut self, text: &str) {
+        if !text.contains(MARKS) {
+            return;
+        }
+        let is_readable = MARKS.map(|mark| as_json(text, mark).is_some());
+        if is_readable[0] != is_readable[1] {
+            for (index, mark) in MARKS.into_iter().enumerate() {
+                self.is_decimal[index] |= is_readable[index];
+                self.is_used[index] |= text.contains(mark);
+            }
+        }
+    }
+
+    /// The decimal mark of the ambiguous `text`, if the column agrees on one and shows the role of the mark in `text`.
+    pub(crate) fn decimal_for(self, text: &str) -> Option<char> {
+        let is_explained = MARKS.into_iter().zip(self.is_used).all(|(mark, is_used)| is_used || !text.contains(mark));
+        match self.is_decimal {
+            [true, false] if is_explained => Some(MARKS[0]),
+            [false, true] if is_explained => Some(MARKS[1]),
+            _ => None,
+        }
+    }
+}

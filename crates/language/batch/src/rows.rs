@@ -1,0 +1,176 @@
+//! Turns the rows of a table into records.
+//!
+//! The reader of tables needs a whole file in memory. So long CSV is divided between two records, and each later part is
+//! read below a copy of the header.
+
+use std::collections::HashMap;
+use std::io::BufRead;
+use std::rc::Rc;
+use std::vec;
+
+use fleet_core::Error;
+use fleet_core::limits::INPUT_BYTES_MAX;
+use fleet_tables::{BYTES_MAX, Format, Table};
+use serde_json::{Map, Value};
+
+use crate::number::Marks;
+use crate::options::unreadable;
+use crate::source::{Content, Layout, Record, Records, append, append_line};
+use crate::{Options, Problem, Spelling};
+
+/// Size of a part of CSV, bytes. Even with empty cells only, it has fewer than the reader's limit.
+pub(crate) const PART_BYTES: usize = 4 * 1024 * 1024;
+
+/// A row with a cell for each column. An empty cell is empty text in every format.
+pub(crate) struct Row {
+    pub(crate) cells: Map<String, Value>,
+    marks: Rc<HashMap<String, Marks>>,
+}
+
+impl Row {
+    /// How the numbers in `column` are written.
+    pub(crate) fn marks(&self, column: &str) -> Marks {
+        self.marks.get(column).copied().unwrap_or_default()
+    }
+}
+
+/// The rows of the table that begins with `start` and continues in `rest`.
+pub(crate) fn open<'a>(
+    mut start: Vec<u8>,
+    mut rest: impl BufRead + 'a,
+    options: &Options,
+) -> Result<(Layout, Records<'a>), Error> {
+    let has_more = start.len() >= PART_BYTES && complete_record(&mut rest, &mut start)?;
+    let (mut settings, spelling) = (options.for_tables(), options.spelling);
+    let table = fleet_tables::read(&start, &settings).map_err(|error| spelling.error(&error))?;
+    let layout = layout(&table);
+    if !has_more {
+        return Ok((layout, Box::new(records(table, 0).into_iter().map(Ok))));
+    }
+    let header_lines = table.rows.first().filter(|_| table.format == Format::Csv).map_or(0, |row| row.number - 1);
+    let Some(header_end) = line_ends(&start).take(header_lines).last() else {
+        return Err(unreadable(format!("its first {PART_BYTES} bytes have no rows of CSV")));
+    };
+    (settings.first_row, settings.separator) = (table.header_row, table.separator.map(String::from));
+    settings.encoding = settings.encoding.or(table.encoding.clone().filter(|_| !start.is_ascii()));
+    let (header, skipped_lines) = (start[..=header_end].to_vec(), line_ends(&start).count() - header_lines);
+    let current = records(table, 0).into_iter();
+    Ok((layout, Box::new(Parts { rest, header, skipped_lines, settings, spelling, current })))
+}
+
+fn layout(table: &Table) -> Layout {
+    let (format, unit) = match table.format {
+        Format::Csv => ("CSV", "line"),
+        Format::Workbook => ("a workbook", "row"),
+        Format::Html => ("a web page", "row"),
+    };
+    let separator = |separator| if separator == '\t' { "tabs".to_owned() } else { format!("`{separator}`") };
+    let facts = [
+        Some(format.to_owned()),
+        table.sheet.as_ref().filter(|_| table.format == Format::Workbook).map(|sheet| format!("sheet `{sheet}`")),
+        table.encoding.as_ref().map(|encoding| format!("encoded in {encoding}")),
+        table.separator.map(|one| format!("separated by {}", separator(one))),
+        table.header_row.map(|number| format!("with the header in {unit} {number}")),
+    ];
+    Layout {
+        description: facts.into_iter().flatten().collect::<Vec<_>>().join(", "),
+        unit,
+        columns: table.columns.clone(),
+        is_json_lines: false,
+        warning: table.rows.is_empty().then(|| "the table has no rows below its header".to_owned()),
+    }
+}
+
+/// The records of a part, between whose header and rows the file has `skipped_lines`.
+fn records(table: Table, skipped_lines: usize) -> Vec<Record> {
+    let columns = table.columns.unwrap_or_default();
+    let mut marks = vec![Marks::default(); columns.len()];
+    for row in table.rows.iter().filter(|row| row.cells.len() <= columns.len()) {
+        for (marks, cell) in marks.iter_mut().zip(&row.cells) {
+            marks.observe(cell.as_str().unwrap_or_default());
+        }
+    }
+    let marks = Rc::new(columns.iter().cloned().zip(marks).collect::<HashMap<_, _>>());
+    let record = |row: fleet_tables::Row| {
+        let (values, names) = (row.cells.len(), columns.len());
+        // In CSV, a missing separator has moved the later values to the wrong columns.
+        let content = if values > names || values < names && table.format == Format::Csv {
+            Content::Bad(vec![Problem::of_item(format!("the header has {names} columns, but this row has {values}"))])
+        } else {
+            let cells = row.cells.into_iter().chain(std::iter::repeat(Value::Null));
+            let cells = cells.map(|cell| if cell.is_null() { Value::from("") } else { cell });
+            Content::Row(Row { cells: columns.iter().cloned().zip(cells).collect(), marks: Rc::clone(&marks) })
+        };
+        Record { line: (row.number + skipped_lines) as u64, content }
+    };
+    table.rows.into_iter().map(record).collect()
+}
+
+/// CSV that is longer than one part.
+struct Parts<Data> {
+    rest: Data,
+    /// The file up to its first row.
+    header: Vec<u8>,
+    /// The lines between `header` and `rest`.
+    skipped_lines: usize,
+    /// What the earlier parts have shown about the file.
+    settings: fleet_tables::Options,
+    spelling: Spelling,
+    current: vec::IntoIter<Record>,
+}
+
+impl<Data: BufRead> Parts<Data> {
+    fn next_record(&mut self) -> Result<Option<Record>, Error> {
+        while self.current.len() == 0 {
+            let mut part = Vec::new();
+            if append(&mut self.rest, &mut part, PART_BYTES)? == 0 {
+                return Ok(None);
+            }
+            complete_record(&mut self.rest, &mut part)?;
+            let read = |blank_lines| {
+                fleet_tables::read(&[self.header.as_slice(), &vec![b'\n'; blank_lines], &part].concat(), &self.settings)
+            };
+            // With blank lines in place of the earlier parts, an error names the right line.
+            let located = |error| self.spelling.error(&read(self.skipped_lines).err().unwrap_or(error));
+            let table = read(0).map_err(located)?;
+            if !part.is_ascii() && self.settings.encoding.is_none() {
+                self.settings.encoding.clone_from(&table.encoding);
+            }
+            self.current = records(table, self.skipped_lines).into_iter();
+            self.skipped_lines += line_ends(&part).count();
+        }
+        Ok(self.current.next())
+    }
+}
+
+impl<Data: BufRead> Iterator for Parts<Data> {
+    type Item = Result<Record, Error>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.next_record().transpose()
+    }
+}
+
+/// Extends `part` to the end of a line outside quotes. Returns whether `rest` had further bytes.
+///
+/// A value such as `5" pipe` spoils the count of quotes, so the search ends after the length of the largest item. If a part
+/// then ends within a value, the reader of tables refuses it for its open quote.
+fn complete_record(rest: &mut impl BufRead, part: &mut Vec<u8>) -> Result<bool, Error> {
+    let quotes = |bytes: &[u8]| bytes.iter().filter(|byte| **byte == b'"').count();
+    let (start, mut count) = (part.len(), quotes(part));
+    loop {
+        let length = append_line(rest, part, BYTES_MAX)?;
+        count += quotes(&part[part.len() - length..]);
+        if length > BYTES_MAX {
+            return Err(unreadable(format!("a line is longer than {BYTES_MAX} bytes")));
+        }
+        if length == 0 || count % 2 == 0 || part.len() - start > INPUT_BYTES_MAX {
+            return Ok(part.len() > start);
+        }
+    }
+}
+
+/// The position of the last byte of each complete line.
+fn line_ends(bytes: &[u8]) -> impl Iterator<Item = usize> {
+    (0..bytes.len()).filter(|at| bytes[*at] == b'\n' || bytes[*at] == b'\r' && bytes.get(at + 1) != Some(&b'\n'))
+}

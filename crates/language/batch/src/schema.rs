@@ -1,0 +1,154 @@
+//! Applies the input schema of a workflow to items.
+//!
+//! The validator itself directs the conversion of a row: a cell changes only if the schema rejects it as it is, and the
+//! error names the types that would fit. So references, unions and conditions need no second interpretation here, and text
+//! stays text wherever text is allowed.
+
+use fleet_core::text::cut;
+use fleet_workflow::dsl::resource::SchemaContent;
+use jsonschema::error::{TypeKind, ValidationErrorKind as Kind};
+use jsonschema::{JsonType, JsonTypeSet, ValidationError, Validator};
+use serde_json::Value;
+
+use crate::entry::shown;
+use crate::rows::Row;
+use crate::{Options, Problem, cell};
+
+/// Longest message of the validator, bytes.
+const MESSAGE_BYTES_MAX: usize = 300;
+
+/// The schema of a workflow's input.
+#[derive(Debug)]
+pub struct Schema(Validator);
+
+/// The warning for data whose schema is unknown for this `reason`.
+pub fn unchecked(reason: &str) -> String {
+    format!("the items are neither converted nor checked by the workflow's input schema: {reason}")
+}
+
+impl Schema {
+    /// The input schema of the workflow in `file`; `None` if it has none.
+    ///
+    /// # Errors
+    /// The reason for [`unchecked`].
+    pub fn of_workflow(file: &[u8]) -> Result<Option<Self>, String> {
+        let parsed = fleet_import::parse(file).map_err(|problems| {
+            format!("the workflow is not valid: {}", problems.first().map_or("", |problem| &problem.message))
+        })?;
+        match parsed.workflow.input.and_then(|input| input.schema).map(|schema| schema.content) {
+            None => Ok(None),
+            Some(SchemaContent::Resource(_)) => Err("it is in another file, which only a job reads".to_owned()),
+            Some(SchemaContent::Document(document)) => match jsonschema::options().offline().build(&document) {
+                Ok(validator) => Ok(Some(Self(validator))),
+                Err(error) => Err(format!("it is not valid: {}", error.masked())),
+            },
+        }
+    }
+
+    /// The violations of `input`.
+    pub(crate) fn problems(&self, input: &Value) -> Vec<Problem> {
+        self.0.iter_errors(input).map(|error| describe(&error)).collect()
+    }
+
+    /// The valid input for `row`, or its violations.
+    pub(crate) fn convert(&self, row: &Row, options: &Options) -> Result<Value, Vec<Problem>> {
+        let mut input = Value::Object(row.cells.clone());
+        // A converted cell can make a condition of the schema apply. Each cell changes at most once, so this ends.
+        loop {
+            let errors: Vec<_> = self.0.iter_errors(&input).collect();
+            let Findings { changes, problems } = Findings::of(&errors, row, options);
+            let Some(fields) = input.as_object_mut().filter(|_| !changes.is_empty()) else {
+                return if problems.is_empty() { Ok(input) } else { Err(problems) };
+            };
+            for (column, value) in changes {
+                match value {
+                    Some(value) => fields.insert(column, value),
+                    None => fields.shift_remove(&column),
+                };
+            }
+        }
+    }
+}
+
+/// What the errors of a row call for.
+#[derive(Default)]
+struct Findings {
+    /// Columns with their new values. `None` omits the field.
+    changes: Vec<(String, Option<Value>)>,
+    problems: Vec<Problem>,
+}
+
+impl Findings {
+    fn of(errors: &[ValidationError<'_>], row: &Row, options: &Options) -> Self {
+        let mut findings = Self::default();
+        for error in errors {
+            match (path(error).as_slice(), error.kind()) {
+                ([], Kind::AnyOf { context } | Kind::OneOfNotValid { context }) => {
+                    let branches = context.iter().map(|errors| Self::of(errors, row, options));
+                    match branches.min_by_key(|branch| (branch.problems.len(), branch.changes.len())) {
+                        Some(closest) if !closest.changes.is_empty() || !closest.problems.is_empty() => {
+                            findings.changes.extend(closest.changes);
+                            findings.problems.extend(closest.problems);
+                        }
+                        _ => findings.problems.push(describe(error)),
+                    }
+                }
+                ([], Kind::Required { property: Value::String(column) }) if row.cells.contains_key(column) => {
+                    findings.problems.push(Problem::of_field(column, "it is empty, but the workflow requires a value"));
+                }
+                ([column], _) if row.cells.get(column) == Some(error.instance().as_ref()) => {
+                    findings.convert(column, error, row, options);
+                }
+                _ => findings.problems.push(describe(error)),
+            }
+        }
+        findings.problems.dedup();
+        findings
+    }
+
+    /// Handles an `error` about a cell that is still unchanged.
+    fn convert(&mut self, column: &str, error: &ValidationError<'_>, row: &Row, options: &Options) {
+        let (cell, wanted) = (error.instance().as_ref(), wanted_types(error));
+        if cell::is_empty(cell) {
+            return self.changes.push((column.to_owned(), wanted.contains(JsonType::Null).then_some(Value::Null)));
+        }
+        match cell::convert(cell, wanted, row.marks(column), options) {
+            Some(Ok(value)) => self.changes.push((column.to_owned(), Some(value))),
+            Some(Err(message)) if !wanted.contains(cell.into()) => {
+                self.problems.push(Problem::of_field(column, message))
+            }
+            _ => self.problems.push(describe(error)),
+        }
+    }
+}
+
+/// The types that `error` names as alternatives to its value.
+fn wanted_types(error: &ValidationError<'_>) -> JsonTypeSet {
+    let types: Vec<JsonType> = match error.kind() {
+        Kind::Type { kind: TypeKind::Single(wanted) } => vec![*wanted],
+        Kind::Type { kind: TypeKind::Multiple(wanted) } => return *wanted,
+        Kind::Constant { expected_value } => vec![expected_value.as_ref().into()],
+        Kind::Enum { options } => options.as_array().into_iter().flatten().map(JsonType::from).collect(),
+        Kind::AnyOf { context } | Kind::OneOfNotValid { context } => {
+            context.iter().flatten().flat_map(|inner| wanted_types(inner).iter()).collect()
+        }
+        _ => Vec::new(),
+    };
+    types.into_iter().fold(JsonTypeSet::empty(), JsonTypeSet::insert)
+}
+
+/// The names that lead to the value of `error`.
+fn path(error: &ValidationError<'_>) -> Vec<String> {
+    let steps = error.instance_path().as_str().split('/').skip(1);
+    steps.map(|step| step.replace("~1", "/").replace("~0", "~")).collect()
+}
+
+fn describe(error: &ValidationError<'_>) -> Problem {
+    let mut path = path(error);
+    if let Kind::Required { property: Value::String(name) } = error.kind() {
+        path.push(name.clone());
+        return Problem::at(&path, "it is missing, but the workflow requires it");
+    }
+    let value = if path.is_empty() { "the item".to_owned() } else { shown(&error.instance().to_string()) };
+    Problem::at(&path, cut(&error.masked_with(value).to_string(), MESSAGE_BYTES_MAX))
+}

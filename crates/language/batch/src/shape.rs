@@ -1,0 +1,89 @@
+//! Recognizes the format of data by its first lines.
+
+use fleet_core::Error;
+use fleet_workflow::source::{self, Content};
+use serde_json::value::RawValue;
+
+use crate::options::unreadable;
+use crate::{Format, Options};
+
+/// The reader that data needs.
+pub(crate) enum Shape {
+    /// One JSON value per line.
+    Lines {
+        warning: Option<String>,
+    },
+    /// One JSON value in any number of lines.
+    Json,
+    Yaml,
+    Table,
+}
+
+impl Shape {
+    /// The shape of the data that begins with `text`.
+    pub(crate) fn of(text: &str, options: &Options) -> Result<Self, Error> {
+        if text.trim().is_empty() {
+            return Err(unreadable("it has no items"));
+        }
+        let mut lines = text.split(['\n', '\r']).map(str::trim).filter(|line| has_content(line));
+        let (first, second) = (lines.next().unwrap_or_default(), lines.next());
+        let is_line_of_json = is_json(first) && !first.starts_with('[');
+        Ok(match options.format {
+            Some(Format::Table) => Self::Table,
+            _ if is_line_of_json && first.starts_with('{') => Self::Lines { warning: None },
+            Some(Format::Json) if is_line_of_json => Self::Lines { warning: None },
+            Some(Format::Json) => Self::Json,
+            // A header such as `#id` looks like a comment.
+            None if is_line_of_json && text.trim_start().starts_with(first) => {
+                Self::of_scalars(text, first, second, options)?
+            }
+            None if first.starts_with('[') && second.is_some() && is_bracketed_name(first) => Self::Table,
+            None if first.starts_with(['{', '[']) || first.starts_with("/*") => Self::Json,
+            None if is_yaml(text, first) => Self::Yaml,
+            None => Self::Table,
+        })
+    }
+
+    /// The first line is a JSON string or number. It may also be a title, or the header of a single column.
+    fn of_scalars(text: &str, first: &str, second: Option<&str>, options: &Options) -> Result<Self, Error> {
+        let (is_quoted, continues_as_json) = (first.starts_with('"'), second.is_none_or(is_json));
+        let format = options.spelling.format;
+        match options.preferred_format() {
+            _ if !is_quoted && continues_as_json && options.first_row.is_none() => Ok(Self::Lines { warning: None }),
+            Some(Format::Json) => Ok(Self::Lines { warning: None }),
+            Some(Format::Table) => Ok(Self::Table),
+            // Spreadsheet programs end lines with a carriage return, and programs such as jq do not.
+            None if continues_as_json && (second.is_none() || !text.contains('\r')) => {
+                let doubt =
+                    format!("each line is read as a JSON string; if the first is a header, set `{format}` to `table`");
+                Ok(Self::Lines { warning: second.map(|_| doubt) })
+            }
+            None => Err(unreadable("its first line may be a JSON value or belong to a table")
+                .with_next_step(format!("Set `{format}` to `json` or `table`."))),
+        }
+    }
+}
+
+/// Whether `line` is neither blank, nor a comment, nor a fence of Markdown.
+pub(crate) fn has_content(line: &str) -> bool {
+    let line = line.trim();
+    !line.is_empty() && !["#", "//", "```"].iter().any(|start| line.starts_with(start))
+}
+
+fn is_json(line: &str) -> bool {
+    serde_json::from_str::<&RawValue>(line).is_ok()
+}
+
+/// Whether `line` begins with the name of a column as databases write it, such as `[Order ID]`.
+fn is_bracketed_name(line: &str) -> bool {
+    let name = line.strip_prefix('[').and_then(|rest| rest.split_once(']')).map_or("", |(name, _)| name);
+    let first_word = name.split([',', ' ']).next().unwrap_or_default();
+    name.starts_with(|first: char| first.is_alphabetic() || first == '_') && !is_json(first_word)
+}
+
+/// Whether `text` is a list or an object in YAML. As a table, it would have one column with a meaningless name.
+fn is_yaml(text: &str, first: &str) -> bool {
+    let is_object = || source::parse(text.as_bytes()).is_ok_and(|tree| matches!(tree.root.content, Content::Object(_)));
+    let has_key = first.contains(": ") || first.ends_with(':');
+    first.starts_with("- ") || ["-", "---"].contains(&first) || has_key && is_object()
+}
