@@ -25,6 +25,8 @@ pub struct Options {
     pub decimal: Option<char>,
     /// The field with the references of the jobs.
     pub reference_field: Option<String>,
+    /// A lower limit for the cells of a table that is read at once, for a caller with little memory.
+    pub cells_max: Option<usize>,
     /// How messages name these options.
     pub spelling: Spelling,
 }
@@ -87,6 +89,7 @@ impl Options {
             encoding: self.encoding.clone(),
             sheet: self.sheet.clone(),
             keep_long_rows: true,
+            cells_max: self.cells_max,
             ..fleet_tables::Options::default()
         }
     }

@@ -20,6 +20,8 @@ use crate::{Options, Problem, Spelling};
 
 /// Size of a part of CSV, bytes. Even with empty cells only, it has fewer than the reader's limit.
 pub(crate) const PART_BYTES: usize = 4 * 1024 * 1024;
+/// The name by which an archive is an xlsx or xlsm file.
+const XLSX_PART: &[u8] = b"xl/workbook.xml";
 
 /// A row with a cell for each column. An empty cell is empty text in every format.
 pub(crate) struct Row {
@@ -42,6 +44,8 @@ pub(crate) fn open<'a>(
 ) -> Result<(Layout, Records<'a>), Error> {
     let has_more = start.len() >= PART_BYTES && complete_record(&mut rest, &mut start)?;
     let (mut settings, spelling) = (options.for_tables(), options.spelling);
+    // A postal code with the format `00000` must keep its zeros. The reader knows such formats only for xlsx.
+    settings.leading_zeros = start.starts_with(b"PK") && start.windows(XLSX_PART.len()).any(|name| name == XLSX_PART);
     let table = fleet_tables::read(&start, &settings).map_err(|error| spelling.error(&error))?;
     let layout = layout(&table);
     if !has_more {

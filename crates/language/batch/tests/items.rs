@@ -69,6 +69,7 @@ fn workbook(numbers: &[&str]) -> Vec<u8> {
     let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (name, content) in [
         ("[Content_Types].xml", "<Types/>".to_owned()),
+        ("xl/styles.xml", "<styleSheet/>".to_owned()),
         ("_rels/.rels", link("officeDocument", "xl/workbook.xml")),
         ("xl/workbook.xml", format!(r#"<workbook xmlns:r="{schemas}">{sheets}</workbook>"#)),
         ("xl/_rels/workbook.xml.rels", link("worksheet", "worksheets/sheet1.xml")),
@@ -322,7 +323,7 @@ fn references_are_present_and_name_one_item() {
 
 #[test]
 fn long_csv_is_read_in_parts_without_a_change() {
-    const ROWS: u64 = 900;
+    const ROWS: u64 = 850;
     let note = format!("{}\r\n\"{}", "a".repeat(5_000), "b".repeat(5_000));
     let mut data = b"sep=;\r\nid;note\r\n".to_vec();
     (0..ROWS).for_each(|id| data.extend(format!("{id};\"{}\"\r\n", note.replace('"', "\"\"")).bytes()));

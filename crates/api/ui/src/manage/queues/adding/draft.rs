@@ -31,6 +31,8 @@ pub(super) const REMOVE_FILE: &str = "remove-file";
 /// The digest of the fields that the last preview was made for, and its idempotency key.
 const PREVIEWED: &str = "previewed";
 const KEY: &str = "key";
+/// Most cells of a table. A small workbook can expand to very many, and the node also runs jobs.
+const CELLS_MAX: usize = 1_000_000;
 
 /// The labels of the fields.
 pub(super) const LABELS: Spelling = Spelling {
@@ -142,6 +144,7 @@ impl Draft {
             sheet: self.setting(SHEET),
             decimal: self.field(DECIMAL).chars().next(),
             reference_field: Some(self.field(REFERENCE).to_owned()).filter(|field| !field.is_empty()),
+            cells_max: Some(CELLS_MAX),
             spelling: LABELS,
         })
     }

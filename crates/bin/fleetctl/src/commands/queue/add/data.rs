@@ -89,6 +89,7 @@ impl DataFlags {
             sheet: self.sheet.clone(),
             decimal: self.decimal,
             reference_field: self.reference_field.clone(),
+            cells_max: None,
             spelling: SPELLING,
         };
         Ok(Data { reader, options, is_stream })
