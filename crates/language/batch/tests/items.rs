@@ -54,12 +54,13 @@ fn assert_refused(outcome: &Value, part: &str) {
     assert!(outcome.as_str().is_some_and(|reason| reason.contains(part)), "`{part}` is missing in {outcome}");
 }
 
-/// A workbook with the header `v`, and these numbers below it.
+/// A workbook with the header `v`, and these numbers below it. The first one has the format `00000`.
 fn workbook(numbers: &[&str]) -> Vec<u8> {
-    let rows: String = (2..)
-        .zip(numbers)
-        .map(|(row, number)| format!(r#"<row r="{row}"><c r="A{row}"><v>{number}</v></c></row>"#))
-        .collect();
+    let row =
+        |(row, number)| format!(r#"<row r="{row}"><c r="A{row}" s="{}"><v>{number}</v></c></row>"#, u8::from(row == 2));
+    let rows: String = (2_u32..).zip(numbers).map(row).collect();
+    let formats = r#"<numFmts count="1"><numFmt numFmtId="164" formatCode="00000"/></numFmts>"#;
+    let styles = r#"<cellXfs count="2"><xf numFmtId="0"/><xf numFmtId="164" applyNumberFormat="1"/></cellXfs>"#;
     let header = r#"<row r="1"><c r="A1" t="inlineStr"><is><t>v</t></is></c></row>"#;
     let schemas = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let link = |kind: &str, target: &str| {
@@ -69,7 +70,7 @@ fn workbook(numbers: &[&str]) -> Vec<u8> {
     let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (name, content) in [
         ("[Content_Types].xml", "<Types/>".to_owned()),
-        ("xl/styles.xml", "<styleSheet/>".to_owned()),
+        ("xl/styles.xml", format!("<styleSheet>{formats}{styles}</styleSheet>")),
         ("_rels/.rels", link("officeDocument", "xl/workbook.xml")),
         ("xl/workbook.xml", format!(r#"<workbook xmlns:r="{schemas}">{sheets}</workbook>"#)),
         ("xl/_rels/workbook.xml.rels", link("worksheet", "worksheets/sheet1.xml")),
@@ -286,10 +287,10 @@ fn every_violation_has_its_line_and_field() {
 
 #[test]
 fn numbers_of_a_workbook_become_text_unless_rounded() {
-    let data = workbook(&["1001", "0.30000000000000004", "1.234", "1.23456789012346E+17"]);
+    let data = workbook(&["1067", "0.30000000000000004", "1.234", "1.23456789012346E+17", "1001"]);
     let typed = |kind| outcomes(&data, &options(), &json!({ "properties": { "v": { "type": kind } } }));
     let texts = typed("string");
-    assert_eq!([&texts[0]["v"], &texts[1]["v"], &texts[2]["v"]], ["1001", "0.3", "1.234"]);
+    assert_eq!([&texts[0]["v"], &texts[1]["v"], &texts[2]["v"], &texts[4]["v"]], ["01067", "0.3", "1.234", "1001"]);
     assert_refused(&texts[3], "5: field `v`: the workbook keeps only 15 digits");
     assert_eq!(typed("number")[2], json!({ "v": 1.234 }));
 }
