@@ -254,7 +254,7 @@ async fn form_changes_only_what_its_visitor_changed() {
         .press("/schedules", "schedule_create", &[("name", "daily"), ("workflow", HELLO), ("cron", "0 9 * * *")])
         .await;
     let address = "/ui/do/schedule_set?schedule=daily";
-    let earlier = fields(&visitor.page(address).await);
+    let earlier = fields(&visitor.page(address).await, "ask");
     operator.must(&["schedule", "set", "daily", "--cron", "0 10 * * *"]).await;
     let body: String = earlier.iter().map(|(name, value)| format!("{name}={}&", encoded(value))).collect();
     assert_eq!(visitor.request("POST", address, &(body + "/priority=3")).await.0, 303);
