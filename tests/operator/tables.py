@@ -12,7 +12,9 @@ import sys
 from pathlib import Path
 
 NAMES = ["id", "Name, Vorname", "amount; net", "Straße", "[Order ID]", 'size "XL"', "due date", "city"]
-CELLS = ["007", "1.234", "2854,64", "Müller", "Köln", 'say "hi"', "a;b", "a,b", "a|b", "two\nlines", "2026-12-24", ""]
+# A column has one kind of cells, because a word above numbers would look like a second header.
+WORDS = ["Müller", "Köln", 'say "hi"', "a;b", "a,b", "a|b", "two\nlines", ""]
+FIGURES = ["007", "1.234", "2854,64", "-5", "2026-12-24", ""]
 SEPARATORS = [",", ";", "\t", "|"]
 LINE_ENDS = ["\r\n", "\n", "\r"]
 ENCODINGS = ["utf-8", "utf-8-sig", "utf-16", "cp1252"]
@@ -24,7 +26,8 @@ def generate(chance: random.Random, number: int, path: Path) -> dict[str, object
     habit, separator, line_end = (options[number % len(options)] for options in (HABITS, SEPARATORS, LINE_ENDS))
     encoding = chance.choice(ENCODINGS)
     header = chance.sample(NAMES, 1 if habit == "one column" else chance.randint(3, 5))
-    rows = [[f"A{row}", *chance.choices(CELLS, k=len(header) - 1)] for row in range(chance.randint(2, 4))]
+    kinds = chance.choices([WORDS, FIGURES], k=len(header) - 1)
+    rows = [[f"A{row}", *map(chance.choice, kinds)] for row in range(chance.randint(2, 4))]
     blank = [""] * len(header)
     if habit == "blank rows":
         rows = [rows[0], blank, *rows[1:], blank, []]
