@@ -11,14 +11,18 @@ mod content;
 mod formula;
 mod growth;
 mod inputs;
+mod list;
+mod operands;
 mod package;
 mod placement;
 mod reference;
 mod render;
 mod rewrite;
 mod stale;
+mod stretch;
 mod strings;
 mod styles;
+mod syntax;
 mod table;
 mod workbook;
 mod worksheet;
@@ -107,7 +111,7 @@ fn change(existing: Option<&[u8]>, arguments: Write) -> Result<(Vec<u8>, Value),
     let range = changes.range.as_ref().map(reference::address);
     let lost_columns = table::follow_cells(&mut book, sheet, &mut changes, &mut effects)?;
     render::save(&mut book, sheet, changes, &mut effects)?;
-    table::require_unused(&mut book, &lost_columns)?;
+    table::require_unused(&book, &lost_columns)?;
     settle(&mut book, sheet, effects)?;
     let result = json!({"path": path, "sheet": book.sheets[sheet].name, "range": range, "count": count});
     Ok((book.package.finish()?, result))

@@ -127,3 +127,127 @@ fn list_passes_on_formats_and_filter_but_no_formulas() {
     after.assert_has(SHEET, &[r#"<row r="5" ht="30" customHeight="1"><c r="B5" s="1"><v>45747<"#, r#"ref="B3:E5""#]);
     after.assert_has(WORKBOOK, &["Data!$B$3:$E$5"]);
 }
+
+/// A table in A1:C3 without a total row. `rows` are below its header.
+fn plain_table(rows: &[&str]) -> Xlsx {
+    Xlsx::new(&[&["Item|Qty|Share"], rows].concat()).with_table(r#"ref="A1:C3""#, "A1:C3", COLUMNS)
+}
+
+#[test]
+fn running_totals_keep_their_end_and_remainders_grow() {
+    let before = plain_table(&["a|1|=SUM(B2:B$3)||=SUM($B$2:B2)", "b|2|=SUM(B3:B$3)||=SUM($B$2:B3)"]);
+    let before = before.with_other_sheet(&["=SUM(Data!B$2:B2)", "=SUM(Data!B$2:B3)", "", "=SUM(Data!B$2:B3)*2"]);
+    let (_, after) = before.open().write(two_rows());
+    after.assert_has(SHEET, &[">SUM($B$2:B3)<", ">SUM(B2:B$5)<", ">SUM(B3:B$5)<", ">SUM(B4:B$5)<", ">SUM(B5:B$5)<"]);
+    after.assert_has(OTHER_SHEET, &[">SUM(Data!B$2:B3)<", ">SUM(Data!B$2:B5)*2<"]);
+}
+
+#[test]
+fn paired_ranges_grow_together_or_not_at_all() {
+    let with_formula = |formula: &str| plain_table(&[&format!("a|1|||3|={formula}"), "b|2|||4"]).open();
+    let paired = [
+        "SUMPRODUCT(B2:B3,E2:E3)",
+        r#"SUMIFS(E2:E3,A2:A3,"a")"#,
+        "SUM(IF(ISNUMBER(B2:B3),E2:E3))",
+        "SUMPRODUCT(Sales[Qty]*E2:E3)",
+    ];
+    for formula in paired {
+        with_formula(formula).refuses(two_rows(), "a formula that pairs its rows with E2:E3");
+    }
+    let (_, after) = with_formula("SUM(B2:B3,E2:E3)+SUMPRODUCT(B2:B3,C2:C3)/COUNTIF(E2:E3,3)").write(two_rows());
+    after.assert_has(SHEET, &["SUM(B2:B5,E2:E3)+SUMPRODUCT(B2:B5,C2:C5)/COUNTIF(E2:E3,3)"]);
+}
+
+#[test]
+fn total_that_ends_in_the_last_row_gets_the_new_rows() {
+    let with_sum = |formula| with_total(&[]).replace(SHEET, "SUM(B2:B3)", formula).open();
+    with_sum("B2+SUM(B3:B3)").write(two_rows()).1.assert_has(SHEET, &[">B2+SUM(B3:B5)<"]);
+    with_sum("B2+B3").refuses(two_rows(), "a reference to B3");
+}
+
+#[test]
+fn table_of_one_row_grows_with_its_total_and_its_chart() {
+    let series = "<tx><strRef><f>Data!$A$2</f></strRef></tx><f>Data!$B$2</f><f>Data!$B$2:$C$2</f>";
+    let before = Xlsx::new(&["Item|Qty|Share||", "a|1|=1+2||=SUM(B$2:B2)", "Total|=SUM(B2)"])
+        .with_table(r#"ref="A1:C3" totalsRowCount="1""#, "A1:C2", COLUMNS)
+        .with_part(SHEET, "chart", "xl/charts/chart1.xml", "chartSpace", series);
+    let mut file = before.open();
+    let (_, after) = file.write(two_rows());
+    assert_eq!(file.read("Data", "A3:B5"), json!([["c", 5], ["d", 6], ["Total", {"formula": "=SUM(B2:B4)"}]]));
+    after.assert_has("xl/charts/chart1.xml", &[&series.replace("$B$2<", "$B$2:$B$4<")]);
+    after.assert_has(SHEET, &[">SUM(B$2:B2)<"]);
+    assert_eq!(after.part(SHEET).matches("1+2").count(), 1);
+}
+
+#[test]
+fn former_total_row_takes_the_format_of_its_column() {
+    let columns = r#"<cols><col min="3" max="3" style="1"/></cols><sheetData>"#;
+    let before = Xlsx::new(&["Item|Qty|Share", "a|1", "Total||=COUNT(C2:C2)"]).replace(SHEET, "<sheetData>", columns);
+    let mut file = before.with_table(r#"ref="A1:C3" totalsRowCount="1""#, "A1:C2", COLUMNS).open();
+    let (_, after) = file.write(json!({"append": true, "rows": [{"Share": "2025-03-31"}]}));
+    assert_eq!(after.cell("C3"), r#"<c r="C3" s="1"><v>45747</v></c>"#);
+}
+
+#[test]
+fn records_directly_below_a_table_are_continued() {
+    for before in [plain_table(&["a|1", "b|2", "x", "y|3"]), with_total(&["y|3"])] {
+        let (range, after) = before.open().write(two_rows());
+        assert_eq!((range, after.part(TABLE)), (json!("A6:C7"), before.part(TABLE)));
+    }
+    plain_table(&["a|1", "b|2", "Total|=SUM(B2:B3)"]).open().refuses(two_rows(), "the content of A4");
+}
+
+#[test]
+fn arrays_start_in_the_first_column_of_their_table() {
+    let with_first = |row| Xlsx::new(&["Title", "|Item|Qty|Share", row]).with_table(r#"ref="B2:D3""#, "B2:D3", COLUMNS);
+    let mut file = with_first("|a|1").open();
+    file.write(json!({"append": true, "rows": [["b", 2]]}));
+    file.write(json!({"append": true, "rows": [[null, "c", 3, 4]]})).1.assert_has(TABLE, &[r#" ref="B2:D5" "#]);
+    assert_eq!(file.read("Data", "B4:D5"), json!([["b", 2, null], ["c", 3, 4]]));
+    file.refuses(json!({"append": true, "rows": [[null, 5]]}), "give them as objects");
+    assert_eq!(with_first("list|a|1").open().write(json!({"append": true, "rows": [["b"]]})).0, "A4:A4");
+}
+
+#[test]
+fn sum_without_a_label_is_no_prepared_row() {
+    for sum in ["||=SUM(C2:C3)|=C4*2", "||=C2+C3|=C4*2", "|||=SUM(C2:C3)|=D4*2"] {
+        let mut file = Xlsx::new(&["Item|Qty|Net|Gross", "a|1|=B2*5|=C2*2", "b|1|=B3*5|=C3*2", sum]).open();
+        assert_eq!(file.write(two_rows()).0, "A5:D6", "{sum}");
+    }
+    let rows = ["Item|Qty|Net|Gross", "a|1|=B2*5|=C2*2", "||=B3*5|=C3*2", "||=SUM(C2:C3)|=C4*2"];
+    Xlsx::new(&rows).open().refuses(two_rows(), "only 1 of the 2 rows fit above the sum");
+    let counted = ["No|Item|Qty|Net", "1|a|1", "=MAX(A$2:A2)+1|||=C3*5", "=MAX(A$2:A3)+1|||=C4*5"];
+    assert_eq!(Xlsx::new(&counted).open().write(two_rows()).0, "A3:D4");
+}
+
+#[test]
+fn only_the_last_section_takes_new_rows() {
+    let january = ["Item|Qty|Net", "a|1|=B2*5", "||=B3*5", "January||=SUM(C2:C3)"];
+    let cases: [(&[&str], &str); 4] = [
+        (&["b|2"], "A6:C6"),
+        (&["b||=B5*5"], "A6:C6"),
+        (&["b|2|=B5*5", "February||=SUM(C5:C5)"], "A7:C7"),
+        (&["b|2|=B5*5", "||=B6*5", "February||=SUM(C5:C6)"], "A6:C6"),
+    ];
+    for (february, range) in cases {
+        let mut file = Xlsx::new(&[&january[..], february].concat()).open();
+        assert_eq!(file.write(json!({"append": true, "rows": [{"Item": "c", "Qty": 5}]})).0, range, "{february:?}");
+    }
+}
+
+#[test]
+fn prepared_rows_are_found_without_their_results() {
+    let prepared = r#"||=IF(Qty="","",Qty*5)"#;
+    let before = Xlsx::new(&["Item|Qty|Net", prepared, prepared, prepared, prepared]);
+    let mut file = before.with_name(r#"name="Qty""#, "Data!$B$2:$B$5").open();
+    assert_eq!([file.write(two_rows()).0, file.write(two_rows()).0], ["A2:C3", "A4:C5"]);
+}
+
+#[test]
+fn header_has_the_names_that_read_returns() {
+    let before = Xlsx::new(&["1|1"]).with_cell("A1", r#" s="1""#, "<v>45747</v>");
+    let mut file = before.with_cell("B1", r#" t="b""#, "<v>1</v>").open();
+    file.write(json!({"append": true, "rows": [{"true": 2, "2025-03-31": 1}]}));
+    file.write(json!({"append": true, "rows": [{"TRUE": 4, "45747": 3}]}));
+    assert_eq!(file.read("Data", "A1:B3"), json!([["2025-03-31", true], [1, 2], [3, 4]]));
+}

@@ -152,3 +152,39 @@ fn removed_text_does_not_stay_in_the_file() {
     assert!(after.0.values().all(|xml| !xml.contains("secret")));
     assert_eq!(file.read("Data", "A1:C1"), json!([[1, 2, "twice"]]));
 }
+
+#[test]
+fn incomplete_formulas_are_refused() {
+    let mut file = Xlsx::new(&[]).open();
+    let cases = [
+        ("=B2+", "missing beside `+`"),
+        ("=SUM(B2*,1)", "missing beside `*`"),
+        ("=B2*/2", "missing beside `/`"),
+        ("{=SUM(B2:B4*2)}", "array formulas"),
+        ("=1,5*B2", "decimals"),
+        ("=SUM(B2#)", "ANCHORARRAY"),
+        ("=Sales[ @Qty]", "#This Row"),
+    ];
+    for (formula, cause) in cases {
+        file.refuses(json!({"cells": {"A1": {"formula": formula}}}), cause);
+    }
+    for formula in ["=-B2*-1E+2%/2", "=IF(B2<>1,,B2>=-1)<=(1)", "=#REF!*2&#DIV/0!", "=SUM({-1,2}*2,(B1,B2))"] {
+        file.write(json!({"cells": {"A1": {"formula": formula}}}));
+        assert_eq!(file.read("Data", "A1"), json!([[{"formula": formula}]]));
+    }
+}
+
+#[test]
+fn clear_removes_links_with_their_addresses() {
+    const RELATIONSHIPS: &str = "xl/worksheets/_rels/sheet1.xml.rels";
+    let target = format!(r#"<Relationship Id="mail" Type="{LINKS}/hyperlink" Target="mailto:a@example.com"/></"#);
+    let (in_header, in_body) = (r#"<hyperlink ref="A1" location="B9"/>"#, r#"<hyperlink ref="A2" r:id="mail"/>"#);
+    let table = Xlsx::new(&["Item|Qty", "a|1"]).with_table(r#"ref="A1:B2""#, "A1:B2", COLUMNS);
+    for kept in ["", in_header] {
+        let before = table.clone().with_settings(&format!("<hyperlinks>{kept}{in_body}</hyperlinks>"));
+        let (_, after) = before.replace(RELATIONSHIPS, "</", &target).open().write(json!({"clear": true}));
+        let list = if kept.is_empty() { String::new() } else { format!("<hyperlinks>{kept}</hyperlinks>") };
+        after.assert_has(SHEET, &[&format!("</sheetData>{list}</worksheet>")]);
+        assert_eq!(after.part(RELATIONSHIPS), table.part(RELATIONSHIPS));
+    }
+}

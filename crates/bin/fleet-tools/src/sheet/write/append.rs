@@ -4,8 +4,9 @@ use fleet_tables::area::{Area, Position};
 use serde_json::Value;
 
 use super::changes::{Changes, Entry, Rows};
+use super::columns::Columns;
 use super::content::Content;
-use super::formula::{copied, with_references};
+use super::formula::{copied, reads_row, with_references};
 use super::growth::Growth;
 use super::placement::{Placement, Survey};
 use super::reference::{address, only};
@@ -36,7 +37,8 @@ pub(super) fn append(
         let source = book.package.read(&part)?;
         let sheet = Worksheet::parse(&source)?;
         let Some(left) = sheet.left else { return changes.put(Position::FIRST, rows) };
-        let survey = Survey { sheet: &sheet, strings: &strings, tables: Table::all_on(book, index)?, left };
+        let (tables, is_1904) = (Table::all_on(book, index)?, book.is_1904);
+        let survey = Survey { sheet: &sheet, strings: &strings, tables, left, is_1904 };
         (survey.place(rows)?, sheet.root.child("autoFilter").and_then(area_of))
     };
     let Placement { rows, above, model, mut table } = placement;
@@ -48,7 +50,7 @@ pub(super) fn append(
         above.moved(rows.len() + usize::from(table.has_total), 0)?;
         growth.follow(book)?;
         // The formulas of its columns may have changed.
-        *table = Table::all_on(book, index)?.into_iter().find(|it| it.part == table.part).unwrap_or(table.clone());
+        *table = Table::load(book, table.part.clone(), index)?;
         table.grow(book, count)?;
         effects.changed.push(growth.gained());
     } else if let Some(filter) = filter.filter(|it| (above.row..*new_rows.end()).contains(it.rows.end())) {
@@ -94,10 +96,11 @@ impl Appender<'_, '_> {
         }
         let (from, to) = (rows.start() - 1, *rows.end());
         let Some(total) = self.sheet.row(from)?.filter(|_| growth.table.has_total) else { return Ok(()) };
+        let defaults = Columns::of(&self.sheet.root);
         for column in columns.clone() {
             let (old, new) = (Position { row: from, column }, Position { row: to, column });
-            let cell = total.cells.get(&column);
-            self.changes.format(new, cell.and_then(|cell| cell.number("s")).unwrap_or(0));
+            let (cell, default) = (total.cells.get(&column), defaults.style(column).unwrap_or(0));
+            self.changes.format(new, cell.map_or(default, |cell| cell.number("s").unwrap_or(0)));
             let entry = match (self.sheet.formula_at(old), cell) {
                 (Some(formula), _) if formula.array().is_some_and(|area| *area != only(old)) => {
                     return Err(growth.refusal(&format!("the array formula in {old}")));
@@ -108,7 +111,7 @@ impl Appender<'_, '_> {
             };
             self.changes.enter(new, entry);
             self.changes.enter(old, Entry::Content(Content::Blank));
-            self.changes.format(old, 0);
+            self.changes.format(old, default);
         }
         if let Some(height) = height(&total) {
             self.changes.heights.extend([(from, None), (to, Some(height))]);
@@ -169,9 +172,10 @@ fn column_formulas(sheet: &Worksheet, table: &Table, model: Option<&Row>) -> Vec
     let repeated = |column| {
         let origin = Position { row: model?.number, column };
         let formula = sheet.formula_at(origin).filter(|it| it.array().is_none_or(|area| *area == only(origin)))?;
-        let (text, above) = (sheet.text(formula).into_owned(), Position { row: origin.row - 1, column });
-        let is_same = || sheet.formula_at(above).is_some_and(|it| sheet.text(it) == copied(&text, origin, above));
-        let is_repeated = !body.contains(&above.row) || is_same();
+        let (text, above) = (sheet.text(formula).into_owned(), origin.row - 1);
+        // In the only row, a formula such as `=1+2` is a typed value.
+        let is_repeated =
+            if body.contains(&above) { sheet.has_copy(formula, above) } else { reads_row(&text, origin.row) };
         is_repeated.then(|| ColumnFormula { origin, text, is_array: formula.array().is_some() })
     };
     let formula = |(column, declared): (u32, Option<(String, bool)>)| {

@@ -4,7 +4,7 @@ use fleet_tables::value::{DAY_SECONDS, INTEGER_MAX};
 use jiff::civil::{DateTime, Time, date};
 use serde_json::Value;
 
-use super::formula;
+use super::syntax;
 
 const TEXT_CHARACTERS_MAX: usize = 32_767;
 
@@ -26,7 +26,7 @@ impl Content {
         if let Some(text) = tagged("formula") {
             return match text.trim().trim_start_matches('=') {
                 "" => Err("the formula is empty".to_owned()),
-                text => formula::check(text).and_then(|()| checked(text.to_owned())).map(Self::Formula),
+                text => syntax::check(text).and_then(|()| checked(text.to_owned())).map(Self::Formula),
             };
         }
         if let Some(text) = tagged("date") {

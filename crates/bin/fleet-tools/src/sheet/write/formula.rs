@@ -1,12 +1,11 @@
 //! Splits the text of a formula into tokens, to find and to change its references. It does not evaluate anything.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use fleet_tables::area::Position;
+use fleet_tables::find_sheet;
 
 use super::reference::Reference;
-
-const CHARACTERS_MAX: usize = 8192;
 
 pub(super) struct Token<'a> {
     /// The text before a `!`, without quotes: a sheet, `First:Last`, or `[1]Sheet` of another file.
@@ -105,30 +104,21 @@ pub(super) fn table_items(brackets: &str) -> (Vec<String>, Vec<String>) {
     (columns, keywords)
 }
 
-/// Fails for the common mistakes that make Excel report the whole file as damaged.
-pub(super) fn check(formula: &str) -> Result<(), String> {
-    const UNPAIRED: &str = "a bracket or quote in the formula has no partner";
-    if formula.encode_utf16().count() > CHARACTERS_MAX {
-        return Err(format!("the formula has more than {CHARACTERS_MAX} characters"));
-    }
-    let mut open = Vec::new();
-    for token in tokens(formula) {
-        let problem = match token.kind {
-            Kind::Sign(bracket @ ('(' | '{')) => {
-                open.push(if bracket == '(' { ')' } else { '}' });
-                continue;
-            }
-            Kind::Sign(bracket @ (')' | '}')) if open.pop() != Some(bracket) => UNPAIRED,
-            Kind::Sign('"' | '\'' | '[' | ']') => UNPAIRED,
-            Kind::Sign(';') if open.last() != Some(&'}') => "separate the arguments in the formula with `,`, not `;`",
-            Kind::Table(_, brackets) if brackets.starts_with("[@") => {
-                "files have no `[@Column]` in formulas; write `Table[[#This Row],[Column]]`"
-            }
-            _ => continue,
-        };
-        return Err(problem.to_owned());
-    }
-    if open.is_empty() { Ok(()) } else { Err(UNPAIRED.to_owned()) }
+/// Whether a formula in this `row` calculates with the row itself.
+pub(super) fn reads_row(formula: &str, row: u32) -> bool {
+    tokens(formula).any(|token| match token.kind {
+        Kind::Reference(reference) => token.sheet.is_none() && reference.area().rows == (row..=row),
+        Kind::Table(_, brackets) => table_items(brackets).1 == ["#this row"],
+        Kind::Function(name) => name.eq_ignore_ascii_case("ROW"),
+        _ => false,
+    })
+}
+
+/// The positions of the sheets that a token names: one, or all of `First:Last`.
+pub(super) fn named_sheets(sheets: &[String], name: &str) -> Option<RangeInclusive<usize>> {
+    let (first, last) = name.split_once(':').unwrap_or((name, name));
+    let (first, last) = (find_sheet(sheets, first)?, find_sheet(sheets, last)?);
+    Some(first.min(last)..=first.max(last))
 }
 
 /// The token at the start of `text`, and its length.
@@ -147,7 +137,8 @@ fn next(text: &str) -> Option<(Kind<'_>, usize)> {
     Some(match first {
         '"' => quoted_length(text, '"').map_or((Kind::Sign(first), 1), |length| (Kind::Literal, length)),
         '#' if text.starts_with("#N/A") => (Kind::Literal, 4),
-        '#' => (Kind::Literal, 1 + word_length(&text[1..])),
+        '#' if text.starts_with("#DIV/0!") => (Kind::Literal, 7),
+        '#' if word_length(&text[1..]) > 0 => (Kind::Literal, 1 + word_length(&text[1..])),
         _ if word.is_empty() => (Kind::Sign(first), first.len_utf8()),
         _ if rest.starts_with('(') => (Kind::Function(word), word.len()),
         _ => range().unwrap_or_else(|| {

@@ -3,14 +3,13 @@
 //! A range over all rows of the table grows, and a reference to the total row moves with it. Nothing else on the sheet
 //! moves, so the table needs free cells below it, and a reference that would change its meaning is an error.
 
-use std::ops::RangeInclusive;
+use fleet_tables::area::Area;
 
-use fleet_tables::area::{Area, Position};
-use fleet_tables::find_sheet;
-
-use super::formula::{local_references, with_references};
+use super::formula::{Kind, local_references, named_sheets, table_items, with_references};
+use super::operands::{Operand, operands};
 use super::reference::{Reference, address, overlap};
 use super::rewrite::{Role, Site, formula_elements, rewrite_formulas};
+use super::stretch::Stretch;
 use super::table::Table;
 use super::workbook::Workbook;
 use super::worksheet::{Worksheet, area_of};
@@ -91,9 +90,8 @@ impl Growth<'_> {
 
     /// The new list of ranges to which a `setting` applies, such as a validation.
     fn scope(&self, setting: &Element, ranges: &str) -> Result<String, String> {
-        // A sparkline has exactly one cell.
-        let role = if setting.name() == "sparkline" { Role::Series } else { Role::Scope };
-        let site = Site { sheet: Some(self.table.sheet), role };
+        let role = if setting.name() == "sparkline" { Role::Single } else { Role::Scope };
+        let site = Site::new(Some(self.table.sheet), role);
         let new = self.formula(site, ranges, &[])?;
         let top = |reference: Reference| *reference.area().rows.start();
         let has_moved = local_references(ranges).map(top).ne(local_references(&new).map(top));
@@ -105,56 +103,50 @@ impl Growth<'_> {
     }
 
     fn formula(&self, site: Site, text: &str, sheets: &[String]) -> Result<String, String> {
-        let mut conflict = None;
-        let new = with_references(text, |sheet, reference| {
-            let find = |name| find_sheet(sheets, name);
-            let (first, last) = match sheet {
-                Some(name) => name.split_once(':').map_or((find(name), find(name)), |it| (find(it.0), find(it.1))),
-                None => (site.sheet, site.sheet),
-            };
-            if !first.zip(last).is_some_and(|(first, last)| (first..=last).contains(&self.table.sheet)) {
-                return Some(reference);
+        let (mut references, mut grown, mut kept) = (Vec::new(), Vec::new(), Vec::new());
+        for Operand { token, group, is_totaled } in operands(text) {
+            match token.kind {
+                Kind::Reference(reference) => {
+                    let stretch = Stretch { table: self.table, site, reference, is_totaled };
+                    let new = self.reference(&stretch, token.sheet.as_deref(), sheets)?;
+                    let height = reference.area().rows.count();
+                    if new.area().rows.count() != height {
+                        grown.push((group, height));
+                    } else if reference.is_range() && !stretch.is_running() {
+                        kept.push(((group, height), reference));
+                    }
+                    references.push(new);
+                }
+                Kind::Table(name, brackets) if self.is_body(name, brackets) => {
+                    grown.push((group, self.table.body().count()));
+                }
+                _ => {}
             }
-            let is_inside = |at: Position| site.sheet == Some(self.table.sheet) && self.is_in_body(at);
-            match self.rows(reference, site.role, matches!(site.role, Role::Cell(at) if is_inside(at))) {
-                Some(rows) if rows == reference.area().rows => {}
-                Some(rows) if first == last => return Some(reference.with_rows(rows)),
-                // A reference to several sheets cannot change for one of them.
-                Some(_) if !self.table.has_total => {}
-                _ => conflict = Some(reference),
-            }
-            Some(reference)
-        });
-        conflict.map_or(Ok(new), |reference| Err(self.refusal(&format!("a reference to {reference}"))))
+        }
+        let calculates = matches!(site.role, Role::Cell(_) | Role::Rule);
+        if let Some((_, partner)) = kept.iter().find(|(size, _)| calculates && grown.contains(size)) {
+            return Err(self.refusal(&format!("a formula that pairs its rows with {partner}")));
+        }
+        let mut references = references.into_iter();
+        Ok(with_references(text, |_, _| references.next()))
     }
 
-    fn is_in_body(&self, position: Position) -> bool {
-        self.table.area.contains(position) && self.table.body().contains(&position.row)
+    /// The new form of a reference. `sheet` is the text before its `!`.
+    fn reference(&self, stretch: &Stretch, sheet: Option<&str>, sheets: &[String]) -> Result<Reference, String> {
+        let old = stretch.reference;
+        let span = sheet.map_or(stretch.site.sheet.map(|own| own..=own), |name| named_sheets(sheets, name));
+        let Some(span) = span.filter(|span| span.contains(&self.table.sheet)) else { return Ok(old) };
+        match stretch.rows(self.count) {
+            Some(rows) if rows == old.area().rows => Ok(old),
+            Some(rows) if span.start() == span.end() => Ok(old.with_rows(rows)),
+            // A reference to several sheets cannot change for one of them.
+            Some(_) if !self.table.has_total => Ok(old),
+            _ => Err(self.refusal(&format!("a reference to {old}"))),
+        }
     }
 
-    /// The new rows of a reference to the sheet of the table; `None` if no range keeps its meaning.
-    fn rows(&self, reference: Reference, role: Role, is_from_body: bool) -> Option<RangeInclusive<u32>> {
-        let (area, table) = (reference.area(), &self.table.area);
-        let ((top, bottom), (first, last)) = (area.rows.clone().into_inner(), self.table.body().into_inner());
-        if !overlap(&area, &Area { rows: Area::ALL.rows, ..table.clone() })
-            || role == Role::Rule && reference.reach().rows != area.rows
-        {
-            return Some(area.rows);
-        }
-        let is_within = table.columns.contains(area.columns.start()) && table.columns.contains(area.columns.end());
-        // A running total in the last row, or a sum across the only row, merely happens to cover all rows.
-        let is_of_one_row = is_from_body || top == bottom && area.columns.start() != area.columns.end();
-        let is_column = is_within && (top..=bottom).contains(&first) && reference.is_range();
-        if bottom == last && (role == Role::Scope || is_column && (reference.has_fixed_end() || !is_of_one_row)) {
-            return Some(top..=last + self.count);
-        }
-        let (total, new_total) = (last + 1, last + 1 + self.count);
-        if !self.table.has_total || bottom < total || top > new_total || top < total && bottom >= new_total {
-            Some(area.rows)
-        } else if top < total && (is_within || role == Role::Scope) {
-            Some(top..=new_total)
-        } else {
-            (top == total && is_within).then(|| new_total..=bottom.max(new_total))
-        }
+    /// Whether a part of a table, such as `Sales[Qty]`, has the rows that grow.
+    fn is_body(&self, table: &str, brackets: &str) -> bool {
+        table.to_lowercase() == self.table.name.to_lowercase() && table_items(brackets).1.iter().all(|it| it == "#data")
     }
 }

@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, HashMap};
 
 use fleet_tables::area::{Area, Position};
-use fleet_tables::find_sheet;
 
-use super::formula::{Kind, Token, table_items, tokens};
+use super::formula::{Kind, Token, named_sheets, table_items, tokens};
 use super::reference::bounds;
 use super::table::Table;
 use super::workbook::Name;
@@ -65,17 +64,17 @@ impl Resolver {
     }
 
     fn operand(&mut self, token: Token, own: usize, cell: Option<Position>) -> Inputs {
-        let find = |name| find_sheet(&self.sheets, name);
-        let (first, last) = match token.sheet.as_deref() {
-            None | Some("[0]") => (own, own),
+        let sheets = match token.sheet.as_deref() {
+            None | Some("[0]") => own..=own,
             // Another file.
             Some(name) if name.contains('[') => return Some(Vec::new()),
-            Some(name) => name.split_once(':').map_or(find(name).zip(find(name)), |it| find(it.0).zip(find(it.1)))?,
+            Some(name) => named_sheets(&self.sheets, name)?,
         };
+        let first = *sheets.start();
         match token.kind {
             Kind::Reference(reference) => {
                 let area = if cell.is_some() { reference.area() } else { reference.reach() };
-                Some((first.min(last)..=first.max(last)).map(|sheet| (sheet, area.clone())).collect())
+                Some(sheets.map(|sheet| (sheet, area.clone())).collect())
             }
             Kind::Table(name, brackets) => self.table(name, brackets, own, cell).map(|input| vec![input]),
             // A variable of LET or LAMBDA.

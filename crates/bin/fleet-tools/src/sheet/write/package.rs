@@ -2,7 +2,7 @@
 //!
 //! Only a changed part is compressed again. All others are copied as they are, in their order.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Cursor, Read, Write};
 use std::rc::Rc;
 
@@ -163,13 +163,21 @@ impl<'a> Package<'a> {
     /// Removes the part at the end of a `link` from `owner`.
     pub(super) fn remove(&mut self, owner: &str, link: &Relationship) -> Result<(), String> {
         self.parts.remove(&key(&link.part));
-        self.edit(&relationships_part(owner), |root, patch| {
-            let entries = root.children.iter().filter(|entry| entry.attribute("Id").is_some_and(|id| id == link.id));
-            entries.for_each(|entry| patch.replace(entry, String::new()));
-            Ok(())
-        })?;
+        self.unlink(owner, &BTreeSet::from([link.id.clone()]))?;
         self.edit(TYPES_PART, |root, patch| {
             declarations(root, &link.part).for_each(|entry| patch.replace(entry, String::new()));
+            Ok(())
+        })
+    }
+
+    /// Removes the links with these `ids` from `owner`.
+    pub(super) fn unlink(&mut self, owner: &str, ids: &BTreeSet<String>) -> Result<(), String> {
+        if ids.is_empty() {
+            return Ok(());
+        }
+        self.edit(&relationships_part(owner), |root, patch| {
+            let entries = root.children.iter().filter(|it| it.attribute("Id").is_some_and(|id| ids.contains(&*id)));
+            entries.for_each(|entry| patch.replace(entry, String::new()));
             Ok(())
         })
     }

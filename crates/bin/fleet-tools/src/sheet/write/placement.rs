@@ -1,22 +1,24 @@
 //! Decides where appended rows go: below which header, into which table, and after which row.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
 
 use fleet_tables::area::{Area, Position};
-use fleet_tool_server::files::table::{arrange, require_columns, unique_names};
+use fleet_tables::value::DAY_SECONDS;
+use fleet_tool_server::files::table::{Record, arrange, require_columns, unique_names};
 use serde_json::{Value, json};
 
 use super::changes::Rows;
-use super::formula::local_references;
+use super::content::{parse_date, serial};
+use super::list::List;
+use super::reference::overlap;
 use super::strings::Strings;
 use super::table::Table;
 use super::worksheet::{Row, Worksheet};
+use super::xml::Element;
 
 /// How many rows from the top may be a title above the header.
 const HEADER_ROWS_MAX: usize = 20;
-/// How many rows from the bottom may be sums and notes below a list.
-const FOOTER_ROWS_MAX: u32 = 20;
 
 pub(super) struct Placement {
     /// The values, from the column of `above`.
@@ -35,23 +37,32 @@ pub(super) struct Survey<'s, 'a> {
     pub(super) tables: Vec<Table>,
     /// The first column with content.
     pub(super) left: u32,
+    pub(super) is_1904: bool,
 }
 
 impl Survey<'_, '_> {
     pub(super) fn place(&self, rows: Rows) -> Result<Placement, String> {
         let is_named = rows.header && !rows.columns.is_empty();
         let (header, columns) = if rows.header { self.find_header(&rows.columns)? } else { (0, rows.columns) };
-        let rows = arrange(rows.records, &columns)?;
+        let has_no_keys = |record: &Record| !is_named || matches!(record, Record::Array(_));
+        let is_positional: Vec<_> = rows.records.iter().map(has_no_keys).collect();
+        let mut rows = arrange(rows.records, &columns)?;
+        let positional = rows.iter_mut().zip(is_positional).filter(|it| it.1).map(|it| it.0).collect();
+        self.indent(positional, is_named.then_some(header))?;
         let values = rows.iter().flat_map(|row| (self.left..).zip(row));
         let written: BTreeSet<u32> = values.filter(|(_, value)| !value.is_null()).map(|(column, _)| column).collect();
-        let table = self.find_table(is_named.then_some(header), &written)?;
+        let list = List { sheet: self.sheet, strings: self.strings, written: &written };
+        let table = match self.find_table(is_named.then_some(header), &written)? {
+            Some(table) if !self.has_table_below(&table) && list.continues_below(&table)? => None,
+            table => table,
+        };
         let mut numbers = table.as_ref().map_or(Area::ALL.rows, Table::body);
-        let mut last = self.last_taken(&numbers, table.as_ref(), &written)?;
+        let mut last = list.last_taken(&numbers, table.as_ref())?;
         if let (None, Some(footer)) = (&table, last)
-            && let Some(prepared) = self.summed_rows(footer, &written)?.filter(|it| *it.end() > header)
+            && let Some(prepared) = list.summed_rows(footer)?.filter(|it| *it.end() > header)
         {
             numbers = 1..=*prepared.end();
-            last = self.last_taken(&numbers, None, &written)?;
+            last = list.last_taken(&numbers, None)?;
             let room = (prepared.end() - last.unwrap_or(0)) as usize;
             if rows.len() > room {
                 let count = rows.len();
@@ -68,38 +79,39 @@ impl Survey<'_, '_> {
         Ok(Placement { rows, above, model, table })
     }
 
-    fn last_taken(
-        &self,
-        numbers: &RangeInclusive<u32>,
-        table: Option<&Table>,
-        written: &BTreeSet<u32>,
-    ) -> Result<Option<u32>, String> {
-        for row in self.sheet.rows(*numbers.start()..numbers.end() + 1).rev() {
-            let row = row?;
-            if self.is_taken(&row, table, written) {
-                return Ok(Some(row.number));
-            }
+    /// Moves rows without keys to the first column of their table, if they fit it and only a title is further left.
+    fn indent(&self, rows: Vec<&mut Vec<Value>>, header: Option<u32>) -> Result<(), String> {
+        let tables = self.tables.iter().filter(|it| header.is_none_or(|header| *it.area.rows.start() == header));
+        let lowest = tables.max_by_key(|it| (*it.area.rows.start(), Reverse(*it.area.columns.start())));
+        let Some(table) = lowest else { return Ok(()) };
+        let offset = table.area.columns.start().saturating_sub(self.left) as usize;
+        let fits = rows.iter().all(|row| row.len() <= table.columns.len());
+        if rows.is_empty() || offset == 0 || !fits || self.has_content_left_of(table)? {
+            return Ok(());
         }
-        Ok(None)
+        if rows.iter().all(|row| row.len() > offset && row[..offset].iter().all(Value::is_null)) {
+            let name = &table.name;
+            return Err(format!("the rows may start in the table `{name}` or left of it; give them as objects"));
+        }
+        for row in rows {
+            *row = std::iter::repeat_n(Value::Null, offset).chain(std::mem::take(row)).collect();
+        }
+        Ok(())
     }
 
-    /// The rows that a formula near the `last` row of a list adds up, if they end with a prepared row.
-    fn summed_rows(&self, last: u32, written: &BTreeSet<u32>) -> Result<Option<RangeInclusive<u32>>, String> {
-        let formulas = self.sheet.formulas.iter().rev().skip_while(|it| it.position.row > last);
-        for formula in formulas.take_while(|it| it.position.row + FOOTER_ROWS_MAX > last) {
-            let text = self.sheet.text(formula);
-            for Area { rows, columns } in local_references(&text).filter(|it| it.is_range()).map(|it| it.area()) {
-                let end = Position { row: *rows.end(), column: formula.position.column };
-                if end.row < formula.position.row
-                    && columns.contains(&end.column)
-                    && self.sheet.formula_at(end).is_some()
-                    && self.sheet.row(end.row)?.is_some_and(|row| !self.is_taken(&row, None, written))
-                {
-                    return Ok(Some(rows));
-                }
+    /// Whether the columns left of a table have content beside or below it.
+    fn has_content_left_of(&self, table: &Table) -> Result<bool, String> {
+        for row in self.sheet.rows(*table.area.rows.start()..) {
+            if row?.cells.range(..*table.area.columns.start()).any(|(_, cell)| !self.strings.is_blank(cell)) {
+                return Ok(true);
             }
         }
-        Ok(None)
+        Ok(false)
+    }
+
+    fn has_table_below(&self, table: &Table) -> bool {
+        let below = Area { rows: table.area.rows.end() + 1..=*Area::ALL.rows.end(), ..table.area.clone() };
+        self.tables.iter().any(|other| overlap(&other.area, &below))
     }
 
     /// The number and the names of the first row that has all `wanted` names. The header of a table comes first.
@@ -107,7 +119,7 @@ impl Survey<'_, '_> {
         let of_tables = self.tables.iter().filter_map(Table::header).flat_map(|area| self.sheet.rows(area.rows));
         let has_content = |row: &Row| row.cells.values().any(|cell| !self.strings.is_blank(cell));
         let at_top = self.sheet.rows(..).filter(|row| row.as_ref().map_or(true, has_content)).take(HEADER_ROWS_MAX);
-        let candidates = of_tables.chain(at_top).map(|row| row.map(|row| (row.number, self.names(&row))));
+        let candidates = of_tables.chain(at_top).map(|row| row.map(|row| (row.number, self.names(&row, wanted))));
         let candidates = candidates.collect::<Result<Vec<_>, _>>()?;
         let missing = |names: &[String]| wanted.iter().filter(|name| !names.contains(name)).count();
         let (row, names) = candidates.into_iter().min_by_key(|(_, names)| missing(names)).unwrap_or_default();
@@ -115,10 +127,24 @@ impl Survey<'_, '_> {
         Ok((row, names))
     }
 
-    fn names(&self, row: &Row) -> Vec<String> {
+    fn names(&self, row: &Row, wanted: &[String]) -> Vec<String> {
         let right = row.cells.iter().rfind(|(_, cell)| !self.strings.is_blank(cell)).map_or(0, |(column, _)| *column);
-        let value = |column| json!(row.cells.get(&column).map(|cell| self.strings.value(cell)));
+        let value = |column| json!(row.cells.get(&column).map(|cell| self.name(cell, wanted)));
         unique_names(&(self.left..=right).map(value).collect::<Vec<_>>())
+    }
+
+    /// The name in a cell of the header. A date or a truth value has several spellings, and takes the `wanted` one.
+    fn name(&self, cell: &Element, wanted: &[String]) -> String {
+        let (saved, kind) = (self.strings.value(cell), cell.attribute("t"));
+        let is_spelling = |name: &&String| match kind.as_deref() {
+            Some("b") => name.eq_ignore_ascii_case(if saved == "1" { "true" } else { "false" }),
+            Some("d") => parse_date(name).is_some_and(|time| parse_date(&saved) == Some(time)),
+            None | Some("n") => parse_date(name)
+                .zip(saved.parse::<f64>().ok())
+                .is_some_and(|(time, days)| (serial(time, self.is_1904) - days).abs() * DAY_SECONDS <= 0.5),
+            Some(_) => false,
+        };
+        wanted.iter().find(is_spelling).cloned().unwrap_or(saved)
     }
 
     /// The table in the `written` columns that has this `header`. Without a header, it is the lowest one.
@@ -137,22 +163,5 @@ impl Survey<'_, '_> {
             )),
             ref found => Ok(found.first().copied().cloned()),
         }
-    }
-
-    /// Whether a row has data. One that only has formulas which wait for the `written` columns has none.
-    fn is_taken(&self, row: &Row, table: Option<&Table>, written: &BTreeSet<u32>) -> bool {
-        let (mut has_formula, mut is_waiting) = (false, table.is_some());
-        let is_relevant = |column: &u32| table.is_none_or(|table| table.area.columns.contains(column));
-        for (&column, cell) in row.cells.iter().filter(|(at, cell)| is_relevant(at) && !self.strings.is_blank(cell)) {
-            let formula = self.sheet.formula_at(Position { row: row.number, column });
-            let Some(formula) = formula.filter(|_| !written.contains(&column)) else { return true };
-            let shows_nothing =
-                cell.attribute("t").is_some_and(|it| it == "str") && self.strings.value(cell).is_empty();
-            let own_row = row.number..=row.number;
-            has_formula = true;
-            is_waiting |=
-                shows_nothing || local_references(&self.sheet.text(formula)).any(|it| it.area().rows == own_row);
-        }
-        has_formula && !is_waiting
     }
 }

@@ -60,6 +60,11 @@ impl Reference {
         self.end.is_some()
     }
 
+    /// Whether its first row stays when the formula is copied.
+    pub(super) fn has_fixed_start(self) -> bool {
+        self.start.row.is_none_or(|row| row.is_fixed)
+    }
+
     /// Whether its last row stays when the formula is copied.
     pub(super) fn has_fixed_end(self) -> bool {
         self.last().row.is_none_or(|row| row.is_fixed)

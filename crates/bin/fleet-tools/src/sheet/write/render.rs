@@ -8,7 +8,7 @@ use jiff::civil::{DateTime, Time};
 use super::changes::{Change, Changes, Entry};
 use super::columns::Columns;
 use super::content::{Content, parse_date, serial};
-use super::reference::{address, bounds, only};
+use super::reference::{address, bounds, only, overlap};
 use super::strings::{encoded, shared_index};
 use super::styles::Styles;
 use super::table::Table;
@@ -47,12 +47,12 @@ impl Effects {
     }
 }
 
-/// Removes all values and formulas. Formats stay, and so do the headers of tables, without which the file is invalid.
+/// Removes all values, formulas and links. Formats stay, and so do the headers of tables, which a valid file needs.
 pub(super) fn clear(book: &mut Workbook, sheet: usize, effects: &mut Effects) -> Result<(), String> {
     let headers: Vec<_> = Table::all_on(book, sheet)?.iter().filter_map(Table::header).collect();
     let part = &book.sheets[sheet].part;
     let (source, mut patch) = (book.package.read(part)?, Patch::default());
-    worksheet::stream(&source, |row| {
+    let root = worksheet::stream(&source, |row| {
         for (&column, cell) in row.cells.iter().filter(|(_, cell)| !cell.children.is_empty()) {
             if !headers.iter().any(|header| header.contains(Position { row: row.number, column })) {
                 effects.lose_entry(cell);
@@ -63,8 +63,23 @@ pub(super) fn clear(book: &mut Workbook, sheet: usize, effects: &mut Effects) ->
     })?;
     effects.changed.push(Area::ALL);
     effects.is_cleared = true;
+    let targets = remove_links(&root, &headers, &mut patch);
     book.package.apply(part, &source, patch);
-    Ok(())
+    book.package.unlink(part, &targets)
+}
+
+/// Removes the hyperlinks outside the `kept` areas. Returns the relationships that only they have used.
+fn remove_links(sheet: &Element, kept: &[Area], patch: &mut Patch) -> BTreeSet<String> {
+    let Some(list) = sheet.child("hyperlinks") else { return BTreeSet::new() };
+    let is_kept = |link: &&Element| area_of(link).is_some_and(|area| kept.iter().any(|it| overlap(it, &area)));
+    let (staying, leaving): (Vec<&Element>, Vec<&Element>) = list.children.iter().partition(is_kept);
+    let xml: String = staying.iter().map(|link| link.xml()).collect();
+    // An empty list is invalid.
+    patch.replace(list, if xml.is_empty() { xml } else { list.tag().around(&xml) });
+    let targets = |links: &[&Element]| -> BTreeSet<String> {
+        links.iter().filter_map(|link| link.relationship()).map(String::from).collect()
+    };
+    &targets(&leaving) - &targets(&staying)
 }
 
 pub(super) fn save(

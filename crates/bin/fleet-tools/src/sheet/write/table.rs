@@ -11,7 +11,7 @@ use super::content::Content;
 use super::formula::{Kind, table_items, tokens};
 use super::reference::address;
 use super::render::Effects;
-use super::rewrite::rewrite_formulas;
+use super::rewrite::check_formulas;
 use super::strings::{decoded, encoded};
 use super::workbook::Workbook;
 use super::worksheet::area_of;
@@ -48,11 +48,12 @@ impl Table {
     pub(super) fn all_on(book: &Workbook, sheet: usize) -> Result<Vec<Self>, String> {
         let links = book.package.relationships(&book.sheets[sheet].part)?;
         let parts = links.into_iter().filter(|link| link.kind == "table").map(|link| link.part);
-        parts.map(|part| Self::parse(&book.package.read(&part)?, part, sheet)).collect()
+        parts.map(|part| Self::load(book, part, sheet)).collect()
     }
 
-    fn parse(source: &str, part: String, sheet: usize) -> Result<Self, String> {
-        let root = Element::parse(source)?;
+    pub(super) fn load(book: &Workbook, part: String, sheet: usize) -> Result<Self, String> {
+        let source = book.package.read(&part)?;
+        let root = Element::parse(&source)?;
         let column = |column: &Element| {
             let formula = column.child("calculatedColumnFormula").filter(|formula| !formula.inner_xml().is_empty());
             Column {
@@ -165,11 +166,11 @@ pub(super) fn follow_cells(
 }
 
 /// Fails if a formula needs one of the `lost` columns.
-pub(super) fn require_unused(book: &mut Workbook, lost: &[LostColumn]) -> Result<(), String> {
+pub(super) fn require_unused(book: &Workbook, lost: &[LostColumn]) -> Result<(), String> {
     if lost.is_empty() {
         return Ok(());
     }
-    rewrite_formulas(book, &|_, text| {
+    check_formulas(book, |text| {
         for token in tokens(text) {
             let Kind::Table(name, brackets) = token.kind else { continue };
             let is_used = |lost: &&LostColumn| {
@@ -183,7 +184,7 @@ pub(super) fn require_unused(book: &mut Workbook, lost: &[LostColumn]) -> Result
                 ));
             }
         }
-        Ok(text.to_owned())
+        Ok(())
     })
 }
 

@@ -119,6 +119,18 @@ impl<'a> Worksheet<'a> {
         Cow::Borrowed(&formula.text)
     }
 
+    /// Whether this `row` has a copy of a formula in the same column.
+    pub(super) fn has_copy(&self, formula: &Formula, row: u32) -> bool {
+        let position = Position { row, ..formula.position };
+        let copy = || formula::copied(&self.text(formula), formula.position, position);
+        self.formula_at(position).is_some_and(|other| self.text(other) == copy())
+    }
+
+    /// Whether the cell above or below a formula has a copy of it.
+    pub(super) fn is_filled_down(&self, formula: &Formula) -> bool {
+        self.has_copy(formula, formula.position.row - 1) || self.has_copy(formula, formula.position.row + 1)
+    }
+
     pub(super) fn cell_of(&self, formula: &Formula) -> Result<Element<'a>, String> {
         Element::parse_at(self.source, formula.cell.clone())
     }

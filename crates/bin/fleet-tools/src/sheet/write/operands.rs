@@ -1,0 +1,64 @@
+//! Tells how a formula uses its ranges: each on its own, or row by row with others.
+
+use super::formula::{Kind, Token, tokens};
+
+/// Functions that take any number of cells in each argument.
+const TOTALS: [&str; 8] = ["SUM", "SUBTOTAL", "AVERAGE", "MEDIAN", "MIN", "MAX", "COUNT", "COUNTA"];
+/// Other functions whose result does not have the size of their ranges.
+const REDUCING: [&str; 13] = [
+    "SUMPRODUCT",
+    "SUMIF",
+    "SUMIFS",
+    "COUNTIF",
+    "COUNTIFS",
+    "AVERAGEIF",
+    "AVERAGEIFS",
+    "LOOKUP",
+    "VLOOKUP",
+    "_XLFN.XLOOKUP",
+    "MATCH",
+    "INDEX",
+    "ROWS",
+];
+
+/// A reference or a part of a table.
+pub(super) struct Operand<'a> {
+    pub(super) token: Token<'a>,
+    /// Ranges of one group may need the same size, as in `SUMPRODUCT(A1:A3,B1:B3)`.
+    pub(super) group: usize,
+    /// Whether it is a whole argument of a function such as `SUM`.
+    pub(super) is_totaled: bool,
+}
+
+/// An open bracket.
+#[derive(Clone, Copy, Default)]
+struct Call {
+    group: usize,
+    is_total: bool,
+}
+
+pub(super) fn operands(formula: &str) -> Vec<Operand<'_>> {
+    let (mut operands, mut calls, mut function) = (Vec::new(), Vec::<Call>::new(), String::new());
+    let (mut rest, mut starts_argument) = (tokens(formula).zip(1_usize..).peekable(), false);
+    while let Some((token, number)) = rest.next() {
+        let call = calls.last().copied().unwrap_or_default();
+        let is_argument = starts_argument && matches!(rest.peek().map(|it| &it.0.kind), Some(Kind::Sign(',' | ')')));
+        starts_argument = matches!(token.kind, Kind::Sign('(' | ','));
+        match token.kind {
+            Kind::Function(name) => function = name.to_uppercase(),
+            Kind::Sign('(') => {
+                let is_total = TOTALS.contains(&function.as_str());
+                let group = if is_total || REDUCING.contains(&function.as_str()) { number } else { call.group };
+                calls.push(Call { group, is_total });
+                function.clear();
+            }
+            Kind::Sign(')') => _ = calls.pop(),
+            Kind::Reference(_) | Kind::Table(..) => {
+                let is_totaled = call.is_total && is_argument;
+                operands.push(Operand { token, group: if is_totaled { number } else { call.group }, is_totaled });
+            }
+            _ => {}
+        }
+    }
+    operands
+}
