@@ -1,4 +1,4 @@
-//! Turns changes into the XML of their sheet. Rows without a change, and other cells of a changed row, keep their bytes.
+//! Turns changes into the XML of their sheet. Rows and cells without a change keep their bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
