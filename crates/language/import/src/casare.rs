@@ -2,6 +2,7 @@
 //!
 //! `read` builds the graph, `pairs` finds the nodes that belong together, and `plan` converts each node on its own.
 //! `wiring` and `regions` turn the connections into nested blocks, `flow` writes their tasks, and `document` the rest.
+//! `parameters` records what the conversion uses, and `ignored` warns about everything else.
 //!
 //! A job keeps its variables in `$context.vars`, and the ports that other nodes read in `$context.nodes`.
 
@@ -10,13 +11,17 @@ mod budget;
 mod control;
 mod data;
 mod document;
+mod drafts;
 mod expr;
 mod flow;
 mod functions;
 mod graph;
+mod handle;
+mod ignored;
 mod node;
 mod nodes;
 mod pairs;
+mod parameters;
 mod plan;
 mod prelude;
 mod python;
@@ -32,13 +37,13 @@ mod types;
 mod wiring;
 
 use fleet_workflow::Problem;
-use fleet_workflow::source::Tree;
+use fleet_workflow::source::{Node, Tree};
 use serde_json::Value;
 
 use self::budget::Budget;
 use self::plan::Plan;
 use self::regions::Regions;
-use self::report::Report;
+use self::report::{Place, Report};
 use self::settings::Settings;
 pub use self::types::node_types;
 use crate::Converted;
@@ -53,6 +58,20 @@ pub(crate) fn convert(tree: &Tree) -> Result<Converted, Vec<Problem>> {
     }
 }
 
+/// The error for a file of CasareRPA that contains a workflow but is none, if `root` is such a file.
+pub(crate) fn refuse_wrapper(root: &Node) -> Option<Vec<Problem>> {
+    let wrappers = [
+        ("base_workflow", "a project template", "create a project from it there, and use the workflow of its scenario"),
+        ("workflow", "a scenario", "save the value of `workflow` as a file of its own"),
+    ];
+    wrappers.into_iter().find_map(|(key, kind, advice)| {
+        let inner = root.get(key).filter(|inner| key == "base_workflow" || inner.get("nodes").is_some())?;
+        let (mut report, place) = (Report::default(), Place::root(root).child(key, inner));
+        report.error(&place, "NOT_A_WORKFLOW", format!("the file is {kind} of CasareRPA, not a workflow; {advice}"));
+        Some(report.finish().0)
+    })
+}
+
 /// `None` after an error that prevents further checks.
 fn workflow(tree: &Tree, report: &mut Report) -> Option<Value> {
     let settings = Settings::read(&tree.root, report);
@@ -65,6 +84,7 @@ fn workflow(tree: &Tree, report: &mut Report) -> Option<Value> {
     if report.has_errors() {
         return None;
     }
+    ignored::report_parameters(&graph, report);
     let root = wiring::rewire(&mut graph, &plan, report);
     let order = graph.order([root], report)?;
     wiring::report_unreachable(&graph, &plan, &order, report);

@@ -55,7 +55,7 @@ fn import(file: &[u8]) -> Option<Result<(Converted, Parsed), Vec<Problem>>> {
     } else if has("nodes") || has("connections") {
         casare::convert(&tree)
     } else if !has("states") {
-        return None;
+        Err(casare::refuse_wrapper(&tree.root)?)
     } else if tree.errors.is_empty() {
         demon::convert(&tree.root)
     } else {

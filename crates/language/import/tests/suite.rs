@@ -6,6 +6,8 @@ mod casare;
 mod data;
 #[path = "suite/demon.rs"]
 mod demon;
+#[path = "suite/downloads.rs"]
+mod downloads;
 #[path = "suite/driver.rs"]
 mod driver;
 #[path = "suite/examples.rs"]
@@ -18,6 +20,8 @@ mod files;
 mod flow;
 #[path = "suite/habits.rs"]
 mod habits;
+#[path = "suite/ignored.rs"]
+mod ignored;
 #[path = "suite/nodes.rs"]
 mod nodes;
 #[path = "suite/safety.rs"]
@@ -26,3 +30,5 @@ mod safety;
 mod tools;
 #[path = "suite/validation.rs"]
 mod validation;
+#[path = "suite/workbooks.rs"]
+mod workbooks;

@@ -85,6 +85,8 @@ pub(super) struct Open {
     pub(super) user_agent: Option<String>,
     /// At the browser's start: the preferred language of pages, such as `de-DE`.
     pub(super) language: Option<String>,
+    /// At the browser's start: the time zone of pages, such as `Europe/Berlin`. Default: that of the machine.
+    pub(super) timezone: Option<String>,
     /// At the browser's start: a proxy server, such as `http://proxy:3128`.
     pub(super) proxy: Option<String>,
     /// At the browser's start: whether to accept invalid certificates. Default: false.

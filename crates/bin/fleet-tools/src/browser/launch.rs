@@ -82,12 +82,13 @@ pub(super) fn find() -> Result<PathBuf, String> {
 impl Browser {
     pub(super) fn start(options: &Open) -> Result<Self, Failure> {
         let deadline = Instant::now() + START_LIMIT;
+        let timezone = options.timezone.as_deref().filter(|name| !name.is_empty()).map(zone_name).transpose()?;
         let program = find().map_err(|reason| Failure::new(FailureKind::Failed, reason))?;
         let action = format!("start `{}`", program.display());
         let mut process = Process::start(&program, &flags(options)?).map_err(|error| Failure::io(&action, &error))?;
         // A page in a window follows the size of the window, unless the caller has chosen one.
         let viewport = options.viewport.or((options.headless != Some(false)).then_some(VIEWPORT_DEFAULT));
-        match process.connect(Model::new(viewport), deadline) {
+        match process.connect(Model::new(viewport, timezone), deadline) {
             Ok(connection) => Ok(Self { connection, process }),
             Err(cause) => {
                 let output = process.kill();
@@ -191,6 +192,13 @@ fn flags(options: &Open) -> Result<Vec<String>, Failure> {
         flags.extend(text.iter().filter(|text| !text.is_empty()).map(|text| format!("--{flag}={text}")));
     }
     Ok(flags)
+}
+
+/// The usual spelling of a time zone. The browser would keep its own zone if it did not know the name.
+fn zone_name(name: &str) -> Result<String, Failure> {
+    let zone = jiff::tz::TimeZoneDatabase::bundled().get(name).ok();
+    let unknown = || Failure::invalid(format!("`{name}` is not a time zone; write `timezone` like Europe/Berlin"));
+    zone.and_then(|zone| zone.iana_name().map(str::to_owned)).ok_or_else(unknown)
 }
 
 fn last_output(mut stream: ChildStderr) -> String {

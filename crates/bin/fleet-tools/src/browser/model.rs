@@ -107,6 +107,7 @@ pub(super) struct Model {
     next_response: Option<Dialog>,
     usual_response: Option<Dialog>,
     viewport: Option<Viewport>,
+    timezone: Option<String>,
 }
 
 /// The text in `value`, or an empty one.
@@ -115,8 +116,8 @@ pub(super) fn text(value: &Value) -> String {
 }
 
 impl Model {
-    pub(super) fn new(viewport: Option<Viewport>) -> Self {
-        Self { viewport, ..Self::default() }
+    pub(super) fn new(viewport: Option<Viewport>, timezone: Option<String>) -> Self {
+        Self { viewport, timezone, ..Self::default() }
     }
 
     pub(super) fn tabs(&self) -> impl DoubleEndedIterator<Item = &Target> {
@@ -201,6 +202,8 @@ impl Model {
                 command("Emulation.setDeviceMetricsOverride", metrics)
             }));
         }
+        let zone = self.timezone.as_ref().map(|name| json!({"timezoneId": name}));
+        commands.extend(zone.map(|zone| command("Emulation.setTimezoneOverride", zone)));
         commands.push(command("Runtime.runIfWaitingForDebugger", json!({})));
         if self.current().is_none() {
             self.current_tab.clone_from(&tab);

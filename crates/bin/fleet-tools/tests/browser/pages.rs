@@ -190,6 +190,20 @@ fn popups_are_tabs_that_return_to_their_opener() {
 
 #[test]
 #[ignore = "needs chromium"]
+fn every_tab_has_the_chosen_time_zone() {
+    let (mut browser, zone) = (Browser::start(), "Intl.DateTimeFormat().resolvedOptions().timeZone");
+    browser.fails("open", json!({"timezone": "Mars/Olympus"}), "validation", "`Mars/Olympus` is not a time zone");
+    browser.call("open", json!({"timezone": "europe/istanbul"}));
+    browser.show("<p>first");
+    assert_eq!(browser.evaluate(zone), "Europe/Istanbul");
+    browser.call("open", json!({"newTab": true}));
+    browser.show("<p>second");
+    browser.call("closeTab", json!({"index": 0}));
+    assert_eq!(browser.evaluate(zone), "Europe/Istanbul");
+}
+
+#[test]
+#[ignore = "needs chromium"]
 fn screenshots_have_the_size_of_their_subject() {
     let mut browser = Browser::start();
     browser

@@ -35,12 +35,16 @@ pub(super) const TYPES: &[(&str, Role, Conversion)] = &[
     ("RetryNode", Role::Retry, Control(retry)),
     ("RetrySuccessNode", Role::RetryEnd, Pass),
     ("ErrorRecoveryNode", Role::Plain, Control(recovery)),
-    ("ForkNode", Role::Fork, Control(|node| Ok(Action::Fork { fails_fast: node.is_set("fail_fast", false)? }))),
+    ("ForkNode", Role::Fork, Control(fork)),
     ("JoinNode", Role::Join, Conversion::Step(join)),
 ];
 
 /// Maximum number of cases of a switch.
 const CASES_MAX: usize = 1_000;
+
+/// The data ports of a try or retry.
+const TRY_PORTS: [&str; 7] =
+    ["attempt", "had_error", "error_message", "last_error", "error_type", "stack_trace", "error_node"];
 
 /// What a node does.
 #[derive(Debug)]
@@ -63,6 +67,20 @@ pub(super) enum Action {
     },
     /// Sets the policy of the nodes after it.
     Recovery(Policy),
+}
+
+impl Action {
+    /// Whether a data port can exist.
+    pub(super) fn may_have(&self, port: &str) -> bool {
+        match self {
+            Self::Step(step) => step.may_have(port),
+            Self::For(each) => each.head.may_have(port) || (each.isolation.is_some() && port == "results"),
+            Self::While { .. } => port == "current_iteration",
+            Self::Try(_) => TRY_PORTS.contains(&port),
+            Self::Fork { .. } => port == "results",
+            Self::Pass | Self::End | Self::Choice(_) | Self::Recovery(_) => false,
+        }
+    }
 }
 
 /// A loop over values.
@@ -128,8 +146,9 @@ fn choice(node: &Node<'_>, cases: Vec<(String, Option<Expr>)>) -> Converted {
 }
 
 fn for_loop(node: &Node<'_>) -> Converted {
-    let listed = node.json("items list collection").or_else(|| Some(node.variable(&node.name("list_var")?)));
-    let items = match (node.choice("mode", "items")?.as_str(), listed) {
+    let mode = node.choice("mode", "items")?;
+    let listed = || node.json("items list collection").or_else(|| Some(node.variable(&node.name("list_var")?)));
+    let items = match (mode.as_str(), (mode == "items").then(listed).flatten()) {
         ("items", Some(items)) => items,
         ("items" | "range", _) => {
             let (start, end, step) = (node.integer("start", 0), node.integer("end", 10), node.integer("step", 1));
@@ -160,10 +179,8 @@ fn over(node: &Node<'_>, items: &Expr) -> For {
 
 fn head(node: &Node<'_>, item: &str, key: Option<&str>) -> Step {
     let name = node.name("item_var").unwrap_or_else(|| "item".to_owned());
-    let step = Step::object(format!(
-        "{{current_item: {item}, current_index: $index, current_key: {}}}",
-        key.unwrap_or("null")
-    ));
+    let ports = [("current_item", item), ("current_index", "$index"), ("current_key", key.unwrap_or("null"))];
+    let step = Step::default().ports(&ports);
     let step = step.alias("item", "current_item").alias("index", "current_index").alias("key", "current_key");
     step.store(Some(name.clone()), "current_item")
         .store(Some(format!("{name}_index")), "current_index")
@@ -177,9 +194,9 @@ fn while_loop(node: &Node<'_>) -> Converted {
 
 fn attempt(node: &Node<'_>) -> Converted {
     let graph = node.scope.graph;
-    let own = graph.by_id.get(node.id()).copied();
+    let own = Some(node.index);
     let mut catches = graph.vertices.iter().filter(|vertex| vertex.role == Role::Catch && vertex.opener == own);
-    let listed = match catches.next().and_then(|catch| catch.config.get("error_types")) {
+    let listed = match catches.next().and_then(|catch| catch.parameters.setting("error_types")) {
         Some(Value::Array(types)) => types.iter().filter_map(Value::as_str).collect(),
         Some(Value::String(types)) => types.split(',').map(str::trim).filter(|name| !name.is_empty()).collect(),
         _ => Vec::new(),
@@ -195,8 +212,11 @@ fn attempt(node: &Node<'_>) -> Converted {
 }
 
 fn retry(node: &Node<'_>) -> Converted {
-    let attempts = node.amount("max_attempts", node.amount("max_retries", 2.0)? + 1.0)?;
-    let delay_seconds = node.amount("initial_delay", node.amount("delay_ms", 1000.0)? / 1000.0)?;
+    let attempts = match node.vertex.parameters.has("max_attempts") {
+        true => node.amount("max_attempts", 3.0)?,
+        false => node.amount("max_retries", 2.0)? + 1.0,
+    };
+    let delay_seconds = node.seconds("initial_delay", "delay_ms", 1.0)?;
     let multiplier = node.amount("backoff_multiplier", 2.0)?;
     let mut policy = task::retry((attempts as u64).saturating_sub(1), delay_seconds);
     if multiplier > 1.0 {
@@ -204,9 +224,15 @@ fn retry(node: &Node<'_>) -> Converted {
     }
     let longest_ms = delay_seconds * 1000.0 * 2_f64.powf(attempts - 2.0);
     if multiplier > 1.0 && (multiplier != 2.0 || longest_ms > node.amount("max_delay_ms", f64::MAX)?) {
-        node.warn("the delay doubles after each attempt, without a maximum");
+        node.warn("the delay doubles after each attempt, whatever `backoff_multiplier` and `max_delay_ms` say");
     }
     Ok(Action::Try(json!({"retry": policy})))
+}
+
+fn fork(node: &Node<'_>) -> Converted {
+    // Each connected port is a branch.
+    node.accept("branch_count");
+    Ok(Action::Fork { fails_fast: node.is_set("fail_fast", false)? })
 }
 
 fn recovery(node: &Node<'_>) -> Converted {

@@ -48,7 +48,7 @@ fn select<T: Copy>(node: &Node<'_>, names: &str, rows: &[(&str, T)]) -> Result<T
     let written = node.choice(names, usual.first().copied().unwrap_or_default())?;
     let wanted = written.replace(' ', "_");
     let row = rows.iter().find(|(spellings, _)| spellings.split(' ').any(|spelling| spelling == wanted));
-    let name = names.split(' ').find(|name| node.config().contains_key(*name)).unwrap_or(names);
+    let name = names.split(' ').find(|name| node.vertex.parameters.peek(name).is_some()).unwrap_or(names);
     row.map(|(_, value)| *value).ok_or_else(|| format!("`{name}` cannot be `{written}`; use {}", usual.join(", ")))
 }
 

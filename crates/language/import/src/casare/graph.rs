@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value};
-
+use super::parameters::Parameters;
 use super::report::{Place, Report};
 use super::types::{Conversion, Role};
 
@@ -16,22 +15,12 @@ pub(super) struct Vertex {
     pub(super) type_name: &'static str,
     pub(super) role: Role,
     pub(super) conversion: Conversion,
-    pub(super) config: Map<String, Value>,
+    pub(super) parameters: Parameters,
     pub(super) is_disabled: bool,
-    /// Its incoming data connections.
-    pub(super) inputs: Vec<Input>,
     /// Its outgoing control connections.
     pub(super) exits: Vec<Exit>,
     /// The loop, try, retry or fork to which this node belongs.
     pub(super) opener: Option<usize>,
-}
-
-/// A data connection.
-#[derive(Debug)]
-pub(super) struct Input {
-    pub(super) port: String,
-    pub(super) source: usize,
-    pub(super) source_port: String,
 }
 
 /// A control connection.
@@ -44,17 +33,15 @@ pub(super) struct Exit {
 impl Vertex {
     /// A node that does nothing.
     pub(super) fn new(id: String, place: Place, role: Role) -> Self {
-        let (config, inputs, exits) = Default::default();
         Self {
             id,
             place,
             type_name: "",
             role,
             conversion: Conversion::Pass,
-            config,
+            parameters: Parameters::default(),
             is_disabled: false,
-            inputs,
-            exits,
+            exits: Vec::new(),
             opener: None,
         }
     }
@@ -62,11 +49,6 @@ impl Vertex {
     /// The first node that a control port leads to.
     pub(super) fn exit(&self, port: &str) -> Option<usize> {
         self.exits.iter().find(|exit| exit.port == port).map(|exit| exit.target)
-    }
-
-    /// A text in the configuration, unless it is empty.
-    pub(super) fn setting(&self, key: &str) -> Option<&str> {
-        self.config.get(key)?.as_str().map(str::trim).filter(|text| !text.is_empty())
     }
 }
 

@@ -2,8 +2,9 @@
 //!
 //! A parameter comes from a connected data port, else from the configuration with its references resolved, else from the
 //! default. `names` lists all spellings of a parameter, separated by spaces; the first that the file uses wins.
+//! Reading a parameter counts as applying it, so read it only on the path that does.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::expr::Expr;
 use super::graph::Vertex;
@@ -12,31 +13,40 @@ use super::{python, reference, task};
 
 /// A node that is being converted.
 pub(crate) struct Node<'a> {
+    /// Its place in the graph.
+    pub(super) index: usize,
     pub(super) vertex: &'a Vertex,
     pub(super) scope: &'a Scope<'a>,
 }
 
-impl Node<'_> {
+impl<'a> Node<'a> {
+    pub(super) fn new(scope: &'a Scope<'a>, index: usize) -> Self {
+        Self { index, vertex: &scope.graph.vertices[index], scope }
+    }
+
     /// The node's id.
     pub(crate) fn id(&self) -> &str {
         &self.vertex.id
     }
 
-    /// The configuration as the file has it.
-    pub(crate) fn config(&self) -> &Map<String, Value> {
-        &self.vertex.config
+    /// Records parameters that the workflow satisfies without their values, so that they cause no warning.
+    pub(crate) fn accept(&self, names: &str) {
+        self.vertex.parameters.accept(names);
     }
 
     /// A parameter as the configuration has it. Empty text counts only if no other spelling has a value.
     pub(crate) fn raw(&self, names: &str) -> Option<&Value> {
-        let values = || names.split(' ').filter_map(|name| self.config().get(name)).filter(|value| !value.is_null());
-        values().find(|value| *value != "").or_else(|| values().next())
+        self.vertex.parameters.setting(names)
     }
 
     /// The value at a connected data port.
     pub(crate) fn connected(&self, names: &str) -> Option<Expr> {
-        let input = names.split(' ').find_map(|name| self.vertex.inputs.iter().find(|input| input.port == name))?;
-        Some(self.scope.port(input.source, &input.source_port))
+        names.split(' ').find_map(|name| self.port(name))
+    }
+
+    /// The value at the data port of this exact name, which may have spaces.
+    pub(crate) fn port(&self, name: &str) -> Option<Expr> {
+        self.vertex.parameters.input(name).map(|input| self.scope.port(input.source, &input.source_port))
     }
 
     /// A parameter, if the file has it.
@@ -134,8 +144,17 @@ impl Node<'_> {
         amount.ok_or_else(|| format!("`{}` must be a constant number of at least 0", first(names)))
     }
 
+    /// A constant number of seconds, from the parameter `seconds` or else from the parameter `milliseconds`.
+    pub(crate) fn seconds(&self, seconds: &str, milliseconds: &str, default: f64) -> Result<f64, String> {
+        match self.vertex.parameters.has(seconds) {
+            true => self.amount(seconds, default),
+            false => Ok(self.amount(milliseconds, default * 1000.0)? / 1000.0),
+        }
+    }
+
     /// A parameter that names a variable, with or without `{{ }}`.
     pub(crate) fn name(&self, names: &str) -> Option<String> {
+        names.split(' ').find_map(|name| self.vertex.parameters.peek_text(name))?;
         let name = self.raw(names)?.as_str()?.trim().trim_start_matches("{{").trim_end_matches("}}").trim();
         (!name.is_empty()).then(|| name.to_owned())
     }
@@ -155,7 +174,7 @@ impl Node<'_> {
     /// The node's own number of retries, if it has any, and the seconds between them.
     pub(super) fn retries(&self) -> Result<(Option<u64>, f64), String> {
         let count = self.amount("retry_count", 0.0)? as u64;
-        let delay_seconds = self.amount("retry_delay", self.amount("retry_interval", 1000.0)? / 1000.0)?;
+        let delay_seconds = self.seconds("retry_delay", "retry_interval", 1.0)?;
         Ok(((count > 0).then_some(count), delay_seconds))
     }
 

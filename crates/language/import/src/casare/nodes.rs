@@ -4,15 +4,17 @@ mod basic;
 mod browser;
 mod command;
 mod database;
+mod download;
 mod email;
 mod files;
 mod http;
-mod office;
+mod pdf;
 mod quoting;
 mod script;
 mod subflow;
 mod tool;
 mod trigger;
+mod workbook;
 
 use super::step::NodeType;
 
@@ -22,11 +24,13 @@ pub(super) const TABLES: &[&[NodeType]] = &[
     browser::TYPES,
     command::TYPES,
     database::TYPES,
+    download::TYPES,
     email::TYPES,
     files::TYPES,
-    office::TYPES,
+    pdf::TYPES,
     http::TYPES,
     script::TYPES,
     subflow::TYPES,
     trigger::TYPES,
+    workbook::TYPES,
 ];

@@ -37,6 +37,7 @@ pub(super) fn find(graph: &mut Graph, order: &[usize], report: &mut Report) {
         }
         graph.vertices[index].opener = opener;
     }
+    accept_names(graph);
     for (index, own_sources) in sources.iter().enumerate() {
         let opener = graph.vertices[index].opener.map(|opener| graph.vertices[opener].is_disabled);
         let vertex = &mut graph.vertices[index];
@@ -50,10 +51,25 @@ pub(super) fn find(graph: &mut Graph, order: &[usize], report: &mut Report) {
     }
 }
 
+/// Records the settings that name a node of the same loop or block. A setting that names any other has no effect.
+fn accept_names(graph: &Graph) {
+    let block = |index: usize| graph.vertices[index].opener.unwrap_or(index);
+    for (index, vertex) in graph.vertices.iter().enumerate() {
+        for key in OPENER_KEYS.iter().chain(&MEMBER_KEYS) {
+            let partner = vertex.parameters.peek_text(key).and_then(|id| graph.by_id.get(id));
+            if partner.is_some_and(|partner| block(*partner) == block(index)) {
+                vertex.parameters.accept(key);
+            }
+        }
+    }
+}
+
 fn named(graph: &Graph, index: usize, role: Role) -> Option<usize> {
     let vertex = &graph.vertices[index];
-    let own = OPENER_KEYS.iter().find_map(|key| graph.by_id.get(vertex.setting(key)?).copied());
-    let names_it = |other: &super::graph::Vertex| MEMBER_KEYS.iter().any(|key| other.setting(key) == Some(&vertex.id));
+    let own = OPENER_KEYS.iter().find_map(|key| graph.by_id.get(vertex.parameters.peek_text(key)?).copied());
+    let names_it = |other: &super::graph::Vertex| {
+        MEMBER_KEYS.iter().any(|key| other.parameters.peek_text(key) == Some(&vertex.id))
+    };
     own.or_else(|| graph.vertices.iter().position(names_it)).filter(|opener| graph.vertices[*opener].role == role)
 }
 

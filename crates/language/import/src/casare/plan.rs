@@ -43,14 +43,17 @@ impl Plan {
         let scope = Scope::new(graph, settings, budget);
         let (mut nodes, mut ports, mut secrets) = (Vec::new(), Vec::new(), BTreeSet::new());
         let mut unknown = Vec::new();
-        for vertex in &graph.vertices {
-            let node = Node { vertex, scope: &scope };
+        for (index, vertex) in graph.vertices.iter().enumerate() {
+            let node = Node::new(&scope, index);
             let action = match vertex.conversion {
                 Conversion::Pass => Ok(Action::Pass),
                 Conversion::Step(convert) => convert(&node).map(Action::Step),
                 Conversion::Control(convert) => convert(&node),
             };
-            let converted = action.and_then(|action| Ok((action, node.retries()?)));
+            let converted = action.and_then(|action| match &action {
+                Action::Step(step) if step.can_retry() => Ok((action, node.retries()?)),
+                _ => Ok((action, (None, 0.0))),
+            });
             budget.check(&vertex.place, report)?;
             let notes = scope.take_notes();
             for error in notes.errors.iter().chain(converted.as_ref().err()) {
@@ -73,7 +76,9 @@ impl Plan {
                 vertex.role == Role::Plain && vertex.exits.is_empty() && sources[*source].is_empty();
         }
         let outputs = settings.outputs.iter().map(|output| (output.name.clone(), scope.output(output))).collect();
-        for (source, port) in ports.into_iter().chain(scope.take_notes().ports) {
+        let notes = scope.take_notes();
+        unknown.extend(notes.unknown_variables.into_iter().map(|name| (name, &graph.place)));
+        for (source, port) in ports.into_iter().chain(notes.ports) {
             nodes[source].read_ports.insert(port);
         }
         let plan = Self { nodes, outputs, secrets, mask: scope.mask() };
@@ -88,8 +93,7 @@ impl Plan {
 
     fn check_ports(&self, graph: &Graph, report: &mut Report) {
         for (planned, vertex) in self.nodes.iter().zip(&graph.vertices) {
-            let Action::Step(step) = &planned.action else { continue };
-            for port in planned.read_ports.iter().filter(|port| !step.may_have(port)) {
+            for port in planned.read_ports.iter().filter(|port| !planned.action.may_have(port)) {
                 let message = format!("node `{}` has no output `{port}`; other nodes read it as empty", vertex.id);
                 report.warn(&vertex.place, "UNKNOWN_PORT", message);
             }

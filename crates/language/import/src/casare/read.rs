@@ -8,6 +8,7 @@ use fleet_workflow::source::{Content, Node, Tree};
 use serde_json::Value;
 
 use super::graph::{Graph, Vertex};
+use super::ignored;
 use super::report::{Place, Report};
 use super::types::{self, Role};
 
@@ -15,6 +16,9 @@ const NODES_MAX: usize = 1_000;
 const ID_CHARACTERS_MAX: usize = 256;
 const CONFIG_DEPTH_MAX: usize = 10;
 const TEXT_CHARACTERS_MAX: usize = 10_000;
+
+/// The members of a node that Fleet reads or that only describe it, apart from its configuration.
+const NODE_KEYS: &str = "node_id id node_type type position name display_name label description category color status";
 
 /// CasareRPA refuses a file with one of these in a configuration.
 const FORBIDDEN: [&str; 11] = [
@@ -136,16 +140,17 @@ fn configure(vertex: &mut Vertex, node: &Node, report: &mut Report) {
         }
     }
     // Subflow files have `properties`.
-    let Some((key, config)) = ["config", "properties"].into_iter().find_map(|key| Some((key, node.get(key)?))) else {
-        return;
-    };
+    let found = ["config", "properties"].into_iter().find_map(|key| Some((key, node.get(key)?)));
+    let known = format!("{NODE_KEYS} {}", found.map_or("", |(key, _)| key));
+    ignored::report_members(node, &known, &format!("node `{id}`, outside of its configuration"), &vertex.place, report);
+    let Some((key, config)) = found else { return };
     let place = vertex.place.child(key, config);
     match config.to_value() {
-        Value::Object(members) => vertex.config = members,
+        Value::Object(members) => members.into_iter().for_each(|(name, value)| vertex.parameters.set(name, value)),
         Value::Null => {}
         _ => report.error(&place, "INVALID_CONFIG", format!("`{key}` of node `{id}` must be an object")),
     }
-    vertex.is_disabled = vertex.config.get("_disabled") == Some(&Value::Bool(true));
+    vertex.is_disabled = vertex.parameters.peek("_disabled") == Some(&Value::Bool(true));
     check_value(config, &place, 0, report);
 }
 

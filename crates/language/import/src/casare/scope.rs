@@ -7,12 +7,16 @@ use std::rc::Rc;
 use serde_json::Value;
 
 use super::budget::Budget;
+use super::drafts::Drafts;
 use super::expr::Expr;
 use super::graph::Graph;
 use super::settings::{Port, Settings};
 use super::types::Role;
 use super::{functions, reference, task};
 use crate::jq;
+
+/// The settings that name a variable which their node sets.
+const VARIABLE_KEYS: [&str; 5] = ["variable_name", "output_var", "output_variable", "store_variable", "port_name"];
 
 /// What the conversion of one node has found.
 #[derive(Debug, Default)]
@@ -29,6 +33,7 @@ pub(super) struct Scope<'a> {
     pub(super) graph: &'a Graph,
     pub(super) settings: &'a Settings,
     pub(super) budget: &'a Budget,
+    pub(super) drafts: Rc<Drafts>,
     /// The variables that the file declares or sets.
     variables: Rc<BTreeSet<String>>,
     notes: RefCell<Notes>,
@@ -39,20 +44,21 @@ impl<'a> Scope<'a> {
         let inputs = settings.inputs.iter().map(|input| &input.name);
         let mut variables: BTreeSet<String> = settings.variables.keys().chain(inputs).cloned().collect();
         for vertex in &graph.vertices {
-            let names =
-                vertex.config.keys().filter(|key| ["variable_name", "output_var", "port_name"].contains(&&***key));
-            variables.extend(names.filter_map(|key| vertex.setting(key)).map(str::to_owned));
+            let names = VARIABLE_KEYS.iter().filter_map(|key| vertex.parameters.peek_text(key));
+            variables.extend(names.map(str::to_owned));
             if vertex.role == Role::Loop {
-                let item = vertex.setting("item_var").unwrap_or("item");
+                let item = vertex.parameters.peek_text("item_var").unwrap_or("item");
                 variables.extend(["", "_index", "_key"].map(|suffix| format!("{item}{suffix}")));
             }
         }
-        Self { graph, settings, budget, variables: variables.into(), notes: RefCell::default() }
+        let drafts = Drafts::find(graph, settings).into();
+        Self { graph, settings, budget, drafts, variables: variables.into(), notes: RefCell::default() }
     }
 
     /// The same scope with notes of its own.
     pub(super) fn separate(&self) -> Self {
-        Self { variables: Rc::clone(&self.variables), notes: RefCell::default(), ..*self }
+        let (drafts, variables) = (Rc::clone(&self.drafts), Rc::clone(&self.variables));
+        Self { drafts, variables, notes: RefCell::default(), ..*self }
     }
 
     pub(super) fn take_notes(&self) -> Notes {
@@ -106,7 +112,8 @@ impl<'a> Scope<'a> {
                 self.notes.borrow_mut().ports.push((node, port.to_owned()));
                 return Expr::Term(format!("$context{}{}", task::ports_of(&vertex.id), jq::member(port)));
             }
-            let Some(input) = vertex.inputs.iter().find(|input| !vertex.is_disabled || input.port == port) else {
+            let mut inputs = vertex.parameters.peek_inputs().iter();
+            let Some(input) = inputs.find(|input| !vertex.is_disabled || input.port == port) else {
                 break;
             };
             (node, port) = (input.source, &input.source_port);

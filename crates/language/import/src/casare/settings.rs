@@ -5,10 +5,15 @@ use serde_json::{Map, Value, json};
 
 use super::expr::Expr;
 use super::graph::Graph;
+use super::ignored;
 use super::read::text;
 use super::report::{Place, Report};
 
 const NAME_CHARACTERS_MAX: usize = 255;
+
+/// The members of a file that Fleet reads, or that only describe or draw it.
+const FILE_KEYS: &str = "metadata nodes connections variables settings inputs outputs parameters id name description \
+    version schema_version $schema_version $schema author category tags created_at modified_at updated_at frames bounds";
 
 /// An input or output of a subflow.
 #[derive(Debug)]
@@ -51,8 +56,13 @@ impl Settings {
         };
         let (metadata, variables, options) = (section("metadata"), section("variables"), section("settings"));
         settings.describe(root, metadata, report);
-        if let Some(Value::Object(variables)) = variables.map(|(node, _)| node.to_value()) {
-            variables.iter().for_each(|(name, definition)| settings.declare(name, definition));
+        ignored::report_members(root, FILE_KEYS, "the file", &Place::root(root), report);
+        if let Some((Value::Object(variables), place)) = variables.map(|(node, place)| (node.to_value(), place)) {
+            for (name, definition) in &variables {
+                settings.declare(name, definition);
+                let readonly = (definition["readonly"] == true).then_some("readonly");
+                ignored::report_names(readonly.into_iter(), &format!("variable `{name}`"), &place, report);
+            }
         }
         if let Some((options, place)) = options {
             settings.configure(options, &place, report);
@@ -115,6 +125,7 @@ impl Settings {
     }
 
     fn configure(&mut self, options: &Node, place: &Place, report: &mut Report) {
+        ignored::report_members(options, "stop_on_error timeout retry_count", "`settings`", place, report);
         let mut read = |key: &str, expected: &str, convert: fn(Expr) -> Expr| {
             let node = options.get(key).filter(|node| node.content != Content::Null)?;
             let value = convert(node.to_value().into()).constant().cloned();
@@ -137,7 +148,7 @@ impl Settings {
             if let Some((id, port)) = &input.inner
                 && let Some(index) = graph.by_id.get(id)
             {
-                graph.vertices[*index].config.insert(port.clone(), format!("{{{{{}}}}}", input.name).into());
+                graph.vertices[*index].parameters.set(port.clone(), format!("{{{{{}}}}}", input.name).into());
             }
         }
     }

@@ -3,6 +3,7 @@
 //! A node continues at [`NEXT`]. A loop also has [`BODY`]; a try or retry has [`BODY`], [`CATCH`], [`SUCCESS`] and
 //! [`FINALLY`]; branching nodes and forks keep their ports. Only its opener leads to a catch, finally or join node.
 
+use super::control::Action;
 use super::graph::{Exit, Graph, Vertex};
 use super::plan::Plan;
 use super::report::Report;
@@ -21,7 +22,8 @@ pub(super) fn rewire(graph: &mut Graph, plan: &Plan, report: &mut Report) -> usi
     let entries = entries(graph, plan, report);
     for index in 0..graph.vertices.len() {
         let has_members = graph.vertices.iter().any(|vertex| vertex.opener == Some(index));
-        rename_ports(&mut graph.vertices[index], has_members);
+        report_dead_ends(&graph.vertices[index], &plan.nodes[index].action, report);
+        rename_ports(&mut graph.vertices[index], has_members, report);
     }
     (0..graph.vertices.len()).for_each(|index| attach(graph, index));
     let mut root = Vertex::new("start".to_owned(), graph.place.clone(), Role::Start);
@@ -53,7 +55,19 @@ fn entries(graph: &Graph, plan: &Plan, report: &mut Report) -> Vec<usize> {
     entries
 }
 
-fn rename_ports(vertex: &mut Vertex, has_members: bool) {
+/// Warns about the control connections of a node that a job never follows.
+fn report_dead_ends(vertex: &Vertex, action: &Action, report: &mut Report) {
+    let is_followed = |port: &str| match action {
+        Action::End => false,
+        Action::Choice(cases) => cases.iter().any(|(own, _)| own == port),
+        _ => vertex.role != Role::Branch || [NEXT, ERROR].contains(&port),
+    };
+    for exit in vertex.exits.iter().filter(|exit| !is_followed(&exit.port)) {
+        report.warn(&vertex.place, "UNKNOWN_PORT", format!("node `{}` never continues at `{}`", vertex.id, exit.port));
+    }
+}
+
+fn rename_ports(vertex: &mut Vertex, has_members: bool, report: &mut Report) {
     const BODIES: [&str; 6] = [BODY, "loop_body", "try", "try_body", "protected_body", "retry_body"];
     let has_body = vertex.exits.iter().any(|exit| BODIES.contains(&exit.port.as_str()));
     for exit in &mut vertex.exits {
@@ -66,7 +80,13 @@ fn rename_ports(vertex: &mut Vertex, has_members: bool) {
             (Role::Try | Role::Retry, SUCCESS) => SUCCESS,
             (Role::Try, FINALLY | "finally_body") => FINALLY,
             (Role::Plain, ERROR | "on_error" | "failed" | "fallback") => ERROR,
-            _ => NEXT,
+            (Role::Reroute, _) | (Role::Catch, "catch_body") | (Role::Finally, "finally_body") => NEXT,
+            (_, NEXT | SUCCESS | "completed") => NEXT,
+            (_, port) => {
+                let message = format!("node `{}` has no control port `{port}`; Fleet treats it as `{NEXT}`", vertex.id);
+                report.warn(&vertex.place, "UNKNOWN_PORT", message);
+                NEXT
+            }
         };
         port.clone_into(&mut exit.port);
     }

@@ -42,6 +42,20 @@ pub(crate) fn single(node_type: &str, config: &Value, ports: &[&str]) -> String 
     graph(nodes, &chain).to_string()
 }
 
+/// Checks that these ports of a node are known, and that a setting, an input and an output of no node type are named.
+pub(crate) fn check_warnings(node_type: &str, config: &Value, ports: &[&str]) {
+    let mut file: Value = serde_json::from_str(&single(node_type, config, &[ports, &["odd"]].concat())).expect("JSON");
+    file["nodes"]["node"]["config"]["strange"] = false.into();
+    let connection = json!({"source": "store_odd.value", "target": "node.alien"});
+    file["connections"].as_array_mut().expect("connections").push(connection);
+    let warnings = driver::warnings(&file.to_string());
+    let is_named = |name: &str| warnings.iter().any(|warning| warning.contains(&format!("`{name}`")));
+    // The outputs of a trigger are the job's input.
+    let is_complete = is_named("strange") && is_named("alien") && (is_named("odd") || node_type.contains("Trigger"));
+    let unknown = warnings.iter().filter(|warning| warning.contains("has no output") && !warning.contains("`odd`"));
+    assert!(is_complete && unknown.count() == 0, "{node_type} {config}: {warnings:#?}");
+}
+
 /// Checks an array of cases `[type, config, expected]`. `expected` is an object with the values of ports, or a part of the
 /// message with which the job fails or the file is refused.
 ///
@@ -60,6 +74,7 @@ pub(crate) fn check(cases: &Value) {
             continue;
         };
         let ports: Vec<&str> = expected.keys().map(String::as_str).collect();
+        check_warnings(node_type, config, &ports);
         let (mut referring, mut input) = (config.clone(), json!({}));
         for (name, value) in config.as_object().expect("a config") {
             let mut changed = referring.clone();

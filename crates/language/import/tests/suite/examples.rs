@@ -60,3 +60,15 @@ fn every_node_type_has_a_test_and_is_in_the_manual() {
     };
     assert_eq!(stems.filter(|stem| !is_covered(stem)).collect::<Vec<_>>(), Vec::<&str>::new());
 }
+
+/// The names of types that Fleet accepts although CasareRPA's registry does not list them.
+const UNREGISTERED: &str = "DelayNode DeleteDirectoryNode EvaluateExpressionNode ForEachNode ForLoopNode LogMessageNode \
+    ManualTriggerNode NavigateNode ReadJSONNode WhileLoopNode WriteJSONNode";
+
+#[test]
+fn manual_states_the_number_of_supported_types() {
+    let names = fleet_import::casare_node_types().concat();
+    let registered = names.iter().filter(|name| UNREGISTERED.split(' ').all(|other| other != **name)).count();
+    let manual = include_str!("../../../../../docs/guides/casare.md");
+    assert!(manual.contains(&format!("Fleet runs {registered} of the 468 node types")), "it runs {registered}");
+}

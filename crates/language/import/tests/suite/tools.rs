@@ -4,12 +4,12 @@ use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use serde_json::{Value, json};
 
-use crate::casare::{check, graph, single};
+use crate::casare::{check, check_warnings, graph, single};
 use crate::driver::{self, Run};
 
 /// One case per line: type, config, tool, its arguments, its result, and the ports. `@` stands for an IMAP server.
 const CASES: &str = r##"
-["LaunchBrowserNode", {"url": "shop.example", "headless": true, "viewport_width": 800}, "browser.open", {"url": "https://shop.example", "headless": true, "viewport": {"width": 800, "height": 720}, "allowErrorStatus": true}, {}, {}]
+["LaunchBrowserNode", {"url": "shop.example", "headless": true, "viewport_width": 800, "timezone_id": "Asia/Tokyo"}, "browser.open", {"timezone": "Asia/Tokyo", "url": "https://shop.example", "headless": true, "viewport": {"width": 800, "height": 720}, "allowErrorStatus": true}, {}, {}]
 ["CloseBrowserNode", {"timeout": 5}, "browser.close", {}, {}, {}]
 ["GoToURLNode", {"url": "{{x}}", "wait_until": "networkidle", "timeout": 1500}, "browser.open", {"url": "https://a'b", "waitUntil": "networkIdle", "timeoutSeconds": 1.5, "allowErrorStatus": true}, {"title": "T"}, {"title": "T"}]
 ["NewTabNode", {}, "browser.open", {"newTab": true, "allowErrorStatus": true}, {}, {}]
@@ -27,8 +27,10 @@ const CASES: &str = r##"
 ["TableScraperNode", {"max_rows": 0}, "browser.table", {"selector": "table"}, {"rows": [{"a": 1}], "count": 1}, {"data": [{"a": 1}], "row_count": 1}]
 ["WaitForElementNode", {"selector": "#a", "state": "hidden"}, "browser.wait", {"selector": "#a", "state": "hidden"}, {"found": true}, {"found": true}]
 ["WaitForNavigationNode", {}, "browser.wait", {}, {}, {}]
-["DownloadFileNode", {"url": "/a", "save_path": "in/"}, "browser.download", {"url": "/a", "path": "in/"}, {"path": "in/a"}, {"path": "in/a"}]
+["DownloadFileNode", {"url": "/a", "save_path": "in/", "use_browser": true}, "browser.download", {"url": "/a", "path": "in/"}, {"path": "in/a"}, {"path": "in/a"}]
 ["BrowserEvaluateNode", {"script": "`${argument}`", "arg": "{{x}}"}, "browser.evaluate", {"script": "`${argument}`", "argument": "a'b"}, {"value": 1}, {"result": 1}]
+["BrowserEvaluateNode", {"script": "f()", "return_json": true}, "browser.evaluate", {"script": "f()"}, {"value": "[1]"}, {"result": [1]}]
+["BrowserEvaluateNode", {"script": "f()", "return_json": true}, "browser.evaluate", {"script": "f()"}, {"value": "1"}, {"result": "1"}]
 ["ClipboardCopyNode", {"text": 1}, "desktop.writeClipboard", {"text": "1"}, {}, {}]
 ["ClipboardClearNode", {}, "desktop.writeClipboard", {"text": ""}, {}, {}]
 ["ClipboardPasteNode", {}, "desktop.readClipboard", {}, {"text": "a"}, {"text": "a"}]
@@ -81,6 +83,7 @@ fn tool_nodes_have_inputs_outputs_and_errors() {
             serde_json::from_str(&line).expect("a case");
         let names: Vec<&str> = ports.as_object().expect("ports").keys().map(String::as_str).collect();
         let file = single(node_type.as_str().expect("a type"), &config, &names);
+        check_warnings(node_type.as_str().expect("a type"), &config, &names);
         let (run, calls) = serve(&file, &Outcome::Ok(result));
         assert_eq!(calls.last(), Some(&json!([tool, arguments])), "{node_type}: {:?}", run.result);
         names.iter().for_each(|name| assert_eq!(run.output()[name], ports[name], "{node_type}"));
@@ -104,6 +107,18 @@ fn nodes_without_a_call_have_outputs_and_errors() {
         ["ExecuteQueryNode", {"query": "SELECT 1"}, "the file has no DatabaseConnectNode"],
         ["BrowserEvaluateNode", {"script": "f('{{x}}')"}, "must not have references"],
     ]));
+}
+
+#[test]
+fn browser_nodes_store_results_in_their_variables() {
+    let nodes = json!({
+        "table": ["TableScraper", {"output_variable": "orders"}],
+        "script": ["BrowserEvaluate", {"script": "f()", "store_variable": "zone"}],
+        "say": ["Log", {"message": "{{orders}} %zone%", "level": "info"}],
+    });
+    let file = graph(nodes, "table script say").to_string();
+    let (run, _) = serve(&file, &Outcome::Ok(json!({"rows": [1], "value": "UTC"})));
+    assert_eq!((run.log(), driver::warnings(&file)), (vec!["info: [1] UTC"], Vec::new()));
 }
 
 #[test]

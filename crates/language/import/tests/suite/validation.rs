@@ -103,7 +103,8 @@ fn every_warning_begins_with_its_code() {
         ("/nodes/c", json!({"node_id": "c", "node_type": "StartNode"}), "UNREACHABLE_NODES"),
         ("/nodes/b/config/message", json!("{{typo}}"), "UNKNOWN_VARIABLE"),
         ("/nodes/b/config/message", json!("{{a.typo}}"), "UNKNOWN_PORT"),
-        ("/nodes/a/node_type", json!("ScheduleTriggerNode"), "DIFFERENT_BEHAVIOR"),
+        ("/nodes/b/config/typo", json!(0), "IGNORED_SETTING"),
+        ("/nodes/a", json!({"node_id": "a", "node_type": "ScheduleTriggerNode"}), "DIFFERENT_BEHAVIOR"),
     ] {
         let messages = driver::warnings(&changed(pointer, &value));
         assert!(messages.len() == 1 && messages[0].starts_with(&format!("{code}: ")), "{pointer}: {messages:?}");
@@ -132,6 +133,15 @@ fn variant_of_the_manual_gives_the_same_workflow() {
     assert!(matches!(expected, Some(Ok(_))));
     assert_eq!(fleet_import::convert(other.to_string().as_bytes()), expected);
     assert_eq!(fleet_import::convert(&utf16), expected);
+}
+
+#[test]
+fn templates_and_scenarios_are_refused_as_such() {
+    for (key, kind) in [("base_workflow", "a project template"), ("workflow", "a scenario")] {
+        let messages = driver::refusal(&json!({"name": "Test", key: valid()}).to_string());
+        let expected = format!("NOT_A_WORKFLOW: the file is {kind} of CasareRPA");
+        assert!(messages.len() == 1 && messages[0].starts_with(&expected), "{messages:?}");
+    }
 }
 
 #[test]

@@ -43,15 +43,22 @@ fn subject(node: &Node<'_>) -> Expr {
     collection(node, SUBJECT).dict()
 }
 
-/// The start of a program in which `.` is the dictionary, `$key` the key and `$value` the value.
-fn with_key(node: &Node<'_>) -> Result<String, String> {
-    let (dict, key, value) = (subject(node), node.required("key")?.text(), node.any("value", ()));
-    Ok(format!("[{dict}, {key}, {value}] as [$dict, $key, $value] | $dict"))
+/// A step in whose ports `.` is the dictionary, `$key` the key and `$value` the value. `check` continues its program.
+fn with_key(node: &Node<'_>, value: &Expr, check: &str) -> Outcome {
+    let (dict, key) = (subject(node), node.required("key")?.text());
+    Ok(Step::of(format!("[{dict}, {key}, {value}] as [$dict, $key, $value] | $dict{check}")).alias("dict", "result"))
+}
+
+/// A step whose ports are the result of a program and its size.
+fn counted(program: impl std::fmt::Display, port: &str) -> Step {
+    Step::of(program).ports(&[(port, "."), ("count", "length")])
 }
 
 fn found(node: &Node<'_>, container: &Expr, keys: &str) -> Step {
     let default = node.given("default default_value").unwrap_or(Expr::from(()));
-    Step::object(format!("{container} | find_path({keys}) | found_or({default})")).alias("result", "value")
+    Step::of(format!("{container} | find_path({keys}) | found_or({default})"))
+        .members("value found")
+        .alias("result", "value")
 }
 
 fn create(node: &Node<'_>) -> Outcome {
@@ -60,7 +67,7 @@ fn create(node: &Node<'_>) -> Outcome {
         Some(format!("({key}): {}", node.any(&format!("value_{number} value{number}"), ())))
     };
     let members = NUMBERED.filter_map(member).collect::<Vec<_>>().join(", ");
-    Ok(Step::object(format!(r#"{{{members}}} | del(.[""]) | {{dict: ., count: length}}"#)).alias("result", "dict"))
+    Ok(counted(format!(r#"{{{members}}} | del(.[""])"#), "dict").alias("result", "dict"))
 }
 
 fn get(node: &Node<'_>) -> Outcome {
@@ -74,8 +81,8 @@ fn property(node: &Node<'_>) -> Outcome {
 }
 
 fn set(node: &Node<'_>) -> Outcome {
-    let ports = "{result: (. + {($key): $value}), previous: .[$key], was_update: has($key)}";
-    Ok(Step::object(format!("{} | {ports}", with_key(node)?)).alias("dict", "result"))
+    let ports = [("result", ". + {($key): $value}"), ("previous", ".[$key]"), ("was_update", "has($key)")];
+    Ok(with_key(node, &node.any("value", ()), "")?.ports(&ports))
 }
 
 fn remove(node: &Node<'_>, ignores_missing: bool) -> Outcome {
@@ -83,8 +90,8 @@ fn remove(node: &Node<'_>, ignores_missing: bool) -> Outcome {
         true => "",
         false => r#" | if has($key) then . else error("the dictionary has no key `\($key)`") end"#,
     };
-    let ports = "{result: del(.[$key]), removed_value: .[$key], was_removed: has($key)}";
-    Ok(Step::object(format!("{}{check} | {ports}", with_key(node)?)).alias("dict", "result"))
+    let ports = [("result", "del(.[$key])"), ("removed_value", ".[$key]"), ("was_removed", "has($key)")];
+    Ok(with_key(node, &Expr::from(()), check)?.ports(&ports))
 }
 
 fn merge(node: &Node<'_>) -> Outcome {
@@ -93,11 +100,11 @@ fn merge(node: &Node<'_>) -> Outcome {
         pair.reverse();
     }
     let ([weak, strong], operator) = (pair, if node.is_set("deep_merge", false)? { '*' } else { '+' });
-    Ok(Step::object(format!("{weak} {operator} {strong} | {{result: ., count: length}}")).alias("merged", "result"))
+    Ok(counted(format!("{weak} {operator} {strong}"), "result").alias("merged", "result"))
 }
 
 fn listed(node: &Node<'_>, port: &'static str, filter: &str) -> Outcome {
-    Ok(Step::object(format!("{} | {{{port}: {filter}, count: length}}", subject(node))).alias("result", port))
+    Ok(counted(subject(node).pipe(filter), port).alias("result", port))
 }
 
 fn keys(node: &Node<'_>) -> Outcome {
@@ -125,7 +132,7 @@ fn parse(node: &Node<'_>) -> Outcome {
 /// Reports invalid JSON in its ports instead of failing.
 fn try_parse(node: &Node<'_>) -> Outcome {
     let ports = r#"try {data: parsed_json, success: true, error: ""} catch {data: null, success: false, error: .}"#;
-    Ok(Step::object(format!("{} | {ports}", node.json(JSON_TEXT).unwrap_or(Expr::from(())))))
+    Ok(Step::of(node.json(JSON_TEXT).unwrap_or(Expr::from(())).pipe(ports)).members("data success error"))
 }
 
 fn to_json(node: &Node<'_>, indent: Expr, is_ascii: bool) -> Outcome {

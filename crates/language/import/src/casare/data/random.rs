@@ -27,17 +27,18 @@ const ALPHABETS: [(&str, bool, &str); 4] = [
     ("include_special", false, r##"!"#$%&'()*+,-./:;<=>?@[\]^_`{|}~"##),
 ];
 
-/// A step whose filter receives the seed and returns the ports.
-fn drawn(node: &Node<'_>, filter: &str) -> Outcome {
+/// A step whose filter receives the seed and returns an object with these ports.
+fn drawn(node: &Node<'_>, ports: &str, filter: &str) -> Outcome {
     let seed = format!("[$workflow.id, {}, now, {} + 1]", jq::string(node.id()), node.variable(COUNTER));
-    Ok(Step::object(format!("{seed} | {{draws: .[-1]}} + ({filter})")).store(Some(COUNTER.to_owned()), "draws"))
+    let step = Step::of(format!("{seed} | {{draws: .[-1]}} + ({filter})")).members(ports).members("draws");
+    Ok(step.store(Some(COUNTER.to_owned()), "draws"))
 }
 
 fn number(node: &Node<'_>) -> Outcome {
     let (low, high) = (node.number("min_value min", 0), node.number("max_value max", 100));
     match node.is_set("integer_only", false)? {
-        true => drawn(node, &format!("{{result: random_integer({}; {})}}", low.integer(), high.integer())),
-        false => drawn(node, &format!("{{result: random_between({low}; {high})}}")),
+        true => drawn(node, "result", &format!("{{result: random_integer({}; {})}}", low.integer(), high.integer())),
+        false => drawn(node, "result", &format!("{{result: random_between({low}; {high})}}")),
     }
 }
 
@@ -52,7 +53,7 @@ fn choice(node: &Node<'_>) -> Outcome {
   elif $count == 1 then random_integer(0; $items | length - 1) | {{result: $items[.], index: .}}
   else {{result: {several}, index: -1}} end"#
     );
-    drawn(node, &filter)
+    drawn(node, "result index", &filter)
 }
 
 fn string(node: &Node<'_>) -> Outcome {
@@ -65,20 +66,28 @@ fn string(node: &Node<'_>) -> Outcome {
     }
     node.warn("anyone who can read the job can compute this text; do not use it as a password");
     let alphabet = node.given("custom_chars").unwrap_or_else(|| alphabet.into()).text();
-    drawn(node, &format!(r#"{{result: (random_items({alphabet} / ""; {}) | join(""))}}"#, node.integer("length", 8)))
+    drawn(
+        node,
+        "result",
+        &format!(r#"{{result: (random_items({alphabet} / ""; {}) | join(""))}}"#, node.integer("length", 8)),
+    )
 }
 
 fn uuid(node: &Node<'_>) -> Outcome {
     let formats = [("standard", "."), ("hex", r#"split("-") | add"#), ("urn", r#""urn:uuid:" + ."#)];
-    Ok(drawn(node, &format!("{{result: (random_uuid | {})}}", select(node, "format", &formats)?))?
+    Ok(drawn(node, "result", &format!("{{result: (random_uuid | {})}}", select(node, "format", &formats)?))?
         .alias("uuid", "result"))
 }
 
 fn uuids(node: &Node<'_>) -> Outcome {
     let count = node.integer("count", 1).pipe("[1, ., 100] | sort[1]");
-    drawn(node, &format!("[range({count}) as $at | [$at, .] | random_uuid] | {{uuid: .[0], uuids: ., success: true}}"))
+    drawn(
+        node,
+        "uuid uuids success",
+        &format!("[range({count}) as $at | [$at, .] | random_uuid] | {{uuid: .[0], uuids: ., success: true}}"),
+    )
 }
 
 fn shuffle(node: &Node<'_>) -> Outcome {
-    drawn(node, &format!("{{result: random_order({})}}", collection(node, "items list").list()))
+    drawn(node, "result", &format!("{{result: random_order({})}}", collection(node, "items list").list()))
 }

@@ -22,6 +22,9 @@ pub(super) const TYPES: &[NodeType] = &[
 const ZONE_START: Timestamp = Timestamp::constant(1_577_836_800, 0);
 const ZONE_END: Timestamp = Timestamp::constant(2_871_763_200, 0);
 
+/// The members of the result of `time_ports`.
+const TIME_PORTS: &str = "timestamp day_of_week year month day hour minute second";
+
 const DAY_SECONDS: u32 = 24 * 60 * 60;
 
 /// As in the original, a month has 30 days and a year 365.
@@ -51,7 +54,8 @@ fn current(node: &Node<'_>) -> Outcome {
     };
     let text =
         node.given("format").map_or_else(|| "iso_text".to_owned(), |format| format!("time_text({})", format.text()));
-    let step = Step::object(format!("now | time_of_seconds{zone} | time_ports + {{datetime: {text}}}"));
+    let step = Step::of(format!("now | time_of_seconds{zone} | time_ports + {{datetime: {text}}}"));
+    let step = step.members("datetime").members(TIME_PORTS);
     Ok(step.alias("result", "datetime").alias("formatted", "datetime"))
 }
 
@@ -76,15 +80,15 @@ fn format(node: &Node<'_>) -> Outcome {
 
 fn parse(node: &Node<'_>) -> Outcome {
     let time = read(node, "datetime_string datetime text", "format")?;
-    Ok(Step::object(format!("{time} | time_ports + {{iso_format: iso_text, success: true}}")))
+    Ok(Step::of(format!("{time} | time_ports + {{iso_format: iso_text}}")).members("iso_format").members(TIME_PORTS))
 }
 
 fn add(node: &Node<'_>) -> Outcome {
     let start = node.given("datetime date").map_or_else(|| "now".to_owned(), |start| format!("{start} // now"));
     let units = UNITS.iter().filter_map(|(name, seconds)| Some(format!("{} * {seconds}", node.given(name)?.number())));
     let seconds = units.collect::<Vec<_>>().join(", ");
-    let ports = "{result: iso_text, timestamp: time_seconds}";
-    Ok(Step::object(format!("{start} | as_time | .wall += (([0] + [{seconds}] | add) * 1000000 | round) | {ports}")))
+    let program = format!("{start} | as_time | .wall += (([0] + [{seconds}] | add) * 1000000 | round)");
+    Ok(Step::of(program).ports(&[("result", "iso_text"), ("timestamp", "time_seconds")]))
 }
 
 fn between(node: &Node<'_>) -> Result<String, String> {
@@ -93,11 +97,15 @@ fn between(node: &Node<'_>) -> Result<String, String> {
 }
 
 fn difference(node: &Node<'_>) -> Outcome {
-    Ok(Step::object(between(node)?))
+    Ok(Step::of(between(node)?)
+        .members("total_seconds total_minutes total_hours total_days days hours minutes seconds"))
 }
 
 fn compare(node: &Node<'_>) -> Outcome {
-    let ports = "{is_before: (. > 0), is_after: (. < 0), is_equal: (. == 0),
-  comparison: (if . > 0 then -1 elif . < 0 then 1 else 0 end)}";
-    Ok(Step::object(format!("{} | .total_seconds | {ports}", between(node)?)))
+    Ok(Step::of(format!("{} | .total_seconds", between(node)?)).ports(&[
+        ("is_before", ". > 0"),
+        ("is_after", ". < 0"),
+        ("is_equal", ". == 0"),
+        ("comparison", "if . > 0 then -1 elif . < 0 then 1 else 0 end"),
+    ]))
 }

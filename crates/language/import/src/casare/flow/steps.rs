@@ -78,9 +78,7 @@ impl Writer<'_> {
         self.budget.charge(task.to_string().len());
         let mut catch = json!({});
         let retry_count = planned.retries.0.unwrap_or(policy.retry_count);
-        let has_effect = task.get("run").or(task.get("try")).or(task.pointer("/do/0/fetch")).is_some()
-            || task.get("call").is_some_and(|call| call != "log");
-        if retry_count > 0 && has_effect {
+        if retry_count > 0 && step.can_retry() {
             catch["retry"] = task::retry(retry_count, planned.retries.1);
         }
         let is_protected =

@@ -1,6 +1,6 @@
 //! Nodes for web pages and the desktop's clipboard: calls of the tool servers `browser` and `desktop`.
 //!
-//! A job has one browser, and the nodes act on its current tab. So the ports `browser` and `page` are ignored.
+//! A job has one browser, and the nodes act on its current tab. So the ports `browser` and `page` have no values.
 
 use serde_json::Value;
 
@@ -11,7 +11,7 @@ use crate::casare::step::{NodeType, Outcome, Step};
 
 pub(super) const TYPES: &[NodeType] = &[
     ("LaunchBrowserNode BrowserLaunchNode", launch),
-    ("CloseBrowserNode BrowserCloseNode", |node| Ok(Step::task(Tool::new(node, "browser.close").task()))),
+    ("CloseBrowserNode BrowserCloseNode", close),
     ("GoToURLNode BrowserNavigateNode NavigateNode", |node| open(node, Some(node.required("url")?), false)),
     ("NewTabNode", |node| open(node, node.given("url"), true)),
     ("GoBackNode", |node| Ok(finish(page(node, "browser.back"), &[]))),
@@ -28,7 +28,6 @@ pub(super) const TYPES: &[NodeType] = &[
     ("TableScraperNode", table),
     ("WaitForElementNode", wait_for_element),
     ("WaitForNavigationNode", |node| Ok(finish(ready(node, page(node, "browser.wait"))?, &[]))),
-    ("DownloadFileNode", download),
     ("BrowserEvaluateNode BrowserRunScriptNode", evaluate),
     ("ClipboardCopyNode", |node| Ok(Tool::new(node, "desktop.writeClipboard").need("text", "text")?.step(&[]))),
     ("ClipboardClearNode", |node| Ok(Tool::new(node, "desktop.writeClipboard").set("text", "").step(&[]))),
@@ -36,13 +35,23 @@ pub(super) const TYPES: &[NodeType] = &[
     ("SystemNotificationNode", notify),
 ];
 
-/// A call with the node's time limit, which is in milliseconds. The tool enforces it, so that it can take a screenshot.
-fn page<'a>(node: &'a Node<'a>, tool: &'static str) -> Tool<'a> {
+/// A call with the node's time limit. The tool enforces it, so that it can take a screenshot.
+pub(super) fn page<'a>(node: &'a Node<'a>, tool: &'static str) -> Tool<'a> {
+    node.accept("browser");
+    // With one tab, every page is the current one.
+    if node.scope.graph.vertices.iter().all(|vertex| vertex.type_name != "NewTabNode") {
+        node.accept("page");
+    }
+    Tool::new(node, tool).maybe("timeoutSeconds", time_limit(node))
+}
+
+/// The seconds for a call: from the node's `timeout`, which is in milliseconds, or else from the file's settings.
+pub(super) fn time_limit(node: &Node<'_>) -> Option<Expr> {
     let own = positive(node, "timeout").map(|limit| match limit.constant().and_then(Value::as_f64) {
         Some(milliseconds) => (milliseconds / 1000.0).into(),
         None => limit.pipe("(. // 30000) / 1000"),
     });
-    Tool::new(node, tool).maybe("timeoutSeconds", own.or(node.scope.settings.timeout_seconds.map(Expr::from)))
+    own.or(node.scope.settings.timeout_seconds.map(Expr::from))
 }
 
 fn element<'a>(node: &'a Node<'a>, tool: &'static str) -> Result<Tool<'a>, String> {
@@ -66,7 +75,7 @@ fn ready<'a>(node: &Node<'_>, tool: Tool<'a>) -> Result<Tool<'a>, String> {
 }
 
 /// As in CasareRPA, an address without a scheme uses HTTPS.
-fn address(url: Expr) -> Expr {
+pub(super) fn address(url: Expr) -> Expr {
     match url.constant().and_then(Value::as_str) {
         Some(text) if text.contains("://") || text.starts_with("about:") || text.starts_with("data:") => url,
         Some(text) => format!("https://{text}").into(),
@@ -75,9 +84,6 @@ fn address(url: Expr) -> Expr {
 }
 
 fn launch(node: &Node<'_>) -> Outcome {
-    if node.choice("browser_type", "chromium")? != "chromium" || node.choice("profile_mode", "none")? != "none" {
-        node.warn("the browser is Chromium with a new profile");
-    }
     if !node.is_set("headless", true).unwrap_or(true) {
         node.warn("`headless: false` needs a robot with a display");
     }
@@ -90,8 +96,14 @@ fn launch(node: &Node<'_>) -> Outcome {
     let tool = tool.maybe("viewport", node.given("viewport_width viewport_height").map(|_| Expr::Term(size)));
     let tool = tool.pass("headless", "headless", Expr::flag).pass("userAgent", "user_agent", Expr::text);
     let tool = tool.pass("language", "locale", Expr::text).pass("proxy", "proxy_server", Expr::text);
+    let tool = tool.pass("timezone", "timezone_id", Expr::text);
     let tool = tool.pass("ignoreCertificateErrors", "ignore_https_errors", Expr::flag).set("allowErrorStatus", true);
     Ok(finish(tool, &[("browser", "null")]))
+}
+
+fn close(node: &Node<'_>) -> Outcome {
+    node.accept("browser page");
+    Ok(Step::task(Tool::new(node, "browser.close").task()))
 }
 
 fn open(node: &Node<'_>, url: Option<Expr>, is_new_tab: bool) -> Outcome {
@@ -106,9 +118,9 @@ fn click(node: &Node<'_>) -> Outcome {
 }
 
 fn type_text(node: &Node<'_>) -> Outcome {
-    let key = match (node.is_set("press_enter_after", false)?, node.is_set("press_tab_after", false)?) {
-        (true, _) => Some("Enter".into()),
-        (_, is_tab) => is_tab.then(|| "Tab".into()),
+    let key = match node.is_set("press_enter_after", false)? {
+        true => Some("Enter".into()),
+        false => node.is_set("press_tab_after", false)?.then(|| "Tab".into()),
     };
     let tool = element(node, "browser.type")?.set("value", node.text("text value", "")).maybe("press", key);
     Ok(finish(tool.pass("clear", "clear_first", Expr::flag).pass("keyByKey", "press_sequentially", Expr::flag), &[]))
@@ -153,17 +165,11 @@ fn table(node: &Node<'_>) -> Outcome {
     let tool = page(node, "browser.table").set("selector", node.text("table_selector selector", "table"));
     let tool = tool.pass("header", "has_header include_headers", Expr::flag).maybe("limit", positive(node, "max_rows"));
     let step = finish(tool, &[("data", ".rows"), ("headers", ".columns"), ("row_count", ".count")]);
-    Ok(step.store(node.name("variable_name"), "data"))
+    Ok(step.store(node.name("output_variable"), "data").store(node.name("variable_name"), "data"))
 }
 
 fn wait_for_element(node: &Node<'_>) -> Outcome {
     Ok(finish(element(node, "browser.wait")?.pass("state", "state", Expr::text), &[("found", ".found")]))
-}
-
-fn download(node: &Node<'_>) -> Outcome {
-    let tool = page(node, "browser.download").need("url", "url")?.pass("path", "save_path", Expr::text);
-    let step = finish(tool.pass("fileName", "filename", Expr::text), &[("path", ".path"), ("size", ".size")]);
-    Ok(step.ports(&[("attachment_file", "[.path]")]).alias("file_path", "path"))
 }
 
 fn evaluate(node: &Node<'_>) -> Outcome {
@@ -172,7 +178,13 @@ fn evaluate(node: &Node<'_>) -> Outcome {
         return Err("the script must not have references; pass values in `arg` and read them as `argument`".to_owned());
     }
     let tool = page(node, "browser.evaluate").set("script", script).maybe("argument", node.given("arg argument"));
-    Ok(finish(tool, &[("result", ".value")]).store(node.name("variable_name"), "result"))
+    let parsed = r#"if type == "string" then . as $text | (try fromjson catch null | iterables) // $text else . end"#;
+    let result = match node.flag("return_json", false) {
+        flag if flag == false.into() => ".value".to_owned(),
+        flag => format!(".value | if {flag} then {parsed} else . end"),
+    };
+    let step = finish(tool, &[("result", result.as_str())]);
+    Ok(step.store(node.name("store_variable"), "result").store(node.name("variable_name"), "result"))
 }
 
 fn notify(node: &Node<'_>) -> Outcome {

@@ -64,8 +64,11 @@ impl Shell {
         if let Some(directory) = node.given("working_dir cwd") {
             self.command = format!("cd -- \"{}\" || exit\n{}", self.bind(directory), self.command);
         }
-        let changed = node.scope.graph.vertices.iter().filter(|vertex| vertex.setting("action") == Some("set"));
-        for name in changed.filter_map(|vertex| vertex.setting("var_name")).filter(|name| jq::is_identifier(name)) {
+        let all = node.scope.graph.vertices.iter().map(|vertex| &vertex.parameters);
+        let changed = all.filter(|parameters| parameters.peek_text("action") == Some("set"));
+        for name in
+            changed.filter_map(|parameters| parameters.peek_text("var_name")).filter(|name| jq::is_identifier(name))
+        {
             let value = node.variable(&stored(name));
             node.scope.budget.charge(name.len() + value.bytes());
             self.environment.insert(name.to_owned(), value.field());
@@ -192,7 +195,8 @@ fn environment_variable(node: &Node<'_>) -> Outcome {
             Ok(step.ports(&[("result_value", r#".stdout | rtrimstr("\n")"#), ("exists", ".code == 0")]))
         }
         "set" => {
-            let name = node.vertex.setting("var_name").filter(|name| jq::is_identifier(name));
+            let name =
+                node.raw("var_name").and_then(Value::as_str).map(str::trim).filter(|name| jq::is_identifier(name));
             let step = Step::default().port("result_value", node.text("value", "")).port("exists", true.into());
             Ok(step.store(Some(stored(name.ok_or("`var_name` must be a name")?)), "result_value"))
         }

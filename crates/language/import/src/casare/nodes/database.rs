@@ -6,12 +6,12 @@
 use serde_json::{Value, json};
 
 use super::command::only_reference;
-use super::tool::{Tool, opener};
+use super::tool::Tool;
 use crate::casare::expr::Expr;
-use crate::casare::functions;
 use crate::casare::node::Node;
 use crate::casare::reference::{self, Piece};
 use crate::casare::step::{NodeType, Outcome, Step};
+use crate::casare::{functions, handle};
 
 pub(super) const TYPES: &[NodeType] = &[
     ("DatabaseConnectNode", connect),
@@ -39,15 +39,11 @@ struct Database<'a> {
 
 impl<'a> Database<'a> {
     fn of(node: &Node<'a>) -> Result<Self, String> {
-        let vertices = &node.scope.graph.vertices;
-        let has_own = node.raw("database connection_string").is_some_and(|value| value != "");
-        let connect = opener(node, "connection", "DatabaseConnectNode").map(|index| &vertices[index]);
-        let first = || {
-            vertices.iter().find(|vertex| vertex.setting("database").or(vertex.setting("connection_string")).is_some())
-        };
-        let vertex = if has_own { Some(node.vertex) } else { connect.or_else(first) };
-        let account = Node { vertex: vertex.ok_or("the file has no DatabaseConnectNode")?, scope: node.scope };
+        let account = Node::new(node.scope, account(node).ok_or("the file has no DatabaseConnectNode")?);
         let written = account.name("connection_string").and_then(|url| Some(url.split_once("://")?.0.to_owned()));
+        if written.is_some() {
+            account.accept("db_type");
+        }
         let (scheme, port) = match written.map_or_else(|| account.choice("db_type", "sqlite"), Ok)?.as_str() {
             "sqlite" => ("sqlite", 0),
             "postgresql" | "postgres" => ("postgres", 5432),
@@ -139,6 +135,25 @@ impl<'a> Database<'a> {
     }
 }
 
+/// The node that has the address and the account for `node`.
+fn account(node: &Node<'_>) -> Option<usize> {
+    const CONNECT: &str = "DatabaseConnectNode";
+    let graph = node.scope.graph;
+    let has_address = |index: &usize| {
+        ["database", "connection_string"].iter().any(|name| graph.vertices[*index].parameters.peek_text(name).is_some())
+    };
+    if has_address(&node.index) {
+        return Some(node.index);
+    }
+    let linked = handle::linked(graph, node.index, "connection", CONNECT);
+    let found = linked.or_else(|| handle::nearest(graph, node.index, CONNECT));
+    // With one database, every connection means that one.
+    if linked.is_some() || (0..graph.vertices.len()).filter(has_address).count() == 1 {
+        node.accept("connection");
+    }
+    found.or_else(|| (0..graph.vertices.len()).find(has_address))
+}
+
 /// Whether the configuration mixes text and references. It is also the fallback of a connected port.
 fn has_inner_references(node: &Node<'_>, names: &str) -> bool {
     node.configured(names).is_some_and(|value| value.constant().is_none()) && only_reference(node, names).is_none()
@@ -177,9 +192,6 @@ fn batch(node: &Node<'_>) -> Outcome {
     let statements = node.list("statements");
     if has_inner_references(node, "statements") {
         return Err("`statements` must not have references; use an ExecuteNonQueryNode for each".to_owned());
-    }
-    if !node.is_set("stop_on_error", true)? {
-        node.warn("the first statement that fails ends the batch");
     }
     let mut call = Database::of(node)?.call(node, "sql.execute").set("sql", Expr::jq("$statement")).task();
     call["output"] = json!({"as": "${ $input + [{rows_affected: .affected}] }"});

@@ -12,7 +12,7 @@ use crate::casare::step::{NodeType, Outcome, Step};
 pub(super) const TYPES: &[NodeType] = &[
     ("SendEmailNode", send),
     ("ReadEmailsNode", read),
-    ("GetEmailContentNode", |node| Ok(Step::object(node.required("email")?.dict().program()))),
+    ("GetEmailContentNode", |node| Ok(Step::of(node.required("email")?.dict()).members(MEMBERS))),
     ("FilterEmailsNode", filter),
     ("SaveAttachmentNode", save_attachments),
     ("MarkEmailNode", |node| Ok(message(node, "email.mark")?.set("as", node.text("mark_as", "read")).step(&[]))),
@@ -26,6 +26,9 @@ const EMAILS: &str = r#".messages | map({uid: (.uid | tostring), message_id: .me
   to: (.to | join(", ")), cc: (.cc | join(", ")), body_text: .text, body_html: (.html // ""),
   has_attachments: (.attachments != []), attachments: (.attachments | map({filename: .name, size}))})"#;
 
+/// The members of each of those messages.
+const MEMBERS: &str = "uid message_id subject from date to cc body_text body_html has_attachments attachments";
+
 /// The address of the server for `smtp` or `imap`.
 fn server(node: &Node<'_>, protocol: &str, is_wrapped: bool, port: i64) -> Result<Expr, String> {
     let scheme = format!("{protocol}{}://", if is_wrapped { "s" } else { "" });
@@ -38,12 +41,10 @@ fn send(node: &Node<'_>) -> Outcome {
     let tool = Tool::new(node, "email.send")
         .set("server", server(node, "smtp", is_wrapped, if is_wrapped { 465 } else { 587 })?);
     let tool = tool.login(node).maybe("tls", node.given("use_tls").filter(|_| !is_wrapped).map(Expr::flag));
-    let from = match (node.given("sender_name"), node.given("from_email from")) {
-        (Some(name), Some(from)) => {
-            Some(reference::concatenate([name.text().pipe("tojson"), " <".into(), from, ">".into()]))
-        }
-        (_, from) => from,
-    };
+    let from = node.given("from_email from").map(|from| match node.given("sender_name") {
+        Some(name) => reference::concatenate([name.text().pipe("tojson"), " <".into(), from, ">".into()]),
+        None => from,
+    });
     let tool = tool.maybe("from", from).set("to", node.required("to_email to")?).maybe("cc", node.given("cc"));
     let tool = tool.maybe("bcc", node.given("bcc")).maybe("replyTo", node.given("reply_to"));
     let tool =
@@ -99,7 +100,7 @@ fn filter(node: &Node<'_>) -> Outcome {
     };
     let attached = format!("(.has_attachments or ({} | not))", node.flag("has_attachments", false));
     let kept = format!("map(select({} and {} and {attached}))", has("subject"), has("from"));
-    Ok(Step::object(format!("{} | {kept} | {{filtered: ., count: length}}", node.required("emails")?.list())))
+    Ok(Step::of(node.required("emails")?.list().pipe(kept)).ports(&[("filtered", "."), ("count", "length")]))
 }
 
 fn save_attachments(node: &Node<'_>) -> Outcome {

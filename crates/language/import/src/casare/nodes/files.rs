@@ -118,7 +118,11 @@ fn exists(node: &Node<'_>) -> Outcome {
     let exists = match node.choice("check_type", "any")?.as_str() {
         "file" => INFO[1].1,
         "directory" => INFO[2].1,
-        _ => INFO[0].1,
+        "any" => INFO[0].1,
+        _ => {
+            node.warn("`check_type` is not `file`, `directory` or `any`, so it counts as `any`");
+            INFO[0].1
+        }
     };
     Ok(Tool::new(node, "files.info").need("path", FILE)?.step(&[("exists", exists)]).ports(&INFO[1..4]))
 }

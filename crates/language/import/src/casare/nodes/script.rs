@@ -19,6 +19,9 @@ pub(super) const TYPES: &[NodeType] = &[
     ("SystemInfoNode", system_info),
 ];
 
+/// The members of the result of `script.py`.
+const PYTHON_PORTS: &str = "result type output success error";
+
 const SYSTEM_INFO: &str = r#"import getpass, json, os, platform
 print(json.dumps({"hostname": platform.node(), "os_name": platform.system(), "os_version": platform.release(),
     "architecture": platform.machine(), "python_version": platform.python_version(), "cpu_count": os.cpu_count(),
@@ -48,7 +51,7 @@ fn run_python(node: &Node<'_>, mode: &str, names: &str) -> Outcome {
         "language": "python", "code": include_str!("script.py"), "arguments": [mode, code.field()], "stdin": stdin.field(),
     });
     let task = json!({"run": {"script": script}, "timeout": node.timeout("timeout", 60.0)});
-    Ok(Step::task(task).output(r#"trim | split("\n")[-1] | fromjson"#))
+    Ok(Step::task(task).output(r#"trim | split("\n")[-1] | fromjson"#).members(PYTHON_PORTS))
 }
 
 /// An expression that a condition could have needs no process.
@@ -56,9 +59,9 @@ fn evaluate(node: &Node<'_>) -> Outcome {
     let is_plain = node.connected("expression").is_none() && node.dict("variables") == json!({}).into();
     let text = node.raw("expression").and_then(Value::as_str).filter(|_| is_plain);
     let step = match text.and_then(|text| python::value(text, node.scope).ok()) {
-        Some(value) => Step::object(format!(
+        Some(value) => Step::of(format!(
             r#"try ({value} | {{result: ., type: type_name, success: true, error: ""}}) catch {{success: false, error: .}}"#
-        )),
+        )).members(PYTHON_PORTS),
         None => run_python(node, "eval", "expression")?,
     };
     Ok(step.store(node.name("output_var"), "result"))
@@ -82,5 +85,6 @@ fn javascript(node: &Node<'_>) -> Outcome {
 
 fn system_info(node: &Node<'_>) -> Outcome {
     let script = json!({"language": "python", "code": SYSTEM_INFO});
-    Ok(Step::task(json!({"run": {"script": script}, "timeout": node.timeout("timeout", 60.0)})).output("fromjson"))
+    let step = Step::task(json!({"run": {"script": script}, "timeout": node.timeout("timeout", 60.0)}));
+    Ok(step.output("fromjson").members("hostname os_name os_version architecture python_version cpu_count username"))
 }

@@ -29,19 +29,21 @@ fn output(node: &Node<'_>) -> Outcome {
 
 fn call(node: &Node<'_>) -> Outcome {
     let path = node.choice(TARGET, "")?;
+    // The editor saves both the id and the path of a subflow.
+    node.accept("subflow_id subflow_path subflow_name");
     let file = path.rsplit(['/', '\\']).next().filter(|file| !file.is_empty()).ok_or("`subflow_id` is missing")?;
     let name = workflow_name(file.trim_end_matches(".json"));
     node.warn(format!("it runs the workflow `{NAMESPACE}/{name}`; add that file with `fleetctl workflow deploy`"));
     let mappings = "inputs input_mapping input_data parameters variables";
-    let ports = node.vertex.inputs.iter().filter(|input| !mappings.split(' ').any(|name| name == input.port));
-    let ports: Vec<(&str, Expr)> =
-        ports.map(|input| (input.port.as_str(), node.scope.port(input.source, &input.source_port))).collect();
-    let is_input = |key: &&String| {
+    let inputs = node.vertex.parameters.peek_inputs().iter().map(|input| input.port.as_str());
+    let ports = inputs.filter(|port| !mappings.split(' ').any(|name| name == *port));
+    let ports: Vec<(&str, Expr)> = ports.filter_map(|port| Some((port, node.port(port)?))).collect();
+    let is_input = |key: &&str| {
         let mut own = [TARGET, mappings, OPTIONS].into_iter().flat_map(|names| names.split(' '));
         !key.starts_with('_') && !own.any(|name| name == *key) && !ports.iter().any(|(port, _)| port == key)
     };
     let configured: Vec<(&str, Expr)> =
-        node.config().keys().filter(is_input).filter_map(|key| Some((key.as_str(), node.get(key)?))).collect();
+        node.vertex.parameters.peek_names().filter(is_input).filter_map(|key| Some((key, node.get(key)?))).collect();
     let values = task::object(configured.iter().chain(&ports).map(|(name, value)| (*name, value)));
     let input = format!("{} + {values}", node.dict(mappings));
     let awaits = node.choice("execution_mode", "sync")? != "async" || node.is_set("wait_for_result", true)?;
@@ -54,5 +56,5 @@ fn call(node: &Node<'_>) -> Outcome {
     if node.given("timeout_seconds timeout").is_some() {
         task["timeout"] = node.timeout("timeout_seconds timeout", 300.0);
     }
-    Ok(Step::task(task).output("{outputs: ., result: .} + (objects // {})"))
+    Ok(Step::task(task).output("{outputs: ., result: .} + (objects // {})").open())
 }

@@ -7,10 +7,9 @@ use crate::casare::expr::Expr;
 
 use crate::casare::node::Node;
 use crate::casare::step::Step;
-use crate::casare::types::Role;
 
 /// The time limit of a call if neither the node nor the file has one.
-const TIMEOUT_SECONDS: f64 = 120.0;
+pub(super) const TIMEOUT_SECONDS: f64 = 120.0;
 
 pub(super) struct Tool<'a> {
     node: &'a Node<'a>,
@@ -53,11 +52,12 @@ impl<'a> Tool<'a> {
     /// the members `username` and `password`, and `{{env.NAME}}` is the secret `name`.
     pub(super) fn login(mut self, account: &Node<'_>) -> Self {
         for (argument, name) in [("user", "username"), ("password", "password")] {
-            let variable = account.name(name).and_then(|text| text.strip_prefix("env.").map(workflow_name));
-            let value = match (account.name("credential_name"), variable) {
-                (Some(secret), _) => Some(account.scope.secret(&workflow_name(&secret), Some(name))),
-                (None, Some(secret)) => Some(account.scope.secret(&secret, None)),
-                (None, None) => account.given(name).map(Expr::text),
+            let variable = || account.name(name)?.strip_prefix("env.").map(workflow_name);
+            let value = match account.name("credential_name") {
+                Some(secret) => Some(account.scope.secret(&workflow_name(&secret), Some(name))),
+                None => variable()
+                    .map(|secret| account.scope.secret(&secret, None))
+                    .or_else(|| account.given(name).map(Expr::text)),
             };
             self = self.maybe(argument, value);
         }
@@ -76,24 +76,6 @@ impl<'a> Tool<'a> {
         task["timeout"] = timeout;
         Step::task(task).ports(ports)
     }
-}
-
-/// The index of the node of a type that opened what `node` uses at `port`: the one that its connections or references lead to, or
-/// else the last one before it in the file.
-pub(super) fn opener(node: &Node<'_>, port: &str, type_name: &str) -> Option<usize> {
-    let graph = node.scope.graph;
-    let source = |index: &usize| {
-        let vertex = &graph.vertices[*index];
-        let input = vertex.inputs.iter().find(|input| input.port == port || vertex.role == Role::Reroute);
-        let named = || graph.by_id.get(vertex.setting(port)?.trim_matches(['{', '}', ' ']).split('.').next()?).copied();
-        input.map(|input| input.source).or_else(named)
-    };
-    let own = *graph.by_id.get(node.id())?;
-    let linked = std::iter::successors(Some(own), source).take(graph.vertices.len());
-    linked
-        .chain((0..own).rev())
-        .chain(own..graph.vertices.len())
-        .find(|index| graph.vertices[*index].type_name == type_name)
 }
 
 /// A number for which 0 means that there is no limit.

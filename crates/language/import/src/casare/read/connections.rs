@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use fleet_workflow::source::{Content, Node};
 
-use super::super::graph::{Exit, Graph, Input};
+use super::super::graph::{Exit, Graph};
+use super::super::parameters::Input;
 use super::super::report::{Place, Report};
 use super::super::types::Role;
 use super::text;
@@ -44,7 +45,7 @@ pub(super) fn read(root: &Node, graph: &mut Graph, report: &mut Report) {
             graph.vertices[source.0].exits.push(Exit { port: source.1.to_owned(), target: target.0 });
         } else {
             let input = Input { port: target.1.to_owned(), source: source.0, source_port: source.1.to_owned() };
-            graph.vertices[target.0].inputs.push(input);
+            graph.vertices[target.0].parameters.connect(input);
         }
     }
 }
