@@ -192,7 +192,7 @@ fn popups_are_tabs_that_return_to_their_opener() {
 #[ignore = "needs chromium"]
 fn every_tab_has_the_chosen_time_zone() {
     let (mut browser, zone) = (Browser::start(), "Intl.DateTimeFormat().resolvedOptions().timeZone");
-    browser.fails("open", json!({"timezone": "Mars/Olympus"}), "validation", "`Mars/Olympus` is not a time zone");
+    browser.fails("open", json!({"timezone": "Mars/Olympus"}), "validation 400", "`Mars/Olympus` is not a time zone");
     browser.call("open", json!({"timezone": "europe/istanbul"}));
     browser.show("<p>first");
     assert_eq!(browser.evaluate(zone), "Europe/Istanbul");

@@ -44,9 +44,9 @@ impl Drafts {
         Self { all, ..drafts }
     }
 
-    /// The drafts that a node with this opener may mean.
-    pub(super) fn of(&self, opener: Option<usize>) -> impl Iterator<Item = usize> {
-        self.all.iter().copied().filter(move |open| opener.is_none_or(|opener| opener == *open))
+    /// Whether a node with this opener may work on a draft.
+    pub(super) fn may_contain(&self, opener: Option<usize>) -> bool {
+        opener.map_or(!self.all.is_empty(), |open| self.contains(open))
     }
 
     pub(super) fn contains(&self, open: usize) -> bool {

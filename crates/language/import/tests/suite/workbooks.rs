@@ -70,6 +70,16 @@ fn only_the_close_node_that_runs_decides() {
 }
 
 #[test]
+fn workbook_can_be_open_for_reading_and_for_writing() {
+    let mut nodes = nodes(true, true);
+    nodes["again"] = json!(["ExcelOpen", {"file_path": "{{path}}"}]);
+    nodes["keep"] = json!(["SetVariable", {"variable_name": "book", "value": "{{again.workbook}}"}]);
+    nodes["write"][1]["workbook"] = "{{book}}".into();
+    let (run, found, _) = run(&nodes, "open again keep write read close say, open.workbook>read.workbook");
+    assert_eq!((run.log(), found.as_str()), (vec!["info: old"], "new"), "{run:?}");
+}
+
+#[test]
 fn lost_draft_fails_the_job_and_spares_the_workbook() {
     let mut nodes = nodes(false, true);
     nodes["undo"] = json!(["ExcelClose", {"save": false}]);

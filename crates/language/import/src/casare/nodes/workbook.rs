@@ -77,14 +77,11 @@ fn workbook(node: &Node<'_>) -> Result<Expr, String> {
     let Some(path) = node.given("workbook file_path") else {
         return Ok(node.scope.port(opener.ok_or("`workbook` is missing")?, "workbook"));
     };
-    if handle::linked(node.scope.graph, node.index, "workbook", OPEN).is_some() {
-        return Ok(path);
-    }
-    // The node may name an open workbook by its own path.
-    Ok(node.scope.drafts.of(opener).fold(path, |path, open| {
-        let [original, draft] = [ORIGINAL, "workbook"].map(|port| node.scope.port(open, port));
-        path.pipe(format!("if . == {original} then {draft} else . end"))
-    }))
+    let is_linked = handle::linked(node.scope.graph, node.index, "workbook", OPEN).is_some();
+    let Some(open) = opener.filter(|open| !is_linked && node.scope.drafts.contains(*open)) else { return Ok(path) };
+    // The node may name the open workbook by its own path.
+    let [original, draft] = [ORIGINAL, "workbook"].map(|port| node.scope.port(open, port));
+    Ok(path.pipe(format!("if . == {original} then {draft} else . end")))
 }
 
 /// Completes a call with the node's workbook and sheet. With `checks_draft`, it fails if a draft is missing.
@@ -107,9 +104,8 @@ fn on_sheet(node: &Node<'_>, tool: Tool<'_>, checks_draft: bool) -> Outcome {
         (false, true) => names["if"] = path.text().pipe(format!("contains({FOLDER_PREFIX})")).field(),
         (false, false) => return Ok(tool.step(&[])),
     }
-    Ok(Step::task(
-        json!({"do": [{"fetch": names}, {"request": tool.task()}], "timeout": node.timeout("timeout", TIMEOUT_SECONDS)}),
-    ))
+    let timeout = node.timeout("timeout", TIMEOUT_SECONDS);
+    Ok(Step::task(json!({"do": [{"fetch": names}, {"request": tool.task()}], "timeout": timeout})))
 }
 
 fn read(node: &Node<'_>, range: &str, ports: &[(&str, &str)]) -> Outcome {
@@ -127,6 +123,6 @@ fn write_cell(node: &Node<'_>) -> Outcome {
     }
     let cells = Expr::Term(format!("{{({}): {value}}}", node.required("cell")?.text()));
     // A write would replace a lost draft by an empty workbook, which would then be saved over the original.
-    let may_be_draft = node.scope.drafts.of(drafts::opener(node.scope.graph, node.index)).next().is_some();
+    let may_be_draft = node.scope.drafts.may_contain(drafts::opener(node.scope.graph, node.index));
     on_sheet(node, Tool::new(node, "sheet.write").set("cells", cells), may_be_draft)
 }
