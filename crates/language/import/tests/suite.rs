@@ -24,6 +24,8 @@ mod habits;
 mod ignored;
 #[path = "suite/nodes.rs"]
 mod nodes;
+#[path = "suite/released.rs"]
+mod released;
 #[path = "suite/safety.rs"]
 mod safety;
 #[path = "suite/tools.rs"]

@@ -148,7 +148,7 @@ fn choice(node: &Node<'_>, cases: Vec<(String, Option<Expr>)>) -> Converted {
 fn for_loop(node: &Node<'_>) -> Converted {
     let mode = node.choice("mode", "items")?;
     let listed = || node.json("items list collection").or_else(|| Some(node.variable(&node.name("list_var")?)));
-    let items = match (mode.as_str(), (mode == "items").then(listed).flatten()) {
+    let items = match (mode.as_str(), node.applied_if(mode == "items", listed)) {
         ("items", Some(items)) => items,
         ("items" | "range", _) => {
             let (start, end, step) = (node.integer("start", 0), node.integer("end", 10), node.integer("step", 1));
@@ -179,8 +179,8 @@ fn over(node: &Node<'_>, items: &Expr) -> For {
 
 fn head(node: &Node<'_>, item: &str, key: Option<&str>) -> Step {
     let name = node.name("item_var").unwrap_or_else(|| "item".to_owned());
-    let ports = [("current_item", item), ("current_index", "$index"), ("current_key", key.unwrap_or("null"))];
-    let step = Step::default().ports(&ports);
+    let ports = format!("{{current_item: {item}, current_index: $index, current_key: {}}}", key.unwrap_or("null"));
+    let step = Step::object(ports).members("current_item current_index current_key");
     let step = step.alias("item", "current_item").alias("index", "current_index").alias("key", "current_key");
     step.store(Some(name.clone()), "current_item")
         .store(Some(format!("{name}_index")), "current_index")

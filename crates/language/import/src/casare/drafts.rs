@@ -1,7 +1,10 @@
 //! Decides which workbooks need a draft.
 //!
-//! Excel keeps changes in memory until a node saves them, while Fleet's tools save every write. So if a file may discard
-//! its changes, its nodes work on a copy of the workbook: the draft.
+//! Excel keeps changes in memory until a node saves them, while Fleet's tools save every write. So if a file can only
+//! discard the changes of a workbook, its nodes work on a copy: the draft.
+//!
+//! A draft never replaces its workbook, because that would undo every write that reached the workbook in another way.
+//! In case of doubt there is no draft: the writes are saved, and the nodes warn.
 
 use std::collections::BTreeSet;
 
@@ -13,80 +16,66 @@ use super::settings::Settings;
 
 pub(super) const OPEN: &str = "ExcelOpenNode";
 pub(super) const CLOSE: &str = "ExcelCloseNode";
+pub(super) const WRITE: &str = "ExcelWriteCellNode";
+
+/// The types that may hand a workbook to another file.
+const SHARING: [&str; 2] = ["SubflowNode", "SubflowOutputNode"];
 
 /// The workbooks of a file, each known by the node that opens it.
 #[derive(Debug)]
 pub(super) struct Drafts {
     /// Those that need a draft.
     all: BTreeSet<usize>,
-    /// Those to which a node writes. `None` stands for any.
+    /// Those to which a node or another file may write. `None` stands for any.
     written: BTreeSet<Option<usize>>,
-    /// Those that another file receives, whose nodes may write and save.
-    shared: BTreeSet<usize>,
 }
 
 impl Drafts {
     pub(super) fn find(graph: &Graph, settings: &Settings) -> Self {
         let of_type = |name| (0..graph.vertices.len()).filter(move |index| graph.vertices[*index].type_name == name);
-        let written = of_type("ExcelWriteCellNode").map(|node| opener(graph, node)).collect();
-        let closed: Vec<(Option<usize>, bool)> = of_type(CLOSE)
-            .map(|node| (opener(graph, node), flag(&graph.vertices[node], "save") == Some(false)))
+        let mut written: BTreeSet<Option<usize>> = of_type(WRITE).map(|node| opener(graph, node)).collect();
+        // A variable can carry any workbook to another file.
+        if !settings.outputs.is_empty() || graph.vertices.iter().any(|vertex| SHARING.contains(&vertex.type_name)) {
+            written.insert(None);
+        }
+        let closed: BTreeSet<(Option<usize>, bool)> = of_type(CLOSE)
+            .map(|node| (opener(graph, node), flag(&graph.vertices[node], "save") != Some(false)))
             .collect();
-        // A node that may close any workbook could not save the right draft.
-        let can_save = closed.iter().all(|(opener, _)| opener.is_some());
-        let shared = of_type(OPEN).filter(|open| is_shared(graph, settings, *open)).collect();
-        let drafts = Self { all: BTreeSet::new(), written, shared };
-        let may_discard = |open: usize| {
-            is_read_only(&graph.vertices[open])
-                || (can_save && !drafts.is_shared(open) && closed.contains(&(Some(open), true)))
+        let is_certain = !written.contains(&None) && closed.iter().all(|(opener, _)| opener.is_some());
+        let needs_draft = |open: &usize| {
+            let vertex = &graph.vertices[*open];
+            let is_discarded = closed.contains(&(Some(*open), false)) && !closed.contains(&(Some(*open), true));
+            // A workbook that does not exist yet cannot be copied.
+            let must_exist =
+                !vertex.parameters.has("create_if_missing") || flag(vertex, "create_if_missing") == Some(false);
+            is_certain && must_exist && (is_read_only(vertex) || is_discarded)
         };
-        let all = of_type(OPEN).filter(|open| may_discard(*open) && drafts.is_written(Some(*open))).collect();
-        Self { all, ..drafts }
-    }
-
-    /// Whether a node with this opener may work on a draft.
-    pub(super) fn may_contain(&self, opener: Option<usize>) -> bool {
-        opener.map_or(!self.all.is_empty(), |open| self.contains(open))
+        Self { all: written.iter().flatten().copied().filter(needs_draft).collect(), written }
     }
 
     pub(super) fn contains(&self, open: usize) -> bool {
         self.all.contains(&open)
     }
 
-    pub(super) fn is_shared(&self, open: usize) -> bool {
-        self.shared.contains(&open)
-    }
-
-    /// Whether a node of this file may write to the workbook of this opener.
+    /// Whether a node or another file may write to the workbook of this opener.
     pub(super) fn is_written(&self, opener: Option<usize>) -> bool {
         self.written.iter().any(|written| opener.is_none() || written.is_none() || *written == opener)
     }
 }
 
-/// The node that opened the workbook of `node`. `None` if there is none, or if only the job can tell which.
+/// The node that certainly opened the workbook of `node`. A path or a variable may mean any workbook.
 pub(super) fn opener(graph: &Graph, node: usize) -> Option<usize> {
-    handle::linked(graph, node, "workbook", OPEN).or_else(|| {
-        let has_several = graph.vertices.iter().filter(|vertex| vertex.type_name == OPEN).count() > 1;
-        let vertex = &graph.vertices[node];
-        let may_mean_any = vertex.type_name == CLOSE || vertex.parameters.has("workbook file_path");
-        handle::nearest(graph, node, OPEN).filter(|_| !(has_several && may_mean_any))
-    })
-}
-
-/// Whether a subflow or the caller of this file reads a port of the node `open`.
-fn is_shared(graph: &Graph, settings: &Settings, open: usize) -> bool {
-    let id = &graph.vertices[open].id;
-    let reference = format!("{{{{{id}.");
-    let reads = |vertex: &Vertex| {
-        let parameters = &vertex.parameters;
-        parameters.peek_inputs().iter().any(|input| input.source == open)
-            || parameters
-                .peek_names()
-                .filter_map(|name| parameters.peek_text(name))
-                .any(|text| text.starts_with(&reference))
+    let parameters = &graph.vertices[node].parameters;
+    if !parameters.has("workbook file_path") {
+        let mut all = (0..graph.vertices.len()).filter(|index| graph.vertices[*index].type_name == OPEN);
+        return all.next().filter(|_| all.next().is_none());
+    }
+    let is_connected = parameters.peek_inputs().iter().any(|input| input.port == "workbook");
+    let is_handle = || {
+        let reference = parameters.peek_text("workbook")?.strip_prefix("{{")?.strip_suffix("}}")?;
+        Some(reference.trim().split_once('.')?.1 == "workbook" && !parameters.has("file_path"))
     };
-    settings.outputs.iter().any(|output| output.inner.as_ref().is_some_and(|(inner, _)| inner == id))
-        || graph.vertices.iter().filter(|vertex| vertex.type_name.starts_with("Subflow")).any(reads)
+    handle::linked(graph, node, "workbook", OPEN).filter(|_| is_connected || is_handle() == Some(true))
 }
 
 pub(super) fn is_read_only(open: &Vertex) -> bool {

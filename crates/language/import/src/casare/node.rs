@@ -34,6 +34,11 @@ impl<'a> Node<'a> {
         self.vertex.parameters.accept(names);
     }
 
+    /// Reads parameters that the workflow always computes, but that have an effect only if `is_applied`.
+    pub(crate) fn applied_if<T>(&self, is_applied: bool, read: impl FnOnce() -> T) -> T {
+        if is_applied { read() } else { self.vertex.parameters.unrecorded(read) }
+    }
+
     /// A parameter as the configuration has it. Empty text counts only if no other spelling has a value.
     pub(crate) fn raw(&self, names: &str) -> Option<&Value> {
         self.vertex.parameters.setting(names)

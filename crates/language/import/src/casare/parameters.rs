@@ -59,6 +59,15 @@ impl Parameters {
         }
     }
 
+    /// Runs `read`, and forgets which parameters it has read.
+    pub(super) fn unrecorded<T>(&self, read: impl FnOnce() -> T) -> T {
+        let (settings, inputs) = (self.used_settings.borrow().clone(), self.used_inputs.borrow().clone());
+        let value = read();
+        self.used_settings.replace(settings);
+        self.used_inputs.replace(inputs);
+        value
+    }
+
     pub(super) fn peek(&self, name: &str) -> Option<&Value> {
         self.settings.get(name)
     }

@@ -16,10 +16,13 @@ pub(crate) type Outcome = Result<Step, String>;
 pub(crate) struct Step {
     /// The task without `output` and `export`. `None`: the step only computes its ports.
     pub(super) task: Option<Value>,
-    /// A jq program whose result is `.` in the ports. With a task, it transforms the task's output.
-    pub(super) source: Option<String>,
-    /// Whether each member of that result is a port. Only the job knows them.
-    pub(super) is_open: bool,
+    /// A jq program that returns an object of ports.
+    pub(super) object: Option<String>,
+    /// The names of those ports. They only decide which names are reported as unknown.
+    members: Vec<String>,
+    /// Whether only the job knows those names.
+    is_open: bool,
+    /// Further ports.
     pub(super) ports: Vec<(String, Expr)>,
     /// Other names of ports, each with its port.
     pub(super) aliases: Vec<(&'static str, &'static str)>,
@@ -33,8 +36,8 @@ impl Step {
         Self::default().port(port, Expr::jq(program))
     }
 
-    /// A step whose ports derive from the result of a jq program. They can read the variables that it binds.
-    pub(crate) fn of(program: impl std::fmt::Display) -> Self {
+    /// A step whose jq program returns an object with all ports. Name them with [`Self::members`].
+    pub(crate) fn object(program: impl Into<String>) -> Self {
         Self::default().output(program)
     }
 
@@ -43,19 +46,20 @@ impl Step {
         Self { task: Some(task), ..Self::default() }
     }
 
-    /// Replaces the output of the task by the result of a jq program.
-    pub(crate) fn output(self, program: impl std::fmt::Display) -> Self {
-        Self { source: Some(program.to_string()), ..self }
+    /// Replaces the output of the task by the object of ports that a jq program makes of it.
+    pub(crate) fn output(self, program: impl Into<String>) -> Self {
+        Self { object: Some(program.into()), ..self }
     }
 
-    /// Makes every member of the result a port. No name is then reported as unknown, so use it only for foreign data.
+    /// Allows any name of a port. None is then reported as unknown, so use it only for foreign data.
     pub(crate) fn open(self) -> Self {
         Self { is_open: true, ..self }
     }
 
-    /// Adds members of the result as ports. Their names are separated by spaces.
-    pub(crate) fn members(self, names: &str) -> Self {
-        names.split_whitespace().fold(self, |step, name| step.port(name, Expr::Term(format!(".{name}"))))
+    /// Names ports of the object, separated by spaces.
+    pub(crate) fn members(mut self, names: &str) -> Self {
+        self.members.extend(names.split_whitespace().map(str::to_owned));
+        self
     }
 
     /// Adds ports, each with a jq program.
@@ -84,7 +88,7 @@ impl Step {
     /// Whether the step calls something outside of the job, so that another attempt may succeed.
     pub(super) fn can_retry(&self) -> bool {
         self.task.as_ref().is_some_and(|task| {
-            let parts = ["/run", "/try", "/do/0/fetch", "/do/0/_inspect"];
+            let parts = ["/run", "/try", "/do/0/fetch"];
             parts.iter().any(|part| task.pointer(part).is_some()) || task.get("call").is_some_and(|call| call != "log")
         })
     }
@@ -93,6 +97,7 @@ impl Step {
     pub(super) fn may_have(&self, port: &str) -> bool {
         self.is_open
             || ["success", "error", "page"].contains(&port)
+            || self.members.iter().any(|name| name == port)
             || self.ports.iter().any(|(name, _)| name == port)
             || self.aliases.iter().any(|(alias, _)| *alias == port)
     }

@@ -57,7 +57,7 @@ pub(super) fn object<'a>(members: impl IntoIterator<Item = (&'a str, &'a Expr)>)
 /// The task of the node `id`. It stores its variables, and its ports in `read`, in `$context`.
 pub(super) fn write(step: &Step, id: &str, read: &BTreeSet<String>) -> Value {
     let mut task = step.task.clone().unwrap_or_else(|| json!({"set": set(step)}));
-    if let (Some(_), Some(program)) = (&step.task, &step.source) {
+    if let (Some(_), Some(program)) = (&step.task, &step.object) {
         task["output"] = json!({"as": prelude::expression(program)});
     }
     let mut updates = Vec::new();
@@ -75,9 +75,9 @@ pub(super) fn write(step: &Step, id: &str, read: &BTreeSet<String>) -> Value {
 
 fn set(step: &Step) -> Value {
     let ports = || object(step.ports.iter().map(|(name, value)| (name.as_str(), value)));
-    match (&step.source, step.ports.len()) {
-        (Some(program), _) if step.is_open => prelude::expression(program).into(),
-        (Some(program), _) => prelude::expression(&format!("{program} | {}", ports())).into(),
+    match (&step.object, step.ports.len()) {
+        (Some(program), 0) => prelude::expression(program).into(),
+        (Some(program), _) => prelude::expression(&format!("({program}) + {}", ports())).into(),
         (None, 1..=SEPARATE_PORTS_MAX) => {
             step.ports.iter().map(|(name, value)| (name.clone(), value.field())).collect::<Map<_, _>>().into()
         }
@@ -93,7 +93,7 @@ fn port_value(step: &Step, name: &str) -> Expr {
         (Some((_, value @ Expr::Constant(_))), Some(_)) => value.clone(),
         (Some((_, value)), Some(_)) => Expr::jq(format!("$output | {}", value.program())),
         (Some(_), None) => output,
-        (None, _) if !step.is_open => (name == "success").then_some(true).into(),
+        (None, _) if step.object.is_none() => (name == "success").then_some(true).into(),
         (None, _) if name == "success" => Expr::jq(format!("{output} != false")),
         (None, _) => output,
     }

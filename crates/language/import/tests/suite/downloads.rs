@@ -49,20 +49,21 @@ fn file_without_a_browser_downloads_directly() {
 }
 
 #[test]
-fn open_browser_downloads_and_a_closed_one_is_not_needed() {
+fn lost_browser_is_not_replaced_by_a_direct_request() {
     let folder = tempfile::tempdir().expect("a folder");
-    let file = |use_browser: bool| {
+    for (first, use_browser, warnings) in
+        [("LaunchBrowser", None, 0), ("LaunchBrowser", Some(false), 1), ("Merge", Some(true), 0)]
+    {
         let config = json!({"url": "https://shop.example/a", "save_path": folder.path(), "use_browser": use_browser});
         let size = json!(["SetVariable", {"variable_name": "size", "value": "{{get.size}}"}]);
-        graph(json!({"open": ["LaunchBrowser"], "get": ["DownloadFile", config], "size": size}), "open get size")
-            .to_string()
-    };
-    let (run, requests) = serve(&file(false), &Outcome::Ok(json!({"size": 7})));
-    assert_eq!((run.output(), requests.len()), (json!({"size": 7}), 0));
-    let (run, requests) = serve(&file(false), &failure("lost"));
-    assert_eq!((run.output(), requests.len()), (json!({"size": 2}), 1));
-    for (use_browser, kind) in [(true, "lost"), (false, "communication")] {
-        let (run, requests) = serve(&file(use_browser), &failure(kind));
+        let nodes = json!({"first": [first], "get": ["DownloadFile", config], "size": size});
+        let file = graph(nodes, "first get size").to_string();
+        let (run, requests) = serve(&file, &Outcome::Ok(json!({"size": 7})));
+        assert_eq!((run.output(), requests.len()), (json!({"size": 7}), 0));
+        let (run, requests) = serve(&file, &failure("lost"));
         assert_eq!((run.error().as_str(), requests.len()), ("Tool failed: no", 0));
+        let named = driver::warnings(&file).into_iter().filter(|warning| warning.contains("`use_browser"));
+        assert_eq!(named.count(), warnings, "{file}");
     }
+    assert_eq!(fs::read_dir(folder.path()).expect("a folder").count(), 0);
 }

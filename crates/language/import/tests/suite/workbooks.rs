@@ -33,6 +33,12 @@ fn run(nodes: &Value, edges: &str) -> (Run, String, usize) {
     (run, fs::read_to_string(path).expect("a file"), others)
 }
 
+fn warnings(nodes: &Value, edges: &str) -> String {
+    let mut file = graph(nodes.clone(), edges);
+    file["variables"]["path"] = "a.xlsx".into();
+    driver::warnings(&file.to_string()).join("\n")
+}
+
 fn nodes(is_read_only: bool, saves: bool) -> Value {
     json!({
         "open": ["ExcelOpen", {"file_path": "{{path}}", "read_only": is_read_only}],
@@ -49,7 +55,7 @@ fn discarded_changes_are_read_but_leave_the_workbook() {
     for (is_read_only, saves, text) in
         [(true, false, "old"), (false, false, "old"), (true, true, "old"), (false, true, "new")]
     {
-        for (edges, workbook) in [(CHAIN, ""), (&linked, ""), (CHAIN, "{{path}}")] {
+        for (edges, workbook) in [(CHAIN, ""), (&linked, ""), (CHAIN, "{{open.workbook}}")] {
             let mut nodes = nodes(is_read_only, saves);
             nodes["write"][1]["workbook"] = workbook.into();
             let (run, found, others) = run(&nodes, edges);
@@ -59,32 +65,82 @@ fn discarded_changes_are_read_but_leave_the_workbook() {
 }
 
 #[test]
-fn only_the_close_node_that_runs_decides() {
-    for (condition, text) in [("True", "new"), ("False", "old")] {
+fn workbook_that_a_node_may_save_gets_every_write() {
+    for condition in ["True", "False"] {
         let mut nodes = nodes(false, true);
-        (nodes["if"], nodes["undo"]) =
-            (json!(["If", {"expression": condition}]), json!(["ExcelClose", {"save": false}]));
-        let (run, found, others) = run(&nodes, "open write read if.true close say, if.false undo say");
-        assert_eq!((run.log(), found.as_str(), others), (vec!["info: new"], text, 0), "{run:?}");
+        nodes["if"] = json!(["If", {"expression": condition}]);
+        nodes["undo"] = json!(["ExcelClose", {"save": false}]);
+        let edges = "open write read if.true close say, if.false undo say";
+        let (run, found, others) = run(&nodes, edges);
+        assert_eq!((run.log(), found.as_str(), others), (vec!["info: new"], "new", 0), "{run:?}");
+        assert!(warnings(&nodes, edges).contains("`undo`: `save: false` undoes nothing"));
     }
 }
 
 #[test]
-fn workbook_can_be_open_for_reading_and_for_writing() {
-    let mut nodes = nodes(true, true);
+fn write_by_path_is_kept_and_both_settings_are_named() {
+    let names = [
+        ("workbook", "{{path}}"),
+        ("file_path", "{{path}}"),
+        ("workbook", "@{replace(path, 'book.xlsx', './book.xlsx')}"),
+        ("workbook", "{{open.workbook}}{{nothing}}"),
+    ];
+    for (name, value) in names {
+        for (saves, other) in [(true, "ExcelOpen"), (true, "Merge"), (false, "ExcelOpen"), (false, "Merge")] {
+            let mut nodes = nodes(!saves, saves);
+            nodes["write"][1][name] = value.into();
+            nodes["other"] = json!([other, {"file_path": "other.xlsx"}]);
+            nodes["undo"] = json!(["ExcelClose", {"save": false, "workbook": "{{open.workbook}}"}]);
+            let edges =
+                format!("other {CHAIN}, write.error undo, open.workbook>read.workbook, open.workbook>close.workbook");
+            let (run, found, others) = run(&nodes, &edges);
+            assert_eq!((run.log(), found.as_str(), others), (vec!["info: new"], "new", 0), "{nodes}: {run:?}");
+            let warnings = warnings(&nodes, &edges);
+            assert!(warnings.contains("`undo`: `save: false` undoes nothing"), "{nodes}: {warnings}");
+            assert_eq!(warnings.contains("ignores `read_only`"), !saves, "{nodes}: {warnings}");
+        }
+    }
+}
+
+#[test]
+fn write_without_a_name_is_kept_among_several_workbooks() {
+    let mut nodes = nodes(true, false);
+    nodes["other"] = json!(["ExcelOpen", {"file_path": "{{path}}", "read_only": true}]);
+    let edges = format!("other {CHAIN}, open.workbook>close.workbook");
+    assert_eq!(run(&nodes, &edges).1, "new");
+    assert!(warnings(&nodes, &edges).contains("`open`: Fleet ignores `read_only`"));
+}
+
+#[test]
+fn discarded_draft_spares_the_writes_of_another_handle() {
+    let mut nodes = nodes(true, false);
     nodes["again"] = json!(["ExcelOpen", {"file_path": "{{path}}"}]);
-    nodes["keep"] = json!(["SetVariable", {"variable_name": "book", "value": "{{again.workbook}}"}]);
-    nodes["write"][1]["workbook"] = "{{book}}".into();
-    let (run, found, _) = run(&nodes, "open again keep write read close say, open.workbook>read.workbook");
-    assert_eq!((run.log(), found.as_str()), (vec!["info: old"], "new"), "{run:?}");
+    nodes["keep"] = json!(["ExcelWriteCell", {"cell": "A1", "value": "kept", "workbook": "{{again.workbook}}"}]);
+    for node in ["write", "read", "close"] {
+        nodes[node][1]["workbook"] = "{{open.workbook}}".into();
+    }
+    let (run, found, others) = run(&nodes, "open again keep write read close say");
+    assert_eq!((run.log(), found.as_str(), others), (vec!["info: new"], "kept", 0), "{run:?}");
+}
+
+#[test]
+fn missing_workbook_is_created_on_request() {
+    for saves in [true, false] {
+        let mut nodes = nodes(false, saves);
+        nodes["open"][1] = json!({"file_path": "{{path}}.new", "create_if_missing": true});
+        nodes["undo"] = json!(["ExcelClose", {"save": false}]);
+        let edges = format!("{CHAIN}, write.error undo");
+        let (run, _, others) = run(&nodes, &edges);
+        assert_eq!((run.log(), others), (vec!["info: new"], 1), "{run:?}");
+        assert!(warnings(&nodes, &edges).contains("`undo`: `save: false` undoes nothing"));
+    }
 }
 
 #[test]
 fn lost_draft_fails_the_job_and_spares_the_workbook() {
-    let mut nodes = nodes(false, true);
-    nodes["undo"] = json!(["ExcelClose", {"save": false}]);
+    let mut nodes = nodes(false, false);
     nodes["lose"] = json!(["DeleteFile", {"file_path": "{{open.workbook}}"}]);
-    for edges in ["open lose write read close undo say", "open write read lose close undo say"] {
+    for edges in ["open lose write read close say", "open close write read lose say"] {
         let (run, found, _) = run(&nodes, edges);
         assert!(run.result.is_err() && found == "old", "{edges}: {found} {run:?}");
     }
@@ -108,18 +164,26 @@ fn workbook_without_writes_is_not_copied() {
 
 #[test]
 fn close_nodes_warn_if_they_cannot_do_as_told() {
-    let warnings = |nodes: Value, edges: &str| {
-        let mut file = graph(nodes, edges);
-        file["variables"]["path"] = "a.xlsx".into();
-        driver::warnings(&file.to_string()).join("\n")
-    };
-    assert_eq!(warnings(nodes(true, false), CHAIN), "");
-    assert!(warnings(nodes(true, true), CHAIN).contains("`close`: it saves nothing, because `open` has `read_only"));
+    assert_eq!(warnings(&nodes(true, false), CHAIN), "");
+    assert!(warnings(&nodes(true, true), CHAIN).contains("`close`: it saves nothing, because `open` has `read_only"));
     let mut two = nodes(false, false);
     two["other"] = json!(["ExcelOpen", {"file_path": "b.xlsx"}]);
-    assert!(warnings(two, &format!("other {CHAIN}")).contains("`save: false` undoes nothing"));
-    let mut shared = nodes(true, false);
-    shared["write"] = json!(["Subflow", {"subflow_id": "fill", "book": "{{open.workbook}}"}]);
-    let warnings = warnings(shared, CHAIN);
-    assert!(warnings.contains("ignores `read_only`") && warnings.contains("undoes nothing"), "{warnings}");
+    let edges = format!("other {CHAIN}, open.workbook>write.workbook");
+    assert!(warnings(&two, &edges).contains("`save: false` undoes nothing"));
+}
+
+#[test]
+fn workbook_that_another_file_may_get_has_warnings() {
+    for (sharer, link) in [
+        (json!(["Subflow", {"subflow_id": "fill", "book": "{{open.workbook}}"}]), ""),
+        (json!(["ExecuteWorkflow", {"subflow_id": "fill", "book": "{{book}}"}]), ""),
+        (json!(["Subflow", {"subflow_id": "fill"}]), ", open.workbook>via.in, via.out>write.book"),
+        (json!(["SubflowOutput", {"value": "{{book}}"}]), ""),
+    ] {
+        let mut nodes = nodes(true, false);
+        nodes["keep"] = json!(["SetVariable", {"variable_name": "book", "value": "{{open.workbook}}"}]);
+        (nodes["write"], nodes["via"]) = (sharer, json!(["Reroute"]));
+        let warnings = warnings(&nodes, &format!("open keep write read close say{link}"));
+        assert!(warnings.contains("ignores `read_only`") && warnings.contains("undoes nothing"), "{nodes} {warnings}");
+    }
 }

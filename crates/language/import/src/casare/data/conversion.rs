@@ -60,7 +60,8 @@ fn with_parameter(node: &Node<'_>, parameter: Option<Expr>) -> String {
 
 fn transform(node: &Node<'_>) -> Outcome {
     let filter = select(node, "transform_type", TRANSFORMS)?;
-    let start = with_parameter(node, filter.contains("$param").then(|| node.given("param transform_param")).flatten());
+    let start =
+        with_parameter(node, node.applied_if(filter.contains("$param"), || node.given("param transform_param")));
     let variable = node.name("variable_name").unwrap_or_else(|| "transformed".to_owned());
     let step = Step::value("result", format!("{start} | {filter}")).port("success", true.into());
     Ok(step.port("error", "".into()).store(Some(variable), "result"))
@@ -74,10 +75,10 @@ pub(in crate::casare) fn validate(node: &Node<'_>) -> Result<Action, String> {
         "matches_regex" => Some(regex::pattern(node, PARAMETER)?),
         _ => test.contains("$param").then(|| node.required(PARAMETER)).transpose()?,
     };
-    let error = format!(r#"if . then "" else "{message}" end"#);
+    let ports = format!(r#"{{is_valid: ., error_message: (if . then "" else "{message}" end)}}"#);
     let is_valid = format!("{} | ({test})? // false", with_parameter(node, parameter));
     if node.vertex.exit("valid").or(node.vertex.exit("invalid")).is_none() {
-        return Ok(Action::Step(Step::of(is_valid).ports(&[("is_valid", "."), ("error_message", &error)])));
+        return Ok(Action::Step(Step::object(format!("{is_valid} | {ports}")).members("is_valid error_message")));
     }
     Ok(Action::Choice(vec![("valid".to_owned(), Some(Expr::jq(is_valid))), ("invalid".to_owned(), None)]))
 }

@@ -43,20 +43,16 @@ fn subject(node: &Node<'_>) -> Expr {
     collection(node, SUBJECT).dict()
 }
 
-/// A step in whose ports `.` is the dictionary, `$key` the key and `$value` the value. `check` continues its program.
-fn with_key(node: &Node<'_>, value: &Expr, check: &str) -> Outcome {
+/// The start of a program in which `.` is the dictionary, `$key` the key and `$value` the value.
+fn with_key(node: &Node<'_>, uses_value: bool) -> Result<String, String> {
     let (dict, key) = (subject(node), node.required("key")?.text());
-    Ok(Step::of(format!("[{dict}, {key}, {value}] as [$dict, $key, $value] | $dict{check}")).alias("dict", "result"))
-}
-
-/// A step whose ports are the result of a program and its size.
-fn counted(program: impl std::fmt::Display, port: &str) -> Step {
-    Step::of(program).ports(&[(port, "."), ("count", "length")])
+    let value = node.applied_if(uses_value, || node.any("value", ()));
+    Ok(format!("[{dict}, {key}, {value}] as [$dict, $key, $value] | $dict"))
 }
 
 fn found(node: &Node<'_>, container: &Expr, keys: &str) -> Step {
     let default = node.given("default default_value").unwrap_or(Expr::from(()));
-    Step::of(format!("{container} | find_path({keys}) | found_or({default})"))
+    Step::object(format!("{container} | find_path({keys}) | found_or({default})"))
         .members("value found")
         .alias("result", "value")
 }
@@ -67,7 +63,9 @@ fn create(node: &Node<'_>) -> Outcome {
         Some(format!("({key}): {}", node.any(&format!("value_{number} value{number}"), ())))
     };
     let members = NUMBERED.filter_map(member).collect::<Vec<_>>().join(", ");
-    Ok(counted(format!(r#"{{{members}}} | del(.[""])"#), "dict").alias("result", "dict"))
+    Ok(Step::object(format!(r#"{{{members}}} | del(.[""]) | {{dict: ., count: length}}"#))
+        .members("dict count")
+        .alias("result", "dict"))
 }
 
 fn get(node: &Node<'_>) -> Outcome {
@@ -81,8 +79,10 @@ fn property(node: &Node<'_>) -> Outcome {
 }
 
 fn set(node: &Node<'_>) -> Outcome {
-    let ports = [("result", ". + {($key): $value}"), ("previous", ".[$key]"), ("was_update", "has($key)")];
-    Ok(with_key(node, &node.any("value", ()), "")?.ports(&ports))
+    let ports = "{result: (. + {($key): $value}), previous: .[$key], was_update: has($key)}";
+    Ok(Step::object(format!("{} | {ports}", with_key(node, true)?))
+        .members("result previous was_update")
+        .alias("dict", "result"))
 }
 
 fn remove(node: &Node<'_>, ignores_missing: bool) -> Outcome {
@@ -90,8 +90,10 @@ fn remove(node: &Node<'_>, ignores_missing: bool) -> Outcome {
         true => "",
         false => r#" | if has($key) then . else error("the dictionary has no key `\($key)`") end"#,
     };
-    let ports = [("result", "del(.[$key])"), ("removed_value", ".[$key]"), ("was_removed", "has($key)")];
-    Ok(with_key(node, &Expr::from(()), check)?.ports(&ports))
+    let ports = "{result: del(.[$key]), removed_value: .[$key], was_removed: has($key)}";
+    Ok(Step::object(format!("{}{check} | {ports}", with_key(node, false)?))
+        .members("result removed_value was_removed")
+        .alias("dict", "result"))
 }
 
 fn merge(node: &Node<'_>) -> Outcome {
@@ -100,11 +102,14 @@ fn merge(node: &Node<'_>) -> Outcome {
         pair.reverse();
     }
     let ([weak, strong], operator) = (pair, if node.is_set("deep_merge", false)? { '*' } else { '+' });
-    Ok(counted(format!("{weak} {operator} {strong}"), "result").alias("merged", "result"))
+    Ok(Step::object(format!("{weak} {operator} {strong} | {{result: ., count: length}}"))
+        .members("result count")
+        .alias("merged", "result"))
 }
 
 fn listed(node: &Node<'_>, port: &'static str, filter: &str) -> Outcome {
-    Ok(counted(subject(node).pipe(filter), port).alias("result", port))
+    let step = Step::object(format!("{} | {{{port}: {filter}, count: length}}", subject(node)));
+    Ok(step.members(port).members("count").alias("result", port))
 }
 
 fn keys(node: &Node<'_>) -> Outcome {
@@ -132,7 +137,8 @@ fn parse(node: &Node<'_>) -> Outcome {
 /// Reports invalid JSON in its ports instead of failing.
 fn try_parse(node: &Node<'_>) -> Outcome {
     let ports = r#"try {data: parsed_json, success: true, error: ""} catch {data: null, success: false, error: .}"#;
-    Ok(Step::of(node.json(JSON_TEXT).unwrap_or(Expr::from(())).pipe(ports)).members("data success error"))
+    Ok(Step::object(format!("{} | {ports}", node.json(JSON_TEXT).unwrap_or(Expr::from(()))))
+        .members("data success error"))
 }
 
 fn to_json(node: &Node<'_>, indent: Expr, is_ascii: bool) -> Outcome {

@@ -99,14 +99,16 @@ fn key_path(node: &Node<'_>) -> Expr {
 
 /// A step whose result is a list. `port` is the name of the result in `ListSuperNode`.
 fn changed(node: &Node<'_>, port: &'static str, filter: impl std::fmt::Display) -> Outcome {
-    Ok(Step::of(subject(node).pipe(filter)).ports(&[("result", "."), ("length", "length")]).alias(port, "result"))
+    Ok(Step::object(format!("{} | {filter} | {{result: ., length: length}}", subject(node)))
+        .members("result length")
+        .alias(port, "result"))
 }
 
 fn create(node: &Node<'_>) -> Outcome {
     let items = NUMBERED.filter_map(|number| node.given(&format!("item_{number} item{number}")));
     let items: Vec<String> = items.map(|item| item.to_string()).collect();
-    let program = format!("{} + [{}] - [null]", node.list("items"), items.join(", "));
-    Ok(Step::of(program).ports(&[("list", "."), ("length", "length")]).alias("result", "list"))
+    let program = format!("{} + [{}] - [null] | {{list: ., length: length}}", node.list("items"), items.join(", "));
+    Ok(Step::object(program).members("list length").alias("result", "list"))
 }
 
 fn item(node: &Node<'_>) -> Outcome {
@@ -118,25 +120,28 @@ fn item_or_default(node: &Node<'_>) -> Outcome {
     let allowed = if node.is_set("negative_index", true)? { "" } else { " | select(. >= 0)" };
     let (index, default) = (node.integer("index", 0), node.given("default_value").unwrap_or(Expr::from(())));
     let program = format!("{} | [list_item({index}{allowed})?] | found_or({default})", subject(node));
-    Ok(Step::of(program).members("value found").alias("item", "value"))
+    Ok(Step::object(program).members("value found").alias("item", "value"))
 }
 
 fn length(node: &Node<'_>) -> Outcome {
-    Ok(Step::of(subject(node)).ports(&[("length", "length"), ("is_empty", "length == 0")]).alias("result", "length"))
+    Ok(Step::object(format!("{} | {{length: length, is_empty: (length == 0)}}", subject(node)))
+        .members("length is_empty")
+        .alias("result", "length"))
 }
 
 fn append(node: &Node<'_>) -> Outcome {
     let item = node.any("item value", ());
     let items = if node.is_set("extend", false)? { format!("[{item}] | flatten(1)") } else { format!("[{item}]") };
     let at = select(node, "position", &[("end", Some("length")), ("start", Some("0")), ("index", None)])?;
-    let at = at.map_or_else(|| node.integer("insert_index", 0).to_string(), str::to_owned);
+    let index = node.applied_if(at.is_none(), || node.integer("insert_index", 0)).to_string();
+    let at = at.unwrap_or(&index);
     changed(node, "list", format!("list_insert({items}; {at})"))
 }
 
 fn contains(node: &Node<'_>) -> Outcome {
-    let ports = [("contains", "length > 0"), ("index", ".[0] // -1"), ("count", "length")];
-    let program = format!("{} | indices([{}])", subject(node), node.any("item value", ()));
-    Ok(Step::of(program).ports(&ports).alias("result", "contains"))
+    let ports = "{contains: (length > 0), index: (.[0] // -1), count: length}";
+    let program = format!("{} | indices([{}]) | {ports}", subject(node), node.any("item value", ()));
+    Ok(Step::object(program).members("contains index count").alias("result", "contains"))
 }
 
 fn slice(node: &Node<'_>) -> Outcome {
@@ -157,29 +162,29 @@ fn reverse(node: &Node<'_>) -> Outcome {
 }
 
 fn unique(node: &Node<'_>) -> Outcome {
-    let ports = [("result", "."), ("length", "length"), ("duplicates_removed", "$before - length")];
-    let program = format!("{} | length as $before | list_unique", subject(node));
-    Ok(Step::of(program).ports(&ports).alias("unique", "result"))
+    let ports = "length as $before | list_unique | {result: ., length: length, duplicates_removed: ($before - length)}";
+    Ok(Step::object(format!("{} | {ports}", subject(node)))
+        .members("result length duplicates_removed")
+        .alias("unique", "result"))
 }
 
 fn filter(node: &Node<'_>) -> Outcome {
     let test = select(node, "condition", &[CONDITIONS, number::COMPARISONS].concat())?;
     // An item without the value is neither greater nor less.
     let guard = if test.starts_with("order_to") { ". != null and " } else { "" };
-    let value = if test.contains("$b") { node.any("value compare_value", ()) } else { Expr::from(()) };
     let (list, path) = (subject(node), key_path(node));
+    let value = node.applied_if(test.contains("$b"), || node.any("value compare_value", ()));
     let start = format!("[{list}, {path}, {value}] as [$list, $path, $b] | $list");
     Ok(partition(&format!("{start} | map([(value_at($path) | {guard}{test}), .])")))
 }
 
 /// The step for a program that returns `[is_kept, item]` for each item.
 fn partition(program: &str) -> Step {
-    let ports = [
-        ("result", "map(select(.[0])[1])"),
-        ("removed", "map(select(.[0] | not)[1])"),
-        ("length", "map(select(.[0])) | length"),
-    ];
-    Step::of(program).ports(&ports).alias("filtered", "result").alias("rejected", "removed")
+    let ports = "{result: map(select(.[0])[1]), removed: map(select(.[0] | not)[1])} | .length = (.result | length)";
+    Step::object(format!("{program}\n  | {ports}"))
+        .members("result removed length")
+        .alias("filtered", "result")
+        .alias("rejected", "removed")
 }
 
 fn map(node: &Node<'_>) -> Outcome {

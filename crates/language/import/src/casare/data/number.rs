@@ -49,7 +49,7 @@ fn calculate(node: &Node<'_>) -> Outcome {
         operation = format!("{first} | finite_number | if $digits then round_places($digits) else . end");
     }
     let a = node.number("a value_a", 0);
-    let b = if operation.contains("$b") { node.number("b value_b", 0) } else { 0.into() };
+    let b = node.applied_if(operation.contains("$b"), || node.number("b value_b", 0));
     let digits = optional_integer(node, "round_digits");
     let program = format!("[{a}, {b}, {digits}] as [$a, $b, $digits] | $a | {operation} | finite_number");
     Ok(Step::value("result", program).store(node.name("output_var"), "result"))

@@ -30,7 +30,7 @@ const ALPHABETS: [(&str, bool, &str); 4] = [
 /// A step whose filter receives the seed and returns an object with these ports.
 fn drawn(node: &Node<'_>, ports: &str, filter: &str) -> Outcome {
     let seed = format!("[$workflow.id, {}, now, {} + 1]", jq::string(node.id()), node.variable(COUNTER));
-    let step = Step::of(format!("{seed} | {{draws: .[-1]}} + ({filter})")).members(ports).members("draws");
+    let step = Step::object(format!("{seed} | {{draws: .[-1]}} + ({filter})")).members(ports).members("draws");
     Ok(step.store(Some(COUNTER.to_owned()), "draws"))
 }
 

@@ -17,10 +17,6 @@ const SPELLINGS: &[(char, &str)] = &[('Z', r"\z"), ('<', "<"), ('>', ">")];
 const NARROW_CLASSES: &[(char, &str)] =
     &[('d', "[0-9]"), ('D', "[^0-9]"), ('w', "[0-9A-Za-z_À-ÖØ-öø-ԯ]"), ('W', "[^0-9A-Za-z_À-ÖØ-öø-ԯ]")];
 
-/// Filters for a list of matches.
-const FIRST_MATCH: &str = r#".[0].text // """#;
-const FIRST_GROUPS: &str = ".[0].groups // []";
-
 /// A parameter with a pattern. A constant one is translated and checked before the job runs.
 pub(super) fn pattern(node: &Node<'_>, names: &str) -> Result<Expr, String> {
     let value = node.required(names)?.text();
@@ -72,28 +68,26 @@ fn matches(node: &Node<'_>, all: bool) -> Result<String, String> {
 }
 
 fn find(node: &Node<'_>) -> Outcome {
-    let step = Step::of(matches(node, true)?).ports(&[
-        ("match_found", "length > 0"),
-        ("first_match", FIRST_MATCH),
-        ("all_matches", "map(.text)"),
-        ("groups", FIRST_GROUPS),
-        ("match_count", "length"),
-    ]);
+    let ports = r#"{match_found: (length > 0), first_match: (.[0].text // ""), all_matches: map(.text),
+  groups: (.[0].groups // []), match_count: length}"#;
+    let step = Step::object(format!("{} | {ports}", matches(node, true)?))
+        .members("match_found first_match all_matches groups match_count");
     Ok(step.alias("matches", "all_matches").alias("match", "first_match").alias("found", "match_found"))
 }
 
 pub(super) fn extract(node: &Node<'_>) -> Outcome {
     let all = node.is_set("all_matches", false)?;
     let ports = match all {
-        true => [("match", "map(.text)"), ("groups", "map(.groups)")],
-        false => [("match", FIRST_MATCH), ("groups", FIRST_GROUPS)],
+        true => "match: map(.text), groups: map(.groups)",
+        false => r#"match: (.[0].text // ""), groups: (.[0].groups // [])"#,
     };
-    Ok(Step::of(matches(node, all)?).ports(&ports).ports(&[("found", "length > 0"), ("match_count", "length")]))
+    Ok(Step::object(format!("{} | {{{ports}, found: (length > 0), match_count: length}}", matches(node, all)?))
+        .members("match groups found match_count"))
 }
 
 fn replace(node: &Node<'_>) -> Outcome {
     let (pattern, flags) = (pattern(node, "pattern regex")?, flags(node)?);
     let (replacement, limit) = (node.text("replacement", ""), node.integer("max_count count", 0));
-    let program = format!(r#"{} | regex_replace({pattern}; "{flags}"; {replacement}; {limit})"#, subject(node));
-    Ok(Step::of(program).members("result count"))
+    Ok(Step::object(format!(r#"{} | regex_replace({pattern}; "{flags}"; {replacement}; {limit})"#, subject(node)))
+        .members("result count"))
 }

@@ -62,8 +62,8 @@ fn format(node: &Node<'_>) -> Outcome {
 
 fn split(node: &Node<'_>) -> Outcome {
     let (separator, limit) = (node.text("separator delimiter", ""), node.integer("max_split", -1));
-    Ok(Step::of(format!("{} | split_text({separator}; {limit})", subject(node)))
-        .ports(&[("result", "."), ("count", "length")]))
+    Ok(Step::object(format!("{} | split_text({separator}; {limit}) | {{result: ., count: length}}", subject(node)))
+        .members("result count"))
 }
 
 fn replace(node: &Node<'_>) -> Outcome {
@@ -78,7 +78,7 @@ fn replace(node: &Node<'_>) -> Outcome {
     } else {
         format!("replace_text({}; {new}; {limit})", node.text(OLD, ""))
     };
-    Ok(Step::of(subject(node).pipe(filter)).members("result count").alias("replacements", "count"))
+    Ok(Step::object(format!("{} | {filter}", subject(node))).members("result count").alias("replacements", "count"))
 }
 
 fn trim(node: &Node<'_>) -> Outcome {
@@ -115,16 +115,18 @@ fn lines(node: &Node<'_>) -> Outcome {
     if select(node, "lines_mode mode", &[("split", false), ("join", true)])? {
         let separator = select(node, "line_separator", &[("newline", r"\n"), ("crlf", r"\r\n"), ("comma", ",")])?;
         let lines = collection(node, "lines").list();
-        let text = format!(r#"join_text("{separator}")"#);
-        return Ok(Step::of(lines).ports(&[("text", &text), ("count", "length")]));
+        return Ok(Step::object(format!(r#"{lines} | {{text: join_text("{separator}"), count: length}}"#))
+            .members("text count"));
     }
     let unwanted = if node.is_set("remove_empty", false)? { r#" - [""]"# } else { "" };
-    Ok(Step::of(format!("{} | text_lines{unwanted}", subject(node))).ports(&[("lines", "."), ("count", "length")]))
+    Ok(Step::object(format!("{} | text_lines{unwanted} | {{lines: ., count: length}}", subject(node)))
+        .members("lines count"))
 }
 
 fn substring(node: &Node<'_>) -> Outcome {
     let (start, end) = (node.integer("start", 0), optional_integer(node, "end"));
-    Ok(Step::of(format!("{} | .[{start}:{end}]", subject(node))).ports(&[("result", "."), ("length", "length")]))
+    Ok(Step::object(format!("{} | .[{start}:{end}] | {{result: ., length: length}}", subject(node)))
+        .members("result length"))
 }
 
 /// A program that applies a function to the text and a part of it, in lower case unless the search is case-sensitive.
@@ -134,7 +136,7 @@ fn search(node: &Node<'_>, function: &str, part: &str) -> Result<String, String>
 }
 
 fn contains(node: &Node<'_>) -> Outcome {
-    Ok(Step::of(search(node, "search_text", "search substring")?)
+    Ok(Step::object(search(node, "search_text", "search substring")?)
         .members("contains position count")
         .alias("result", "contains"))
 }

@@ -54,9 +54,8 @@ fn current(node: &Node<'_>) -> Outcome {
     };
     let text =
         node.given("format").map_or_else(|| "iso_text".to_owned(), |format| format!("time_text({})", format.text()));
-    let step = Step::of(format!("now | time_of_seconds{zone} | time_ports + {{datetime: {text}}}"));
-    let step = step.members("datetime").members(TIME_PORTS);
-    Ok(step.alias("result", "datetime").alias("formatted", "datetime"))
+    let step = Step::object(format!("now | time_of_seconds{zone} | time_ports + {{datetime: {text}}}"));
+    Ok(step.members("datetime").members(TIME_PORTS).alias("result", "datetime").alias("formatted", "datetime"))
 }
 
 fn timestamp(node: &Node<'_>) -> Outcome {
@@ -80,15 +79,17 @@ fn format(node: &Node<'_>) -> Outcome {
 
 fn parse(node: &Node<'_>) -> Outcome {
     let time = read(node, "datetime_string datetime text", "format")?;
-    Ok(Step::of(format!("{time} | time_ports + {{iso_format: iso_text}}")).members("iso_format").members(TIME_PORTS))
+    let step = Step::object(format!("{time} | time_ports + {{iso_format: iso_text, success: true}}"));
+    Ok(step.members("iso_format").members(TIME_PORTS))
 }
 
 fn add(node: &Node<'_>) -> Outcome {
     let start = node.given("datetime date").map_or_else(|| "now".to_owned(), |start| format!("{start} // now"));
     let units = UNITS.iter().filter_map(|(name, seconds)| Some(format!("{} * {seconds}", node.given(name)?.number())));
     let seconds = units.collect::<Vec<_>>().join(", ");
-    let program = format!("{start} | as_time | .wall += (([0] + [{seconds}] | add) * 1000000 | round)");
-    Ok(Step::of(program).ports(&[("result", "iso_text"), ("timestamp", "time_seconds")]))
+    let ports = "{result: iso_text, timestamp: time_seconds}";
+    Ok(Step::object(format!("{start} | as_time | .wall += (([0] + [{seconds}] | add) * 1000000 | round) | {ports}"))
+        .members("result timestamp"))
 }
 
 fn between(node: &Node<'_>) -> Result<String, String> {
@@ -97,15 +98,13 @@ fn between(node: &Node<'_>) -> Result<String, String> {
 }
 
 fn difference(node: &Node<'_>) -> Outcome {
-    Ok(Step::of(between(node)?)
+    Ok(Step::object(between(node)?)
         .members("total_seconds total_minutes total_hours total_days days hours minutes seconds"))
 }
 
 fn compare(node: &Node<'_>) -> Outcome {
-    Ok(Step::of(format!("{} | .total_seconds", between(node)?)).ports(&[
-        ("is_before", ". > 0"),
-        ("is_after", ". < 0"),
-        ("is_equal", ". == 0"),
-        ("comparison", "if . > 0 then -1 elif . < 0 then 1 else 0 end"),
-    ]))
+    let ports = "{is_before: (. > 0), is_after: (. < 0), is_equal: (. == 0),
+  comparison: (if . > 0 then -1 elif . < 0 then 1 else 0 end)}";
+    Ok(Step::object(format!("{} | .total_seconds | {ports}", between(node)?))
+        .members("is_before is_after is_equal comparison"))
 }

@@ -16,8 +16,7 @@ use crate::jq;
 /// The ports of a try or retry after an error. The node is the last task in the error's path that is not part of a node.
 const ERROR_PORTS: &str = r#"$error | {had_error: true, error_message: error_message, last_error: error_message,
   error_type: error_type, stack_trace: .instance,
-  error_node: (.instance // "" | sub("(/catch)?/\\w+/\\d/(fail|request|fetch|save|_inspect|_clean)$"; "")
-    | split("/")[-1])}"#;
+  error_node: (.instance // "" | sub("/\\w+/\\d/(fail|request|fetch|save)$"; "") | split("/")[-1])}"#;
 
 impl Writer<'_> {
     fn is_read(&self, node: usize, port: &str) -> bool {

@@ -1,7 +1,8 @@
 //! The node that downloads a file, with or without the browser.
 //!
-//! CasareRPA uses the browser only with `use_browser`. Fleet uses it whenever it is open, because the result of an HTTP
-//! call has a size limit.
+//! CasareRPA uses the browser only with `use_browser`. Fleet also uses it in every file that opens one, because the
+//! result of an HTTP call has a size limit. The job never changes this choice: a lost browser looks like one that was
+//! never opened, and a request without its login could save a login page as the file.
 
 use serde_json::{Value, json};
 
@@ -25,17 +26,13 @@ const NAME_IN_URL: &str = r#"sub("[?#].*"; "") | split("/")[3:][-1] // "" | . as
 const PLAIN_NAME: &str = r#"sub("(?s).*[/\\\\:]"; "") | if IN("", ".", "..") then "download" else . end"#;
 
 fn download(node: &Node<'_>) -> Outcome {
-    let may_have_browser = node.scope.graph.vertices.iter().any(|vertex| OPENERS.contains(&vertex.type_name));
+    let has_browser = node.scope.graph.vertices.iter().any(|vertex| OPENERS.contains(&vertex.type_name));
     // A reference or a connection may ask for the browser too.
     let needs_browser = node.flag("use_browser", false) != false.into();
-    let task = match (needs_browser, may_have_browser) {
-        (true, _) => in_browser(node)?,
-        (false, false) => json!({"do": directly(node)?}),
-        (false, true) => {
-            let catch = json!({"when": r#"${ $error.type | endswith("/lost") }"#, "do": directly(node)?});
-            json!({"try": [{"request": in_browser(node)?}], "catch": catch})
-        }
-    };
+    if has_browser && !needs_browser && node.vertex.parameters.has("use_browser") {
+        node.warn("it uses the browser despite `use_browser: false`, because the file opens one");
+    }
+    let task = if has_browser || needs_browser { in_browser(node)? } else { json!({"do": directly(node)?}) };
     let ports = [("path", ".path"), ("size", ".size"), ("attachment_file", "[.path]")];
     Ok(Step::task(task).ports(&ports).alias("file_path", "path"))
 }
@@ -55,12 +52,12 @@ fn directly(node: &Node<'_>) -> Result<Value, String> {
     let mut inspect = Tool::new(node, "files.info").set("path", target).task();
     inspect["output"] = json!({"as": Expr::jq(format!("{{path: ({path})}}")).field()});
     let limit = time_limit(node).unwrap_or(TIMEOUT_SECONDS.into());
-    let fetch = json!({
+    let request = json!({
         "call": "http",
         "with": {"method": "get", "endpoint": Expr::jq(url).field(), "output": "raw", "redirect": true},
         "timeout": {"after": task::duration(&limit)},
         "output": {"as": "${ {path: $input.path, content: .} }"},
     });
     let save = Tool::new(node, "files.write").set("path", Expr::jq(".path")).set("content", Expr::jq(".content"));
-    Ok(json!([{"_inspect": inspect}, {"fetch": fetch}, {"save": save.set("format", "base64").task()}]))
+    Ok(json!([{"fetch": inspect}, {"request": request}, {"save": save.set("format", "base64").task()}]))
 }

@@ -12,7 +12,7 @@ use crate::casare::step::{NodeType, Outcome, Step};
 pub(super) const TYPES: &[NodeType] = &[
     ("SendEmailNode", send),
     ("ReadEmailsNode", read),
-    ("GetEmailContentNode", |node| Ok(Step::of(node.required("email")?.dict()).members(MEMBERS))),
+    ("GetEmailContentNode", |node| Ok(Step::object(node.required("email")?.dict().program()).members(MEMBERS))),
     ("FilterEmailsNode", filter),
     ("SaveAttachmentNode", save_attachments),
     ("MarkEmailNode", |node| Ok(message(node, "email.mark")?.set("as", node.text("mark_as", "read")).step(&[]))),
@@ -41,7 +41,9 @@ fn send(node: &Node<'_>) -> Outcome {
     let tool = Tool::new(node, "email.send")
         .set("server", server(node, "smtp", is_wrapped, if is_wrapped { 465 } else { 587 })?);
     let tool = tool.login(node).maybe("tls", node.given("use_tls").filter(|_| !is_wrapped).map(Expr::flag));
-    let from = node.given("from_email from").map(|from| match node.given("sender_name") {
+    let from = node.given("from_email from");
+    let name = node.applied_if(from.is_some(), || node.given("sender_name"));
+    let from = from.map(|from| match name {
         Some(name) => reference::concatenate([name.text().pipe("tojson"), " <".into(), from, ">".into()]),
         None => from,
     });
@@ -100,7 +102,8 @@ fn filter(node: &Node<'_>) -> Outcome {
     };
     let attached = format!("(.has_attachments or ({} | not))", node.flag("has_attachments", false));
     let kept = format!("map(select({} and {} and {attached}))", has("subject"), has("from"));
-    Ok(Step::of(node.required("emails")?.list().pipe(kept)).ports(&[("filtered", "."), ("count", "length")]))
+    let program = format!("{} | {kept} | {{filtered: ., count: length}}", node.required("emails")?.list());
+    Ok(Step::object(program).members("filtered count"))
 }
 
 fn save_attachments(node: &Node<'_>) -> Outcome {

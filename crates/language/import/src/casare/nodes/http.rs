@@ -102,15 +102,13 @@ fn request(node: &Node<'_>) -> Outcome {
         return Err(format!("`{other}` is not an HTTP method"));
     }
     let mut with = arguments(node, &method, "url")?;
-    let body = || {
-        let kind = node.vertex.parameters.peek_text("content_type").unwrap_or_default().to_lowercase();
-        let is_form = kind.contains("x-www-form-urlencoded");
-        is_form
-            .then(|| with_escaped_values(node, "body json data", true))
-            .flatten()
-            .or_else(|| node.json("body json data"))
-    };
-    if let Some(body) = (!matches!(known.as_deref(), Some("get" | "head"))).then(body).flatten() {
+    let has_body = !matches!(known.as_deref(), Some("get" | "head"));
+    let body = node.applied_if(has_body, || {
+        let is_form = node.choice("content_type", "").is_ok_and(|kind| kind.contains("x-www-form-urlencoded"));
+        let form = is_form.then(|| with_escaped_values(node, "body json data", true)).flatten();
+        form.or_else(|| node.json("body json data"))
+    });
+    if let Some(body) = body.filter(|_| has_body) {
         with["body"] = body.field();
         let (content_type, headers) = (node.text("content_type", "application/json"), node.dict("headers"));
         let missing = format!(

@@ -59,9 +59,10 @@ fn evaluate(node: &Node<'_>) -> Outcome {
     let is_plain = node.connected("expression").is_none() && node.dict("variables") == json!({}).into();
     let text = node.raw("expression").and_then(Value::as_str).filter(|_| is_plain);
     let step = match text.and_then(|text| python::value(text, node.scope).ok()) {
-        Some(value) => Step::of(format!(
+        Some(value) => Step::object(format!(
             r#"try ({value} | {{result: ., type: type_name, success: true, error: ""}}) catch {{success: false, error: .}}"#
-        )).members(PYTHON_PORTS),
+        ))
+        .members(PYTHON_PORTS),
         None => run_python(node, "eval", "expression")?,
     };
     Ok(step.store(node.name("output_var"), "result"))

@@ -25,7 +25,7 @@ pub(super) const TYPES: &[NodeType] = &[
 fn entry(node: &Node<'_>, command: &str, ports: &str) -> Outcome {
     node.warn(format!("a trigger node does not start jobs; use `{command}`"));
     let data = r#"$workflow.input | (if type == "array" then .[0].data end) | objects // {}"#;
-    Ok(Step::of(format!("{data} | {ports} + .")).open())
+    Ok(Step::object(format!("{data} | {ports} + .")).open())
 }
 
 /// A parameter as text for a message.

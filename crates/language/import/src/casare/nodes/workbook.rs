@@ -5,7 +5,7 @@
 use serde_json::{Value, json};
 
 use super::tool::{TIMEOUT_SECONDS, Tool};
-use crate::casare::drafts::{self, CLOSE, OPEN};
+use crate::casare::drafts::{self, CLOSE, OPEN, WRITE};
 use crate::casare::expr::Expr;
 use crate::casare::handle;
 use crate::casare::node::Node;
@@ -18,75 +18,55 @@ pub(super) const TYPES: &[NodeType] = &[
     ("ExcelGetRangeNode", |node| {
         read(node, "range", &[("data", ".rows"), ("rows", ".rows | length"), ("columns", ".rows[0] | length")])
     }),
-    ("ExcelWriteCellNode", write_cell),
+    (WRITE, write_cell),
 ];
 
-/// The further ports of a node that opens a draft: the path of the workbook itself, and the folder of the draft.
-const ORIGINAL: &str = "_original";
+/// The further port of a node that opens a draft: the folder of the draft.
 const FOLDER: &str = "_folder";
-
-/// A jq term for the beginning of the name of each draft's folder.
-const FOLDER_PREFIX: &str = r#"".draft-\($workflow.id)-""#;
 
 fn open(node: &Node<'_>) -> Outcome {
     let (path, is_draft) = (node.required("file_path")?, node.scope.drafts.contains(node.index));
-    // Without a draft, nothing keeps another file from writing.
-    if drafts::is_read_only(node.vertex) && (is_draft || !node.scope.drafts.is_shared(node.index)) {
+    if drafts::is_read_only(node.vertex) && (is_draft || !node.scope.drafts.is_written(Some(node.index))) {
         node.accept("read_only");
     }
     if !is_draft {
         return Ok(Step::default().port("workbook", path).alias("app", "workbook"));
     }
-    let folder = path.clone().text().pipe(format!(r#"sub("[^/\\\\]*$"; "") + {FOLDER_PREFIX} + "{}""#, node.index));
-    let copy = Tool::new(node, "files.copy").set("from", path.clone().text()).set("to", folder.pipe(r#". + "/""#));
-    let step = copy.set("overwrite", true).step(&[("workbook", ".path")]).alias("app", "workbook");
-    Ok(step.port(ORIGINAL, path).port(FOLDER, folder))
+    let path = path.text();
+    let folder = path.pipe(format!(r#"sub("[^/\\\\]*$"; "") + ".draft-\($workflow.id)-{}""#, node.index));
+    let copy = Tool::new(node, "files.copy").set("from", path).set("to", folder.pipe(r#". + "/""#));
+    Ok(copy.set("overwrite", true).step(&[("workbook", ".path")]).alias("app", "workbook").port(FOLDER, folder))
 }
 
 fn close(node: &Node<'_>) -> Outcome {
     node.accept("workbook app");
     let (graph, wants_save) = (node.scope.graph, node.is_set("save", true)?);
-    let opener = drafts::opener(graph, node.index);
-    let Some(open) = opener.filter(|open| node.scope.drafts.contains(*open)) else {
-        let is_shared = opener.is_some_and(|open| node.scope.drafts.is_shared(open));
-        if !wants_save && (is_shared || node.scope.drafts.is_written(opener)) {
-            node.warn("`save: false` undoes nothing, because the workbook is not connected or a subflow shares it");
+    let Some(open) = draft_opener(node) else {
+        if !wants_save && node.scope.drafts.is_written(drafts::opener(graph, node.index)) {
+            node.warn("`save: false` undoes nothing, because every write to this workbook saves the file");
         }
         return Ok(Step::default());
     };
-    let [draft, original, folder] = ["workbook", ORIGINAL, FOLDER].map(|port| node.scope.port(open, port));
-    let mut tasks = Vec::new();
-    if wants_save && drafts::is_read_only(&graph.vertices[open]) {
+    if wants_save {
         node.warn(format!("it saves nothing, because `{}` has `read_only: true`", graph.vertices[open].id));
-    } else if wants_save {
-        let save = Tool::new(node, "files.copy").set("from", draft).set("to", original).set("overwrite", true);
-        tasks.push(("save", save.task()));
     }
-    tasks.push(("_clean", Tool::new(node, "files.delete").set("path", folder.clone()).set("recursive", true).task()));
-    let tasks = tasks.into_iter().map(|(name, mut task)| {
-        // After an error, a file may close a workbook that it could not open.
-        task["if"] = folder.pipe(". != null").field();
-        json!({name: task})
-    });
-    Ok(Step::task(json!({"do": tasks.collect::<Vec<_>>()})))
+    let folder = node.scope.port(open, FOLDER);
+    let mut delete = Tool::new(node, "files.delete").set("path", folder.clone()).set("recursive", true).task();
+    // After an error, a file may close a workbook that it could not open.
+    delete["if"] = folder.pipe(". != null").field();
+    Ok(Step::task(json!({"do": [{"request": delete}]})))
 }
 
-/// The path of the file on which a node works.
-fn workbook(node: &Node<'_>) -> Result<Expr, String> {
-    let opener = drafts::opener(node.scope.graph, node.index);
-    let Some(path) = node.given("workbook file_path") else {
-        return Ok(node.scope.port(opener.ok_or("`workbook` is missing")?, "workbook"));
-    };
-    let is_linked = handle::linked(node.scope.graph, node.index, "workbook", OPEN).is_some();
-    let Some(open) = opener.filter(|open| !is_linked && node.scope.drafts.contains(*open)) else { return Ok(path) };
-    // The node may name the open workbook by its own path.
-    let [original, draft] = [ORIGINAL, "workbook"].map(|port| node.scope.port(open, port));
-    Ok(path.pipe(format!("if . == {original} then {draft} else . end")))
+/// The node that opened the draft on which `node` works.
+fn draft_opener(node: &Node<'_>) -> Option<usize> {
+    drafts::opener(node.scope.graph, node.index).filter(|open| node.scope.drafts.contains(*open))
 }
 
-/// Completes a call with the node's workbook and sheet. With `checks_draft`, it fails if a draft is missing.
-fn on_sheet(node: &Node<'_>, tool: Tool<'_>, checks_draft: bool) -> Outcome {
-    let (path, sheet) = (workbook(node)?, node.given("sheet").map(Expr::text));
+/// Completes a call with the node's workbook and sheet. With `must_exist`, it fails if the file is missing.
+fn on_sheet(node: &Node<'_>, tool: Tool<'_>, must_exist: bool) -> Outcome {
+    let opened = || Some(node.scope.port(handle::nearest(node.scope.graph, node.index, OPEN)?, "workbook"));
+    let path = node.given("workbook file_path").or_else(opened).ok_or("`workbook` is missing")?;
+    let sheet = node.given("sheet").map(Expr::text);
     let number =
         sheet.as_ref().and_then(Expr::constant).and_then(Value::as_str).and_then(|text| text.parse::<u8>().ok());
     // The tools know sheets only by name.
@@ -98,14 +78,15 @@ fn on_sheet(node: &Node<'_>, tool: Tool<'_>, checks_draft: bool) -> Outcome {
         }
     };
     let tool = tool.set("path", path.clone()).maybe("sheet", sheet);
-    let mut names = Tool::new(node, "sheet.sheets").set("path", path.clone()).task();
-    match (number >= Some(2), checks_draft) {
-        (true, _) => {}
-        (false, true) => names["if"] = path.text().pipe(format!("contains({FOLDER_PREFIX})")).field(),
-        (false, false) => return Ok(tool.step(&[])),
+    if number < Some(2) && !must_exist {
+        return Ok(tool.step(&[]));
     }
-    let timeout = node.timeout("timeout", TIMEOUT_SECONDS);
-    Ok(Step::task(json!({"do": [{"fetch": names}, {"request": tool.task()}], "timeout": timeout})))
+    let names = Tool::new(node, "sheet.sheets").set("path", path).task();
+    let mut task = json!({"do": [{"fetch": names}, {"request": tool.task()}]});
+    if must_exist || node.vertex.parameters.has("timeout") || node.scope.settings.timeout_seconds.is_some() {
+        task["timeout"] = node.timeout("timeout", TIMEOUT_SECONDS);
+    }
+    Ok(Step::task(task))
 }
 
 fn read(node: &Node<'_>, range: &str, ports: &[(&str, &str)]) -> Outcome {
@@ -122,7 +103,6 @@ fn write_cell(node: &Node<'_>) -> Outcome {
         value = value.pipe("{formula: .}");
     }
     let cells = Expr::Term(format!("{{({}): {value}}}", node.required("cell")?.text()));
-    // A write would replace a lost draft by an empty workbook, which would then be saved over the original.
-    let may_be_draft = node.scope.drafts.may_contain(drafts::opener(node.scope.graph, node.index));
-    on_sheet(node, Tool::new(node, "sheet.write").set("cells", cells), may_be_draft)
+    // A write would replace a lost draft by an empty workbook, which later nodes would read.
+    on_sheet(node, Tool::new(node, "sheet.write").set("cells", cells), draft_opener(node).is_some())
 }

@@ -1,0 +1,25 @@
+//! An unchanged CasareRPA file converts to the same text as in the last release.
+//!
+//! The catalog stores that text and refuses another for the same version, so a change makes `workflow deploy` fail.
+//! Each line of `released.jsonl` has nodes, connections, and the checksum of the release's `fleetctl workflow convert`.
+//! Change a checksum only for a corrected result, and name the files that it affects on the upgrade page.
+
+use serde_json::Value;
+
+use crate::casare::graph;
+
+/// FNV-1a with 32 bits.
+fn checksum(text: &str) -> u32 {
+    text.bytes().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
+}
+
+#[test]
+fn unchanged_file_converts_to_the_text_of_the_release() {
+    let cases = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/suite/released.jsonl"));
+    for line in cases.expect("the cases").lines() {
+        let (nodes, edges, expected): (Value, String, u32) = serde_json::from_str(line).expect("a case");
+        let converted = fleet_import::convert(graph(nodes, &edges).to_string().as_bytes()).expect("a known format");
+        let yaml = converted.expect("a valid file").yaml();
+        assert_eq!(checksum(&yaml), expected, "{line}\n{yaml}");
+    }
+}
