@@ -6,6 +6,8 @@ mod casare;
 mod data;
 #[path = "suite/demon.rs"]
 mod demon;
+#[path = "suite/downloads.rs"]
+mod downloads;
 #[path = "suite/driver.rs"]
 mod driver;
 #[path = "suite/examples.rs"]
@@ -18,11 +20,17 @@ mod files;
 mod flow;
 #[path = "suite/habits.rs"]
 mod habits;
+#[path = "suite/ignored.rs"]
+mod ignored;
 #[path = "suite/nodes.rs"]
 mod nodes;
+#[path = "suite/released.rs"]
+mod released;
 #[path = "suite/safety.rs"]
 mod safety;
 #[path = "suite/tools.rs"]
 mod tools;
 #[path = "suite/validation.rs"]
 mod validation;
+#[path = "suite/workbooks.rs"]
+mod workbooks;

@@ -18,6 +18,10 @@ pub(crate) struct Step {
     pub(super) task: Option<Value>,
     /// A jq program that returns an object of ports.
     pub(super) object: Option<String>,
+    /// The names of those ports. They only decide which names are reported as unknown.
+    members: Vec<String>,
+    /// Whether only the job knows those names.
+    is_open: bool,
     /// Further ports.
     pub(super) ports: Vec<(String, Expr)>,
     /// Other names of ports, each with its port.
@@ -32,9 +36,9 @@ impl Step {
         Self::default().port(port, Expr::jq(program))
     }
 
-    /// A step whose jq program returns an object with all ports.
+    /// A step whose jq program returns an object with all ports. Name them with [`Self::members`].
     pub(crate) fn object(program: impl Into<String>) -> Self {
-        Self { object: Some(program.into()), ..Self::default() }
+        Self::default().output(program)
     }
 
     /// A step that runs a task. In its ports, `.` is the output of the task.
@@ -45,6 +49,17 @@ impl Step {
     /// Replaces the output of the task by the object of ports that a jq program makes of it.
     pub(crate) fn output(self, program: impl Into<String>) -> Self {
         Self { object: Some(program.into()), ..self }
+    }
+
+    /// Allows any name of a port. None is then reported as unknown, so use it only for foreign data.
+    pub(crate) fn open(self) -> Self {
+        Self { is_open: true, ..self }
+    }
+
+    /// Names ports of the object, separated by spaces.
+    pub(crate) fn members(mut self, names: &str) -> Self {
+        self.members.extend(names.split_whitespace().map(str::to_owned));
+        self
     }
 
     /// Adds ports, each with a jq program.
@@ -70,10 +85,19 @@ impl Step {
         self
     }
 
-    /// Whether a port can exist. The ports in `object` are not known before the job runs.
+    /// Whether the step calls something outside of the job, so that another attempt may succeed.
+    pub(super) fn can_retry(&self) -> bool {
+        self.task.as_ref().is_some_and(|task| {
+            let parts = ["/run", "/try", "/do/0/fetch"];
+            parts.iter().any(|part| task.pointer(part).is_some()) || task.get("call").is_some_and(|call| call != "log")
+        })
+    }
+
+    /// Whether a port can exist.
     pub(super) fn may_have(&self, port: &str) -> bool {
-        self.object.is_some()
+        self.is_open
             || ["success", "error", "page"].contains(&port)
+            || self.members.iter().any(|name| name == port)
             || self.ports.iter().any(|(name, _)| name == port)
             || self.aliases.iter().any(|(alias, _)| *alias == port)
     }

@@ -44,14 +44,17 @@ fn subject(node: &Node<'_>) -> Expr {
 }
 
 /// The start of a program in which `.` is the dictionary, `$key` the key and `$value` the value.
-fn with_key(node: &Node<'_>) -> Result<String, String> {
-    let (dict, key, value) = (subject(node), node.required("key")?.text(), node.any("value", ()));
+fn with_key(node: &Node<'_>, uses_value: bool) -> Result<String, String> {
+    let (dict, key) = (subject(node), node.required("key")?.text());
+    let value = node.applied_if(uses_value, || node.any("value", ()));
     Ok(format!("[{dict}, {key}, {value}] as [$dict, $key, $value] | $dict"))
 }
 
 fn found(node: &Node<'_>, container: &Expr, keys: &str) -> Step {
     let default = node.given("default default_value").unwrap_or(Expr::from(()));
-    Step::object(format!("{container} | find_path({keys}) | found_or({default})")).alias("result", "value")
+    Step::object(format!("{container} | find_path({keys}) | found_or({default})"))
+        .members("value found")
+        .alias("result", "value")
 }
 
 fn create(node: &Node<'_>) -> Outcome {
@@ -60,7 +63,9 @@ fn create(node: &Node<'_>) -> Outcome {
         Some(format!("({key}): {}", node.any(&format!("value_{number} value{number}"), ())))
     };
     let members = NUMBERED.filter_map(member).collect::<Vec<_>>().join(", ");
-    Ok(Step::object(format!(r#"{{{members}}} | del(.[""]) | {{dict: ., count: length}}"#)).alias("result", "dict"))
+    Ok(Step::object(format!(r#"{{{members}}} | del(.[""]) | {{dict: ., count: length}}"#))
+        .members("dict count")
+        .alias("result", "dict"))
 }
 
 fn get(node: &Node<'_>) -> Outcome {
@@ -75,7 +80,9 @@ fn property(node: &Node<'_>) -> Outcome {
 
 fn set(node: &Node<'_>) -> Outcome {
     let ports = "{result: (. + {($key): $value}), previous: .[$key], was_update: has($key)}";
-    Ok(Step::object(format!("{} | {ports}", with_key(node)?)).alias("dict", "result"))
+    Ok(Step::object(format!("{} | {ports}", with_key(node, true)?))
+        .members("result previous was_update")
+        .alias("dict", "result"))
 }
 
 fn remove(node: &Node<'_>, ignores_missing: bool) -> Outcome {
@@ -84,7 +91,9 @@ fn remove(node: &Node<'_>, ignores_missing: bool) -> Outcome {
         false => r#" | if has($key) then . else error("the dictionary has no key `\($key)`") end"#,
     };
     let ports = "{result: del(.[$key]), removed_value: .[$key], was_removed: has($key)}";
-    Ok(Step::object(format!("{}{check} | {ports}", with_key(node)?)).alias("dict", "result"))
+    Ok(Step::object(format!("{}{check} | {ports}", with_key(node, false)?))
+        .members("result removed_value was_removed")
+        .alias("dict", "result"))
 }
 
 fn merge(node: &Node<'_>) -> Outcome {
@@ -93,11 +102,14 @@ fn merge(node: &Node<'_>) -> Outcome {
         pair.reverse();
     }
     let ([weak, strong], operator) = (pair, if node.is_set("deep_merge", false)? { '*' } else { '+' });
-    Ok(Step::object(format!("{weak} {operator} {strong} | {{result: ., count: length}}")).alias("merged", "result"))
+    Ok(Step::object(format!("{weak} {operator} {strong} | {{result: ., count: length}}"))
+        .members("result count")
+        .alias("merged", "result"))
 }
 
 fn listed(node: &Node<'_>, port: &'static str, filter: &str) -> Outcome {
-    Ok(Step::object(format!("{} | {{{port}: {filter}, count: length}}", subject(node))).alias("result", port))
+    let step = Step::object(format!("{} | {{{port}: {filter}, count: length}}", subject(node)));
+    Ok(step.members(port).members("count").alias("result", port))
 }
 
 fn keys(node: &Node<'_>) -> Outcome {
@@ -125,7 +137,8 @@ fn parse(node: &Node<'_>) -> Outcome {
 /// Reports invalid JSON in its ports instead of failing.
 fn try_parse(node: &Node<'_>) -> Outcome {
     let ports = r#"try {data: parsed_json, success: true, error: ""} catch {data: null, success: false, error: .}"#;
-    Ok(Step::object(format!("{} | {ports}", node.json(JSON_TEXT).unwrap_or(Expr::from(())))))
+    Ok(Step::object(format!("{} | {ports}", node.json(JSON_TEXT).unwrap_or(Expr::from(()))))
+        .members("data success error"))
 }
 
 fn to_json(node: &Node<'_>, indent: Expr, is_ascii: bool) -> Outcome {

@@ -70,7 +70,8 @@ fn matches(node: &Node<'_>, all: bool) -> Result<String, String> {
 fn find(node: &Node<'_>) -> Outcome {
     let ports = r#"{match_found: (length > 0), first_match: (.[0].text // ""), all_matches: map(.text),
   groups: (.[0].groups // []), match_count: length}"#;
-    let step = Step::object(format!("{} | {ports}", matches(node, true)?));
+    let step = Step::object(format!("{} | {ports}", matches(node, true)?))
+        .members("match_found first_match all_matches groups match_count");
     Ok(step.alias("matches", "all_matches").alias("match", "first_match").alias("found", "match_found"))
 }
 
@@ -80,11 +81,13 @@ pub(super) fn extract(node: &Node<'_>) -> Outcome {
         true => "match: map(.text), groups: map(.groups)",
         false => r#"match: (.[0].text // ""), groups: (.[0].groups // [])"#,
     };
-    Ok(Step::object(format!("{} | {{{ports}, found: (length > 0), match_count: length}}", matches(node, all)?)))
+    Ok(Step::object(format!("{} | {{{ports}, found: (length > 0), match_count: length}}", matches(node, all)?))
+        .members("match groups found match_count"))
 }
 
 fn replace(node: &Node<'_>) -> Outcome {
     let (pattern, flags) = (pattern(node, "pattern regex")?, flags(node)?);
     let (replacement, limit) = (node.text("replacement", ""), node.integer("max_count count", 0));
-    Ok(Step::object(format!(r#"{} | regex_replace({pattern}; "{flags}"; {replacement}; {limit})"#, subject(node))))
+    Ok(Step::object(format!(r#"{} | regex_replace({pattern}; "{flags}"; {replacement}; {limit})"#, subject(node)))
+        .members("result count"))
 }
