@@ -16,8 +16,6 @@ use calamine::{
     Xlsx, XlsxError,
 };
 
-pub use xlsx::{SETTINGS_PART, has_placeholders, settings};
-
 use crate::area::{Area, Position};
 use crate::budget::Budget;
 use crate::grid::{Cell, Grid, Layout};
@@ -31,7 +29,7 @@ const COMPOUND_FILE: &[u8] = b"\xd0\xcf\x11\xe0";
 type File<'a> = Cursor<&'a [u8]>;
 
 /// A workbook.
-pub struct Book<'a>(Kind<'a>);
+pub(crate) struct Book<'a>(Kind<'a>);
 
 enum Kind<'a> {
     Xlsx(Xlsx<File<'a>>, &'a [u8]),

@@ -11,7 +11,7 @@ pub const INTEGER_MAX: u64 = 999_999_999_999_999;
 pub const DAY_SECONDS: f64 = 86_400.0;
 
 /// The value of a cell.
-pub fn to_json(data: Data) -> Value {
+pub(crate) fn to_json(data: Data) -> Value {
     match data {
         Data::Empty => Value::Null,
         Data::Bool(flag) => flag.into(),

@@ -44,7 +44,7 @@ pub(super) fn survey(package: &mut Package<'_>, mut budget: Budget) -> Result<Ve
         Event::Start(element) => sheet.start(element, &mut budget),
         Event::Text(text) => budget.spend(0, text.len().saturating_mul(sheet.copies)),
         Event::GeneralRef(_) => budget.spend(0, sheet.copies),
-        Event::End(element) if element.name().as_ref() == b"table:table" => {
+        Event::End(element) if element.name().as_ref() == "table:table" => {
             layouts.push(std::mem::take(&mut sheet).layout);
             // The library needs about this much for a sheet without cells.
             budget.spend(0, 1024)
@@ -57,7 +57,7 @@ pub(super) fn survey(package: &mut Package<'_>, mut budget: Budget) -> Result<Ve
 impl Survey {
     fn start(&mut self, element: &BytesStart<'_>, budget: &mut Budget) -> Result<(), Error> {
         match element.name().as_ref() {
-            b"table:table-row" => {
+            "table:table-row" => {
                 self.rows = count(element, "number-rows-repeated", ROWS_MAX);
                 let first = self.row.saturating_add(1);
                 (self.row, self.column, self.copies) = (self.row.saturating_add(self.rows), 0, 0);
@@ -66,8 +66,8 @@ impl Survey {
                 }
                 Ok(())
             }
-            b"table:table-cell" | b"table:covered-table-cell" => self.start_cell(element, budget),
-            b"text:s" => budget.spend(0, (count(element, "c", SPACES_MAX) as usize).saturating_mul(self.copies)),
+            "table:table-cell" | "table:covered-table-cell" => self.start_cell(element, budget),
+            "text:s" => budget.spend(0, (count(element, "c", SPACES_MAX) as usize).saturating_mul(self.copies)),
             _ => budget.spend(0, self.copies),
         }
     }

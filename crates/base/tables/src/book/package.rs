@@ -38,7 +38,12 @@ impl<'a> Package<'a> {
 
     /// The names of the parts that end with `suffix`, which is in lower case.
     pub(super) fn ending_with(&self, suffix: &str) -> Vec<String> {
-        self.0.file_names().filter(|name| name.to_lowercase().ends_with(suffix)).map(str::to_owned).collect()
+        self.0
+            .file_names()
+            .flatten()
+            .filter(|name| name.to_lowercase().ends_with(suffix))
+            .map(Cow::into_owned)
+            .collect()
     }
 
     /// Calls `visit` for the XML of a part. An empty element has a start and an end.
@@ -65,7 +70,7 @@ impl<'a> Package<'a> {
     pub(super) fn each(&mut self, part: &str, name: &str, mut visit: impl FnMut(&BytesStart<'_>)) -> Result<(), Error> {
         self.walk(part, |event| {
             if let Event::Start(element) = event
-                && element.local_name().as_ref() == name.as_bytes()
+                && element.local_name().as_ref() == name
             {
                 visit(element);
             }
@@ -77,7 +82,7 @@ impl<'a> Package<'a> {
     fn find(&self, name: &str) -> Option<usize> {
         let plain = |name: &str| name.replace('\\', "/").to_lowercase();
         let wanted = plain(name);
-        let similar = || self.0.file_names().position(|other| plain(other) == wanted);
+        let similar = || self.0.file_names().position(|other| other.is_ok_and(|other| plain(&other) == wanted));
         self.0.index_for_name(name).or_else(similar)
     }
 }
@@ -85,10 +90,8 @@ impl<'a> Package<'a> {
 /// The value of the attribute with this name, without a prefix.
 pub(super) fn attribute<'a>(element: &'a BytesStart<'_>, name: &str) -> Option<Cow<'a, str>> {
     let mut attributes = element.attributes();
-    let found = attributes
-        .with_checks(false)
-        .map_while(Result::ok)
-        .find(|one| one.key.local_name().as_ref() == name.as_bytes())?;
+    let found =
+        attributes.with_checks(false).map_while(Result::ok).find(|one| one.key.local_name().as_ref() == name)?;
     let Cow::Borrowed(value) = found.value else { return None };
-    unescape(str::from_utf8(value).ok()?).ok()
+    unescape(value).ok()
 }

@@ -18,7 +18,7 @@ use crate::grid::{Cell, Grid};
 use crate::value::to_json;
 
 /// The part of an xlsx file with its settings.
-pub const SETTINGS_PART: &str = "xl/workbook.xml";
+const SETTINGS_PART: &str = "xl/workbook.xml";
 const SETTINGS_BYTES_MAX: u64 = 64 << 20;
 
 pub(super) fn read(book: &mut Xlsx<File<'_>>, bytes: &[u8], name: &str, grid: &mut Grid<'_>) -> Result<(), Error> {
@@ -48,9 +48,9 @@ pub(super) fn check_styles(package: &mut Package<'_>, mut budget: Budget) -> Res
         package.walk(&part, |event| {
             let Event::Start(element) = event else { return Ok(()) };
             match element.local_name().as_ref() {
-                b"xf" => budget.spend(0, size_of::<Style>() + 2 * longest),
-                b"font" | b"fill" | b"border" => budget.spend(0, size_of::<Style>()),
-                b"name" | b"numFmt" => {
+                "xf" => budget.spend(0, size_of::<Style>() + 2 * longest),
+                "font" | "fill" | "border" => budget.spend(0, size_of::<Style>()),
+                "name" | "numFmt" => {
                     longest = element.attributes_raw().len().max(longest);
                     Ok(())
                 }
@@ -62,13 +62,13 @@ pub(super) fn check_styles(package: &mut Package<'_>, mut budget: Budget) -> Res
 }
 
 /// Whether an xlsx file asks to be calculated when it is opened. Libraries that set this save 0 as every result.
-pub fn has_placeholders(bytes: &[u8]) -> bool {
+fn has_placeholders(bytes: &[u8]) -> bool {
     let settings = settings(bytes);
     [r#"fullCalcOnLoad="1""#, r#"fullCalcOnLoad="true""#].iter().any(|request| settings.contains(request))
 }
 
 /// The XML with the settings of an xlsx file. It is empty if it cannot be read.
-pub fn settings(bytes: &[u8]) -> String {
+fn settings(bytes: &[u8]) -> String {
     let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(bytes)) else { return String::new() };
     let Ok(part) = archive.by_name(SETTINGS_PART) else { return String::new() };
     std::io::read_to_string(part.take(SETTINGS_BYTES_MAX)).unwrap_or_default()

@@ -115,7 +115,7 @@ impl Xlsx {
         let indexes = 0..archive.len();
         let part = |index| {
             let part = archive.by_index(index).expect("a part");
-            (part.name().to_owned(), std::io::read_to_string(part).expect("XML"))
+            (part.name().expect("a name").into_owned(), std::io::read_to_string(part).expect("XML"))
         };
         Self(indexes.map(part).collect())
     }

@@ -134,7 +134,10 @@ fn visit_zip(path: &Path, file: &mut File, each: Visit<'_>) -> Result<(), Failur
             _ => Kind::File,
         };
         // Many programs write UTF-8 without declaring it.
-        let name = str::from_utf8(entry.name_raw()).unwrap_or(entry.name()).to_owned();
+        let name = match str::from_utf8(entry.name_raw()) {
+            Ok(name) => name.to_owned(),
+            Err(_) => entry.name().map_err(|error| damaged(path, error))?.into_owned(),
+        };
         each(Member { name, kind, size: entry.size(), content: &mut entry })?;
     }
     Ok(())

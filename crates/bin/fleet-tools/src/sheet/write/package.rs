@@ -51,9 +51,9 @@ impl<'a> Package<'a> {
         for index in 0..archive.len() {
             let entry = archive.by_index_raw(index).map_err(damaged)?;
             size = size.saturating_add(entry.size());
-            let part = Part { name: entry.name().to_owned(), index: Some(index), changed: None };
-            if parts.insert(key(entry.name()), part).is_some() {
-                return Err(damaged(format!("it has two parts `{}`", entry.name())));
+            let name = entry.name().map_err(damaged)?;
+            if parts.insert(key(&name), Part { name: name.to_string(), index: Some(index), changed: None }).is_some() {
+                return Err(damaged(format!("it has two parts `{name}`")));
             }
         }
         if size > EXPANDED_BYTES_MAX as u64 {

@@ -36,9 +36,9 @@ pub(super) struct Tag {
 #[derive(Default)]
 pub(super) struct Patch(Vec<(Range<usize>, String)>);
 
-/// `text` as the content of an element. A parser would drop a literal carriage return.
+/// `text` as the content of an element.
 pub(super) fn escaped(text: &str) -> String {
-    partial_escape(text).replace('\r', "&#13;")
+    partial_escape(text).into_owned()
 }
 
 impl<'a> Element<'a> {
@@ -123,9 +123,9 @@ impl<'a> Element<'a> {
         let (mut reader, mut text) = (Reader::from_str(&inner), String::new());
         loop {
             match reader.read_event() {
-                Ok(Event::Text(part)) => text += &String::from_utf8_lossy(&part),
-                Ok(Event::CData(part)) => text += &String::from_utf8_lossy(&part),
-                Ok(Event::GeneralRef(name)) => text += &unescaped(&format!("&{};", String::from_utf8_lossy(&name))),
+                Ok(Event::Text(part)) => text += &part,
+                Ok(Event::CData(part)) => text += &part,
+                Ok(Event::GeneralRef(name)) => text += &unescaped(&format!("&{};", &*name)),
                 Ok(Event::Eof) | Err(_) => return text.into(),
                 Ok(_) => {}
             }
@@ -181,7 +181,7 @@ impl<'a> Element<'a> {
         attributes.with_checks(false);
         // `read` has checked them, and the values are parts of the source.
         attributes.flatten().filter_map(|attribute| match attribute.value {
-            Cow::Borrowed(value) => Some((str::from_utf8(attribute.key.0).ok()?, str::from_utf8(value).ok()?)),
+            Cow::Borrowed(value) => Some((attribute.key.0, value)),
             Cow::Owned(_) => None,
         })
     }
