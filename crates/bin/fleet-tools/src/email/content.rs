@@ -2,10 +2,13 @@
 //! is every part that is not shown as text. An attached message is one attachment.
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 use super::mime::{Decoded, Part};
 use super::{charset, html};
 
+/// Most bytes of the text or the HTML of one message. One long message must not block the reading of a folder.
+pub(super) const TEXT_BYTES_MAX: usize = 100_000;
 /// Most attachments of a message.
 const ATTACHMENTS_MAX: usize = 200;
 const PARTS_MAX: usize = 2000;
@@ -18,8 +21,8 @@ pub(super) struct Content<'a> {
     pub(super) attachments: Vec<Attachment<'a>>,
     /// The damage to the structure and to the text.
     pub(super) warnings: Vec<String>,
-    /// Whether a limit has left something out.
-    pub(super) is_truncated: bool,
+    /// Whether a limit has left out a part.
+    lacks_parts: bool,
     part_count: usize,
 }
 
@@ -37,8 +40,10 @@ pub(super) struct Attachment<'a> {
 struct Section {
     text: String,
     html: Option<String>,
-    /// Whether the message has the same content as plain text.
-    is_alternative: bool,
+    is_file: bool,
+    is_truncated: bool,
+    /// Whether another version of the same content is shown in its place.
+    is_replaced: bool,
 }
 
 /// The position of a part in its message.
@@ -58,8 +63,12 @@ impl<'a> Content<'a> {
     }
 
     pub(super) fn text(&self) -> String {
-        let shown = self.sections.iter().filter(|section| !section.is_alternative);
-        shown.map(|section| section.text.as_str()).collect::<Vec<_>>().join("\n")
+        shown(&self.sections).map(|section| section.text.as_str()).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Whether a limit has left out a part or some of the text.
+    pub(super) fn is_truncated(&self) -> bool {
+        self.lacks_parts || shown(&self.sections).any(|section| section.is_truncated)
     }
 
     /// Apple Mail continues the HTML in a new part after each attachment.
@@ -109,22 +118,32 @@ impl<'a> Content<'a> {
         if multipart.is_reopened {
             self.warn("the parts may be separated wrongly: some follow a closing boundary".to_owned());
         }
-        let first_section = self.sections.len();
+        let mut versions = Vec::new();
         for (index, bytes) in multipart.parts.iter().enumerate() {
             self.part_count += 1;
             if self.part_count > PARTS_MAX {
-                self.is_truncated = true;
+                self.lacks_parts = true;
                 break;
             }
             let is_cut = !multipart.is_closed && index + 1 == multipart.parts.len();
             let damage = is_cut.then_some("no boundary marks its end");
+            let first_section = self.sections.len();
             self.add(&Part::parse(bytes), Place { parent_type, depth: place.depth + 1, index, damage });
+            versions.push(first_section..self.sections.len());
         }
-        let sections = &mut self.sections[first_section..];
-        let has_plain_text = sections.iter().any(|section| section.html.is_none() && !section.text.trim().is_empty());
         if parent_type == "multipart/alternative" {
-            for section in sections {
-                section.is_alternative |= section.html.is_some() == has_plain_text;
+            self.choose_version(&versions);
+        }
+    }
+
+    /// Shows the plain text if there is one, and otherwise the HTML. Each version is a range of the sections.
+    fn choose_version(&mut self, versions: &[Range<usize>]) {
+        let has_plain_text = versions.iter().any(|version| is_plain_text(&self.sections[version.clone()]));
+        let is_chosen = if has_plain_text { is_plain_text } else { has_html };
+        for version in versions {
+            let sections = &mut self.sections[version.clone()];
+            if !is_chosen(sections) {
+                sections.iter_mut().for_each(|section| section.is_replaced = true);
             }
         }
     }
@@ -132,24 +151,24 @@ impl<'a> Content<'a> {
     fn add_section(&mut self, part: &Part<'_>) {
         let Decoded { bytes, damage } = part.decode();
         let is_html = part.content_type.value == "text/html";
-        let label = part.content_type.text("charset").or_else(|| is_html.then(|| charset::of_html(&bytes)).flatten());
+        let label = part.content_type.charset().or_else(|| is_html.then(|| charset::of_html(&bytes)).flatten());
         let decoded = charset::decode(&bytes, label.as_deref());
         for damage in damage.into_iter().chain(decoded.damage) {
             self.warn(format!("the text may be damaged: {damage}"));
         }
-        let (text, html) = if is_html {
-            let rendered = html::to_text(&decoded.text);
-            self.is_truncated |= rendered.is_truncated;
-            (rendered.text, Some(decoded.text))
+        let (text, html, is_truncated) = if is_html {
+            let rendered = html::to_text(&decoded.text, TEXT_BYTES_MAX);
+            (rendered.text, Some(decoded.text), rendered.is_truncated)
         } else {
-            (decoded.text.replace("\r\n", "\n"), None)
+            (decoded.text.replace("\r\n", "\n"), None, false)
         };
-        self.sections.push(Section { text, html, is_alternative: false });
+        let is_file = part.file_name().is_some();
+        self.sections.push(Section { text, html, is_file, is_truncated, is_replaced: false });
     }
 
     fn add_attachment(&mut self, part: &Part<'a>, media_type: &str, damage: Option<&'static str>) {
         if self.attachments.len() == ATTACHMENTS_MAX {
-            self.is_truncated = true;
+            self.lacks_parts = true;
             return;
         }
         let is_message = matches!(media_type, "message/rfc822" | "message/global");
@@ -157,7 +176,7 @@ impl<'a> Content<'a> {
         self.attachments.push(Attachment {
             name: part.file_name().unwrap_or_else(|| if is_message { "message.eml" } else { "" }.to_owned()),
             media_type: if media_type.contains('/') { media_type } else { "application/octet-stream" }.to_owned(),
-            charset: part.content_type.text("charset"),
+            charset: part.content_type.charset(),
             bytes: decoded.bytes,
             damage: damage.or(decoded.damage),
         });
@@ -170,9 +189,23 @@ impl<'a> Content<'a> {
     }
 }
 
+fn shown(sections: &[Section]) -> impl Iterator<Item = &Section> {
+    sections.iter().filter(|section| !section.is_replaced)
+}
+
+fn has_html(version: &[Section]) -> bool {
+    shown(version).any(|section| section.html.is_some())
+}
+
+/// A text file that follows a blank body is not the text of the message.
+fn is_plain_text(version: &[Section]) -> bool {
+    let mut body = shown(version).enumerate().filter(|(index, section)| *index == 0 || !section.is_file);
+    !has_html(version) && body.any(|(_, section)| !section.text.trim().is_empty())
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{ATTACHMENTS_MAX, Content, PARTS_MAX};
+    use super::{ATTACHMENTS_MAX, Content, PARTS_MAX, TEXT_BYTES_MAX};
 
     fn multipart(kind: &str, parts: &[&str]) -> String {
         let parts: String = parts.iter().map(|part| format!("--{kind}\n{part}\n")).collect();
@@ -193,7 +226,17 @@ mod tests {
 
     #[test]
     fn text_is_decoded_or_has_a_warning() {
-        let cases: [(&[u8], &str, usize); 8] = [
+        let cases: [(&[u8], &str, usize); 18] = [
+            (b"Content-Type: text/plain; charset=iso-8859-2 format=flowed\n\n\xa3", "Ł", 0),
+            (b"Content-Type: text/plain; charset=koi8-r(Russian)\n\n\xc4\xc1", "да", 0),
+            (b"Content-Type: text/plain; charset=unicode-1-1-utf-7\n\nK+APY-ln 1+-1 +IKw +APY", "Köln 1+1 € ö", 0),
+            (b"Content-Type: text/plain; charset=utf-32\n\n\xff\xfe\0\0K\0\0\0\xf6\0\0\0", "Kö", 0),
+            (b"Content-Type: text/plain; charset=utf-32be\n\n\0\0\0K\0\0", "K\u{fffd}", 1),
+            (b"Content-Type: text/plain; charset=x-other\n\na", "a", 1),
+            (b"Content-Transfer-Encoding: quoted-printable\n\n===\nYQ==\nb", "===\nYQ==\nb", 1),
+            (b"X-Report: a\nbroken line\nX-Other: 1\n\nhello", "hello", 0),
+            (b"Subject: a\nbroken line\n\nhello", "hello", 1),
+            (b"Content-Type: multipart/mixed; boundary=b\n--b\nContent-Type: text/plain\n\na\n--b--", "a", 0),
             (b"Content-Type: text/plain; charset=us-ascii\n\nK\xc3\xb6ln", "Köln", 0),
             (b"Content-Type: text/plain; charset=koi8-r (Russian)\n\n\xc4\xc1", "да", 0),
             (b"Content-Type: text/plain\n\n\xff\xfeK\0\xf6\0", "Kö", 0),
@@ -206,6 +249,56 @@ mod tests {
         for (message, text, warnings) in cases {
             let content = Content::of(message);
             assert_eq!((content.text().as_str(), content.warnings.len()), (text, warnings));
+        }
+    }
+
+    #[test]
+    fn text_beside_the_html_does_not_replace_it() {
+        let (html, file) = ("Content-Type: text/html\n\nbody", "Content-Disposition: inline; filename=a.txt\n\nnotes");
+        let cases = [
+            (["\n".to_owned(), multipart("mixed", &[html, file])], "body\nnotes"),
+            (["\n".to_owned(), multipart("mixed", &[html, "\nfooter"])], "body\nfooter"),
+            (["\nplain".to_owned(), multipart("mixed", &[html, file])], "plain"),
+            ([multipart("mixed", &["\n ", file]), html.to_owned()], "body"),
+        ];
+        for ([first, second], text) in cases {
+            assert_eq!(Content::of(multipart("alternative", &[&first, &second]).as_bytes()).text(), text);
+        }
+    }
+
+    #[test]
+    fn unused_html_does_not_truncate_the_text() {
+        let html = format!("Content-Type: text/html\n\n{}<p>b", "a".repeat(TEXT_BYTES_MAX + 1));
+        let is_truncated = |plain| Content::of(multipart("alternative", &[plain, &html]).as_bytes()).is_truncated();
+        assert_eq!(["\nplain", "\n"].map(is_truncated), [false, true]);
+    }
+
+    #[test]
+    fn careless_header_changes_no_attachment() {
+        let cases = [
+            ("name=a\nContent-Transfer-Encoding: base64\nX-Mailer: Scanner\nModel 500\n\nYWJj", "a", false),
+            ("\nname=\"a:b\"\n\nabc", "a:b", false),
+            ("name=a\nX-Mailer: Scanner\nModel 500\n\nabc", "a", true),
+            ("name=a\nabc", "a", false),
+            ("name=a(1) charset=utf-8\n\nabc", "a(1)", false),
+            ("name=a b=c.csv\n\nabc", "a b=c.csv", false),
+        ];
+        for (rest, name, is_damaged) in cases {
+            let message = format!("Content-Type: text/csv;{rest}");
+            let content = Content::of(message.as_bytes());
+            let file = &content.attachments[0];
+            assert_eq!((file.name.as_str(), &*file.bytes, file.damage.is_some()), (name, &b"abc"[..], is_damaged));
+        }
+    }
+
+    #[test]
+    fn boundary_needs_no_quotes() {
+        for (value, boundary) in
+            [("b\n charset=utf-8", "b"), ("b_(ID_1)", "b_(ID_1)"), ("a b=", "a b="), ("b (c)", "b")]
+        {
+            let message =
+                format!("Content-Type: multipart/mixed; boundary={value}\n\n--{boundary}\n\na\n--{boundary}--");
+            assert_eq!(Content::of(message.as_bytes()).text(), "a", "{value}");
         }
     }
 
@@ -228,7 +321,7 @@ mod tests {
     #[test]
     fn limits_are_reported() {
         for (part, limit) in [("Content-Type: image/png\n\nx", ATTACHMENTS_MAX), ("\nx", PARTS_MAX)] {
-            let is_truncated = |count| Content::of(multipart("mixed", &vec![part; count]).as_bytes()).is_truncated;
+            let is_truncated = |count| Content::of(multipart("mixed", &vec![part; count]).as_bytes()).is_truncated();
             assert_eq!([limit, limit + 1, limit + 2].map(is_truncated), [false, true, true]);
         }
         let deep = (0..100).fold("\nx".to_owned(), |inner, level| multipart(&format!("m{level}"), &[&inner]));

@@ -12,10 +12,10 @@ use html5gum::{DefaultEmitter, State, Token, Tokenizer};
 
 use self::element::{Element, Role, Spacing};
 use self::flow::Flow;
-use self::table::Table;
+use self::table::{Group, Table};
 
-/// Bounds the time for one document. It is enough for the longest text that a message may return.
-const TOKENS_MAX: usize = 200_000;
+/// Bounds the time for one document. The longest text of a message fits, even as one-digit cells of 40 tokens each.
+const TOKENS_MAX: usize = 2_000_000;
 /// Deeper elements only separate their text. Inline elements, which senders often leave open, may fill half of it.
 const DEPTH_MAX: usize = 512;
 
@@ -24,12 +24,20 @@ pub(super) struct Rendered {
     pub(super) is_truncated: bool,
 }
 
-pub(super) fn to_text(html: &str) -> Rendered {
+/// Stops when the text is certain to be longer than `bytes_max`.
+pub(super) fn to_text(html: &str, bytes_max: usize) -> Rendered {
+    render(html, bytes_max, TOKENS_MAX)
+}
+
+fn render(html: &str, bytes_max: usize, tokens_max: usize) -> Rendered {
     let mut emitter = DefaultEmitter::default();
     emitter.naively_switch_states(true);
     let mut tokens = Tokenizer::new_with_emitter(html, emitter);
     let mut layout = Layout::default();
-    for _ in 0..TOKENS_MAX {
+    for _ in 0..tokens_max {
+        if layout.word_bytes > bytes_max {
+            break;
+        }
         let Some(Ok(token)) = tokens.next() else { break };
         match token {
             Token::StartTag(tag) => {
@@ -45,7 +53,8 @@ pub(super) fn to_text(html: &str) -> Rendered {
         }
     }
     layout.close_from(0);
-    Rendered { text: layout.page.finish().text, is_truncated: tokens.next().is_some() }
+    let text = layout.page.finish().text.trim_start_matches('\n').to_owned();
+    Rendered { text, is_truncated: tokens.next().is_some() }
 }
 
 #[derive(Default)]
@@ -56,6 +65,8 @@ struct Layout {
     cells: Vec<Flow>,
     /// One for each open table that is shown.
     tables: Vec<Table>,
+    /// The length of the text so far, without white space.
+    word_bytes: usize,
 }
 
 impl Layout {
@@ -63,11 +74,33 @@ impl Layout {
         self.cells.last_mut().unwrap_or(&mut self.page)
     }
 
+    fn change_table(&mut self, change: impl FnOnce(&mut Table)) {
+        self.flow().end_line();
+        if let Some(table) = self.tables.last_mut() {
+            change(table);
+        }
+    }
+
     fn write(&mut self, text: &str) {
         let parent = self.open.last();
-        if !parent.is_some_and(|parent| parent.is_hidden) {
-            let spacing = parent.map_or(Spacing::Collapsed, |parent| parent.spacing);
-            self.flow().write(text, spacing);
+        if parent.is_some_and(|parent| parent.is_hidden) {
+            return;
+        }
+        let spacing = parent.map_or(Spacing::Collapsed, |parent| parent.spacing);
+        if !text.trim().is_empty() {
+            self.interrupt_styled_table();
+        }
+        self.word_bytes += text.split_whitespace().map(str::len).sum::<usize>();
+        self.flow().write(text, spacing);
+    }
+
+    /// Content between the rows of a CSS table stays in its place, so the rows before it are written first.
+    fn interrupt_styled_table(&mut self) {
+        if self.open.last().is_some_and(Element::is_styled_as_rows) {
+            let text = self.tables.last_mut().map(|table| std::mem::take(table).finish()).unwrap_or_default();
+            if !text.is_empty() {
+                self.flow().write_table(&text);
+            }
         }
     }
 
@@ -80,8 +113,8 @@ impl Layout {
         self.close_before(role);
         let mut element = Element::new(tag, role, self.open.last());
         let is_too_deep = self.open.len() >= if element.role.is_inline() { DEPTH_MAX / 2 } else { DEPTH_MAX };
-        if is_too_deep && !element.role.is_inline() && element.role != Role::Break {
-            element.role = Role::Block;
+        if is_too_deep && !element.display.is_inline() && element.display != Role::Break {
+            element.display = Role::Block;
         }
         if !element.is_hidden {
             self.begin(&element);
@@ -93,20 +126,27 @@ impl Layout {
     }
 
     fn begin(&mut self, element: &Element) {
-        match element.role {
+        if !element.display.is_in_table() {
+            self.interrupt_styled_table();
+        }
+        match element.display {
             Role::Inline | Role::Source => {}
             Role::Box => self.flow().separate_words(),
             Role::Shifted => self.flow().separate_numbers(),
             Role::Break => self.flow().break_line(),
-            Role::Block | Role::Paragraph | Role::Definition | Role::List => self.flow().end_line(),
+            Role::Block | Role::Heading | Role::Paragraph | Role::Definition | Role::List => self.flow().end_line(),
             Role::Item => {
                 let mut lists = self.open.iter_mut().rev().filter(|element| element.role == Role::List);
                 let number = lists.next().and_then(|list| list.next_number(element));
                 let level = lists.count();
                 self.flow().begin_item(level, number);
             }
-            Role::Table => self.tables.push(Table::default()),
-            Role::Rows | Role::Row => self.tables.last_mut().into_iter().for_each(Table::end_row),
+            Role::Table => {
+                self.flow().end_line();
+                self.tables.push(Table::default());
+            }
+            Role::Rows => self.change_table(|table| table.begin_group(element.group)),
+            Role::Row => self.change_table(Table::begin_row),
             Role::Cell => self.cells.push(Flow::default()),
         }
         if element.name == "pre" {
@@ -128,7 +168,7 @@ impl Layout {
                 self.find(|open| open.role == role, &[Role::List, Role::Cell, Role::Table])
             }
             Role::Table => self.find(|open| open.role == Role::Table, &[Role::Cell]),
-            Role::Block | Role::Paragraph | Role::List => None,
+            Role::Block | Role::Heading | Role::Paragraph | Role::List => None,
         };
         let paragraph = || self.find(|open| open.role == Role::Paragraph, &[Role::Cell, Role::Table]);
         if let Some(index) = found.or_else(paragraph) {
@@ -143,9 +183,14 @@ impl Layout {
             Role::Table | Role::Rows | Role::Row | Role::Cell => &[Role::Table],
             _ => &[Role::Cell, Role::Table],
         };
-        match self.find(|open| open.name == name, limits) {
+        // The end tag of a heading closes a heading of any level.
+        match self.find(|open| open.name == name || role == Role::Heading && open.role == role, limits) {
             // In `<b><p>a</b>b</p>`, the paragraph stays open.
-            Some(index) if role.is_inline() && self.open[index + 1..].iter().any(|open| !open.role.is_inline()) => {
+            Some(index)
+                if role.is_inline()
+                    && self.open[index].display.is_inline()
+                    && self.open[index + 1..].iter().any(|open| !open.role.is_inline()) =>
+            {
                 self.open.remove(index);
             }
             Some(index) => self.close_from(index),
@@ -165,17 +210,18 @@ impl Layout {
     /// Closes the element at `index` and all elements in it.
     fn close_from(&mut self, index: usize) {
         for element in self.open.split_off(index).into_iter().rev().filter(|element| !element.is_hidden) {
-            match element.role {
+            match element.display {
                 Role::Inline | Role::Source | Role::Break => {}
                 Role::Box => self.flow().separate_words(),
                 Role::Shifted => self.flow().separate_numbers(),
-                Role::Block | Role::Paragraph | Role::Definition | Role::List => self.flow().end_line(),
+                Role::Block | Role::Heading | Role::Paragraph | Role::Definition | Role::List => self.flow().end_line(),
                 Role::Item => self.flow().end_item(),
                 Role::Table => {
                     let text = self.tables.pop().map(Table::finish).unwrap_or_default();
                     self.flow().write_table(&text);
                 }
-                Role::Rows | Role::Row => self.tables.last_mut().into_iter().for_each(Table::end_row),
+                Role::Rows => self.change_table(|table| table.begin_group(Group::Body)),
+                Role::Row => self.change_table(Table::end_row),
                 Role::Cell => {
                     if let (Some(cell), Some(table)) = (self.cells.pop(), self.tables.last_mut()) {
                         table.add(cell.finish(), element.column_span, element.row_span);

@@ -6,10 +6,8 @@ use std::path::Path;
 use mail_parser::{Address, Message, MessageParser};
 use serde_json::{Value, json};
 
-use super::content::{Attachment, Content};
+use super::content::{Attachment, Content, TEXT_BYTES_MAX};
 
-/// Most bytes of the text or the HTML of one message. One long message must not block the reading of a folder.
-const TEXT_BYTES_MAX: usize = 100_000;
 const HEADER_BYTES_MAX: usize = 1000;
 /// Most addresses of a header.
 const ADDRESSES_MAX: usize = 200;
@@ -40,7 +38,7 @@ pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_
         "subject": header(message.and_then(Message::subject).unwrap_or_default()),
         "date": message.and_then(Message::date).filter(|date| date.is_valid()).map(mail_parser::DateTime::to_rfc3339),
         "text": start(text.trim_end(), TEXT_BYTES_MAX),
-        "truncated": is_long || content.is_truncated,
+        "truncated": is_long || content.is_truncated(),
         "warnings": content.warnings,
     });
     if with_html {

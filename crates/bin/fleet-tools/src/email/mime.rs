@@ -4,13 +4,13 @@
 //! the boundary, also inside a line.
 
 mod field;
+mod header;
 mod transfer;
-
-use std::ops::Range;
 
 use mail_parser::HeaderName;
 
 pub(super) use self::field::Field;
+use self::header::Header;
 pub(super) use self::transfer::Decoded;
 
 /// A message, or one part of a multipart body.
@@ -19,6 +19,8 @@ pub(super) struct Part<'a> {
     pub(super) disposition: Field,
     encoding: Field,
     pub(super) body: &'a [u8],
+    /// Why the body may begin at the wrong line.
+    damage: Option<&'static str>,
 }
 
 /// The parts of a multipart body, each with its header.
@@ -31,36 +33,12 @@ pub(super) struct Multipart<'a> {
 }
 
 impl<'a> Part<'a> {
-    /// The header ends at a blank line. A line that is no field ends it too, unless a standard field follows.
     pub(super) fn parse(bytes: &'a [u8]) -> Self {
-        let mut fields: Vec<(HeaderName<'_>, Range<usize>)> = Vec::new();
-        let (mut stray_line, mut body_start) = (None, bytes.len());
-        for (start, line) in lines(bytes) {
-            let end = start + line.len();
-            if without_line_end(line).is_empty() {
-                body_start = end;
-                break;
-            } else if let Some((name, length)) = field_name(line) {
-                stray_line = stray_line.filter(|_| matches!(name, HeaderName::Other(_)));
-                if name.is_mime_header() {
-                    fields.push((name, start + length..end));
-                }
-            } else if start == 0 || !matches!(line[0], b' ' | b'\t') {
-                stray_line.get_or_insert(start);
-            } else if let Some((_, value)) = fields.last_mut().filter(|(_, value)| value.end == start) {
-                value.end = end;
-            }
-        }
-        let field = |wanted: HeaderName<'_>| {
-            let value = fields.iter().find(|(name, _)| *name == wanted).map(|(_, value)| &bytes[value.clone()]);
-            Field::parse(value.unwrap_or_default())
-        };
-        Self {
-            content_type: field(HeaderName::ContentType),
-            disposition: field(HeaderName::ContentDisposition),
-            encoding: field(HeaderName::ContentTransferEncoding),
-            body: &bytes[stray_line.unwrap_or(body_start)..],
-        }
+        let header = Header::parse(bytes);
+        let content_type = header.field(&HeaderName::ContentType);
+        let encoding = header.field(&HeaderName::ContentTransferEncoding);
+        let (body, damage) = header.body(&content_type.value, &encoding.value);
+        Self { content_type, disposition: header.field(&HeaderName::ContentDisposition), encoding, body, damage }
     }
 
     /// The name that the sender has given to the file.
@@ -70,7 +48,8 @@ impl<'a> Part<'a> {
 
     /// The body without its transfer encoding.
     pub(super) fn decode(&self) -> Decoded<'a> {
-        transfer::decode(&self.encoding.value, self.body)
+        let Decoded { bytes, damage } = transfer::decode(&self.encoding.value, self.body);
+        Decoded { bytes, damage: damage.or(self.damage) }
     }
 
     /// Splits the body at the lines that consist of its boundary. It stops after `parts_max` parts.
@@ -110,12 +89,4 @@ fn lines(bytes: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
 
 fn without_line_end(bytes: &[u8]) -> &[u8] {
     bytes.strip_suffix(b"\r\n").or_else(|| bytes.strip_suffix(b"\n")).unwrap_or(bytes)
-}
-
-/// The name of the field that begins in `line`, and its length with the colon.
-fn field_name(line: &[u8]) -> Option<(HeaderName<'_>, usize)> {
-    let colon = line.iter().position(|byte| *byte == b':')?;
-    let name = std::str::from_utf8(line[..colon].trim_ascii_end()).ok()?;
-    let is_name = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic());
-    is_name.then(|| (HeaderName::parse(name).unwrap_or(HeaderName::Other(name.into())), colon + 1))
 }

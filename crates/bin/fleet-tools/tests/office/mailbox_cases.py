@@ -124,13 +124,15 @@ def damage():
         file("no-padding.csv", b"YWJjZA", "base64", is_damaged=True),
         file("stray.csv", b"YW!Jj\r\nZ-A==", "base64", is_damaged=True),
         file("footer.csv", b"YWJjZA==\r\n-- \r\nSent by a list", "base64", is_damaged=True),
-        file("equals.csv", b"a=zb==c=4", "quoted-printable", is_damaged=True),
+        file("equals.csv", b"a=zb=4", "quoted-printable", is_damaged=True),
         file("no-begin.csv", b"abc", "x-uuencode", is_damaged=True),
         file("unknown.csv", b"K\xf6ln", "x-other", is_damaged=True),
         file("intact.csv", b"last"),
     ]
-    # Python returns the encoded text, stops at the first padding, and keeps a soft line break that has spaces.
+    # Python returns the encoded text, stops at the first padding, keeps a soft line break that has spaces, and
+    # halves a run of equals signs.
     yield [
+        file("run.csv", b"a==b", "quoted-printable", content=b"a==b", is_damaged=True),
         file("cut.csv", b"YWJjZ", "base64", content=b"abc", is_damaged=True),
         file("padded-lines.csv", b"YQ==\r\nYmM=\r\nZGVm", "base64", content=b"abcdef"),
         file("padded-break.csv", b"a= \r\nb", "quoted-printable", content=b"ab"),

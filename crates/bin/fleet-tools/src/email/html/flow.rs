@@ -15,7 +15,7 @@ pub(super) struct Flow {
     has_rows: bool,
 }
 
-/// A finished flow, without blank lines at its ends.
+/// A finished flow, without blank lines at its end. Those at its start align a cell with its neighbors.
 pub(super) struct Lines {
     pub(super) text: String,
     /// Whether it contains a table of several lines.
@@ -95,7 +95,7 @@ impl Flow {
     }
 
     pub(super) fn finish(self) -> Lines {
-        Lines { text: self.text.trim_end().trim_start_matches('\n').to_owned(), has_rows: self.has_rows }
+        Lines { text: self.text.trim_end().to_owned(), has_rows: self.has_rows }
     }
 
     fn push(&mut self, character: char) {

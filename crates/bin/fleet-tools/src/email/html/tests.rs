@@ -1,10 +1,11 @@
 //! HTML as mail programs and shops write it, and the text that it shows.
 
-use super::{TOKENS_MAX, to_text};
+use super::{render, to_text};
+use crate::email::content::TEXT_BYTES_MAX;
 
 #[track_caller]
 fn check(cases: &[(&str, &str)]) {
-    let results = cases.iter().map(|(html, expected)| (html, expected, to_text(html).text));
+    let results = cases.iter().map(|(html, expected)| (html, expected, to_text(html, TEXT_BYTES_MAX).text));
     let wrong: Vec<_> = results.filter(|(_, expected, text)| text != *expected).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
@@ -92,6 +93,58 @@ fn deep_and_long_documents_are_bounded() {
         (&("<div>".repeat(2000) + table), "1\n2"),
         (&("<table><tr><td>".repeat(2000) + "a"), "a"),
     ]);
-    assert!(to_text("<table><td colspan=999999999999 rowspan=999999999999>a<td>b").text.len() < 100);
-    assert!(!to_text(table).is_truncated && to_text(&"<br>".repeat(TOKENS_MAX + 1)).is_truncated);
+    assert!(to_text("<table><td colspan=999999999999 rowspan=999999999999>a<td>b", TEXT_BYTES_MAX).text.len() < 100);
+    assert_eq!([3, 2].map(|tokens_max| render("a<br>b", 9, tokens_max).is_truncated), [false, true]);
+    assert_eq!([4, 3].map(|bytes_max| to_text("<p>ab cd</p>", bytes_max).is_truncated), [false, true]);
+}
+
+#[test]
+fn long_table_from_outlook_is_complete() {
+    let row = format!("<tr>\n{}</tr>\n", "<td>\n<p><span>1<o:p></o:p></span></p>\n</td>\n".repeat(10));
+    let rendered = to_text(&format!("<table>{}</table>", row.repeat(2000)), TEXT_BYTES_MAX);
+    assert_eq!((rendered.text.matches('1').count(), rendered.is_truncated), (20_000, false));
+}
+
+#[test]
+fn content_of_a_cell_stays_in_its_line_and_column() {
+    let pair = "<table><td>a<td>b</table>";
+    check(&[
+        ("<table><td><p>Discount<p>Total<td><p>&nbsp;<p>90</table>", "Discount\nTotal\t90"),
+        ("<br>x<table><td><br>a<br>b<td><br><br>1</table>", "x\na\nb\t1"),
+        ("<table><tr><td>a<td>b<td>c<tr><td><td><td>5<br>EUR</table>", "a\tb\tc\n\t\t5\n\t\tEUR"),
+        (&format!("<table><tr><td>{pair}<td>2<tr><td>{pair}<td></table>"), "a b\t2\na b"),
+        (&format!("<table><tr><td>1<td>2<tr><td colspan=2>{pair}</table>"), "1\t2\na\tb"),
+        ("<table><td><pre>a\tb</pre><td>2</table>", "a b\t2"),
+    ]);
+}
+
+#[test]
+fn rows_and_their_groups_bound_spans() {
+    check(&[
+        ("<table><tr><td rowspan=2>a<td rowspan=2>b<tr></tr><tr><td>c<td>d</table>", "a\tb\nc\td"),
+        ("<table><thead><tr><th rowspan=2>a<th>b<tbody><tr><td>1<td>2</table>", "a\tb\n1\t2"),
+        ("<table><tr><td rowspan=0>a<td>1<tr><td>2<tbody><tr><td>b</table>", "a\t1\n\t2\nb"),
+        ("<table><tfoot><tr><td>d<tbody><tr><td>b<thead><tr><td>a<thead><tr><td>c</table>", "a\nb\nc\nd"),
+    ]);
+}
+
+#[test]
+fn styles_decide_the_layout_of_any_element() {
+    let styled = |display: &str, content: &str| format!("<div style='display:{display}'>{content}</div>");
+    let row = |cells: [&str; 3]| styled("table-row", &cells.map(|cell| styled("table-cell", cell)).concat());
+    let rows = [row(["a", "b", "c"]), row(["1", "", "3"])];
+    check(&[
+        (&(styled("inline", "47") + &styled("inline", "11")), "4711"),
+        ("<p style='display:inline'>47<p style='display:inline-block'>11", "47 11"),
+        (&styled("flex", "<div>Total</div><div>5</div>"), "Total 5"),
+        (&styled("flex; flex-direction:column", "<b>1</b><b>2</b>"), "1\n2"),
+        (&styled("table", &rows.concat()), "a\tb\tc\n1\t\t3"),
+        (&styled("table", &rows.join("x<b>y</b>")), "a\tb\tc\nxy\n1\t\t3"),
+        (&format!("<table><td>{}<td>d</table>", rows[0]), "a b c\td"),
+        (
+            "<s>100</s><b>80</b> <del>5</del><ins>6</ins> <i style='text-decoration:line-through'>2</i>1",
+            "100 80 5 6 2 1",
+        ),
+        ("<h1>Title</h2>Total 5", "Title\nTotal 5"),
+    ]);
 }

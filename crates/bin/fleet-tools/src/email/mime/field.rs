@@ -21,7 +21,9 @@ pub(in crate::email) struct Field {
 
 impl Field {
     pub(super) fn parse(raw: &[u8]) -> Self {
-        let mut bytes = raw.iter().take(FIELD_BYTES_MAX).copied().filter(|byte| !matches!(byte, b'\r' | b'\n'));
+        let unfolded: Vec<u8> =
+            raw.iter().take(FIELD_BYTES_MAX).copied().filter(|byte| !matches!(byte, b'\r' | b'\n')).collect();
+        let mut bytes = unfolded.iter().copied();
         let mut items = Vec::new();
         while let Some(item) = next_item(&mut bytes) {
             items.push(item);
@@ -47,6 +49,12 @@ impl Field {
     pub(in crate::email) fn text(&self, name: &str) -> Option<String> {
         let (bytes, label) = self.extended(name).or_else(|| Some((self.plain(name)?.to_vec(), None)))?;
         Some(decode_words(&charset::decode(&bytes, label.as_deref()).text)).filter(|text| !text.is_empty())
+    }
+
+    /// The label of the charset, without anything that follows it.
+    pub(in crate::email) fn charset(&self) -> Option<String> {
+        let text = self.text("charset")?;
+        text.split([' ', '\t', ',', '(', '\'']).find(|word| !word.is_empty()).map(str::to_owned)
     }
 
     fn plain(&self, name: &str) -> Option<&[u8]> {
@@ -77,8 +85,8 @@ impl Field {
     }
 }
 
-/// The bytes up to the next semicolon or the end of a quoted value, without the quotes.
-fn next_item(bytes: &mut impl Iterator<Item = u8>) -> Option<Vec<u8>> {
+/// The bytes up to the next semicolon, the next parameter or the end of a quoted value, without the quotes.
+fn next_item(bytes: &mut (impl Iterator<Item = u8> + Clone)) -> Option<Vec<u8>> {
     let (mut item, mut has_name) = (Vec::new(), false);
     let mut next = Some(bytes.find(|byte| !byte.is_ascii_whitespace())?);
     while let Some(byte) = next.filter(|byte| *byte != b';') {
@@ -86,11 +94,36 @@ fn next_item(bytes: &mut impl Iterator<Item = u8>) -> Option<Vec<u8>> {
             append_quoted(&mut item, bytes);
             return Some(item);
         }
+        if has_name && byte.is_ascii_whitespace() && starts_parameter(bytes.clone()) {
+            break;
+        }
         item.push(byte);
         let starts_value = byte == b'=' && !std::mem::replace(&mut has_name, true);
         next = if starts_value { bytes.find(|byte| !byte.is_ascii_whitespace()) } else { bytes.next() };
     }
     Some(without_comment(item.trim_ascii_end()).to_vec())
+}
+
+/// Some senders omit the semicolon. Only known names count, because a file name or a boundary may have ` a=` in it.
+fn starts_parameter(rest: impl Iterator<Item = u8>) -> bool {
+    const NAMES: [&str; 13] = [
+        "boundary",
+        "charset",
+        "delsp",
+        "filename",
+        "format",
+        "method",
+        "micalg",
+        "name",
+        "protocol",
+        "report-type",
+        "size",
+        "start",
+        "type",
+    ];
+    let word: Vec<u8> =
+        rest.take_while(|byte| !byte.is_ascii_whitespace()).map(|byte| byte.to_ascii_lowercase()).collect();
+    NAMES.iter().any(|name| matches!(word.strip_prefix(name.as_bytes()), Some([b'=' | b'*', ..])))
 }
 
 fn append_quoted(item: &mut Vec<u8>, bytes: &mut impl Iterator<Item = u8>) {
@@ -104,9 +137,10 @@ fn append_quoted(item: &mut Vec<u8>, bytes: &mut impl Iterator<Item = u8>) {
     }
 }
 
-/// Parentheses count as a comment only at the end, because senders omit the quotes around names such as `a (1).pdf`.
+/// Parentheses are a comment only at the end and after a space, because senders omit the quotes around `a (1).pdf` and
+/// `Boundary_(1)`.
 fn without_comment(item: &[u8]) -> &[u8] {
-    let start = item.iter().rposition(|byte| *byte == b'(').filter(|_| item.ends_with(b")"));
+    let start = item.windows(2).rposition(|pair| matches!(pair, [b' ' | b'\t', b'('])).filter(|_| item.ends_with(b")"));
     start.map_or(item, |start| item[..start].trim_ascii_end())
 }
 

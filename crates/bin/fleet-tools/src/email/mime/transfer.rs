@@ -76,8 +76,10 @@ fn quoted_printable(body: &[u8]) -> Decoded<'static> {
                 rest = after;
             } else {
                 damage = Some("its quoted-printable encoding has an invalid `=`");
-                bytes.push(byte);
-                rest = after.strip_prefix(b"=").unwrap_or(after);
+                // The sender has not encoded this text, so the last sign of a run is no soft line break.
+                let signs = after.iter().take_while(|next| **next == b'=').count();
+                bytes.extend(std::iter::repeat_n(b'=', 1 + signs));
+                rest = &after[signs..];
             }
         }
     }
