@@ -16,12 +16,14 @@ use serde_json::{Map, Value};
 use crate::number::Marks;
 use crate::options::unreadable;
 use crate::source::{Content, Layout, Record, Records, append, append_line};
-use crate::{Options, Problem, Spelling};
+use crate::{Options, Problem, Spelling, cell};
 
 /// Size of a part of CSV, bytes. Even with empty cells only, it has fewer than the reader's limit.
 pub(crate) const PART_BYTES: usize = 4 * 1024 * 1024;
 /// The name by which an archive is an xlsx or xlsm file.
 const XLSX_PART: &[u8] = b"xl/workbook.xml";
+/// The words with which spreadsheet programs begin a row of totals.
+const TOTAL_LABELS: [&str; 8] = ["total", "totals", "grand total", "sum", "summe", "gesamt", "ergebnis", "totale"];
 
 /// A row with a cell for each column. An empty cell is empty text in every format.
 pub(crate) struct Row {
@@ -81,8 +83,17 @@ fn layout(table: &Table) -> Layout {
         unit,
         columns: table.columns.clone(),
         is_json_lines: false,
-        warning: table.rows.is_empty().then(|| "the table has no rows below its header".to_owned()),
+        warning: doubt(table, unit),
     }
+}
+
+/// A reason to doubt that the rows of `table` are the intended items.
+fn doubt(table: &Table, unit: &str) -> Option<String> {
+    let Some(last) = table.rows.last() else { return Some("the table has no rows below its header".to_owned()) };
+    let label = last.cells.iter().find(|cell| !cell::is_empty(cell))?.as_str()?;
+    let is_total = TOTAL_LABELS.contains(&label.trim().trim_end_matches(':').to_lowercase().as_str());
+    is_total
+        .then(|| format!("{unit} {} looks like a total, but counts as an item; remove it if it is none", last.number))
 }
 
 /// The records of a part, between whose header and rows the file has `skipped_lines`.

@@ -133,6 +133,14 @@ fn quoted_lines_are_strings_or_a_column_by_their_origin() {
 }
 
 #[test]
+fn row_of_totals_and_lone_header_cause_a_warning() {
+    let warning = |data: &str| Items::read(data.as_bytes(), &options(), None).unwrap().layout().warning.clone();
+    assert!(warning("id,sum\nA,1\nB,2\nTotal:,3\n").unwrap().starts_with("line 4 looks like a total"));
+    assert!(warning("id,sum\n").unwrap().contains("no rows"));
+    assert_eq!(warning("id,sum\nA,1\nTotal SE,2\n"), None);
+}
+
+#[test]
 fn bad_items_do_not_hide_the_others() {
     let lines = read("{\"a\": 1}\n{\"a\": }\n{\"a\": 3}\n");
     assert_eq!(lines, json!([{ "a": 1 }, "2: not JSON: expected value at column 7", { "a": 3 }]));
