@@ -29,7 +29,7 @@ async fn job_count(operator: &Operator) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn bad_rows_add_nothing_until_they_are_corrected() {
+async fn bad_rows_are_named_and_can_be_corrected() {
     let (cluster, operator, visitor) = start("op-batch-rows").await;
     create_bills(&operator).await;
     let add = async |more: &str, data: &[u8]| {
@@ -44,16 +44,16 @@ async fn bad_rows_add_nothing_until_they_are_corrected() {
     let places: Value =
         preview["problems"].as_array().unwrap().iter().map(|one| json!([one["line"], one["field"]])).collect();
     assert_eq!(places, json!([[3, "amount"], [4, "invoice"], [5, "invoice"]]));
-    let refused = add("", BAD_ROWS).await;
+    let refused = add("--all-or-nothing", BAD_ROWS).await;
     assert!(refused.code == Some(2) && refused.stderr.contains("line 3: field `amount`: `soon`"), "{refused:?}");
-    let counts = add("-o json", BAD_ROWS).await.json(2);
+    let counts = add("--all-or-nothing -o json", BAD_ROWS).await.json(2);
     assert_eq!(json!([counts["added"], counts["refused"], counts["jobs"][0]["line"]]), json!([0, 3, 3]));
     assert_eq!(add("--dry-run", b"invoice,amount\nA,1\n").await.code, Some(0));
     let (status, page) = visitor.add_jobs("bills", &[("text", str::from_utf8(BAD_ROWS).unwrap())]).await;
     assert!(status == 200 && page.contains("1 of 4 items cannot be added"), "{page}");
     assert_eq!(job_count(&operator).await, 0);
 
-    assert_eq!(add("--skip-invalid -o json", BAD_ROWS).await.json(2)["added"], 1);
+    assert_eq!(add("-o json", BAD_ROWS).await.json(2)["added"], 1);
     let corrected = add("--decimal , -o json", b"invoice;amount\nA;2854,64\nB;1.234\n").await.json(0);
     assert_eq!(json!([corrected["added"], corrected["existing"]]), json!([1, 1]));
     for (job, amount) in corrected["jobs"].as_array().unwrap().iter().zip([2854.64, 1234.0]) {
@@ -69,9 +69,10 @@ async fn late_fault_stops_a_file_but_not_a_stream() {
     create_bills(&operator).await;
     let path = cluster.root().join("items").display().to_string();
     let (lines, rows) = ("{\"amount\": 1}\n".repeat(600), "a,1\n".repeat(600));
-    for data in [format!("{lines}{{\"amount\": }}\n"), format!("invoice,amount\n{rows}\"open,1\n")] {
+    let (bad_item, unreadable) = (format!("{lines}{{\"amount\": }}\n"), format!("invoice,amount\n{rows}\"open,1\n"));
+    for (data, flags) in [(bad_item, ["--all-or-nothing"].as_slice()), (unreadable, &[])] {
         fs::write(&path, data).unwrap();
-        let refused = operator.run(&["queue", "add", "bills", "--data", &path]).await;
+        let refused = operator.run(&[&["queue", "add", "bills", "--data", &path], flags].concat()).await;
         assert!(refused.code == Some(2) && refused.stderr.contains(" 60"), "{refused:?}");
     }
     assert_eq!(job_count(&operator).await, 0);

@@ -50,15 +50,8 @@ pub fn damaged(cause: impl std::fmt::Display) -> String {
 }
 
 impl<'a> Book<'a> {
-    /// Opens a workbook.
-    ///
-    /// # Errors
-    /// If it is encrypted, damaged or too large.
-    pub fn open(bytes: &'a [u8]) -> Result<Self, Error> {
-        Self::open_within(bytes, Budget::new(&Options::default()))
-    }
-
-    pub(crate) fn open_within(bytes: &'a [u8], budget: Budget) -> Result<Self, Error> {
+    /// Opens a workbook, unless it is encrypted, damaged or too large.
+    pub(crate) fn open(bytes: &'a [u8], budget: Budget) -> Result<Self, Error> {
         if bytes.starts_with(COMPOUND_FILE) {
             return Self::open_compound(bytes, budget.with_blanks());
         }
@@ -97,7 +90,7 @@ impl<'a> Book<'a> {
     }
 
     /// The position of the first sheet with cells that a person sees.
-    pub fn first_visible(&self) -> usize {
+    pub(crate) fn first_visible(&self) -> usize {
         let is_shown = |sheet: &Sheet| sheet.visible == SheetVisible::Visible && sheet.typ == SheetType::WorkSheet;
         self.sheets().iter().position(is_shown).unwrap_or(0)
     }

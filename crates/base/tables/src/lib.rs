@@ -109,7 +109,7 @@ impl<'a> Source<'a> {
         }
         let budget = Budget::new(options);
         if book::is_workbook(bytes) {
-            return Book::open_within(bytes, budget).map(|book| Self::Workbook(Box::new(book)));
+            return Book::open(bytes, budget).map(|book| Self::Workbook(Box::new(book)));
         }
         let label = options.encoding.clone().or_else(|| html::declared_encoding(bytes));
         let decoded = text::decode(bytes, label.as_deref());

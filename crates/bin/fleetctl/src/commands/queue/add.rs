@@ -1,6 +1,6 @@
 //! `queue add`: adds one job for each item of the data, in as many requests as needed.
 //!
-//! All items are checked before the first one is sent, so a corrected file can simply be added again. The exception is a
+//! All data is read before the first item is sent, so a file that cannot be read adds nothing. The exception is a
 //! stream of JSON Lines, which may never end.
 //!
 //! The id of a job is derived from the idempotency key and the line of its item. So an interrupted command can be
@@ -48,9 +48,9 @@ pub(crate) struct AddFlags {
     /// Show the first items and all problems, and add nothing
     #[arg(long)]
     dry_run: bool,
-    /// Add the valid items although others are bad; the exit code is still 2
+    /// Add nothing if an item is bad [default: report the bad items, and add the others]
     #[arg(long)]
-    skip_invalid: bool,
+    all_or_nothing: bool,
     /// Workflow for these items: a file or a deployed workflow [default: the workflow of the queue]
     #[arg(long, value_name = "FILE|NAMESPACE/NAME[:VERSION]")]
     workflow: Option<String>,
@@ -92,13 +92,13 @@ pub(super) async fn run(session: &Session, flags: AddFlags) -> Result<(), Failur
     let key = flags.idempotency_key.clone().unwrap_or_else(|| JobId::generate().to_string());
     let sender = Sender { session, flags: &flags, source, key };
     let mut report = Report::new(items.layout().unit, session.format != Format::Table);
-    let sent = if is_stream && items.layout().is_json_lines {
+    let sent = if is_stream && items.layout().is_json_lines && !flags.all_or_nothing {
         sender.send_all(items.endless(), &mut report).await
     } else {
         let valid = check_all(items, &mut report)?;
-        if report.refused > 0 && !flags.skip_invalid {
+        if report.refused > 0 && flags.all_or_nothing {
             let printed = report.print(session.format, &flags.queue);
-            render::say("No job was added. Correct the data, or add only the valid items with `--skip-invalid`.");
+            render::say("No job was added. Correct the data, and repeat the command.");
             return printed;
         }
         sender.send_all(valid.items()?.map(|item| item.map(Ok)), &mut report).await
