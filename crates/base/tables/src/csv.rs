@@ -10,7 +10,8 @@ pub(crate) use write::remove_apostrophes;
 pub use write::without_apostrophe;
 
 use crate::budget::Budget;
-use crate::text::Encoding;
+use crate::header::comments;
+use crate::text::{self, Encoding};
 use crate::{Error, Options, Row};
 use fields::{End, Fields};
 
@@ -30,6 +31,8 @@ pub struct Csv {
     pub line_break: &'static str,
     /// Whether its last line is ended.
     pub has_final_break: bool,
+    /// The doubts about its quotes.
+    pub warnings: Vec<Error>,
 }
 
 impl Csv {
@@ -42,8 +45,10 @@ impl Csv {
         let (declared, text) = dialect::without_declaration(whole.trim_start_matches('\u{feff}'));
         let text = text.trim_end_matches(END_OF_FILE);
         let separator = given.or(declared).unwrap_or_else(|| dialect::detect_separator(text, options));
-        let has_final_break = whole.is_empty() || whole.trim_end_matches(END_OF_FILE).ends_with(['\n', '\r']);
-        let mut csv = Self { rows: Vec::new(), separator, encoding, line_break: "\n", has_final_break };
+        let has_final_break =
+            whole.trim_end_matches(END_OF_FILE).chars().last().is_none_or(|last| "\n\r".contains(last));
+        let mut csv =
+            Self { rows: Vec::new(), separator, encoding, line_break: "\n", has_final_break, warnings: Vec::new() };
         csv.add_rows(text, if declared.is_some() { 2 } else { 1 }, Budget::new(options))?;
         if let [first, .., before, last] = csv.rows.as_slice()
             && !has_final_break
@@ -56,6 +61,33 @@ impl Csv {
         Ok(csv)
     }
 
+    /// The first row that is neither blank nor a comment.
+    pub fn header(&self) -> Option<&Row> {
+        let mut rows = self.rows.iter().filter(|row| row.filled() > 0);
+        rows.nth(comments::count(rows.clone()))
+    }
+
+    /// The `bytes` of this file without the mark with which DOS programs end it. Added rows must not follow that mark.
+    pub fn without_end_mark<'a>(&self, mut bytes: &'a [u8]) -> &'a [u8] {
+        if let Ok(mark) = text::encode(&END_OF_FILE.to_string(), self.encoding, None, false) {
+            while let Some(rest) = bytes.strip_suffix(mark.as_slice()) {
+                bytes = rest;
+            }
+        }
+        bytes
+    }
+
+    /// Whether its `text` is JSON, prose, or too little to be an export.
+    pub(crate) fn is_message(&self, text: &str) -> bool {
+        let text = text.trim_start();
+        let in_array = text.strip_prefix('[').map(str::trim_start);
+        let is_json = text.starts_with('{') || in_array.is_some_and(|rest| rest.starts_with(['{', '[', '"']));
+        let is_prose = b",;".contains(&self.separator)
+            && text.split(char::from(self.separator)).skip(1).all(|rest| rest.starts_with(char::is_whitespace));
+        let separators: usize = self.rows.iter().map(|row| row.cells.len().saturating_sub(1)).sum();
+        is_json || is_prose || separators < if self.separator == b'\t' { 1 } else { 2 }
+    }
+
     fn add_rows(&mut self, text: &str, first_line: usize, mut budget: Budget) -> Result<(), Error> {
         let padding = dialect::detect_padding(text, self.separator);
         let (mut cells, mut number, mut line) = (Vec::new(), first_line, first_line);
@@ -65,6 +97,10 @@ impl Csv {
                 budget.spend(1, 0)?;
                 let unclosed = || format!("a quote in row {number} is not closed; the file may be incomplete");
                 cells.push(Value::from(field.value().ok_or_else(|| Error::invalid(unclosed()))?));
+            }
+            if field.has_stray_quote && self.warnings.is_empty() {
+                let cause = format!("a quote in row {number} is read as text, because its line does not close it");
+                self.warnings.push(Error::invalid(cause));
             }
             line += field.line_breaks();
             if ends_row {

@@ -28,6 +28,7 @@ pub(crate) struct Layout {
 pub(crate) struct Grid<'a> {
     pub(crate) options: &'a Options,
     pub(crate) layout: Layout,
+    pub(crate) warnings: Vec<Error>,
     area: Area,
     cells: Vec<Cell>,
     budget: Budget,
@@ -56,7 +57,7 @@ impl Cell {
 impl<'a> Grid<'a> {
     pub(crate) fn new(options: &'a Options) -> Result<Self, Error> {
         let (area, budget) = (options.area()?, Budget::new(options));
-        Ok(Self { options, layout: Layout::default(), area, cells: Vec::new(), budget })
+        Ok(Self { options, layout: Layout::default(), warnings: Vec::new(), area, cells: Vec::new(), budget })
     }
 
     pub(crate) fn add(&mut self, cell: Cell) -> Result<(), Error> {
@@ -88,6 +89,7 @@ impl<'a> Grid<'a> {
         let top = *self.area.rows.start() as usize;
         let first_row = options.first_row.or((top > 1).then_some(top));
         let mut table = header::split(Table { rows: self.rows()?, ..table }, options.has_header(), first_row, options)?;
+        table.warnings.append(&mut self.warnings);
         if options.skip_hidden_rows {
             let mut hidden = self.layout.hidden_rows;
             hidden.sort_by_key(|rows| *rows.end());
@@ -101,7 +103,7 @@ impl<'a> Grid<'a> {
         Ok(table)
     }
 
-    fn wants(&self, Position { row, column }: Position) -> bool {
+    pub(crate) fn wants(&self, Position { row, column }: Position) -> bool {
         // CSV may be larger than a sheet. A range without an end includes the rest.
         let within_sheet = Position { row: row.min(ROWS_MAX), column: column.min(COLUMNS_MAX) };
         self.area.contains(within_sheet) && row as usize >= self.options.first_row.unwrap_or(0)

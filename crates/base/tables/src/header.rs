@@ -1,10 +1,14 @@
 //! Separates the header from the other rows. It is the first row that is not blank and no comment.
 //!
-//! A title is never skipped, because the same evidence fits a table with an unusual first row. It is an error instead.
+//! A title is never skipped, because the same evidence fits a table with an unusual first row. It is an error
+//! or a warning instead.
 
+mod cells;
+pub(crate) mod comments;
 mod title;
 
 use crate::{Error, Format, Options, Row, Setting, Table, unique_names};
+use title::Doubt;
 
 /// Removes the rows of `table` that are blank or above `first_row`, and turns its header into the names of its columns.
 pub(crate) fn split(
@@ -17,7 +21,7 @@ pub(crate) fn split(
         remove_blank(&mut table.rows, first_row);
         return Ok(table);
     }
-    trim(&mut table.rows, table.format, first_row, options)?;
+    trim(&mut table, first_row, options)?;
     if table.rows.is_empty() {
         return Ok(Table { columns: Some(Vec::new()), ..table });
     }
@@ -31,19 +35,18 @@ pub(crate) fn split(
 }
 
 /// Removes blank rows and the rows above the header, and checks that the others fit the header.
-pub(crate) fn trim(
-    rows: &mut Vec<Row>,
-    format: Format,
-    first_row: Option<usize>,
-    options: &Options,
-) -> Result<(), Error> {
+fn trim(table: &mut Table, first_row: Option<usize>, options: &Options) -> Result<(), Error> {
+    let rows = &mut table.rows;
     remove_blank(rows, first_row);
     if first_row.is_none() {
-        if format == Format::Csv {
-            rows.drain(..title::comments(rows));
+        if table.format == Format::Csv {
+            rows.drain(..comments::count(rows.iter()));
         }
-        if let Some(doubt) = title::doubt(rows, options.fill_merged) {
-            return Err(Error::invalid(doubt).resolved_by(Setting::FirstRow, "the number of the header row"));
+        let doubt = |cause| Error::invalid(cause).resolved_by(Setting::FirstRow, "the number of the header row");
+        match title::doubt(rows, options.fill_merged) {
+            Some(Doubt::Strong(cause)) => return Err(doubt(cause)),
+            Some(Doubt::Weak(cause)) => table.warnings.push(doubt(cause)),
+            None => {}
         }
     }
     let Some(head) = rows.first().filter(|_| !options.keep_long_rows) else { return Ok(()) };

@@ -2,7 +2,9 @@
 //!
 //! Each table is a sheet. Cells stand where a browser shows them, and their values are the text that it shows.
 
-use std::mem::take;
+mod content;
+
+use std::ops::RangeInclusive;
 
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 
@@ -11,14 +13,14 @@ use crate::budget::Budget;
 use crate::grid::{Cell, Grid, Layout};
 use crate::text::Encoding;
 use crate::{Error, Setting};
+use content::Content;
 
 /// How many bytes at the start of a page may declare its encoding.
 const HEAD_BYTES: usize = 4096;
 const TABLES_MAX: usize = 1000;
-/// Elements whose text a browser does not show.
-const INVISIBLE: [&str; 4] = ["script", "style", "title", "noscript"];
-/// Elements that start and end a line.
-const BLOCKS: [&str; 11] = ["p", "div", "li", "h1", "h2", "h3", "h4", "h5", "h6", "pre", "blockquote"];
+/// The elements with which an export may start.
+const FIRST_ELEMENTS: &str = "a b base body br caption center div font form h1 h2 h3 h4 h5 h6 head header hr html i img \
+    input link main meta p pre script section span strong style table title u";
 
 /// The tables of a page, in the order of their start.
 pub(crate) struct Page {
@@ -38,7 +40,11 @@ struct OpenTable {
     column: u32,
     /// For each column: the last row that a cell above covers.
     covered: Vec<u32>,
-    cell: Option<(Position, String)>,
+    cell: Option<(Position, Content)>,
+    is_in_hidden_group: bool,
+    /// The first row of the open `tfoot`.
+    footer_start: Option<u32>,
+    footer: Option<RangeInclusive<u32>>,
 }
 
 /// Whether a text is a web page, or a part of one with a table.
@@ -46,7 +52,16 @@ pub(crate) fn is_page(text: &[u8]) -> bool {
     let head = &text[..text.len().min(HEAD_BYTES)];
     let is_xml = text.starts_with(b"<?xml") && (find(head, "<workbook").is_some() || find(head, "<html").is_none());
     let is_marked = || find(head, "<!doctype html").or(find(head, "<html")).or_else(|| find(text, "<table")).is_some();
-    text.starts_with(b"<") && !is_xml && is_marked()
+    starts_with_markup(head) && !is_xml && is_marked()
+}
+
+/// The header of CSV may start with `<` too, as in `<Name>,Body`.
+fn starts_with_markup(text: &[u8]) -> bool {
+    let Some(tag) = text.strip_prefix(b"<") else { return false };
+    let name = tag.split(|byte| byte.is_ascii_whitespace() || b"/>".contains(byte)).next().unwrap_or_default();
+    let is_element = FIRST_ELEMENTS.split(' ').any(|known| name.eq_ignore_ascii_case(known.as_bytes()));
+    let next = tag.iter().skip_while(|byte| **byte != b'>').nth(1);
+    (is_element || tag.starts_with(b"!") || tag.starts_with(b"?")) && !next.is_some_and(|byte| b",;|".contains(byte))
 }
 
 /// The `charset` of a page that is not in Unicode. Many pages in UTF-8 declare another one by mistake.
@@ -64,7 +79,7 @@ impl Page {
     pub(crate) fn parse(text: &str, mut budget: Budget) -> Result<Self, Error> {
         let mut emitter = DefaultEmitter::default();
         emitter.naively_switch_states(true);
-        let (mut page, mut open, mut is_visible) = (Self { tables: Vec::new() }, Vec::<OpenTable>::new(), true);
+        let (mut page, mut open) = (Self { tables: Vec::new() }, Vec::<OpenTable>::new());
         for Ok(token) in Tokenizer::new_with_emitter(text, emitter) {
             match (token, open.last_mut()) {
                 (Token::StartTag(tag), _) if tag.name.as_slice() == b"table" => {
@@ -77,15 +92,11 @@ impl Page {
                 (Token::EndTag(tag), Some(_)) if tag.name.as_slice() == b"table" => {
                     page.close(&mut open, &mut budget)?
                 }
-                (Token::StartTag(tag), Some(table)) => {
-                    is_visible = !is_one_of(&tag.name, &INVISIBLE);
-                    table.start(&tag, &mut budget)?;
+                (Token::StartTag(tag), Some(table)) => table.start(&tag, &mut budget)?,
+                (Token::EndTag(tag), Some(table)) => table.end(&tag.name),
+                (Token::String(text), Some(OpenTable { cell: Some((_, content)), .. })) => {
+                    content.write(&String::from_utf8_lossy(&text));
                 }
-                (Token::EndTag(tag), Some(table)) => {
-                    is_visible = true;
-                    table.end(&tag.name);
-                }
-                (Token::String(text), Some(table)) if is_visible => table.write(&String::from_utf8_lossy(&text)),
                 _ => {}
             }
         }
@@ -103,8 +114,10 @@ impl Page {
     /// The position of the table with data. A table with one cell is a title or a frame.
     pub(crate) fn only_table(&self) -> Result<usize, Error> {
         let with_data: Vec<_> = (0..self.tables.len()).filter(|index| self.tables[*index].0.len() > 1).collect();
-        if with_data.len() <= 1 {
-            return Ok(with_data.first().copied().unwrap_or(0));
+        match with_data[..] {
+            [] => return Err(Error::invalid("it is a web page whose tables have no data; download it again")),
+            [index] => return Ok(index),
+            _ => {}
         }
         let names = self.names();
         let described = |index: &usize| {
@@ -125,8 +138,9 @@ impl Page {
     /// Ends the innermost table. Its text also belongs to the cell around it.
     fn close(&mut self, open: &mut Vec<OpenTable>, budget: &mut Budget) -> Result<(), Error> {
         let Some(mut table) = open.pop() else { return Ok(()) };
-        table.end_cell();
-        if let Some(outer) = open.last_mut() {
+        table.end_group();
+        table.move_footer_down();
+        if let Some(OpenTable { cell: Some((_, outer)), .. }) = open.last_mut() {
             for text in table.cells.iter().filter_map(|cell| cell.value.as_str()) {
                 budget.spend(0, text.len())?;
                 outer.end_line();
@@ -144,15 +158,18 @@ impl OpenTable {
         match tag.name.as_slice() {
             b"tr" => {
                 self.start_row();
-                let style = attribute(tag, "style").unwrap_or_default().to_lowercase().replace(' ', "");
-                if style.contains("display:none") || attribute(tag, "hidden").is_some() {
+                if self.is_in_hidden_group || is_hidden(tag) {
                     self.layout.hidden_rows.push(self.row..=self.row);
                 }
             }
+            b"td" | b"th" if is_hidden(tag) => self.end_cell(),
             b"td" | b"th" => return self.start_cell(tag, budget),
-            b"br" => self.cell.iter_mut().for_each(|(_, text)| text.push('\n')),
-            name if is_one_of(name, &BLOCKS) => self.end_line(),
-            _ => {}
+            name @ (b"thead" | b"tbody" | b"tfoot") => {
+                self.end_group();
+                self.is_in_hidden_group = is_hidden(tag);
+                self.footer_start = (name == b"tfoot" && self.footer.is_none()).then_some(self.row + 1);
+            }
+            _ => self.cell.iter_mut().for_each(|(_, content)| content.start(tag)),
         }
         Ok(())
     }
@@ -161,12 +178,34 @@ impl OpenTable {
         match name {
             b"td" | b"th" => self.end_cell(),
             b"tr" => self.is_in_row = false,
-            b"thead" | b"tbody" | b"tfoot" => {
-                self.is_in_row = false;
-                self.covered.clear();
-            }
-            _ if is_one_of(name, &BLOCKS) => self.end_line(),
-            _ => {}
+            b"thead" | b"tbody" | b"tfoot" => self.end_group(),
+            _ => self.cell.iter_mut().for_each(|(_, content)| content.end(name)),
+        }
+    }
+
+    fn end_group(&mut self) {
+        self.end_cell();
+        (self.is_in_row, self.is_in_hidden_group) = (false, false);
+        self.covered.clear();
+        if let Some(start) = self.footer_start.take() {
+            self.footer = Some(start..=self.row);
+        }
+    }
+
+    /// A browser shows the footer last, wherever the page has it.
+    fn move_footer_down(&mut self) {
+        let Some(footer) = self.footer.take().filter(|footer| !footer.is_empty()) else { return };
+        let (height, rows_below) = (footer.end() + 1 - footer.start(), self.row - footer.end());
+        let moved = |row: u32| match row {
+            _ if footer.contains(&row) => row + rows_below,
+            _ if row > *footer.end() => row - height,
+            _ => row,
+        };
+        self.cells.iter_mut().for_each(|cell| cell.position.row = moved(cell.position.row));
+        self.cells.sort_by_key(|cell| cell.position);
+        for rows in self.layout.merged.iter_mut().map(|area| &mut area.rows).chain(&mut self.layout.hidden_rows) {
+            let start = moved(*rows.start());
+            *rows = start..=start + (rows.end() - rows.start());
         }
     }
 
@@ -195,33 +234,21 @@ impl OpenTable {
             self.covered[first.column as usize - 1..last.column as usize].fill(last.row);
             self.layout.merged.push(Area { rows: first.row..=last.row, columns: first.column..=last.column });
         }
-        (self.column, self.cell) = (last.column, Some((first, String::new())));
+        (self.column, self.cell) = (last.column, Some((first, Content::default())));
         Ok(())
     }
 
-    /// Adds text to the open cell. As in a browser, a run of white space is one space.
-    fn write(&mut self, added: &str) {
-        let Some((_, text)) = &mut self.cell else { return };
-        for character in added.chars() {
-            if !character.is_ascii_whitespace() {
-                text.push(character);
-            } else if !text.ends_with([' ', '\n']) {
-                text.push(' ');
-            }
-        }
-    }
-
-    fn end_line(&mut self) {
-        if let Some((_, text)) = self.cell.as_mut().filter(|(_, text)| !text.ends_with('\n')) {
-            text.push('\n');
-        }
-    }
-
     fn end_cell(&mut self) {
-        if let Some((position, text)) = take(&mut self.cell).filter(|(_, text)| !text.trim().is_empty()) {
-            self.cells.push(Cell::new(position, text.trim().replace(" \n", "\n").replace('\u{a0}', " ").into()));
+        if let Some((position, content)) = self.cell.take() {
+            self.cells.extend(content.into_text().map(|text| Cell::new(position, text.into())));
         }
     }
+}
+
+/// Whether its own attributes hide an element. Style sheets are not read.
+fn is_hidden(tag: &StartTag<()>) -> bool {
+    let style = attribute(tag, "style").unwrap_or_default().to_lowercase().replace(' ', "");
+    style.contains("display:none") || attribute(tag, "hidden").is_some()
 }
 
 fn attribute(tag: &StartTag<()>, name: &str) -> Option<String> {

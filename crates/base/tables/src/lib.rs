@@ -84,10 +84,18 @@ pub fn read(bytes: &[u8], options: &Options) -> Result<Table, Error> {
 /// # Errors
 /// If the file is damaged or too large.
 pub fn sheet_names(bytes: &[u8]) -> Result<Vec<String>, Error> {
+    sheet_names_with(bytes, &Options::default())
+}
+
+/// Like [`sheet_names`], but obeys `options`.
+///
+/// # Errors
+/// If the file is damaged or too large.
+pub fn sheet_names_with(bytes: &[u8], options: &Options) -> Result<Vec<String>, Error> {
     // The names do not depend on the code page of a text.
     let encoding = Encoding::assume(bytes).ok().map(Encoding::name);
     contained(|| {
-        Ok(match Source::open(bytes, &Options { encoding, ..Options::default() })? {
+        Ok(match Source::open(bytes, &Options { encoding, ..options.clone() })? {
             Source::Workbook(book) => book.names(),
             Source::Html(page, _) => page.names(),
             Source::Csv(_) => vec![CSV_SHEET.to_owned()],
@@ -122,24 +130,25 @@ impl<'a> Source<'a> {
         if is_page {
             return Ok(Self::Html(Page::parse(&text, budget)?, encoding));
         }
-        Csv::parse(&text, encoding, options).map(Self::Csv)
+        let csv = Csv::parse(&text, encoding, options)?;
+        if options.refuse_messages && csv.is_message(&text) {
+            return Err(Error::invalid("it is neither a workbook nor text with columns; if it is CSV, name it .csv"));
+        }
+        Ok(Self::Csv(csv))
     }
 }
 
 fn read_csv(csv: Csv, mut grid: Grid<'_>, options: &Options) -> Result<Table, Error> {
-    let Csv { mut rows, separator, encoding, .. } = csv;
+    let Csv { mut rows, separator, encoding, warnings, .. } = csv;
     if !options.keep_apostrophes {
         csv::remove_apostrophes(&mut rows);
     }
-    let table = Table { encoding: Some(encoding.name()), separator: Some(separator.into()), ..Table::default() };
+    let table =
+        Table { encoding: Some(encoding.name()), separator: Some(separator.into()), warnings, ..Table::default() };
     if !options.as_sheet {
         return header::split(Table { rows, ..table }, options.has_header(), options.first_row, options);
     }
     require_sheet(&[CSV_SHEET.to_owned()], options.sheet.as_deref().unwrap_or(CSV_SHEET))?;
-    if options.range.is_none() && options.has_header() {
-        // In a grid, all rows have one width, which would hide a row with too many values.
-        header::trim(&mut rows, Format::Csv, options.first_row, options)?;
-    }
     grid.add_lines(rows)?;
     grid.into_table(Table { sheet: Some(CSV_SHEET.to_owned()), ..table })
 }

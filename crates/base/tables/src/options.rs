@@ -28,8 +28,11 @@ pub struct Options {
     pub skip_hidden_rows: bool,
     /// Whether text in CSV keeps the apostrophe that stops it from running as a formula.
     pub keep_apostrophes: bool,
-    /// Whether to read CSV as a sheet: empty cells are `null`, and `sheet` and `range` apply.
+    /// Whether to read CSV as a sheet: empty cells are `null`, and `sheet` and `range` apply, and a long row adds columns.
     pub as_sheet: bool,
+    /// Whether to refuse text that looks like a message, for a file whose name does not promise CSV. A failed download
+    /// would otherwise pass for a table.
+    pub refuse_messages: bool,
     /// Whether to return rows with more values than the header has names, for a caller that reports each bad row.
     /// By default, the first such row is an error.
     pub keep_long_rows: bool,

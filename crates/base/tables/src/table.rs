@@ -2,6 +2,8 @@
 
 use serde_json::Value;
 
+use crate::Error;
+
 /// The rows of a file that are not blank, and the names of their columns.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Table {
@@ -19,6 +21,8 @@ pub struct Table {
     pub sheet: Option<String>,
     /// The line or row of the header, from 1.
     pub header_row: Option<usize>,
+    /// Doubts that are too weak to refuse the file. Show them to the user with [`Error::explain`].
+    pub warnings: Vec<Error>,
 }
 
 /// A kind of file.

@@ -39,6 +39,9 @@ fn separators_in_names_and_values_do_not_mislead() {
         ("[Order ID],\"Net\nsum\"\n5\" pipe,2\n", json!([["[Order ID]", "Net\nsum"], ["5\" pipe", "2"]])),
         ("<TICKER>,<DATE>\nA,1\n", json!([["<TICKER>", "<DATE>"], ["A", "1"]])),
         ("\"invoice\"\r\n\"A,1\"\r\n", json!([["invoice"], ["A,1"]])),
+        ("# Order,Tags,Qty\n1,a;b,2\n", json!([["# Order", "Tags", "Qty"], ["1", "a;b", "2"]])),
+        ("~/a\n~/b\n", json!([["~/a"], ["~/b"]])),
+        ("DOE^JOHN,1\nROE^JANE,2\n", json!([["DOE^JOHN", "1"], ["ROE^JANE", "2"]])),
         ("to\na;b\nc\nd~e\n", json!([["to"], ["a;b"], ["c"], ["d~e"]])),
     ];
     for (text, expected) in files {
@@ -69,9 +72,8 @@ fn missing_quote_does_not_swallow_rows() {
 #[test]
 fn long_rows_are_refused_or_left_to_the_caller() {
     let text = "a,b\n1,2,3\n4\n5,6,\n";
-    for as_sheet in [false, true] {
-        refusal(text, &Options { as_sheet, ..detected() }, "row 2 has 3 values");
-    }
+    refusal(text, &detected(), "row 2 has 3 values");
+    assert_eq!(rows(text, &Options { as_sheet: true, ..detected() })[0], json!(["a", "b", "column3"]));
     let options = Options { keep_long_rows: true, ..detected() };
     assert_eq!(rows(text, &options), json!([["a", "b"], ["1", "2", "3"], ["4"], ["5", "6"]]));
 }
@@ -89,4 +91,44 @@ fn other_formats_and_too_many_cells_are_refused() {
     refusal("ID;PWXL;N;E\r\nP;PGeneral\r\n", &detected(), "a SYLK file");
     refusal(b"\x89PNG\r\n\x1a\n\0\0", &detected(), "not a text file");
     refusal(",".repeat(10), &Options { cells_max: Some(10), ..without_header() }, "more than 10 cells");
+}
+
+#[test]
+fn list_without_header_is_not_split_at_rare_separators() {
+    assert_eq!(rows("DOE^JOHN\nROE^JANE\n", &without_header()), json!([["DOE^JOHN"], ["ROE^JANE"]]));
+}
+
+#[test]
+fn skipped_rows_still_show_the_separator() {
+    let options = Options { first_row: Some(3), ..without_header() };
+    assert_eq!(rows("Name,Tags,Qty\nAnn,x,1\nBob,a;b,2\n", &options), json!([["Bob", "a;b", "2"]]));
+    assert_eq!(rows("Name;Qty\nAnn;1\nTotal, net\n", &options), json!([["Total, net"]]));
+}
+
+#[test]
+fn quote_after_a_space_is_text_unless_it_encloses_a_value() {
+    let text = "id, size\n1, 5\"\n2, \"\n3, \"\n4, \"Big\" Joe\n5, \"a\nb\"\n";
+    let expected = json!([["id", "size"], ["1", "5\""], ["2", "\""], ["3", "\""], ["4", "\"Big\" Joe"], ["5", "a\nb"]]);
+    assert_eq!(rows(text, &detected()), expected);
+    assert!(read(text.as_bytes(), &detected()).unwrap().warnings[0].to_string().contains("quote in row 3"));
+}
+
+#[test]
+fn only_the_apostrophes_of_the_writer_are_removed() {
+    let text = "'=A1,''=A1,'+1-555-0100,'-5,'+49 30 1,'007,'s-Hertogenbosch,'--\n";
+    let expected = json!([["=A1", "'=A1", "+1-555-0100", "'-5", "'+49 30 1", "'007", "'s-Hertogenbosch", "'--"]]);
+    assert_eq!(rows(text, &without_header()), expected);
+}
+
+#[test]
+fn messages_are_refused_on_request() {
+    let options = Options { refuse_messages: true, ..detected() };
+    for text in
+        ["", "Error 403, access denied\n", "Sorry, no.\nPlease, log in.\n", r#"[{"error":"denied","code":403}]"#]
+    {
+        refusal(text, &options, "neither a workbook nor text with columns");
+    }
+    for text in ["a\tb\n", "a;b\n1;2\n", "[a],[b],[c]\n"] {
+        assert_eq!(rows(text, &options), rows(text, &detected()));
+    }
 }

@@ -19,6 +19,7 @@ fn western_text_needs_no_label() {
         "Søren;Næss;Åsa;Hämäläinen",
         "Þórður;Guðrún",
         "£5;¥100;10 €;20 °C;5 m²;±3 µm;§ 5;©2024;5×3",
+        "DatumÄnderung;PLZÄnderung;añoFiscal;fechaÚltima;£GBP;©Acme;kg/m²h;RohrØ20",
         "“Hi” – it’s Acme®",
     ];
     // Each word also stands alone, because the statistics err most on short text.

@@ -13,7 +13,8 @@ fn title_is_refused_until_the_first_row_is_set() {
         ("Invoice list,,Printed:,2025-03-01\nNo,Customer,Note,City\n1,Ada,x,Rome\n", 2),
         ("Account;DE123;Currency;EUR\nDay;Text;Sum;Balance\n01.03.2025;Rent;-5,00;1,00\n", 2),
         ("Account;DE123;Currency;EUR\nName;Text;Sum;Note\nAda;Rent;-5,00;x\n", 2),
-        ("Account;Main\nOwner;Ada\nDay;Sum\n01.03.2025;5\n", 3),
+        ("Name,Q1,,Q2,\n,net,gross,net,gross\nAda,1,2,3,4\n", 2),
+        ("# by A, B, C\nid,name\nx,Ada\n", 2),
         ("Name,Q1,Q1,Q2,Q2\n,net,gross,net,gross\nAda,1,2,3,4\n", 2),
         ("# exported today, by Ada\nid,sum\n1,2\n", 2),
         ("# exported today\ninvoice\nA1\n", 2),
@@ -34,6 +35,14 @@ fn unusual_header_is_not_taken_for_a_title() {
         "#id,name,note\n1,Ada\n",
         "# of items,name,note\n1,Ada\n",
         "# of items\n5\n",
+        "# of items,name,note\nmany,Bob\nfew,Al\n",
+        "# Ticket,Owner,Status,\nINC-1,Ann,open\nINC-2,Bob,closed\n",
+        "Customer,Invoice,PO\nAcme,INV-1,PO-7\nBeta,1002,4500\n",
+        "Product,2023,2024\nWidget,new,new\nBolt,5,6\n",
+        "Product,2025-01,2025-02\nWidget,new,open\nBolt,5,6\n",
+        "Item,Size,Qty 2024\nShirt,XL,none yet\nShoe,42,3\n",
+        ",name,zip\nr1,Ann,SW1A 1AA\nr2,Bob,10115\n",
+        "Name,Team,Team\nAnn,A,B\n\nBob,C,D\nCy,E,F\n",
         "name,2024,2025\nAda,1,2\nBo,3,4\n",
         ",name,city\nx,Ada,Rome\ny,Bo,Oslo\n",
         "name,city\n\nAda,Rome\nBo,Oslo\n",
@@ -62,4 +71,21 @@ fn each_caller_spells_the_setting_in_its_own_way() {
         error.explain(|_| Some("--first-row")).ends_with("title; set `--first-row` to the number of the header row")
     );
     assert_eq!(error.explain(|_| None), error.to_string());
+}
+
+#[test]
+fn weak_doubt_is_a_warning_until_the_first_row_is_set() {
+    let files = [
+        ("Order,Qty,Price\nA1,pending,on request\nA2,5,3.5\n", 2),
+        ("Account;Main\nOwner;Ada\nDay;Sum\n01.03.2025;5\n", 3),
+        ("# exported today, by Ada\nname,city\nAda,Rome\n", 2),
+    ];
+    for (text, rival) in files {
+        let table = read(text.as_bytes(), &detected()).unwrap();
+        let warnings: Vec<_> = table.warnings.iter().map(|one| (one.to_string(), one.setting())).collect();
+        let expected = format!("row {rival} looks like a header, so row 1 may be a title");
+        assert_eq!((table.header_row, warnings), (Some(1), vec![(expected, Some(Setting::FirstRow))]));
+        assert_eq!(read(text.as_bytes(), &Options { first_row: Some(1), ..detected() }).unwrap().warnings, []);
+    }
+    assert_eq!(read(b"Name,Ratio,Price\nAnn,#DIV/0!,#REF!\nBob,1.5,5\n", &detected()).unwrap().warnings, []);
 }

@@ -22,10 +22,10 @@ fn spans_move_the_following_cells() {
 
 #[test]
 fn declared_code_page_and_utf16_are_obeyed() {
-    let page = b"<html><meta content='text/html; charset=windows-1250'><table><td>\xa3\xf3d\x9f</table>";
-    assert_eq!(rows(page, &without_header()), json!([["Łódź"]]));
-    let page: Vec<_> = "\u{feff}<table><td>Łódź</table>".encode_utf16().flat_map(u16::to_le_bytes).collect();
-    assert_eq!(rows(page, &without_header()), json!([["Łódź"]]));
+    let page = b"<html><meta content='text/html; charset=windows-1250'><table><td>\xa3\xf3d\x9f<td>1</table>";
+    assert_eq!(rows(page, &without_header()), json!([["Łódź", "1"]]));
+    let page: Vec<_> = "\u{feff}<table><td>Łódź<td>1</table>".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    assert_eq!(rows(page, &without_header()), json!([["Łódź", "1"]]));
 }
 
 #[test]
@@ -41,8 +41,33 @@ fn one_of_several_tables_must_be_chosen() {
 #[test]
 fn login_pages_and_cut_or_huge_tables_are_refused() {
     refusal("<!DOCTYPE html><p>Please log in", &detected(), "without a table");
+    refusal("<html><table><tr><td>503 Service unavailable</table>", &detected(), "no data");
     refusal("<table><tr><td>a<td>b<tr><td>1", &detected(), "middle of a table");
     refusal("<table><td colspan=20000>a</table>", &detected(), "16384 columns");
     let page = format!("<table><td colspan=900 rowspan=900>a{}<td>b</table>", "<tr>".repeat(900));
     refusal(page, &Options { fill_merged: true, cells_max: Some(5000), ..detected() }, "more than 5000 cells");
+}
+
+#[test]
+fn hidden_text_and_other_options_are_left_out() {
+    let page = "<table><tr><td><span style='display: none'><span>2025</span>0101</span>1 Jan<td hidden>id
+        <td><select><option>open<option selected>paid<option>late</select><td><select><option>a<option>b</select>
+        <td><input type=hidden value=7><img hidden><input value=5></table>";
+    assert_eq!(rows(page, &without_header()), json!([["1 Jan", "paid", "a", "5"]]));
+}
+
+#[test]
+fn footer_comes_last() {
+    let page =
+        "<table><thead><tr><th>a<th>b<tfoot><tr><td colspan=2>Sum<tbody><tr hidden><td>x<td>1<tr><td>y<td>2</table>";
+    let options = Options { fill_merged: true, skip_hidden_rows: true, ..detected() };
+    assert_eq!(rows(page, &options), json!([["a", "b"], ["y", "2"], ["Sum", "Sum"]]));
+}
+
+#[test]
+fn markup_in_csv_is_text() {
+    for name in ["<Name>", "<Title>", "<5 years"] {
+        let text = format!("{name},Body\nA,<table><td>x<td>y</table>\n");
+        assert_eq!(rows(text, &detected()), json!([[name, "Body"], ["A", "<table><td>x<td>y</table>"]]));
+    }
 }

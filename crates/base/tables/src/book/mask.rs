@@ -1,9 +1,29 @@
 //! Number formats that show a number as a code, such as `00000`, `000-0000` and `"INV-"0000`.
 
+use std::cmp::Ordering;
+
 use crate::value::INTEGER_MAX;
 
-/// A format that consists of digits and text, and whose first digit is a zero.
-pub(super) struct Mask(Vec<Place>);
+/// A number format: its sections, which `;` separates.
+pub(super) struct Mask(Vec<Section>);
+
+/// How a format shows a number.
+pub(super) enum Shown {
+    /// Without leading zeros.
+    Number,
+    Code(String),
+    /// With leading zeros, but as a fraction or in another way that is no code.
+    Other,
+}
+
+#[derive(Default)]
+struct Section {
+    /// A comparison such as `<=99999`.
+    condition: Option<String>,
+    places: Vec<Place>,
+    /// The number of places before the first symbol that is neither a digit nor text.
+    plain_places: Option<usize>,
+}
 
 #[derive(Clone, Copy, PartialEq)]
 enum Place {
@@ -15,34 +35,74 @@ enum Place {
 }
 
 impl Mask {
-    /// The mask for positive numbers in a format, if it is one.
-    pub(super) fn parse(code: &str) -> Option<Self> {
-        let (mut places, mut characters) = (Vec::new(), code.chars());
+    pub(super) fn parse(code: &str) -> Self {
+        let (mut sections, mut section, mut characters) = (Vec::new(), Section::default(), code.chars());
         while let Some(character) = characters.next() {
+            let places = &mut section.places;
             match character {
-                ';' => break,
+                ';' => sections.push(std::mem::take(&mut section)),
                 '0' => places.push(Place::Zero),
                 '#' => places.push(Place::Optional),
-                '\\' => places.push(Place::Text(characters.next()?)),
+                '\\' => places.extend(characters.next().map(Place::Text)),
                 '"' => places.extend(characters.by_ref().take_while(|one| *one != '"').map(Place::Text)),
-                '-' | ' ' | '(' | ')' | '+' => places.push(Place::Text(character)),
-                // It leaves room for the next character.
-                '_' => _ = characters.next(),
-                _ => return None,
+                '-' | ' ' | '(' | ')' | '+' | ':' => places.push(Place::Text(character)),
+                // They leave room for the next character, or fill the cell with it.
+                '_' | '*' => _ = characters.next(),
+                '[' => section.add_bracket(characters.by_ref().take_while(|one| *one != ']').collect()),
+                _ => _ = section.plain_places.get_or_insert(places.len()),
             }
         }
-        let mut digits = places.iter().filter(|place| place.is_digit());
-        (digits.next() == Some(&Place::Zero) && digits.next().is_some()).then_some(Self(places))
+        sections.push(section);
+        Self(sections)
     }
 
-    /// The text for `number`. A negative number or a fraction is no code, and would lose a part of its value.
-    pub(super) fn apply(&self, number: f64) -> Option<String> {
-        if number.fract() != 0.0 || !(0.0..=INTEGER_MAX as f64).contains(&number) {
+    /// A negative number or a fraction is no code, and would lose a part of its value.
+    pub(super) fn apply(&self, number: f64) -> Shown {
+        let is_whole = number.fract() == 0.0 && (0.0..=INTEGER_MAX as f64).contains(&number);
+        match self.0.iter().find(|section| section.is_for(number)) {
+            Some(section) if is_whole && section.has_leading_zeros() => {
+                section.code(number).map_or(Shown::Other, Shown::Code)
+            }
+            _ => Shown::Number,
+        }
+    }
+}
+
+impl Section {
+    /// Adds a condition, or a currency with a language. Colors change no text.
+    fn add_bracket(&mut self, content: String) {
+        if let Some(currency) = content.strip_prefix('$') {
+            self.places.extend(currency.chars().take_while(|one| *one != '-').map(Place::Text));
+        } else if content.starts_with(['<', '=', '>']) {
+            self.condition = Some(content);
+        }
+    }
+
+    fn is_for(&self, number: f64) -> bool {
+        let Some(condition) = &self.condition else { return true };
+        let limit = condition.trim_start_matches(['<', '=', '>']).trim().parse().ok();
+        limit.is_some_and(|limit: f64| {
+            condition.contains(match number.total_cmp(&limit) {
+                Ordering::Less => '<',
+                Ordering::Equal => '=',
+                Ordering::Greater => '>',
+            })
+        })
+    }
+
+    fn has_leading_zeros(&self) -> bool {
+        let plain = &self.places[..self.plain_places.unwrap_or(self.places.len())];
+        let mut digits = plain.iter().filter(|place| place.is_digit());
+        digits.next() == Some(&Place::Zero) && digits.next().is_some()
+    }
+
+    fn code(&self, number: f64) -> Option<String> {
+        if self.plain_places.is_some() {
             return None;
         }
         let (mut digits, mut reversed) = ((number as u64).to_string(), Vec::new());
-        let first = self.0.iter().position(|place| place.is_digit())?;
-        for (index, place) in self.0.iter().enumerate().rev() {
+        let first = self.places.iter().position(|place| place.is_digit())?;
+        for (index, place) in self.places.iter().enumerate().rev() {
             match place {
                 Place::Zero => reversed.push(digits.pop().unwrap_or('0')),
                 Place::Optional => reversed.extend(digits.pop()),

@@ -1,12 +1,17 @@
 //! Finds the separator of a CSV file, and the spaces around it.
 
+use std::collections::VecDeque;
+
 use super::fields::{End, Fields, Padding};
+use crate::header::comments;
 use crate::{Error, Options};
 
 /// In the order of preference. Commas are the last common one, because they also occur in numbers.
 const SEPARATORS: [u8; 8] = *b"\t;|,\x1f\x01^~";
 /// How many of [`SEPARATORS`] are common. The others count only if every line has equally many of them.
 const COMMON_SEPARATORS: usize = 4;
+/// Separators that also occur in paths and names. Only a header shows that they separate values.
+const PRINTABLE_RARE: [u8; 2] = *b"^~";
 /// How many rows determine the separator.
 const SAMPLE_ROWS: usize = 50;
 
@@ -38,13 +43,19 @@ pub(super) fn without_declaration(text: &str) -> (Option<u8>, &str) {
 
 /// The separator that gives the most rows of one width. A file with one column gets a comma.
 pub(super) fn detect_separator(text: &str, options: &Options) -> u8 {
-    let rows = sample(text, options.first_row.unwrap_or(1));
+    let rows = sample(text, options);
+    // The first name is missing in a list of paths such as `~/a`.
+    let has_plain_header = options.has_header()
+        && rows.front().is_some_and(|head| head[..COMMON_SEPARATORS] == [0; COMMON_SEPARATORS])
+        && !text.bytes().next().is_some_and(|first| PRINTABLE_RARE.contains(&first));
     let score = |index: usize| {
         let counts: Vec<_> = rows.iter().map(|row| row[index]).collect();
         let equal = |count: &usize| counts.iter().filter(|other| *other == count).count();
         let score = counts.iter().filter(|count| **count > 0).map(equal).max()?;
         let is_text = match index {
-            COMMON_SEPARATORS.. => score < counts.len().max(2),
+            COMMON_SEPARATORS.. => {
+                score < counts.len().max(2) || PRINTABLE_RARE.contains(&SEPARATORS[index]) && !has_plain_header
+            }
             _ => SEPARATORS[index] != b',' && options.has_header() && is_occasional(&counts),
         };
         (!is_text).then_some(score)
@@ -75,9 +86,10 @@ pub(super) fn detect_padding(text: &str, separator: u8) -> Padding {
     }
 }
 
-/// The first rows from the line `first_row`. Empty lines and the comments at the top do not count.
-fn sample(text: &str, first_row: usize) -> Vec<Counts> {
-    let (mut rows, mut comments) = (Vec::new(), Vec::new());
+/// The first rows of the table. Without a header, the caller may skip a part of the table, so earlier rows count too.
+fn sample(text: &str, options: &Options) -> VecDeque<Counts> {
+    let first_row = options.first_row.unwrap_or_else(|| options.area().map_or(1, |area| *area.rows.start() as usize));
+    let (mut rows, mut wanted, mut is_top, has_header) = (VecDeque::new(), 0, true, options.has_header());
     let (mut counts, mut start, mut line) = (Counts::default(), None, 1);
     for field in Fields::new(text, &SEPARATORS, Padding::After) {
         let (first, number) = *start.get_or_insert((field.raw, line));
@@ -86,16 +98,24 @@ fn sample(text: &str, first_row: usize) -> Vec<Counts> {
             counts[index] += 1;
             continue;
         }
-        if number >= first_row && (!first.is_empty() || counts != Counts::default()) {
-            let is_comment = rows.is_empty() && first.starts_with("# ") && comments.len() < SAMPLE_ROWS;
-            if is_comment { comments.push(counts) } else { rows.push(counts) }
+        let has_separators = counts != Counts::default();
+        if (number >= first_row || !has_header) && (!first.is_empty() || has_separators) {
+            // Of the marked lines at the top, only the last one can be the header.
+            is_top &= comments::is_marked(first);
+            if is_top || rows.len() == SAMPLE_ROWS {
+                rows.pop_front();
+            }
+            if !is_top || has_separators {
+                rows.push_back(counts);
+            }
+            wanted += usize::from(!is_top && number >= first_row);
         }
-        if rows.len() == SAMPLE_ROWS {
+        if wanted == SAMPLE_ROWS || rows.len() == SAMPLE_ROWS && first_row <= 1 {
             break;
         }
         (counts, start, line) = (Counts::default(), None, line + 1);
     }
-    if rows.is_empty() { comments } else { rows }
+    rows
 }
 
 /// Whether a character occurs in a few scattered values of one column, and not in its header.

@@ -24,6 +24,8 @@ pub(super) struct Field<'a> {
     /// Its text, with quotes and padding.
     pub(super) raw: &'a str,
     pub(super) end: End,
+    /// Whether it starts with a space and a quote that encloses nothing.
+    pub(super) has_stray_quote: bool,
     /// The text between its quotes, if it starts with one.
     quoted: Option<&'a str>,
     /// The rest, without padding. `None` if the quote is not closed.
@@ -62,6 +64,16 @@ impl<'a> Fields<'a> {
     pub(super) fn new(text: &'a str, separators: &'a [u8], padding: Padding) -> Self {
         Self { rest: Some(text), separators, padding, follows_separator: false }
     }
+
+    /// Whether a quote after a space, which RFC 4180 takes for text, encloses a value. `inner` follows it. The value must
+    /// fill its field, and its later lines must not look like rows.
+    fn encloses(&self, inner: &str) -> bool {
+        let Some(at) = closing_quote(inner) else { return false };
+        let is_separator = |byte: u8| self.separators.contains(&byte);
+        let mut later_lines = inner[..at].bytes().skip_while(|byte| !b"\n\r".contains(byte));
+        let next = inner[at + 1..].bytes().find(|byte| *byte != b' ');
+        next.is_none_or(|byte| is_separator(byte) || b"\n\r".contains(&byte)) && !later_lines.any(is_separator)
+    }
 }
 
 impl<'a> Iterator for Fields<'a> {
@@ -71,10 +83,20 @@ impl<'a> Iterator for Fields<'a> {
         let text = self.rest.take()?;
         let is_padded = self.padding == Padding::Around || self.padding == Padding::After && self.follows_separator;
         let start = if is_padded { text.trim_start_matches(' ') } else { text };
-        let (quoted, tail) = match start.strip_prefix('"').map(|inner| (inner, closing_quote(inner))) {
+        let inner = start.strip_prefix('"');
+        let is_text = start.len() < text.len() && inner.is_some_and(|inner| !self.encloses(inner));
+        let (quoted, tail) = match inner.filter(|_| !is_text).map(|inner| (inner, closing_quote(inner))) {
             None => (None, start),
             Some((inner, Some(at))) => (Some(&inner[..at]), &inner[at + 1..]),
-            Some((inner, None)) => return Some(Field { raw: text, end: End::File, quoted: Some(inner), bare: None }),
+            Some((inner, None)) => {
+                return Some(Field {
+                    raw: text,
+                    end: End::File,
+                    has_stray_quote: false,
+                    quoted: Some(inner),
+                    bare: None,
+                });
+            }
         };
         let is_end = |byte: u8| byte == b'\n' || byte == b'\r' || self.separators.contains(&byte);
         let (bare, rest) = tail.split_at(tail.bytes().position(is_end).unwrap_or(tail.len()));
@@ -88,7 +110,8 @@ impl<'a> Iterator for Fields<'a> {
         self.rest = rest.get(if end == End::Line("\r\n") { 2 } else { 1 }..);
         self.follows_separator = matches!(end, End::Separator(_));
         let bare = if self.padding == Padding::Around { bare.trim_end_matches(' ') } else { bare };
-        Some(Field { raw: &text[..text.len() - rest.len()], end, quoted, bare: Some(bare) })
+        let has_stray_quote = is_text && bare.matches('"').count() % 2 == 1;
+        Some(Field { raw: &text[..text.len() - rest.len()], end, has_stray_quote, quoted, bare: Some(bare) })
     }
 }
 

@@ -1,12 +1,15 @@
-//! Recognizes a first row that is not the header: a comment, a title, or the upper one of two header rows.
+//! Recognizes a first row that is not the header: a title, or the upper one of two header rows.
 //!
-//! The best sign of a header is a word above a column of numbers or dates. If a later row has this sign, the first row
-//! is in doubt. A table that has only text gives fewer signs, so a title as wide as such a table may go unnoticed.
+//! A later row is a *rival* if it has only words, and these stand above numbers or dates. An ordinary record such as
+//! `A1,pending,on request` is a rival too, so a rival alone is a weak doubt. The doubt is strong only if the first row
+//! itself is unlike a header. Thus the records of a day do not decide whether a table with a usual header is read.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use serde_json::Value;
 
+use super::cells::{has_only_names, is_data, is_name, text};
+use super::comments;
 use crate::table::is_blank;
 use crate::{Row, cell_text};
 
@@ -14,55 +17,78 @@ use crate::{Row, cell_text};
 const CANDIDATES_MAX: usize = 20;
 /// How many rows below a candidate show the types of its columns.
 const SAMPLE_ROWS: usize = 50;
-/// Words that stand for a missing number.
-const PLACEHOLDERS: [&str; 10] = ["n/a", "#n/a", "na", "nan", "null", "nil", "none", "unknown", "tbd", "k.a."];
+/// The fewest digits in a date or in the number of an account.
+const FACT_DIGITS_MIN: usize = 3;
 
-/// How many of the first rows are comments. A header may start with `#` too, as in `#,name` or `# of items,name`.
-pub(super) fn comments(rows: &[Row]) -> usize {
-    let count = rows.iter().take_while(|row| first_text(row).starts_with('#')).count();
-    let Some(next) = rows.get(count).filter(|next| next.cells.len() > 1) else { return 0 };
-    let is_comment = |row: &&Row| {
-        row.used() == 1 && next.filled() > 1
-            || first_text(row).starts_with("# ") && row.cells.len() != next.cells.len() && has_only_names(next)
-    };
-    rows[..count].iter().take_while(is_comment).count()
+/// A reason to doubt that the first row is the header.
+pub(super) enum Doubt {
+    /// The table is refused.
+    Strong(String),
+    /// The table is read with a warning.
+    Weak(String),
 }
 
-/// The reason to doubt that the first row is the header. With `is_filled`, a merged title is repeated in its row.
-pub(super) fn doubt(rows: &[Row], is_filled: bool) -> Option<String> {
+/// A row of words with no record above it.
+struct Candidate<'a> {
+    row: &'a Row,
+    /// The columns in which it has a word above numbers or dates.
+    named: Vec<usize>,
+    /// Whether there is a blank row above it, and none below.
+    is_set_apart: bool,
+}
+
+/// With `is_filled`, a merged title is repeated in its row.
+pub(super) fn doubt(rows: &[Row], is_filled: bool) -> Option<Doubt> {
     let (head, others) = rows.split_first()?;
     let (number, filled) = (head.number, if is_filled && distinct(head) == 1 { 1 } else { head.filled() });
     if let Some(wide) = others.iter().take(CANDIDATES_MAX).find(|row| row.filled() >= 2 * filled) {
         let (other, count) = (wide.number, wide.filled());
-        return Some(format!(
-            "row {number} names {filled} of the {count} columns of row {other}, so it may be a title"
-        ));
+        let cause = format!("row {number} names {filled} of the {count} columns of row {other}, so it may be a title");
+        return Some(Doubt::Strong(cause));
     }
-    let may_be_comment = first_text(head).starts_with("# ") && head.used() == 1;
-    let is_rival = |index: &usize| is_header(rows, *index) || may_be_comment && rows[*index].cells.iter().any(is_name);
-    let other = rows[(1..rows.len()).take(CANDIDATES_MAX).find(is_rival)?].number;
-    Some(format!("row {other} looks like a header, so row {number} may be a title"))
+    let candidates: Vec<_> = (1..rows.len()).take(CANDIDATES_MAX).filter_map(|at| Candidate::at(rows, at)).collect();
+    let cause =
+        |one: &Candidate<'_>| format!("row {} looks like a header, so row {number} may be a title", one.row.number);
+    let is_suspect = |one: &&Candidate<'_>| one.is_rival() || comments::is_sentence(head, one.row);
+    let strong = candidates.iter().find(|one| one.outranks(head)).map(cause).map(Doubt::Strong);
+    strong.or_else(|| candidates.iter().find(is_suspect).map(cause).map(Doubt::Weak))
 }
 
-/// Whether the row at `index` is as likely to be the header as the first row.
-fn is_header(rows: &[Row], index: usize) -> bool {
-    let (head, previous, row) = (&rows[0], &rows[index - 1], &rows[index]);
-    let below = &rows[index + 1..rows.len().min(index + 1 + SAMPLE_ROWS)];
-    if below.is_empty() || row.filled() < 2 || !has_only_names(row) || row.cells == head.cells {
-        return false;
+impl<'a> Candidate<'a> {
+    fn at(rows: &'a [Row], index: usize) -> Option<Self> {
+        let (previous, row) = (&rows[index - 1], &rows[index]);
+        let below = &rows[index + 1..rows.len().min(index + 1 + SAMPLE_ROWS)];
+        if below.is_empty() || !has_only_names(row) || row.cells == rows[0].cells {
+            return None;
+        }
+        let named: Vec<_> = (0..row.cells.len()).filter(|column| names_data(row, below, *column)).collect();
+        let has_record = |column: &usize| rows[1].cells.get(*column).is_some_and(is_data);
+        let has_one_line = previous.cells.iter().all(|cell| !text(cell).contains(['\n', '\r']));
+        let is_set_apart = has_one_line && row.number > previous.number + 1 && below[0].number == row.number + 1;
+        (named.is_empty() || !named.iter().all(has_record)).then_some(Self { row, named, is_set_apart })
     }
-    let named: Vec<_> = (0..row.cells.len()).filter(|column| names_data(row, below, *column)).collect();
-    // The table has started above this row.
-    if index > 1 && !named.is_empty() && named.iter().all(|column| rows[1].cells.get(*column).is_some_and(is_data)) {
-        return false;
+
+    fn is_rival(&self) -> bool {
+        self.row.filled() > 1 && !self.named.is_empty()
     }
-    let has_one_line = previous.cells.iter().all(|cell| !cell_text(cell).contains(['\n', '\r']));
-    let is_set_apart = has_one_line && row.number > previous.number + 1 && below[0].number == row.number + 1;
-    let is_odd = distinct(head) < row.filled() || head.cells.iter().any(|cell| is_data(cell) || is_label(cell));
-    match named.len() {
-        0 => is_set_apart && is_odd && row.filled() >= head.filled() && distinct(row) == row.filled(),
-        1 => is_set_apart || is_odd || head.cells.iter().any(is_code),
-        _ => is_set_apart || is_odd || named.iter().any(|column| row.cells[*column] != row.cells[named[0]]),
+
+    /// Whether it is more likely to be the header than the first row.
+    fn outranks(&self, head: &Row) -> bool {
+        if comments::is_sentence(head, self.row) {
+            return self.is_rival() || head.used() == 1 || head.used() != self.row.used() && self.row.filled() > 1;
+        }
+        let stands_out = self.is_rival() || self.is_set_apart && self.row.filled() > 1;
+        stands_out && self.row.filled() >= head.filled() && (has_label(head) || has_fact(head)) || self.completes(head)
+    }
+
+    /// Whether it is the lower one of two header rows: it names columns whose upper cell is blank or repeated.
+    fn completes(&self, head: &Row) -> bool {
+        let lacks_name = |column: usize| {
+            column > 0 && head.cells.get(column).is_none_or(|cell| is_blank(cell) || *cell == head.cells[column - 1])
+        };
+        let (upper, lower) = (&head.cells[0], &self.row.cells[0]);
+        let shares_first_name = is_blank(upper) || is_blank(lower) || upper == lower;
+        self.named.iter().filter(|column| lacks_name(**column)).count() >= if shares_first_name { 1 } else { 2 }
     }
 }
 
@@ -74,38 +100,25 @@ fn names_data(row: &Row, below: &[Row], column: usize) -> bool {
     is_name(name) && data > 0 && data * 5 >= cells().count() * 4 && cells().all(|cell| cell != name)
 }
 
-fn has_only_names(row: &Row) -> bool {
-    row.cells.iter().all(|cell| is_blank(cell) || is_name(cell))
+/// Whether a label such as `Printed:` is followed by its value.
+fn has_label(row: &Row) -> bool {
+    let is_label = |cell: &Value| text(cell).trim_end().ends_with(':');
+    row.cells.windows(2).any(|pair| is_label(&pair[0]) && !is_label(&pair[1]) && !is_blank(&pair[1]))
 }
 
-fn is_name(cell: &Value) -> bool {
-    let is_word = |text: &str| {
-        text.contains(char::is_alphabetic) && !PLACEHOLDERS.iter().any(|word| text.trim().eq_ignore_ascii_case(word))
-    };
-    !is_data(cell) && cell.as_str().is_some_and(is_word)
-}
-
-/// Whether it is a number, an amount, a date or a time.
-fn is_data(cell: &Value) -> bool {
-    let Some(text) = cell.as_str() else { return cell.is_number() };
-    let is_timestamp = text.starts_with(|one: char| one.is_ascii_digit()) && text.contains(':');
-    text.contains(|one: char| one.is_ascii_digit()) && (is_timestamp || !text.contains(char::is_alphabetic))
-}
-
-/// Whether it is text such as `Printed:`.
-fn is_label(cell: &Value) -> bool {
-    cell.as_str().is_some_and(|text| text.trim_end().ends_with(':'))
-}
-
-/// Whether it is text such as the number of an account.
-fn is_code(cell: &Value) -> bool {
-    cell.as_str().is_some_and(|text| text.bytes().filter(u8::is_ascii_digit).count() >= 3)
+/// Whether it has a single date or code, such as `DE123`. Years, and series such as `2025-01,2025-02`, name columns.
+fn has_fact(row: &Row) -> bool {
+    let mut uses = HashMap::new();
+    for text in row.cells.iter().map(cell_text) {
+        let digits: String = text.chars().filter(char::is_ascii_digit).collect();
+        let is_year = digits.parse().is_ok_and(|year: u16| (1900..2100).contains(&year));
+        if digits.len() >= FACT_DIGITS_MIN && !is_year {
+            *uses.entry(text.replace(|one: char| one.is_ascii_digit(), "")).or_insert(0) += 1;
+        }
+    }
+    uses.values().any(|count| *count == 1)
 }
 
 fn distinct(row: &Row) -> usize {
     row.cells.iter().filter(|cell| !is_blank(cell)).collect::<HashSet<_>>().len()
-}
-
-fn first_text(row: &Row) -> &str {
-    row.cells.first().and_then(Value::as_str).unwrap_or_default()
 }

@@ -10,6 +10,8 @@ const ALPHABETS: [&str; 7] = ["äöüßé", "åæøäöé", "àâçéèêëîï�
 const JOINERS: &str = "’‘´–—·…\u{a0}\u{ad}®™°×÷•«»";
 /// Other symbols that may precede a word.
 const PREFIXES: &str = "“”„€¿¡µ";
+/// Capitals that may start the second word of a name such as `DatumÄnderung`.
+const INITIALS: &str = "ÁÄÅÆÇÉÍÎÓÖØÚÜ";
 
 /// A character outside of ASCII, and its neighbors.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,11 +33,26 @@ impl Context {
         share_alphabet(&[self.character])
     }
 
+    /// Whether it is a part of a technical name, a unit or an amount. These do not follow the rules of words.
+    fn is_technical(&self) -> bool {
+        let Self { before, character, after } = *self;
+        // Other code pages have consonants in the place of these symbols, so a vowel would follow.
+        let precedes_consonant = after.is_ascii_alphabetic() && !is_vowel(after) && lower(after) != 'y';
+        match character {
+            '£' | '¥' => !is_letter(before) && precedes_consonant,
+            '©' => !is_letter(before) && after.is_ascii_uppercase(),
+            '²' | '³' => before == 'm' && precedes_consonant,
+            'Ø' if after.is_ascii_digit() => before.is_ascii(),
+            _ => INITIALS.contains(character) && before.is_ascii_alphabetic() && after.is_ascii_lowercase(),
+        }
+    }
+
     /// Whether it occurs in no Western word.
     pub(super) fn is_impossible(&self) -> bool {
         let Self { before, character, after } = *self;
         let is_inside = is_letter(before) && is_letter(after);
         match character {
+            _ if self.is_technical() => false,
             'œ' | 'Œ' => is_letter(after) && !"uidsc".contains(lower(after)),
             'š' if is_inside && !is_vowel(before) && !is_vowel(after) && before != 't' => true,
             'ñ' if after.is_ascii_alphabetic() && !is_vowel(after) => true,
@@ -62,6 +79,7 @@ impl Context {
             return true;
         }
         match character {
+            _ if self.is_technical() => false,
             'ð' | 'þ' | 'ý' => !is_icelandic,
             'š' | 'ž' | 'ÿ' => true,
             'ñ' => !is_vowel(before) || !is_vowel(after),

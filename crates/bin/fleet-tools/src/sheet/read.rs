@@ -2,8 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use fleet_tables::book::is_workbook;
-use fleet_tables::{BYTES_MAX, Error, ErrorKind, Format, Options, Table};
+use fleet_tables::{BYTES_MAX, Error, ErrorKind, Options};
 use fleet_tool_server::files::disk::{self, refuse};
 use fleet_tool_server::files::table;
 use fleet_tool_server::{Failure, FailureKind};
@@ -67,7 +66,8 @@ pub(super) struct Read {
 
 pub(super) fn sheets(Sheets { path }: Sheets) -> Result<Value, Failure> {
     isolate(&format!("read `{}`", path.display()), DOCUMENT_TIME_MAX, move || {
-        let names = fleet_tables::sheet_names(&load(&path, &Options::default())?);
+        let options = Options { refuse_messages: !is_named_text(&path), ..Options::default() };
+        let names = fleet_tables::sheet_names_with(&disk::read(&path, BYTES_MAX)?, &options);
         Ok(json!({"sheets": names.map_err(|error| failure(&path, &error))?}))
     })
 }
@@ -78,6 +78,7 @@ pub(super) fn read(arguments: Read) -> Result<Value, Failure> {
 
 fn read_sheet(arguments: Read) -> Result<Value, Failure> {
     let options = Options {
+        refuse_messages: arguments.separator.is_none() && !is_named_text(&arguments.path),
         sheet: arguments.sheet,
         range: arguments.range,
         header: arguments.header,
@@ -95,7 +96,7 @@ fn read_sheet(arguments: Read) -> Result<Value, Failure> {
         as_sheet: true,
         ..Options::default()
     };
-    let bytes = load(&arguments.path, &options)?;
+    let bytes = disk::read(&arguments.path, BYTES_MAX)?;
     let table = fleet_tables::read(&bytes, &options).map_err(|error| failure(&arguments.path, &error))?;
     let (sheet, format) = (json!(table.sheet), json!(table.format.name()));
     let mut result = table::page(table, arguments.offset, arguments.limit, &Value::Null)?;
@@ -103,21 +104,8 @@ fn read_sheet(arguments: Read) -> Result<Value, Failure> {
     Ok(result)
 }
 
-/// The bytes of a file. Any text is valid CSV, so a failed download that has the name of a workbook is refused here.
-fn load(path: &Path, options: &Options) -> Result<Vec<u8>, Failure> {
-    let bytes = disk::read(path, BYTES_MAX)?;
-    let is_named_text = ["csv", "tsv", "txt"].contains(&disk::extension(path).as_str());
-    if is_named_text || is_workbook(&bytes) || options.separator.is_some() {
-        return Ok(bytes);
-    }
-    let lines = Options { header: Some(false), encoding: options.encoding.clone(), ..Options::default() };
-    let is_message = |text: Table| {
-        text.format == Format::Csv && (bytes.starts_with(b"{") || text.rows.iter().all(|row| row.cells.len() < 2))
-    };
-    if fleet_tables::read(&bytes, &lines).is_ok_and(is_message) {
-        return Err(refuse("read", path, "it is neither a workbook nor text with columns; if it is CSV, name it .csv"));
-    }
-    Ok(bytes)
+fn is_named_text(path: &Path) -> bool {
+    ["csv", "tsv", "txt"].contains(&disk::extension(path).as_str())
 }
 
 fn failure(path: &Path, error: &Error) -> Failure {

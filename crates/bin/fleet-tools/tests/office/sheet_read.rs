@@ -24,7 +24,9 @@ fn exports_are_read_whatever_their_extension() {
 fn failed_download_is_not_an_empty_table() {
     let folder = TempDir::new().expect("a folder");
     let mut sheet = client("sheet", folder.path());
-    for text in ["", "Session expired\nLog in again\n", r#"{"error":"denied","status":403}"#] {
+    for text in
+        ["", "Error 403, access denied", "Session expired\nLog in again\n", r#"{"error":"denied","status":403}"#]
+    {
         fs::write(folder.path().join("a.xlsx"), text).expect("it is written");
         for tool in ["read", "sheets"] {
             sheet.fails(tool, json!({"path": "a.xlsx"}), "validation 400", "neither a workbook nor text with columns");

@@ -75,21 +75,21 @@ pub(super) fn read(arguments: ReadCsv) -> Result<Value, Failure> {
 
 pub(super) fn write(arguments: WriteCsv) -> Result<Value, Failure> {
     let (path, count) = (arguments.path.clone(), arguments.rows.len());
-    let mut bytes = if arguments.append && path.exists() { disk::read(&path, BYTES_MAX)? } else { Vec::new() };
-    let added = continuation(&bytes, arguments).map_err(|reason| refuse("write", &path, reason))?;
-    bytes.extend(added);
+    let existing = if arguments.append && path.exists() { disk::read(&path, BYTES_MAX)? } else { Vec::new() };
+    let bytes = continued(&existing, arguments).map_err(|reason| refuse("write", &path, reason))?;
     disk::write(&path, &bytes)?;
     Ok(json!({"path": path, "count": count, "size": bytes.len()}))
 }
 
-/// The bytes to add after `existing`.
-fn continuation(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String> {
+/// The file `existing` with the new rows.
+fn continued(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String> {
     let WriteCsv { rows, columns, header, separator, encoding, excel, formulas, .. } = arguments;
-    let mut csv = parse(existing, encoding.as_deref(), separator).map_err(|error| explain(&error))?;
+    let mut csv = parse(existing, encoding.as_deref(), separator, header).map_err(|error| explain(&error))?;
+    let existing = csv.without_end_mark(existing);
     let mut columns = columns.unwrap_or_else(|| table::keys(&rows));
     let mut lines = Vec::new();
     let mut width = None;
-    match csv.rows.iter().find(|row| row.filled() > 0) {
+    match csv.header() {
         _ if header == Some(false) => {}
         Some(head) => {
             let names = table::unique_names(&head.cells).into_iter();
@@ -123,13 +123,13 @@ fn continuation(existing: &[u8], arguments: WriteCsv) -> Result<Vec<u8>, String>
     if encoding.is_none() && !added.is_ascii() {
         Encoding::detect(existing).map_err(|error| explain(&error))?;
     }
-    text::encode(&format!("{start}{added}"), csv.encoding, encoding.as_deref(), existing.is_empty())
-        .map_err(|error| explain(&error))
+    let added = text::encode(&format!("{start}{added}"), csv.encoding, encoding.as_deref(), existing.is_empty());
+    Ok([existing, &added.map_err(|error| explain(&error))?].concat())
 }
 
 /// Parses the file to continue. Its code page need not be certain as long as only ASCII is added.
-fn parse(bytes: &[u8], label: Option<&str>, separator: Option<String>) -> Result<Csv, Error> {
+fn parse(bytes: &[u8], label: Option<&str>, separator: Option<String>, header: Option<bool>) -> Result<Csv, Error> {
     let label = label.map_or_else(|| Encoding::assume(bytes).map(Encoding::name), |label| Ok(label.to_owned()))?;
     let (text, encoding) = text::decode(bytes, Some(&label))?;
-    Csv::parse(&text, encoding, &Options { separator, ..Options::default() })
+    Csv::parse(&text, encoding, &Options { separator, header, ..Options::default() })
 }

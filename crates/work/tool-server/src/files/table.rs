@@ -47,9 +47,11 @@ pub fn page(table: Table, offset: usize, limit: Option<usize>, blank: &Value) ->
         numbers.push(number);
     }
     let count = rows.len();
-    Ok(
-        json!({"columns": table.columns, "rows": Value::Array(rows), "rowNumbers": numbers, "count": count, "total": total}),
-    )
+    let mut result = json!({"columns": table.columns, "rows": Value::Array(rows), "rowNumbers": numbers, "count": count, "total": total});
+    if !table.warnings.is_empty() {
+        result["warnings"] = table.warnings.iter().map(explain).collect();
+    }
+    Ok(result)
 }
 
 /// The cause of `error`, and the argument of a tool that resolves it.

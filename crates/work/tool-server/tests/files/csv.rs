@@ -105,3 +105,27 @@ fn uncertain_code_page_is_continued_only_with_ascii() {
     let read = folder.call("readCsv", json!({"path": "~/a.csv", "encoding": "cp1254", "firstRow": 3, "header": false}));
     assert_eq!(read["rows"], json!([["2", "Iğdır"], ["3", "Van"], ["4", "Kars"]]));
 }
+
+#[test]
+fn appending_knows_comments_and_the_end_mark_of_dos() {
+    let folder = Folder::new();
+    let files = [
+        ("a,b\r\n1,2\r\n\x1a", "a,b\r\n1,2\r\n3,4\r\n"),
+        ("a,b\n1,2\x1a\x1a", "a,b\n1,2\n3,4\n"),
+        ("# export\nb;a\n1;2\n", "# export\nb;a\n1;2\n4;3\n"),
+    ];
+    for (before, after) in files {
+        folder.put("a.csv", before);
+        folder.call("writeCsv", json!({"path": "~/a.csv", "append": true, "rows": [{"a": 3, "b": 4}]}));
+        assert_eq!(folder.text("a.csv"), after);
+    }
+}
+
+#[test]
+fn result_has_warnings_only_if_there_are_doubts() {
+    let folder = Folder::new();
+    folder.put("a.csv", "Order,Qty\nA1,pending\nA2,5\n");
+    let warning = "row 2 looks like a header, so row 1 may be a title; set `firstRow` to the number of the header row";
+    assert_eq!(folder.call("readCsv", json!({"path": "~/a.csv"}))["warnings"], json!([warning]));
+    assert_eq!(folder.call("readCsv", json!({"path": "~/a.csv", "firstRow": 1})).get("warnings"), None);
+}
