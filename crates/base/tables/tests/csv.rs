@@ -35,6 +35,8 @@ fn separators_in_names_and_values_do_not_mislead() {
     let files = [
         ("Nr;\"Name, Vorname\"\n1;\"M, A\"\n", json!([["Nr", "Name, Vorname"], ["1", "M, A"]])),
         ("Name, first;Amount, net\nAda;1,5\n", json!([["Name, first", "Amount, net"], ["Ada", "1,5"]])),
+        ("id|amount; net\nA|a;b\n", json!([["id", "amount; net"], ["A", "a;b"]])),
+        ("id,amount; net\nA,a;b\n", json!([["id", "amount; net"], ["A", "a;b"]])),
         ("x,\"a;b\"\ny,\"c;d\"\n", json!([["x", "a;b"], ["y", "c;d"]])),
         ("[Order ID],\"Net\nsum\"\n5\" pipe,2\n", json!([["[Order ID]", "Net\nsum"], ["5\" pipe", "2"]])),
         ("<TICKER>,<DATE>\nA,1\n", json!([["<TICKER>", "<DATE>"], ["A", "1"]])),

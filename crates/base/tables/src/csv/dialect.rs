@@ -60,7 +60,13 @@ pub(super) fn detect_separator(text: &str, options: &Options) -> u8 {
         };
         (!is_text).then_some(score)
     };
-    let scores = (0..SEPARATORS.len()).rev().filter_map(|index| Some((score(index)?, SEPARATORS[index])));
+    // Of two that fit equally well, the one that is always followed by a space in the header is punctuation.
+    let header = text.split(['\n', '\r']).find(|line| !line.is_empty()).filter(|_| options.has_header());
+    let is_tight = |separator: u8| {
+        header.is_some_and(|line| line.as_bytes().windows(2).any(|pair| pair[0] == separator && pair[1] != b' '))
+    };
+    let scored = |index: usize| Some(((score(index)?, is_tight(SEPARATORS[index])), SEPARATORS[index]));
+    let scores = (0..SEPARATORS.len()).rev().filter_map(scored);
     scores.max_by_key(|(score, _)| *score).map_or(b',', |(_, separator)| separator)
 }
 
