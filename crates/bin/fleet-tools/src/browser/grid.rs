@@ -14,6 +14,8 @@ const BYTES_MAX: usize = 64 << 20;
 pub(super) struct Row {
     /// Whether the page marks it as part of the header.
     is_head: bool,
+    /// Whether it has one cell across several columns.
+    is_notice: bool,
     cells: Vec<Cell>,
 }
 
@@ -51,7 +53,7 @@ impl Grid {
         let mut covered: usize = 0;
         // One cell across the table is a title or a notice such as "Loading", not data.
         rows.retain(|row| {
-            let is_notice = has_notices && covered == 0 && matches!(&row.cells[..], [only] if only.columns > 1);
+            let is_notice = has_notices && covered == 0 && row.is_notice;
             let spans = row.cells.iter().map(|cell| cell.height() - 1);
             covered = spans.chain([covered.saturating_sub(1)]).max().unwrap_or_default();
             !is_notice
@@ -65,6 +67,30 @@ impl Grid {
         let width = texts.iter().map(Vec::len).max().unwrap_or_default();
         texts.iter_mut().for_each(|row| row.resize(width, String::new()));
         Ok(Self { rows: texts.split_off(header_length), columns: names(&texts, width) })
+    }
+
+    /// Whether this is `earlier` with further rows, as after "Show more". Rows with totals may stay at the end.
+    pub(super) fn extends(&self, earlier: &Self) -> bool {
+        let kept = self.rows.iter().zip(&earlier.rows).take_while(|(own, other)| own == other).count();
+        let totals = &earlier.rows[kept..];
+        let has_totals =
+            self.rows.iter().rev().zip(totals.iter().rev()).all(|(own, other)| own.first() == other.first());
+        self.rows.len() > earlier.rows.len() && totals.len() <= kept && has_totals
+    }
+
+    /// Whether this may be `earlier` with updated values: half of the cells and a column of distinct texts are the same.
+    pub(super) fn resembles(&self, earlier: &Self) -> bool {
+        if self.columns != earlier.columns || self.rows.len() != earlier.rows.len() {
+            return false;
+        }
+        let (mut kept, mut has_key) = (0, false);
+        for column in 0..self.columns.len() {
+            let pairs = self.rows.iter().zip(&earlier.rows).map(|(own, other)| (&own[column], &other[column]));
+            let same: Vec<_> = pairs.filter(|(own, other)| own == other).map(|(own, _)| own).collect();
+            kept += same.len();
+            has_key |= same.iter().filter(|text| !text.is_empty()).collect::<BTreeSet<_>>().len() == self.rows.len();
+        }
+        has_key && 2 * kept >= self.columns.len() * self.rows.len()
     }
 }
 

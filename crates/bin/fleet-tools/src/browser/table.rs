@@ -3,13 +3,14 @@
 //! The scripts in `table/` read one page; `table/scan.js` explains how. A result has `more` if the tool has stopped
 //! early, or if the page shows in any way that the table has other rows.
 
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use fleet_tool_server::{Failure, FailureKind};
 use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-use super::arguments::{Readiness, Table, Timed};
+use super::arguments::{Readiness, Table, Target, Timed};
 use super::connection::Problem;
 use super::grid::{Grid, Row};
 use super::input::click_on;
@@ -25,6 +26,8 @@ const ANY_TABLE: &str = ":is(table, [role=table], [role$=grid]):not([role=table]
 const SCAN_MIN: Duration = Duration::from_secs(1);
 /// The time in which a scan must notice its limit.
 const SCAN_GRACE: Duration = Duration::from_secs(3);
+/// How long a page may take to enable its link again. A clock in a cell also ticks within this time.
+const PATIENCE: Duration = Duration::from_millis(1_500);
 
 struct Source {
     table: Locator,
@@ -57,51 +60,75 @@ struct Extent {
     has_next: bool,
 }
 
+/// The rows of the result.
+#[derive(Default)]
+struct Output {
+    rows: Vec<Value>,
+    bytes: usize,
+    /// The positions of the wanted rows in the whole table.
+    wanted: Range<usize>,
+    /// The number of rows of all added pages.
+    total: usize,
+    /// The same number with notices.
+    shown: usize,
+    lacks_rows: bool,
+}
+
 pub(super) fn read(page: &Page, arguments: Table) -> Result<Value, Failure> {
     let max_pages @ 1..=PAGES_MAX = arguments.max_pages.unwrap_or(PAGES_DEFAULT) else {
         return Err(Failure::invalid(format!("`maxPages` must be between 1 and {PAGES_MAX}")));
     };
-    let (mut to_skip, limit) = (arguments.offset.unwrap_or_default(), arguments.limit.unwrap_or(usize::MAX));
+    let start = arguments.offset.unwrap_or_default();
+    let end = start.saturating_add(arguments.limit.unwrap_or(usize::MAX));
     let source = Source::new(arguments)?;
 
     let (mut grid, mut extent) = page.poll(|| source.scan(page))?;
-    let columns = grid.columns.clone();
-    let (mut rows, mut pages, mut bytes, mut repeated) = (Vec::new(), 1, 0, 0);
+    let (columns, mut pages) = (grid.columns.clone(), 1);
     // With `next`, the caller has chosen the first page.
-    let (mut shown, mut lacks_rows) = (0, extent.has_previous && source.next.is_none());
-    let has_rest = loop {
-        shown += extent.shown.saturating_sub(repeated);
-        lacks_rows |= extent.is_part;
-        let new = &grid.rows[repeated..];
-        let wanted = &new[to_skip.min(new.len())..];
-        to_skip = to_skip.saturating_sub(new.len());
-        let room = limit - rows.len();
-        for texts in wanted.iter().take(room) {
-            let row: Map<_, _> = grid.columns.iter().cloned().zip(texts.iter().cloned().map(Value::from)).collect();
-            let row = Value::Object(row);
-            bytes += row.to_string().len();
-            check_size(bytes)?;
-            rows.push(row);
-        }
-        let page = &page.renewed();
-        let next = source.usable_next(page)?;
-        let Some(next) = next.filter(|_| rows.len() < limit && pages < max_pages) else {
-            break wanted.len() > room || next.is_some() || extent.has_next;
+    let lacks_rows = extent.has_previous && source.next.is_none();
+    let mut output = Output { wanted: start..end, lacks_rows, ..Output::default() };
+    let has_next = loop {
+        let next =
+            if pages == 1 { source.usable_next(&page.renewed())? } else { source.await_next(&page.renewed())? };
+        let Some(next) = next.filter(|_| output.total + grid.rows.len() < end && pages < max_pages) else {
+            break next.is_some() || extent.has_next;
         };
-        let Some((following, its_extent)) = source.turn(page, next, &grid)? else { break false };
-        // A button such as "Show more" keeps the earlier rows.
-        repeated = if following.rows.starts_with(&grid.rows) { grid.rows.len() } else { 0 };
+        let Some((following, its_extent)) = source.turn(&page.renewed(), next, &grid)? else { break false };
+        if !following.extends(&grid) {
+            output.add(&grid, &extent)?;
+        }
         (grid, extent, pages) = (following, its_extent, pages + 1);
     };
-    let more = has_rest || lacks_rows || shown < extent.announced;
+    output.add(&grid, &extent)?;
+    let Output { rows, total, shown, lacks_rows, .. } = output;
+    let more = has_next || total > end || lacks_rows || shown < extent.announced;
     Ok(json!({"columns": columns, "count": rows.len(), "rows": rows, "pages": pages, "more": more}))
+}
+
+impl Output {
+    fn add(&mut self, grid: &Grid, extent: &Extent) -> Result<(), Failure> {
+        for (position, texts) in (self.total..).zip(&grid.rows) {
+            if self.wanted.contains(&position) {
+                let values = texts.iter().cloned().map(Value::from);
+                let row = Value::Object(grid.columns.iter().cloned().zip(values).collect());
+                self.bytes += row.to_string().len();
+                check_size(self.bytes)?;
+                self.rows.push(row);
+            }
+        }
+        self.total += grid.rows.len();
+        self.shown += extent.shown;
+        self.lacks_rows |= extent.is_part;
+        Ok(())
+    }
 }
 
 impl Source {
     fn new(arguments: Table) -> Result<Self, Failure> {
         let time_limit = arguments.limit()?;
         let Table { mut target, header, next, offset, limit, .. } = arguments;
-        if Locator::new(&target)?.element.is_none() {
+        let Target { selector, role, name, text, label, css, xpath, .. } = &target;
+        if [selector, role, name, text, label, css, xpath].iter().all(|choice| choice.is_none()) {
             target.css = Some(ANY_TABLE.to_owned());
         }
         let table = Locator::new(&target)?;
@@ -132,16 +159,37 @@ impl Source {
         Ok((is_usable == true).then_some(next))
     }
 
+    /// A page may disable its link until shortly after it has shown the new rows.
+    fn await_next(&self, page: &Page) -> Result<Option<&Locator>, Problem> {
+        let end = Instant::now() + self.patience();
+        loop {
+            match self.usable_next(page)? {
+                None if Instant::now() < end => page.pause(),
+                next => return Ok(next),
+            }
+        }
+    }
+
+    fn patience(&self) -> Duration {
+        PATIENCE.min(self.limit / 2)
+    }
+
     /// Shows the next page. The result is `None` if the link has loaded the same rows again, as on some last pages.
     fn turn(&self, page: &Page, next: &Locator, previous: &Grid) -> Result<Option<(Grid, Extent)>, Problem> {
         let is_new_document = click_on(page, next)?;
+        let (mut latest, mut changed_at) = (Vec::new(), Instant::now());
         page.poll(|| {
             let (grid, extent) = self.scan(page)?;
             if is_new_document && grid.rows == previous.rows {
                 return Ok(None);
             }
+            if grid.rows != latest {
+                (latest, changed_at) = (grid.rows.clone(), Instant::now());
+            }
+            // Rows that resemble the previous ones are a new page only if they do not go on changing.
+            let may_be_update = !is_new_document && grid.resembles(previous) && changed_at.elapsed() < self.patience();
             // A script may empty the table first.
-            let is_changed = !grid.rows.is_empty() && grid.rows != previous.rows;
+            let is_changed = !grid.rows.is_empty() && grid.rows != previous.rows && !may_be_update;
             if is_changed || grid.rows.is_empty() && is_new_document && self.usable_next(page)?.is_none() {
                 return Ok(Some((grid, extent)));
             }

@@ -1,6 +1,7 @@
 //! Tables, on one page and on several.
 
 mod libraries;
+mod plain;
 mod scrolling;
 
 use serde_json::{Value, json};
@@ -85,6 +86,9 @@ fn fields_in_cells_give_their_values() {
         ("<select><option>kg<option value=7 selected>pcs<option>m</select>", "pcs"),
         ("<select multiple><option selected>a<option>b<option selected>c</select>", "a, c"),
         ("<textarea>two\nlines</textarea>", "two lines"),
+        ("a<br>b<span style='visibility: hidden'>c</span><input type=hidden>", "a b"),
+        ("<div style='text-transform: uppercase'>a<br>b <input value=c></div>", "A B c"),
+        ("<div style='visibility: hidden'>a<input></div>", ""),
         ("<input type=hidden value=token><input type=password value=secret><a href=/d>open</a>", "open"),
     ];
     let rows: String = cells.iter().map(|(html, _)| format!("<tr><td>{html}")).collect();
@@ -185,6 +189,10 @@ fn one_page_of_several_has_more() {
         ("", "<a href=/page/9>Next ›</a>", true),
         ("", "<p><button>Previous</button> 3 <button disabled>Next</button>", true),
         ("", "<button>Load more</button>", true),
+        ("", "<div class=paginate><a tabindex=0>Next</a></div>", true),
+        ("", "<ul class=pagination><li><a href=/page/9>&gt;&gt;</a></ul>", true),
+        ("", "<nav><b>1</b> <a href=/page/9>2</a></nav>", true),
+        ("", "<nav>Rows: <b>10</b> <a href=/page/9>25</a></nav>", false),
         ("aria-rowcount=2", "<p><button disabled>Previous</button> 1 <button disabled>Next</button>", false),
         ("", "<p><button>Back</button><button>Next</button>", false),
     ];

@@ -16,7 +16,7 @@ import { normalized, textOf } from "../script/text.js";
 const CELL = "td, th, [role=cell], [role=gridcell], [role=rowheader], [role=columnheader]";
 const HEADER = "[role=columnheader]";
 const TICK = "input:is([type=checkbox], [type=radio]), [role=checkbox], [role=radio], [role=switch]";
-const FIELD = `input, select, textarea, ${TICK}`;
+export const FIELD = `input, select, textarea, ${TICK}`;
 /** Widgets often keep their value in an `aria-hidden` field, beside the text that they show. */
 const WITHOUT_VALUE =
   "[aria-hidden=true], [type=password], [type=file], [type=image], [type=button], [type=submit], [type=reset]";
@@ -36,6 +36,12 @@ export const cellsIn = (row) =>
     if (!is(child, CELL) || (is(child, HEADER) && child.querySelector(HEADER))) return cellsIn(child);
     return child.checkVisibility() ? [child] : [];
   });
+
+/**
+ * Whether a row has one cell across several columns, as a title or "No results" has.
+ * @param {Cell[]} cells
+ */
+export const isNotice = (cells) => cells.length === 1 && cells[0].columns > 1;
 
 /** @param {Element} cell */
 export const isColumnHeader = (cell) => is(cell, HEADER);
@@ -89,7 +95,7 @@ const isTicked = (tick) => is(tick, ":checked, :not(input)[aria-checked=true]");
 
 /** @param {Element} field */
 function valueOfField(field) {
-  if (is(field, `${TICK}, ${WITHOUT_VALUE}`) || !isVisible(field)) return "";
+  if (is(field, `${TICK}, ${WITHOUT_VALUE}`)) return "";
   if (field instanceof HTMLSelectElement) return [...field.selectedOptions].map((option) => option.label).join(", ");
   return /** @type {HTMLInputElement} */ (field).value;
 }
@@ -104,10 +110,15 @@ const fieldsIn = (element) => childrenOf(element).flatMap((child) => (is(child, 
  * @returns {string}
  */
 function textWithFields(element, read) {
-  if (!fieldsIn(element).length) return textOf(element);
+  if (fieldsIn(element).every((field) => is(field, TICK) || !isVisible(field))) return textOf(element);
+  const { visibility, textTransform } = getComputedStyle(element);
   const parts = drawnNodesOf(element).map((node) => {
-    if (!(node instanceof Element)) return node instanceof Text ? node.data : "";
-    if (is(node, "input, select, textarea")) return ` ${read(node)} `;
+    if (!(node instanceof Element)) {
+      const text = node instanceof Text && visibility === "visible" ? node.data : "";
+      return { uppercase: text.toUpperCase(), lowercase: text.toLowerCase() }[textTransform] ?? text;
+    }
+    if (is(node, "br")) return " ";
+    if (is(node, "input, select, textarea")) return isVisible(node) ? ` ${read(node)} ` : "";
     const { display } = getComputedStyle(node);
     if (display === "none") return "";
     return display === "inline" ? textWithFields(node, read) : ` ${textWithFields(node, read)} `;

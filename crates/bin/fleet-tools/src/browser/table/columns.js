@@ -1,6 +1,7 @@
 // Reads all columns of the rows in a viewport. A grid may draw only the columns that are near the viewport.
 
 import { numberIn } from "./cells.js";
+import { BORDER_MAX } from "./parts.js";
 import { distinct, isSamePlace } from "./stitch.js";
 import { pathOf } from "./viewport.js";
 
@@ -13,7 +14,6 @@ import { pathOf } from "./viewport.js";
 const BANDS = /** @type {const} */ (["head", "top", "body", "bottom"]);
 /** A narrower gap between cells is a border, a handle or a scroll bar. */
 const HOLE_MIN = 30;
-const BORDER_MAX = 3;
 /** Puts the columns that are pinned to the far side after all others. */
 const FAR = 1e9;
 const LACKS_COLUMNS = "the table does not draw all of its columns";
@@ -100,7 +100,6 @@ export class Columns {
     });
     return cells.map((cell) => {
       const place = placeOf(cell.element, view);
-      // The cells of a column may differ by the width of a border.
       const known = this.#places.find((one) => Math.abs(one - place) <= BORDER_MAX);
       if (known === undefined) this.#places.push(place);
       return { ...cell, place: known ?? place };
@@ -200,7 +199,8 @@ function isWhole(line, view) {
   const { element: scroller, start, end, sign, position, total } = view.horizontal;
   const boxes = line.cells.map(({ element }) => element.getBoundingClientRect());
   // The browser makes a plain table as wide as its cells, whatever margins it has.
-  const isAround = view.isPlain && scroller.contains(view.table) && !view.table.hasAttribute("aria-colcount");
+  const isNative = view.isPlain && view.table instanceof HTMLTableElement;
+  const isAround = isNative && scroller.contains(view.table) && !view.table.hasAttribute("aria-colcount");
   const padding = parseFloat(getComputedStyle(scroller).paddingLeft);
   const from = (sign > 0 ? start - position : end + position - total) + padding;
   // Pinned cells have left their places, so only their widths count.

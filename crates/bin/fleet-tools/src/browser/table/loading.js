@@ -3,7 +3,8 @@
 // A sign in a row with data describes that row, such as a job that is running, and does not count.
 
 import { is, lineageOf } from "../script/dom.js";
-import { normalized } from "../script/text.js";
+import { normalized, textOf } from "../script/text.js";
+import { isNotice } from "./cells.js";
 import { ROW } from "./parts.js";
 import { DISTANCE_MAX, boxOf, canBeSeen, distanceOf, isInOtherTable } from "./surroundings.js";
 
@@ -23,6 +24,7 @@ const LOADING = new RegExp(
   "iu",
 );
 const LOADING_WORD = new RegExp(LOADING_WORDS, "iu");
+const DOTS = /(?:…|\.\.\.)$/;
 /** Without dots, these words are often a status. */
 const STATUS = /^(?:searching|processing|updating)$/i;
 const PROGRESS = "[role=progressbar]:not([aria-valuenow]), progress:not([value])";
@@ -43,7 +45,7 @@ export const lacksValues = (cells) => cells.every(({ text }) => !text || saysLoa
  */
 export function endsWithDots({ body }) {
   const cells = body.at(-1)?.cells ?? [];
-  return cells.length === 1 && cells[0].columns > 1 && /(?:…|\.\.\.)$/.test(cells[0].text);
+  return isNotice(cells) && DOTS.test(cells[0].text);
 }
 
 /**
@@ -53,20 +55,22 @@ export function endsWithDots({ body }) {
  * @returns {"on" | "beside" | null}
  */
 export function loadingSignOf(view) {
-  const { table, vertical, head, body } = view;
+  const { table, vertical, head, body, hasData } = view;
   const mayBeNotice = body.length === 1 || (head[0] ?? body[0])?.cells.length !== 1;
   if (table.closest("[aria-busy=true]") || view.visible.some((line) => isPlaceholder(line, mayBeNotice))) return "on";
 
   const box = boxOf(view);
   // A table without rows may be much narrower than its place.
   const parent = lineageOf(table.parentElement).find((one) => one.checkVisibility());
-  const place = (body.length <= 1 && parent?.getBoundingClientRect()) || box;
+  const place = (!hasData && parent?.getBoundingClientRect()) || box;
   // Pages also animate icons and decorations, but they center a spinner.
   const spinners = spinning().filter((element) => {
     const own = element.getBoundingClientRect();
+    if (hasData && own.bottom <= body[0].top) return false;
     return [box, place].some(({ left, right }) => Math.abs(own.left + own.right - left - right) < (right - left) / 5);
   });
-  const signs = [...noticesAround(table), ...spinners.filter((element) => !element.closest(ROW))];
+  const notices = noticesAround(table).filter((notice) => !hasData || !isAmongWords(notice, table));
+  const signs = [...notices, ...spinners.filter((element) => !element.closest(ROW))];
   const distances = signs.flatMap((sign) => {
     if (!canBeSeen(sign) || sign.contains(table) || isInOtherTable(sign, view)) return [];
     const own = sign.getBoundingClientRect();
@@ -77,6 +81,17 @@ export function loadingSignOf(view) {
   });
   const nearest = Math.min(...distances);
   return nearest < 0 ? "on" : nearest <= DISTANCE_MAX ? "beside" : null;
+}
+
+/**
+ * Whether a notice without dots is only a part of a text, such as a legend or a list of filters.
+ * @type {(notice: Element, table: Element) => boolean}
+ */
+function isAmongWords(notice, table) {
+  const own = normalized(textOf(notice));
+  if (!saysLoading(own) || DOTS.test(own)) return false;
+  const around = lineageOf(notice).find((one) => normalized(textOf(one)) !== own);
+  return around !== undefined && !around.contains(table) && !saysLoading(normalized(textOf(around)));
 }
 
 /** The elements with an endless animation. */

@@ -8,11 +8,14 @@ import { DISTANCE_MAX, boxOf, canBeSeen, distanceOf, isInOtherTable } from "./su
 
 /** @typedef {import("./view.js").View} View */
 
-const CONTROL = "a[href], a[onclick], button, input:is([type=button], [type=submit]), [role=button], [role=link]";
+const PAGER = "nav, [class*=pagin i], [class*=pager i]";
+const CURRENT = "[aria-current]:not([aria-current=false]), .active, .current, .selected";
+const CONTROL =
+  "a:is([href], [onclick], [tabindex]), button, input:is([type=button], [type=submit]), [role=button], [role=link]";
 const MORE = /^(?:load|show|view|see) (?:\d+ )?more(?: rows| results| items| entries)?\W*$|^mehr (?:laden|anzeigen)/i;
 const NEXT =
-  /^(?:go to )?(?:next|weiter|nächste|suivante?|siguiente|próxim[ao]|volgende)(?: page| seite)?\W*$|^[›»>→]$/i;
-const PREVIOUS = /^\W*(?:go to )?(?:prev|previous|vorherige|précédente?|anterior|vorige)(?: page| seite)?$|^[‹«<←]$/i;
+  /^(?:go to )?(?:next|weiter|nächste|suivante?|siguiente|próxim[ao]|volgende)(?: page| seite)?\W*$|^[›»>→]{1,2}$/i;
+const PREVIOUS = /^\W*(?:go to )?(?:prev|previous|vorherige|précédente?|anterior|vorige)(?: page| seite)?$|^[‹«<←]{1,2}$/i;
 
 /**
  * Whether a usable control above or below the table leads to earlier rows, and whether one leads to later rows.
@@ -36,7 +39,25 @@ export function pagerOf(view) {
       return isNamed || is(control, `[rel~=${relation}]`);
     });
   const hasMore = controls.some((control) => MORE.test(normalized(nameOf(control))));
-  return { hasPrevious: leads("prev", PREVIOUS), hasNext: hasMore || leads("next", NEXT) };
+  const steps = controls.map((control) => stepOf(control, view));
+  return {
+    hasPrevious: leads("prev", PREVIOUS) || steps.includes(-1),
+    hasNext: hasMore || leads("next", NEXT) || steps.includes(1),
+  };
+}
+
+/**
+ * How many pages a page number is ahead of the current one, which is marked or is no control. Other controls give `NaN`.
+ * @type {(control: Element, view: View) => number}
+ */
+function stepOf(control, view) {
+  const numberOf = (/** @type {Element} */ one) => Number(/^\d+$/.exec(normalized(one.textContent))?.[0]);
+  const pager = lineageOf(control).findLast((one) => is(one, PAGER) && !one.contains(view.table));
+  if (!pager || !numberOf(control)) return NaN;
+  const numbers = [...pager.querySelectorAll(":not(option)")].filter(numberOf);
+  const isText = (/** @type {Element} */ one) => !one.closest(CONTROL) && !one.querySelector(CONTROL);
+  const current = numbers.find((one) => is(one, CURRENT)) ?? numbers.find((one) => isText(one) || !isUsable(one));
+  return current ? numberOf(control) - numberOf(current) : NaN;
 }
 
 /**
@@ -46,7 +67,7 @@ export function pagerOf(view) {
 function isInPager(control, view) {
   const around = lineageOf(control).slice(0, 4);
   const own = around.filter((one) => !one.contains(view.table));
-  return own.some((one) => is(one, "a, nav, [class*=pagin i], [class*=pager i]") || /\d/.test(one.textContent));
+  return own.some((one) => is(one, `a, ${PAGER}`) || /\d/.test(one.textContent));
 }
 
 /**

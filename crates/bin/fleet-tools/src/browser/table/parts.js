@@ -1,13 +1,15 @@
 // Finds the elements that make up a table. Pages often fix a header by giving it a table of its own.
 
 import { byCss, childrenOf, is, isVisible } from "../script/dom.js";
-import { cellsIn, readCell } from "./cells.js";
+import { cellsIn, isColumnHeader, isNotice, readCell } from "./cells.js";
 
 const GRID = "[role=table], [role=grid], [role=treegrid]";
 export const TABLE = `table, ${GRID}`;
 export const ROW = "tr, [role=row]";
 /** The most pixels between a header and its body. A line of text does not fit in between. */
 const GAP_MAX = 12;
+/** The cells of a column may differ by the width of a border. */
+export const BORDER_MAX = 3;
 
 /**
  * The table that an element is, contains, or is part of.
@@ -25,23 +27,26 @@ export function tableAt(element) {
  */
 function ownerOf(table) {
   const outer = is(table, GRID) ? null : table.parentElement?.closest(`${GRID}, ${ROW}`);
-  return outer && is(outer, GRID) ? outer : table;
+  if (!outer || !is(outer, GRID)) return table;
+  const [first] = rowsIn(table);
+  return !first || rowsIn(outer).includes(first) ? outer : table;
 }
 
 /**
- * The rows of a table, without those of nested tables.
+ * The rows of a table, without those of nested tables. A grid without data rows of its own consists of its tables.
  * @param {Element} table
  * @returns {Element[]}
  */
 export function rowsIn(table) {
   if (table instanceof HTMLTableElement && table.rows.length) return [...table.rows];
-  /** @type {(element: Element) => Element[]} */
-  const below = (element) =>
+  /** @type {(element: Element, foreign: string) => Element[]} */
+  const below = (element, foreign) =>
     childrenOf(element).flatMap((child) => {
       if (is(child, ROW)) return [child];
-      return is(child, GRID) && !is(child, "table") ? [] : below(child);
+      return is(child, foreign) ? [] : below(child, foreign);
     });
-  return below(table);
+  const own = below(table, `:is(${TABLE}):not([role=presentation], [role=none])`);
+  return own.some((row) => !cellsIn(row).some(isColumnHeader)) ? own : below(table, `:is(${GRID}):not(table)`);
 }
 
 /**
@@ -67,6 +72,8 @@ function isPair(head, body) {
   if (!names.length || !names.every(isHeader)) return false;
   const [first] = shownRows(body);
   if (first && (isHeader(first) || !hasSameColumns(names[0], first))) return false;
+  // A header is separate so that the body can scroll in a wrapper. Without one, the columns must line up.
+  if (head.parentElement === body.parentElement && !(first && linesUp(names[0], first))) return false;
   // The body may be scrolled, so the box that counts is that of its outermost wrapper.
   let wrapper = body;
   while (wrapper.parentElement && !wrapper.parentElement.contains(head)) wrapper = wrapper.parentElement;
@@ -75,13 +82,22 @@ function isPair(head, body) {
   return Math.abs(below.top - above.bottom) <= GAP_MAX && below.left < above.right && !hasTitle;
 }
 
+/** @type {(names: Element, row: Element) => boolean} */
+function linesUp(names, row) {
+  const [above, below] = [names, row].map((one) => cellsIn(one).map((cell) => cell.getBoundingClientRect().left));
+  return below.every((left) => above.some((other) => Math.abs(other - left) <= BORDER_MAX));
+}
+
 /**
  * A header may have one more cell, above the scroll bar. A notice in the body spans any number of columns.
  * @type {(names: Element, row: Element) => boolean}
  */
 function hasSameColumns(names, row) {
   const [above, below] = [names, row].map((one) => cellsIn(one).map((cell) => readCell(cell, true)));
-  const [wide, own] = [above, below].map((cells) => cells.reduce((sum, cell) => sum + cell.columns, 0));
-  if (above.length === 1 || below.length === 1) return below.length === 1 && above.length > 1 === own > 1;
-  return wide === own || (wide === own + 1 && !above.at(-1)?.text);
+  const [headWidth, bodyWidth] = [above, below].map((cells) => cells.reduce((sum, cell) => sum + cell.columns, 0));
+  const isTitle = above.length === 1;
+  if (isNotice(below)) return !isTitle;
+  if (isTitle || below.length === 1) return isTitle && below.length === 1;
+  const hasCorner = headWidth === bodyWidth + 1 && !above.at(-1)?.text;
+  return headWidth === bodyWidth || hasCorner;
 }

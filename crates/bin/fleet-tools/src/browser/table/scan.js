@@ -2,8 +2,12 @@
 //
 // Each step scrolls the last known row to the top of the viewport, so that consecutive views overlap and no row can be
 // skipped. The table ends where scrolling and waiting bring no further row.
+//
+// A plain table without room for further rows is read in one view, so it may change at any time. One step then only
+// tests whether scrolling loads more.
 
 import { Problem } from "../find.js";
+import { isNotice } from "./cells.js";
 import { Columns } from "./columns.js";
 import { endsWithDots, lacksValues, loadingSignOf } from "./loading.js";
 import { pagerOf } from "./pager.js";
@@ -35,6 +39,9 @@ const PATIENCE_MS = {
   likely: 5_000,
 };
 
+/** Tables that load on demand bring at least this many rows at once. Fewer may be the news of a live table. */
+const BATCH_MIN = 10;
+
 export class Scan {
   /** @type {Row[]} */
   #rows = [];
@@ -44,6 +51,8 @@ export class Scan {
   #hasGrown = false;
   /** Whether blank rows have outlasted a wait. Further ones are then expected to stay blank too. */
   #hasBlanks = false;
+  /** Whether rows kept arriving without a pause. */
+  #isFilling = false;
 
   /**
    * @param {Element} table
@@ -71,15 +80,18 @@ export class Scan {
 
   /** Waits until the table has rows and their number is steady, or until it proves to be empty. */
   #awaitRows() {
+    let [known, changedAt] = [-1, 0];
     return this.watch.until((view) => {
       const count = view.body.length;
-      const isEmpty = !view.body.some((line) => isData(line.cells, view));
+      if (count !== known) [known, changedAt] = [count, performance.now()];
+      this.#isFilling = performance.now() - changedAt < PATIENCE_MS.steps;
+      const isEmpty = !view.hasData;
       const isAnnounced = (view.rowCount ?? 0) > view.head.length + count + 1;
       const isLikely = this.watch.isPageLoading || isAnnounced || hasHiddenRows(view) || endsWithDots(view);
       const hasSign = loadingSignOf(view) === "beside";
       return [
         hasSign && (isEmpty ? LOADING_DOUBT : { ...LOADING_DOUBT, patienceMs: PATIENCE_MS.likely }),
-        { state: `the number of rows is still changing: it is ${count}`, patienceMs: PATIENCE_MS.steps },
+        this.#isFilling && { state: "the number of rows is still changing", patienceMs: PATIENCE_MS.likely },
         isEmpty && { state: "the table has no rows", patienceMs: PATIENCE_MS[isLikely ? "likely" : "possible"] },
       ];
     });
@@ -90,13 +102,18 @@ export class Scan {
     // A pager may follow the scroll position.
     const { hasPrevious } = pagerOf(view);
     const first = await this.columns.read(view);
+    this.watch.followReplacements();
     const { band, isCut } = await this.#collect(view, first);
     const [last, body] = [this.watch.view(), this.#rows];
     const data = [...withoutCopies(first.top, body), ...body, ...withoutCopies(isCut ? [] : band.bottom, body)];
     const mayLackValues = this.columns.mayLack || ((this.#isVirtual || last.rowCount === -1) && body.some(isBlankRow));
-    const mayLackRows = mayBeLoading(last) || hasHiddenRows(last) || hasForeignScrollBar(last);
+    const mayLackRows = this.#isFilling || mayBeLoading(last) || hasHiddenRows(last) || hasForeignScrollBar(last);
     return {
-      rows: [...first.head, ...data].map(({ cells }, position) => ({ cells, isHead: position < first.head.length })),
+      rows: [...first.head, ...data].map(({ cells }, position) => ({
+        cells,
+        isHead: position < first.head.length,
+        isNotice: isNotice(cells),
+      })),
       shown: data.length,
       announced: Math.max((last.rowCount ?? 0) - first.head.length - last.foot.length, 0),
       isPart: isCut || mayLackValues || mayLackRows,
@@ -111,12 +128,14 @@ export class Scan {
    */
   async #collect(view, band) {
     for (;;) {
-      const [before, seen] = [this.#rows.length, withoutUnloaded(band.body, view)];
+      const before = this.#rows.length;
+      const seen = withoutUnloaded(band.body, view);
+      const hasAll = before === 0 && view.isFull && seen.length === view.body.length;
       if (!stitch(this.#rows, seen)) throw new Problem("waiting", "the rows are changing while they are read");
       this.#isVirtual ||= this.#rows.length > seen.length;
       const isCut = this.#hasEnough(view);
-      const isOver = this.#rows.length === 0 || (before === 0 && isAllVisible(view));
-      const next = isCut || isOver ? null : await this.#advance(view, this.#rows.length > before);
+      if (isCut || !this.#rows.length || (before === 0 && hasNoReasonToScroll(view))) return { band, isCut };
+      const next = await (hasAll ? this.#loadMore(view) : this.#advance(view, this.#rows.length > before));
       if (!next) return { band, isCut };
       [view, band] = [next, await this.columns.read(next)];
     }
@@ -127,7 +146,7 @@ export class Scan {
     const { rowsMax } = this.watch.options;
     // The first row may turn out to be the header.
     const isEnough = (/** @type {Row[]} */ rows) => rowsMax !== null && rows.length > rowsMax + 1;
-    return isEnough(this.#rows) && isEnough(this.#rows.filter((row) => isData(row.cells, view) || isBlankRow(row)));
+    return isEnough(this.#rows) && isEnough(this.#rows.filter((row) => view.isData(row.cells) || isBlankRow(row)));
   }
 
   /** @param {View} view */
@@ -154,6 +173,43 @@ export class Scan {
   }
 
   /**
+   * Scrolls to the end of a table whose rows are all known. Returns a view with the rows that this loads, if any.
+   * @param {View} view
+   */
+  async #loadMore(view) {
+    this.#scrollOn(view);
+    const next = await this.#look((one) => [!rowsAdded(view, one) && this.#doubtAtEnd(one)]);
+    const added = rowsAdded(view, next);
+    if (!added || (added < BATCH_MIN && (await this.#growsUnscrolled(next, view.vertical.position)))) return null;
+    this.#hasGrown = true;
+    return this.#look(() => []);
+  }
+
+  /**
+   * Whether rows also arrive while the table is not scrolled to its end, as in a live log.
+   * @type {(view: View, position: number) => Promise<boolean>}
+   */
+  async #growsUnscrolled(view, position) {
+    view.vertical.scrollTo(position);
+    const doubt = { state: "the number of rows is still changing", patienceMs: PATIENCE_MS.likely };
+    const grows = rowsAdded(view, await this.watch.until((next) => [!rowsAdded(view, next) && doubt])) > 0;
+    if (!grows) view.vertical.scrollTo(view.vertical.position);
+    return grows;
+  }
+
+  /**
+   * Scrolls the last known rows to the top. Two stay visible below the header, to confirm the overlap.
+   * @param {View} view
+   */
+  #scrollOn(view) {
+    const { vertical } = view;
+    const [anchor, last = anchor] = this.#rows.slice(-2).map((row) => row.offset);
+    const covered = view.start - vertical.start;
+    const wanted = Math.max(anchor - Math.min(covered, vertical.size / 2), last - vertical.size / 2);
+    vertical.scrollTo(wanted > vertical.position + 1 ? wanted : last);
+  }
+
+  /**
    * Scrolls on, and returns a view that has further rows, or `null` at the end of the table.
    * @param {View} view
    * @param {boolean} hasProgressed Whether the previous step has added rows.
@@ -164,12 +220,7 @@ export class Scan {
     const last = this.#rows[count - 1];
     const { vertical } = view;
     this.#length = Math.max(this.#length, view.end - vertical.start + vertical.position);
-    // Two known rows stay visible below the header, to confirm the overlap.
-    const covered = view.start - vertical.start;
-    const anchor = this.#rows[Math.max(count - 2, 0)].offset;
-    const wanted = Math.max(anchor - Math.min(covered, vertical.size / 2), last.offset - vertical.size / 2);
-    const position = wanted > vertical.position + 1 ? wanted : last.offset;
-    vertical.scrollTo(position);
+    this.#scrollOn(view);
 
     /** @param {View} next */
     const hasNew = (next) => {
@@ -215,7 +266,7 @@ export class Scan {
   async #look(doubtsOf) {
     /** @param {View} view */
     const hasBlanks = (view) =>
-      (this.#isVirtual || view.rowCount !== null || !view.isPlain) && view.visible.some((line) => line.isBlank);
+      (this.#isVirtual || view.rowCount !== null || !view.isPlain) && view.visible.some((line) => line.mayBeUnloaded);
     const patienceMs = PATIENCE_MS[this.#hasBlanks ? "steps" : "likely"];
     const state = "the table has blank rows";
     const view = await this.watch.until((one) => [...doubtsOf(one), hasBlanks(one) && { state, patienceMs }]);
@@ -225,16 +276,28 @@ export class Scan {
 }
 
 /**
- * Whether these are the cells of a row with values, and not of a header or a notice.
- * @type {(cells: import("./cells.js").Cell[], view: View) => boolean}
+ * The number of rows that a table has gained. It may have dropped as many at its start.
+ * @type {(earlier: View, later: View) => number}
  */
-function isData(cells, view) {
-  const isNotice = cells.length === 1 && (cells[0].columns > 1 || (view.head[0]?.cells.length ?? 0) > 1);
-  return !isNotice && cells.some((cell) => !cell.isHeader && cell.text);
+function rowsAdded(earlier, later) {
+  const growth = later.body.length - earlier.body.length;
+  if (growth > 0) return growth;
+  const last = contentOf(earlier.body[earlier.body.length - 1]);
+  const position = later.body.findLastIndex((line) => contentOf(line) === last);
+  return position < 0 ? 0 : later.body.length - 1 - position;
 }
 
+/** @param {{cells: {text: string}[]}} row */
+const contentOf = (row) => JSON.stringify(row.cells.map((cell) => cell.text));
+
 /**
- * Whether the table has no need to scroll.
+ * An endless table that fits into the window loads its rows when the page around it is scrolled.
+ * @param {View} view
+ */
+const hasNoReasonToScroll = (view) => isAllVisible(view) && (view.vertical.isAtEnd || view.body.length < BATCH_MIN);
+
+/**
+ * Whether the whole table is in the window.
  * @param {View} view
  */
 function isAllVisible({ table, vertical, end }) {
@@ -270,12 +333,10 @@ const hasHiddenRows = ({ table }) => !table.checkVisibility() && rowsIn(table).l
  * Whether the grid has a scroll bar that is not around its rows. A scan cannot follow the script that replaces them.
  * @param {View} view
  */
-function hasForeignScrollBar({ table, vertical, isPlain }) {
+function hasForeignScrollBar({ table, vertical }) {
   const scrolls = (/** @type {Element} */ one) =>
     overflows(one, "y") && /auto|scroll/.test(getComputedStyle(one).overflowY);
-  return (
-    !isPlain && !vertical.isOwn && [...table.querySelectorAll("*")].some((one) => scrolls(one) && !one.closest(ROW))
-  );
+  return !vertical.isOwn && [...table.querySelectorAll("*")].some((one) => scrolls(one) && !one.closest(ROW));
 }
 
 /**
@@ -283,8 +344,7 @@ function hasForeignScrollBar({ table, vertical, isPlain }) {
  * @type {(pinned: Row[], body: Row[]) => Row[]}
  */
 function withoutCopies(pinned, body) {
-  const textsOfRow = (/** @type {Row} */ row) => JSON.stringify(row.cells.map((cell) => cell.text));
   return pinned.filter(
-    (row) => row.index === null || !body.some((one) => one.index === row.index && textsOfRow(one) === textsOfRow(row)),
+    (row) => row.index === null || !body.some((one) => one.index === row.index && contentOf(one) === contentOf(row)),
   );
 }

@@ -3,6 +3,8 @@
 // Rows with equal texts are different rows, so texts alone never identify one. They only confirm that two views of the
 // same place show the same data.
 
+import { isNotice } from "./cells.js";
+
 /** @typedef {import("./cells.js").Cell} Cell */
 /**
  * @typedef {object} Row
@@ -23,9 +25,6 @@ export const isSamePlace = (one, other) => (one.index === null ? hasSameOffset(o
 
 /** @param {Row} row */
 export const isBlankRow = (row) => row.cells.every((cell) => !cell.text);
-
-/** @param {Row} row */
-const isNotice = ({ cells }) => cells.length === 1 && cells[0].columns > 1;
 
 /**
  * Continues `known` with the rows of a view that also has the last known row.
@@ -68,7 +67,7 @@ function positionOfLast(known, seen) {
  */
 function agree(earlier, later) {
   const pairs = earlier.flatMap((row, position) =>
-    isBlankRow(row) || isNotice(row) ? [] : [[row.cells, later[position].cells]],
+    isBlankRow(row) || isNotice(row.cells) ? [] : [[row.cells, later[position].cells]],
   );
   const width = pairs.reduce((most, [cells]) => Math.max(most, cells.length), 0);
   const columns = Array.from({ length: width }, (_, column) => column);

@@ -1,11 +1,11 @@
-// The rows that a table has in the document at one moment, in the order shown.
+// The rows that a table has in the document at one moment, in order.
 //
 // A grid may draw one row as several elements, such as one for its pinned columns and one for the others, and may
 // keep its elements in any order. A line joins the elements that are shown side by side.
 
 import { is, lineageOf } from "../script/dom.js";
 import { textOf } from "../script/text.js";
-import { cellsIn, isColumnHeader, numberIn, readCell } from "./cells.js";
+import { FIELD, cellsIn, isColumnHeader, isNotice, numberIn, readCell } from "./cells.js";
 import { rowsIn } from "./parts.js";
 import { Viewport, overflows, pathOf } from "./viewport.js";
 
@@ -54,6 +54,11 @@ export class Line {
     return this.cells.every((cell) => !cell.text);
   }
 
+  /** Whether the line may still get its values. One with empty fields has them. */
+  get mayBeUnloaded() {
+    return this.isBlank && !this.rows.some((row) => row.querySelector(FIELD));
+  }
+
   /**
    * Whether rows are missing between this line and a later one.
    * @param {Line} next
@@ -87,8 +92,9 @@ export class View {
     this.containers = [...new Set(data.map((row) => row.parentElement ?? this.table))];
     this.vertical = new Viewport(this.table, this.containers, "y");
     this.horizontal = new Viewport(this.table, this.containers, "x");
-    /** Whether the browser lays out the rows, which are then shown in the order of the document. */
-    this.isPlain = this.table instanceof HTMLTableElement && !data.slice(0, 2).some(isPlacedFreely);
+    /** Whether the browser lays out the rows, which then count in the order of the document. */
+    this.isPlain =
+      !data.slice(0, 2).some(isPlacedFreely) && (this.table instanceof HTMLTableElement || isFlow(data, this.containers));
 
     // A body with a separate header may repeat it without a height, to align the columns.
     const names = [...head].map((row) => new Line(row, "head"));
@@ -107,6 +113,27 @@ export class View {
     this.foot = joined("foot");
     /** The lines of the body that are in the viewport. */
     this.visible = this.body.filter((line) => line.bottom > this.vertical.start && line.top < this.vertical.end);
+  }
+
+  /** Whether the table is plain and keeps no room for further rows below its last one. */
+  get isFull() {
+    const last = this.body.at(-1);
+    if (!this.isPlain || !last || this.rowCount === -1) return false;
+    const bottom = this.body.reduce((most, line) => Math.max(most, line.bottom), -Infinity);
+    return this.end - bottom - this.foot.reduce((sum, line) => sum + line.height, 0) < 0.9 * last.height;
+  }
+
+  get hasData() {
+    return this.body.some((line) => this.isData(line.cells));
+  }
+
+  /**
+   * Whether these are the cells of a row with values, and not of a header or a notice.
+   * @param {import("./cells.js").Cell[]} cells
+   */
+  isData(cells) {
+    const isTooShort = cells.length === 1 && (this.head[0]?.cells.length ?? 0) > 1;
+    return !isNotice(cells) && !isTooShort && cells.some((cell) => !cell.isHeader && cell.text);
   }
 
   /** The number of rows according to the page, with headers; -1 if the page says that it does not know. */
@@ -167,6 +194,23 @@ function isPlacedFreely(element) {
 }
 
 /**
+ * Whether the rows of a grid simply follow each other: they have no numbers, and fill groups that are not side by side.
+ * @type {(rows: Element[], groups: Element[]) => boolean}
+ */
+function isFlow(rows, groups) {
+  if (!rows.length || rows.some((row) => row.hasAttribute("aria-rowindex"))) return false;
+  const { height } = new Line(rows[0], "body");
+  const tops = groups.map((group) => Math.round(group.getBoundingClientRect().top));
+  /** @param {Element} group */
+  const isFilled = (group) => {
+    const range = new Range();
+    range.selectNodeContents(group);
+    return group.scrollHeight - range.getBoundingClientRect().height < height;
+  };
+  return new Set(tops).size === groups.length && groups.every(isFilled);
+}
+
+/**
  * Grids fade out a row before they remove it.
  * @param {Element} row
  */
@@ -183,8 +227,20 @@ function isShown(row) {
 function isSpacer(row) {
   if (row.textContent.trim() || row.hasAttribute("aria-rowindex") || isPlacedFreely(row)) return false;
   const isSized = [row, ...row.children].some((one) => is(one, "[style*=height], [style*=padding]"));
-  const isEmpty = row.children.length <= 1 && !row.querySelector(":scope > * > *");
+  const isEmpty = !row.querySelector(":scope > * > *") && (row.children.length <= 1 || isUnlikeNeighbor(row));
   return (isSized && isEmpty) || (row.checkVisibility() && row.getBoundingClientRect().height < 1);
+}
+
+/**
+ * Whether the first or last row of a group has a height of its own, which a blank row of data has not.
+ * @param {Element} row
+ */
+function isUnlikeNeighbor(row) {
+  const [neighbor, other] = [row.previousElementSibling, row.nextElementSibling].filter((one) => one !== null);
+  if (!neighbor || other) return false;
+  const hasHeight = (/** @type {Element} */ one) => [one, ...one.children].some((part) => is(part, "[style*=height]"));
+  const isTaller = row.getBoundingClientRect().height > 1.5 * neighbor.getBoundingClientRect().height;
+  return hasHeight(row) && (isTaller || !hasHeight(neighbor));
 }
 
 /**

@@ -1,8 +1,9 @@
 // Waits until a view of a table can be trusted, and gives up at the time limit.
 
 import { Problem } from "../find.js";
+import { lineageOf } from "../script/dom.js";
 import { loadingSignOf } from "./loading.js";
-import { pairOf } from "./parts.js";
+import { TABLE, pairOf, rowsIn } from "./parts.js";
 import { View } from "./view.js";
 
 /**
@@ -29,6 +30,10 @@ const pause = (delay) => Reflect.get(globalThis, "scheduler").postTask(() => {},
 
 export class Watch {
   #changedAt = 0;
+  /** @type {Animation[]} */
+  #overrides = [];
+  /** @type {(() => Element | undefined) | undefined} */
+  #findSuccessor;
   #observer = new MutationObserver(() => (this.#changedAt = performance.now()));
 
   /**
@@ -45,14 +50,37 @@ export class Watch {
 
   close() {
     this.#observer.disconnect();
+    this.#overrides.forEach((override) => override.cancel());
+  }
+
+  /** From now on, a table that takes the place of this one counts as the same. */
+  followReplacements() {
+    const root = /** @type {ParentNode} */ (this.table.getRootNode());
+    const all = () => [...root.querySelectorAll(TABLE)];
+    const [count, position] = [all().length, all().indexOf(this.table)];
+    this.#findSuccessor = () => (all().length === count ? all()[position] : undefined);
   }
 
   view() {
+    if (!this.table.isConnected) this.table = this.#findSuccessor?.() ?? this.table;
     if (!this.table.isConnected) throw new Problem("waiting", "the table is still changing");
     const pair = pairOf(this.table) ?? [this.table];
     const tables = this.options.hasHeader || pair[0] === this.table ? pair : [this.table];
     for (const table of tables) this.#observer.observe(table, { childList: true, characterData: true, subtree: true });
+    for (const row of tables.flatMap(rowsIn)) this.#reveal(row.lastElementChild ?? row);
     return new View(tables);
+  }
+
+  /**
+   * With `content-visibility: auto`, an element outside of the window has no text. An animation overrides that style
+   * without a change of the document.
+   * @param {Element} element
+   */
+  #reveal(element) {
+    if (element.checkVisibility({ contentVisibilityAuto: true }) || !element.checkVisibility()) return;
+    for (const one of lineageOf(element).filter((own) => getComputedStyle(own).contentVisibility === "auto")) {
+      this.#overrides.push(one.animate({ contentVisibility: ["visible", "visible"] }, { fill: "forwards" }));
+    }
   }
 
   /** @param {Doubt} doubt */
