@@ -78,7 +78,7 @@ impl Grid {
         self.rows.len() > earlier.rows.len() && totals.len() <= kept && has_totals
     }
 
-    /// Whether this may be `earlier` with updated values: half of the cells and a column of distinct texts are the same.
+    /// Whether this may be `earlier` with new values: half of the cells and a column of distinct texts are the same.
     pub(super) fn resembles(&self, earlier: &Self) -> bool {
         if self.columns != earlier.columns || self.rows.len() != earlier.rows.len() {
             return false;

@@ -15,7 +15,8 @@ const CONTROL =
 const MORE = /^(?:load|show|view|see) (?:\d+ )?more(?: rows| results| items| entries)?\W*$|^mehr (?:laden|anzeigen)/i;
 const NEXT =
   /^(?:go to )?(?:next|weiter|nächste|suivante?|siguiente|próxim[ao]|volgende)(?: page| seite)?\W*$|^[›»>→]{1,2}$/i;
-const PREVIOUS = /^\W*(?:go to )?(?:prev|previous|vorherige|précédente?|anterior|vorige)(?: page| seite)?$|^[‹«<←]{1,2}$/i;
+const PREVIOUS =
+  /^\W*(?:go to )?(?:prev|previous|vorherige|précédente?|anterior|vorige)(?: page| seite)?$|^[‹«<←]{1,2}$/i;
 
 /**
  * Whether a usable control above or below the table leads to earlier rows, and whether one leads to later rows.
@@ -47,7 +48,8 @@ export function pagerOf(view) {
 }
 
 /**
- * How many pages a page number is ahead of the current one, which is marked or is no control. Other controls give `NaN`.
+ * How many pages a page number is ahead of the current one, which is marked or is no control.
+ * Other controls give `NaN`.
  * @type {(control: Element, view: View) => number}
  */
 function stepOf(control, view) {

@@ -92,9 +92,9 @@ export class View {
     this.containers = [...new Set(data.map((row) => row.parentElement ?? this.table))];
     this.vertical = new Viewport(this.table, this.containers, "y");
     this.horizontal = new Viewport(this.table, this.containers, "x");
+    const isNative = this.table instanceof HTMLTableElement;
     /** Whether the browser lays out the rows, which then count in the order of the document. */
-    this.isPlain =
-      !data.slice(0, 2).some(isPlacedFreely) && (this.table instanceof HTMLTableElement || isFlow(data, this.containers));
+    this.isPlain = !data.slice(0, 2).some(isPlacedFreely) && (isNative || isFlow(data, this.containers));
 
     // A body with a separate header may repeat it without a height, to align the columns.
     const names = [...head].map((row) => new Line(row, "head"));
