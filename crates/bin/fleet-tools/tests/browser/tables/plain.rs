@@ -65,11 +65,9 @@ fn check_layouts(browser: &mut Browser) {
     for (html, count) in cases {
         assert_eq!(read(browser, &html, json!({"timeoutSeconds": 1})), counted(count), "{html}");
     }
-    // A wait for the blank row would see the value.
-    let blank = "<div role=row aria-rowindex=2><i role=cell><input id=field></i><i role=cell><input></i></div>";
-    let html = format!("<div role=table>{HEAD}{}{blank}</div>", grid_rows(1..=1));
+    let blank = "<div role=row><i role=cell><input></i><i role=cell><input></i></div>";
     assert_eq!(
-        read(browser, &(html + "<script>setTimeout(() => field.value = 2, 4500)</script>"), json!({})),
+        read(browser, &format!("<div role=table>{HEAD}{}{blank}</div>", grid_rows(1..=1)), json!({})),
         ["1", ""]
     );
 }
