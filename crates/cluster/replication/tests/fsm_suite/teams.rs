@@ -4,7 +4,7 @@
 use fleet_core::limits::EVENT_RETENTION;
 use fleet_core::{JobId, Timestamp};
 use fleet_replication::command::{
-    AccessCommand, Action, Batch, Command, Next, QueueCommand, Records, Refusal, TEAMS_VERSION,
+    AccessCommand, Action, Batch, Command, Next, Outcome, QueueCommand, Records, Refusal, TEAMS_VERSION,
 };
 use fleet_store::record::{
     CommandId, Content, EventOrigin, JournalMark, JournalRecord, OriginKind, QueueNamespaces, QueueRules, Resolution,
