@@ -1,11 +1,13 @@
 //! The server `pdf`: the text and the pages of PDF files.
 
 mod assemble;
+mod layers;
 mod layout;
 mod node;
 mod selection;
 mod source;
 mod text;
+mod unreadable;
 
 use std::path::{Path, PathBuf};
 

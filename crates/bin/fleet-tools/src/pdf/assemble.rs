@@ -1,20 +1,38 @@
 //! Builds a PDF file from pages of others. It copies only objects that these pages refer to, and never another page.
+//!
+//! The settings of layers and fields belong to the whole file. They are carried over, because they decide what a
+//! page shows.
 
 use std::collections::BTreeMap;
 
 use fleet_tool_server::Failure;
 use lopdf::{Dictionary, Document, Object, ObjectId, dictionary};
 
+use super::layers::Layers;
 use super::node::Node;
 use super::source::Source;
 
 /// The entries that a page takes from the nodes above it.
 const INHERITED: [&str; 4] = ["Resources", "MediaBox", "CropBox", "Rotate"];
+/// The settings of layers that are lists, which can be joined.
+const LAYER_LISTS: [&str; 4] = ["Order", "AS", "RBGroups", "Locked"];
 
 pub(super) struct Assembly {
     document: Document,
     root: ObjectId,
     pages: Vec<Object>,
+    layers: JoinedLayers,
+    /// The settings with which a viewer draws the values of fields anew, if a source asks for that.
+    form: Option<Dictionary>,
+    /// Whether a source has fields that a viewer must not draw anew.
+    has_valid_pictures: bool,
+}
+
+/// The layers of all sources.
+#[derive(Default)]
+struct JoinedLayers {
+    layers: Vec<Object>,
+    settings: BTreeMap<&'static str, Vec<Object>>,
 }
 
 /// Copies objects of one source.
@@ -25,12 +43,21 @@ struct Copier<'a> {
     known: BTreeMap<ObjectId, ObjectId>,
     /// Objects that have a new identifier but no copy yet.
     pending: Vec<(ObjectId, &'a Object)>,
+    /// Whether the stored pictures of fields may show earlier values.
+    has_outdated_pictures: bool,
 }
 
 impl Assembly {
     pub(super) fn new() -> Self {
         let mut document = Document::with_version("1.7");
-        Self { root: document.new_object_id(), document, pages: Vec::new() }
+        Self {
+            root: document.new_object_id(),
+            document,
+            pages: Vec::new(),
+            layers: JoinedLayers::default(),
+            form: None,
+            has_valid_pictures: false,
+        }
     }
 
     /// Adds the pages with these numbers.
@@ -38,7 +65,16 @@ impl Assembly {
         let old = numbers.iter().filter_map(|number| source.pages.get(number));
         let pages: Vec<_> = old.map(|old| (*old, self.document.new_object_id())).collect();
         let known = pages.iter().copied().collect();
-        let mut copier = Copier { from: &source.document, to: &mut self.document, known, pending: Vec::new() };
+        let catalog = Node::catalog(&source.document);
+        let form = catalog.get("AcroForm");
+        let has_outdated_pictures = form.get("NeedAppearances").is_true();
+        let mut copier = Copier {
+            from: &source.document,
+            to: &mut self.document,
+            known,
+            pending: Vec::new(),
+            has_outdated_pictures,
+        };
         for (old, new) in pages {
             let mut page = source.document.get_dictionary(old).cloned().unwrap_or_default();
             for key in INHERITED {
@@ -51,28 +87,91 @@ impl Assembly {
             copier.to.objects.insert(new, page.into());
             self.pages.push(new.into());
         }
+        self.layers.add(catalog, &mut copier);
+        if has_outdated_pictures && self.form.is_none() {
+            let defaults = ["DA", "DR", "Q"].into_iter().filter_map(|key| Some((key, copier.copy(form.entry(key)?))));
+            self.form = Some(defaults.collect());
+        }
+        let has_fields =
+            |page: &ObjectId| Node::with_id(&source.document, *page).get("Annots").items().any(shows_value);
+        self.has_valid_pictures |=
+            !has_outdated_pictures && numbers.iter().filter_map(|number| source.pages.get(number)).any(has_fields);
         while let Some((new, object)) = copier.pending.pop() {
-            let mut object = object.clone();
-            copier.translate(&mut object);
+            let object = copier.copy(object);
             copier.to.objects.insert(new, object);
         }
     }
 
     /// The file and the number of its pages.
     pub(super) fn finish(self) -> Result<(Vec<u8>, usize), Failure> {
-        let Self { mut document, root, pages } = self;
+        let Self { mut document, root, pages, layers, form, has_valid_pictures } = self;
         let (count, mut bytes) = (pages.len(), Vec::new());
         document.objects.insert(root, dictionary! {"Type" => "Pages", "Count" => count as i64, "Kids" => pages}.into());
-        let catalog = document.add_object(dictionary! {"Type" => "Catalog", "Pages" => root});
+        let mut catalog = dictionary! {"Type" => "Catalog", "Pages" => root};
+        if let Some(properties) = layers.properties() {
+            catalog.set("OCProperties", properties);
+        }
+        if let Some(mut form) = form {
+            // Fields of the same name from different sources would share one value if they were listed.
+            form.set("Fields", Object::Array(Vec::new()));
+            form.set("NeedAppearances", !has_valid_pictures);
+            catalog.set("AcroForm", form);
+        }
+        let catalog = document.add_object(catalog);
         document.trailer.set("Root", catalog);
         document.save_to(&mut bytes).map_err(|error| Failure::io("write the PDF file", &error))?;
         Ok((bytes, count))
     }
 }
 
+impl JoinedLayers {
+    fn add(&mut self, catalog: Node<'_>, copier: &mut Copier<'_>) {
+        let (properties, states) = (catalog.get("OCProperties"), Layers::new(catalog));
+        for layer in list(properties.get("OCGs")) {
+            self.layers.push(copier.copy(layer));
+            if states.hides(catalog.resolve(layer)) {
+                self.settings.entry("OFF").or_default().push(copier.copy(layer));
+            }
+        }
+        for key in LAYER_LISTS {
+            for item in list(properties.get("D").get(key)) {
+                self.settings.entry(key).or_default().push(copier.copy(item));
+            }
+        }
+    }
+
+    fn properties(self) -> Option<Dictionary> {
+        let Self { layers, settings } = self;
+        let settings: Dictionary = settings.into_iter().map(|(key, items)| (key, Object::Array(items))).collect();
+        (!layers.is_empty()).then(|| dictionary! {"OCGs" => layers, "D" => settings})
+    }
+}
+
+/// The items of an array, with their references.
+fn list(array: Node<'_>) -> &[Object] {
+    array.object.as_array().map(Vec::as_slice).unwrap_or_default()
+}
+
+/// Whether an annotation is a field whose picture a viewer can draw from its value.
+fn shows_value(annotation: Node<'_>) -> bool {
+    annotation.get("Rect").exists()
+        && matches!(annotation.inherited("FT").name(), b"Tx" | b"Ch")
+        && annotation.inherited("V").exists()
+}
+
 impl Copier<'_> {
+    fn copy(&mut self, object: &Object) -> Object {
+        let mut copy = object.clone();
+        self.translate(&mut copy);
+        copy
+    }
+
     /// Replaces the references in `object` with references to copies.
     fn translate(&mut self, object: &mut Object) {
+        let is_outdated = self.has_outdated_pictures && shows_value(Node::new(self.from, object));
+        if is_outdated && let Object::Dictionary(field) = object {
+            field.remove(b"AP");
+        }
         match object {
             Object::Reference(old) => *object = self.copy_of(*old).map_or(Object::Null, Object::Reference),
             Object::Array(items) => items.iter_mut().for_each(|item| self.translate(item)),

@@ -6,23 +6,29 @@
 //! 2. Glyphs that are drawn one after the other form [`phrases`], whose gaps divide them into words.
 //! 3. Phrases at the same height form [`rows`]. A row keeps a label with its value, and the cells of a table together.
 //! 4. Only running text in [`columns`] is read one column after the other.
-//! 5. Each row becomes a [`line`], with one space between words and between cells.
+//! 5. The [`words`] of a row become a [`line`], with one space between words and between cells.
+//! 6. Right-to-left scripts are put in the order of typing by [`bidi`].
 //!
 //! All distances are measured in *em*, the size of the font.
 
+mod bidi;
 mod columns;
 mod line;
 mod phrases;
 mod rows;
 #[cfg(test)]
 mod tests;
+mod words;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::f64::consts::FRAC_PI_2;
 use std::rc::Rc;
 
 /// Baselines that differ by at most this many degrees have the same direction. Lines of a scan are slightly skewed.
 const SKEW_DEGREES_MAX: i32 = 4;
+/// Text that is tilted by fewer radians is parallel to an edge of the page.
+const TILT_MIN: f64 = 0.0005;
 
 /// A piece of text that is never divided: a letter, a ligature, or the value of a form field.
 #[derive(Clone, Debug)]
@@ -35,11 +41,23 @@ pub(super) struct Glyph {
     pub(super) angle: f64,
     pub(super) width: f64,
     pub(super) size: f64,
+    /// Whether the file asks for space between the letters.
+    pub(super) is_letter_spaced: bool,
 }
 
 impl Glyph {
     fn end(&self) -> f64 {
         self.x + self.width
+    }
+
+    /// Rotates the position clockwise around a center.
+    fn turn_back(&mut self, angle: f64, (center_x, center_y): (f64, f64)) {
+        let ((sine, cosine), x, y) = (angle.sin_cos(), self.x - center_x, self.y - center_y);
+        (self.x, self.y) = (center_x + x * cosine + y * sine, center_y + y * cosine - x * sine);
+    }
+
+    fn is_digit(&self) -> bool {
+        self.text.starts_with(char::is_numeric)
     }
 
     pub(super) fn is_space(&self) -> bool {
@@ -52,9 +70,9 @@ pub(super) fn text(glyphs: Vec<Glyph>) -> String {
     let mut lines = Vec::new();
     for mut glyphs in by_direction(glyphs) {
         turn_upright(&mut glyphs);
-        let is_right_to_left = line::is_mostly_right_to_left(&glyphs);
-        let rows = columns::reading_order(rows::arrange(phrases::collect(glyphs)), is_right_to_left);
-        lines.extend(rows.into_iter().map(|row| line::text(row, is_right_to_left)));
+        let is_page_right_to_left = bidi::is_mostly_right_to_left(&glyphs);
+        let rows = columns::reading_order(rows::arrange(phrases::collect(glyphs)), is_page_right_to_left);
+        lines.extend(rows.into_iter().map(|row| line::text(row, is_page_right_to_left)));
     }
     lines.retain(|line| !line.is_empty());
     lines.join("\n")
@@ -77,12 +95,17 @@ fn by_direction(glyphs: Vec<Glyph>) -> Vec<Vec<Glyph>> {
     groups
 }
 
-/// Rotates the positions so that the median baseline runs from left to right.
+/// Rotates the positions so that the baselines run from left to right.
+///
+/// Tilted text, such as a scan or a stamp, is straightened around its own center. It never moves text that is straight.
 fn turn_upright(glyphs: &mut [Glyph]) {
-    let (sine, cosine) = median(glyphs.iter().map(|glyph| glyph.angle).collect()).sin_cos();
-    for glyph in glyphs {
-        (glyph.x, glyph.y) = (glyph.x * cosine + glyph.y * sine, glyph.y * cosine - glyph.x * sine);
-    }
+    let edge = (median(glyphs.iter().map(|glyph| glyph.angle).collect()) / FRAC_PI_2).round() * FRAC_PI_2;
+    glyphs.iter_mut().for_each(|glyph| glyph.turn_back(edge, (0.0, 0.0)));
+    let tilt = |glyph: &Glyph| (glyph.angle - edge).sin().asin();
+    let tilted: Vec<_> = glyphs.iter_mut().filter(|glyph| tilt(glyph).abs() > TILT_MIN).collect();
+    let usual = |measure: &dyn Fn(&Glyph) -> f64| median(tilted.iter().map(|glyph| measure(glyph)).collect());
+    let (angle, center) = (usual(&tilt), (usual(&|glyph| glyph.x), usual(&|glyph| glyph.y)));
+    tilted.into_iter().for_each(|glyph| glyph.turn_back(angle, center));
 }
 
 /// The lower median, or 0 if there are no values.

@@ -2,15 +2,18 @@
 
 use std::io::{self, ErrorKind, Read};
 
+use encoding_rs::UTF_16LE;
 use flate2::read::{DeflateDecoder, ZlibDecoder};
 use lopdf::{Document, Object, ObjectId, Stream};
 
-use super::text::Unreadable;
+use super::unreadable::Unreadable;
 
 /// The deepest nesting of pages, fields or forms. The limit ends a cycle in a damaged file.
 pub(super) const DEPTH_MAX: usize = 64;
 /// The largest stream after decompression.
 pub(super) const STREAM_BYTES_MAX: usize = 256 << 20;
+const FLUSH_MARKER: &[u8] = &[0, 0, 0xff, 0xff];
+const EMPTY_LAST_BLOCK: &[u8] = &[3, 0];
 const UNDECODABLE: Unreadable = Unreadable::Damaged("its data cannot be decompressed");
 
 #[derive(Clone, Copy)]
@@ -26,6 +29,10 @@ impl<'a> Node<'a> {
 
     pub(super) fn with_id(document: &'a Document, id: ObjectId) -> Self {
         Self { document, object: document.get_object(id).unwrap_or(&Object::Null) }
+    }
+
+    pub(super) fn catalog(document: &'a Document) -> Self {
+        Self::new(document, document.trailer.get(b"Root").unwrap_or(&Object::Null))
     }
 
     /// Another object that may refer to this file.
@@ -118,6 +125,10 @@ impl<'a> Node<'a> {
         if bytes.iter().all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace()) {
             return String::from_utf8(bytes).ok();
         }
+        // The standard does not allow this order of bytes, but viewers read it.
+        if bytes.starts_with(b"\xff\xfe") {
+            return Some(UTF_16LE.decode_with_bom_removal(&bytes).0.into_owned());
+        }
         let decode = |bytes: &[u8]| lopdf::decode_text_string(&Object::string_literal(bytes)).ok();
         if bytes.starts_with(b"\xfe\xff") || bytes.starts_with(b"\xef\xbb\xbf") {
             return decode(&bytes);
@@ -148,10 +159,15 @@ fn inflate(data: &[u8]) -> Result<Vec<u8>, Unreadable> {
         let mut output = Vec::new();
         decoder.take(STREAM_BYTES_MAX as u64 + 1).read_to_end(&mut output).map(|_| output)
     }
+    let (blocks, trimmed) = (data.get(2..).unwrap_or(data), data.trim_ascii_end());
     let output = match read(ZlibDecoder::new(data)) {
-        // Some programs omit the checksum at the end.
-        Err(error) if error.kind() == ErrorKind::UnexpectedEof => {
-            read(DeflateDecoder::new(data.get(2..).unwrap_or(data)))
+        // Some programs flush their data, but never close it.
+        Err(error) if error.kind() == ErrorKind::UnexpectedEof && trimmed.ends_with(FLUSH_MARKER) => {
+            read(DeflateDecoder::new(trimmed[2..].chain(EMPTY_LAST_BLOCK)))
+        }
+        // Some omit the checksum at the end, or leave it at zero. Any other wrong checksum shows damage.
+        Err(error) if error.kind() == ErrorKind::UnexpectedEof || trimmed.ends_with(&[0; 4]) => {
+            read(DeflateDecoder::new(blocks))
         }
         output => output,
     };

@@ -11,12 +11,11 @@ mod font;
 mod matrix;
 mod state;
 
-use std::fmt;
-
-use lopdf::{Document, Object, ObjectId};
+use lopdf::{Document, ObjectId};
 
 use super::layout::{self, Glyph};
 use super::node::Node;
+use super::unreadable::Unreadable;
 use content::Canvas;
 use font::Fonts;
 
@@ -28,27 +27,6 @@ pub(super) struct Reader<'a> {
     fonts: Fonts,
 }
 
-/// Why a page has no reliable text.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Unreadable {
-    Damaged(&'static str),
-    /// The characters of most glyphs are unknown.
-    Illegible,
-    TooComplex,
-}
-
-impl fmt::Display for Unreadable {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Damaged(cause) => write!(formatter, "is damaged ({cause})"),
-            Self::Illegible => {
-                formatter.write_str("has fonts that do not name their characters, and needs text recognition (OCR)")
-            }
-            Self::TooComplex => formatter.write_str("has too much content"),
-        }
-    }
-}
-
 impl<'a> Reader<'a> {
     pub(super) fn new(document: &'a Document) -> Self {
         Self { document, fonts: Fonts::default() }
@@ -56,12 +34,13 @@ impl<'a> Reader<'a> {
 
     /// Whether the pages are only placeholders for a form that the viewer builds from XML.
     pub(super) fn is_dynamic_form(&self) -> bool {
-        self.catalog().get("NeedsRendering").is_true() && self.catalog().get("AcroForm").get("XFA").exists()
+        let catalog = Node::catalog(self.document);
+        catalog.get("NeedsRendering").is_true() && catalog.get("AcroForm").get("XFA").exists()
     }
 
     /// The text of a page, without blank lines.
     pub(super) fn text(&mut self, page: ObjectId) -> Result<String, Unreadable> {
-        let (page, catalog) = (Node::with_id(self.document, page), self.catalog());
+        let (page, catalog) = (Node::with_id(self.document, page), Node::catalog(self.document));
         let mut canvas = Canvas::new(&mut self.fonts, catalog);
         canvas.draw_page(page)?;
         annotations::draw(&mut canvas, page, catalog.get("AcroForm"))?;
@@ -74,10 +53,6 @@ impl<'a> Reader<'a> {
             });
         }
         if is_illegible(&glyphs) { Err(Unreadable::Illegible) } else { Ok(layout::text(glyphs)) }
-    }
-
-    fn catalog(&self) -> Node<'a> {
-        Node::new(self.document, self.document.trailer.get(b"Root").unwrap_or(&Object::Null))
     }
 }
 

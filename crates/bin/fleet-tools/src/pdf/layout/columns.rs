@@ -2,11 +2,13 @@
 //!
 //! Dividing a table would take values away from their labels, which is worse than leaving two columns side by side.
 //! So a gutter counts only if the lines on both sides are long, and many of them continue a sentence.
+//! A sentence must also end somewhere, and the rows must not look like records.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::phrases::Phrase;
+use super::Glyph;
+use super::phrases::{Phrase, Word};
 use super::rows::{self, Row};
 
 /// The narrowest column.
@@ -30,9 +32,9 @@ struct Gutter {
 }
 
 /// `rows` are from top to bottom.
-pub(super) fn reading_order(rows: Vec<Row>, is_right_to_left: bool) -> Vec<Row> {
+pub(super) fn reading_order(rows: Vec<Row>, is_page_right_to_left: bool) -> Vec<Row> {
     let gutters = candidates(&rows);
-    divide(rows, &gutters, is_right_to_left)
+    divide(rows, &gutters, is_page_right_to_left)
 }
 
 /// The strips before the positions at which several long lines start, from left to right.
@@ -46,17 +48,17 @@ fn candidates(rows: &[Row]) -> Vec<Gutter> {
     starts.values().filter(|phrases| phrases.len() > 1).map(|phrases| gutter(phrases[0])).take(GUTTERS_MAX).collect()
 }
 
-fn divide(mut rows: Vec<Row>, gutters: &[Gutter], is_right_to_left: bool) -> Vec<Row> {
+fn divide(mut rows: Vec<Row>, gutters: &[Gutter], is_page_right_to_left: bool) -> Vec<Row> {
     let Some((gutter, others)) = gutters.split_first() else { return rows };
     // From the bottom, so that the remaining ranges stay valid.
     let mut parts = Vec::new();
     for range in gutter.columns(&rows).into_iter().rev() {
-        parts.push(divide(rows.split_off(range.end), others, is_right_to_left));
+        parts.push(divide(rows.split_off(range.end), others, is_page_right_to_left));
         let (left, right) = rows.drain(range).flatten().partition(|phrase| phrase.left < gutter.left);
-        let (left, right) = (rows::arrange(left), divide(rows::arrange(right), others, is_right_to_left));
-        parts.extend(if is_right_to_left { [left, right] } else { [right, left] });
+        let (left, right) = (rows::arrange(left), divide(rows::arrange(right), others, is_page_right_to_left));
+        parts.extend(if is_page_right_to_left { [left, right] } else { [right, left] });
     }
-    parts.push(divide(rows, others, is_right_to_left));
+    parts.push(divide(rows, others, is_page_right_to_left));
     parts.into_iter().rev().flatten().collect()
 }
 
@@ -71,7 +73,9 @@ impl Gutter {
             let (left, right): (Vec<_>, Vec<_>) = band[first..end].iter().map(|row| self.sides(row)).unzip();
             let has_one_cell = |line: &&[Phrase]| first_cell(line).len() == line.len();
             let is_one_column = 4 * left.iter().copied().filter(has_one_cell).count() >= 3 * left.len();
-            if is_one_column && is_running_text(&left) && is_running_text(&right) {
+            let is_prose = |lines: &[&[Phrase]]| is_running_text(lines) && !has_records(lines);
+            let has_sentences = || band[first..end].iter().any(|row| words(row).any(ends_sentence));
+            if is_one_column && is_prose(&left) && is_prose(&right) && has_sentences() {
                 ranges.push(start + first..start + end);
             }
             start += band.len();
@@ -121,4 +125,29 @@ fn is_running_text(lines: &[&[Phrase]]) -> bool {
     let full = long.iter().filter(|cell| width(cell) > 0.85 * usual).count();
     let continuing = long.iter().filter(|cell| continues_sentence(cell)).count();
     full >= LINES_MIN && 2 * full > cells.len() && 3 * continuing >= long.len()
+}
+
+fn words(line: &[Phrase]) -> impl Iterator<Item = &Word> {
+    line.iter().flat_map(|phrase| &phrase.words)
+}
+
+fn ends_sentence(word: &Word) -> bool {
+    // Chinese and Japanese have no space after a sentence.
+    word.glyphs.iter().any(|glyph| &*glyph.text == "。")
+        || word.glyphs.len() > 3 && word.last().text.ends_with(['.', '!', '?', '؟', '।'])
+}
+
+/// Whether nearly all lines have a number or start with the same word, or most have a short cell after the first.
+fn has_records(lines: &[&[Phrase]]) -> bool {
+    let lines: Vec<&[Phrase]> = lines.iter().copied().filter(|line| !line.is_empty()).collect();
+    let share =
+        |test: &dyn Fn(&[Phrase]) -> bool| lines.iter().filter(|line| test(line)).count() as f64 / lines.len() as f64;
+    let start = |line: &[Phrase]| line[0].words[0].glyphs.iter().map(|glyph| &*glyph.text).collect::<String>();
+    let has_short_cell = |line: &[Phrase]| {
+        let rest = &line[first_cell(line).len()..];
+        !rest.is_empty() && !is_long(first_cell(rest))
+    };
+    share(&|line| words(line).flat_map(|word| &word.glyphs).any(Glyph::is_digit)) >= 0.75
+        || share(&|line| start(line) == start(lines[lines.len() / 2])) >= 0.75
+        || share(&has_short_cell) > 0.5
 }

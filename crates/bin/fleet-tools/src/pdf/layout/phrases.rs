@@ -4,12 +4,14 @@
 
 use unicode_normalization::char::is_combining_mark;
 
-use super::{Glyph, line, median};
+use super::{Glyph, bidi, median};
 
 /// A wider gap ends a word.
 pub(super) const WORD_GAP_EM: f64 = 0.1;
-/// A wider gap ends a phrase. It is also the widest letter spacing.
+/// A wider gap ends a phrase.
 const PHRASE_GAP_EM: f64 = 0.6;
+/// The widest letter spacing. Programs use a wider one to reach the next cell of a table.
+const LETTER_SPACING_EM: f64 = 0.75;
 /// Kerning moves a glyph back by less than this.
 pub(super) const KERNING_EM: f64 = 0.25;
 /// The narrowest space of common fonts.
@@ -67,7 +69,7 @@ pub(super) fn collect(glyphs: Vec<Glyph>) -> Vec<Phrase> {
 }
 
 /// Whether `next` repeats `glyph` at almost the same place, which imitates a bold font or a shadow.
-pub(super) fn is_repeated(glyph: &Glyph, next: &Glyph) -> bool {
+pub(super) fn is_overprinted(glyph: &Glyph, next: &Glyph) -> bool {
     glyph.text == next.text
         && (glyph.x - next.x).abs() < f64::min(0.12 * glyph.size, 0.4 * glyph.width)
         && (glyph.y - next.y).abs() < 0.2 * glyph.size
@@ -85,7 +87,7 @@ fn combine(glyphs: Vec<Glyph>) -> Vec<Glyph> {
     let mut result = Vec::<Glyph>::with_capacity(glyphs.len());
     let mut glyphs = glyphs.into_iter().peekable();
     while let Some(glyph) = glyphs.next() {
-        if result.last().is_some_and(|last| is_repeated(last, &glyph)) {
+        if result.last().is_some_and(|last| is_overprinted(last, &glyph)) {
             continue;
         }
         let Some(mark) = mark(&glyph) else {
@@ -103,7 +105,9 @@ fn combine(glyphs: Vec<Glyph>) -> Vec<Glyph> {
         let (before, after) = (result.last_mut().filter(carries), glyphs.peek_mut().filter(carries));
         let letter = match after {
             // From right to left, the marks are drawn before their letter.
-            Some(after) if line::is_right_to_left(&after.text) && middle >= after.x - 0.05 * glyph.size => Some(after),
+            Some(after) if bidi::is_right_to_left_letter(&after.text) && middle >= after.x - 0.05 * glyph.size => {
+                Some(after)
+            }
             after => before.or(after),
         };
         match letter {
@@ -128,7 +132,8 @@ fn gap_em(glyph: &Glyph, next: &Glyph) -> f64 {
 
 fn continues(glyph: &Glyph, next: &Glyph) -> bool {
     let (smaller, larger) = (glyph.size.min(next.size), glyph.size.max(next.size));
-    (-KERNING_EM..PHRASE_GAP_EM).contains(&gap_em(glyph, next))
+    let widest = if glyph.is_letter_spaced && next.is_letter_spaced { LETTER_SPACING_EM } else { PHRASE_GAP_EM };
+    (-KERNING_EM..widest).contains(&gap_em(glyph, next))
         && (glyph.y - next.y).abs() < f64::min(SCRIPT_SHIFT_EM * larger, smaller)
         && !(glyph.is_space() && next.is_space())
 }
@@ -137,7 +142,9 @@ fn phrase(glyphs: &[Glyph]) -> Option<Phrase> {
     let (mut words, mut start) = (Vec::new(), 0);
     for run in glyphs.split(Glyph::is_space) {
         let with_spaces = &glyphs[start.max(1) - 1..glyphs.len().min(start + run.len() + 1)];
-        let widest = letter_spacing_em(with_spaces) + WORD_GAP_EM;
+        let is_stated = run.iter().all(|glyph| glyph.is_letter_spaced);
+        let spacing = if is_stated { usual_gap_em(run).max(0.0) } else { letter_spacing_em(with_spaces) };
+        let widest = spacing + WORD_GAP_EM;
         for word in run.chunk_by(|glyph, next| gap_em(glyph, next) <= widest && !is_raised_number(glyph, next)) {
             let has_space_before = glyphs[..start].last().is_some_and(Glyph::is_space);
             start += word.len();
@@ -154,18 +161,27 @@ fn phrase(glyphs: &[Glyph]) -> Option<Phrase> {
     Some(Phrase { words, left, right, y, size })
 }
 
-/// The usual gap in a run of glyphs that has spaces at most at its ends.
+fn usual_gap_em(glyphs: &[Glyph]) -> f64 {
+    median(glyphs.windows(2).map(|pair| gap_em(&pair[0], &pair[1])).collect())
+}
+
+/// Infers the letter spacing of a run of glyphs that has spaces at most at its ends.
 fn letter_spacing_em(glyphs: &[Glyph]) -> f64 {
-    let spacing = median(glyphs.windows(2).map(|pair| gap_em(&pair[0], &pair[1])).collect());
-    if spacing < 0.02 || glyphs.len() < 3 {
+    let spacing = usual_gap_em(glyphs);
+    if spacing < 0.02 || glyphs.len() < 3 && (spacing >= SPACE_EM || !glyphs.iter().any(Glyph::is_digit)) {
         return 0.0;
     }
+    // An amount or a code, such as `12.50` or `A-17`, unlike a row of single digits.
+    let is_code = glyphs.len() > 3
+        && glyphs.windows(2).any(|pair| pair.iter().all(Glyph::is_digit))
+        && glyphs.iter().any(|glyph| glyph.text.starts_with(['.', ',', '-', '/']))
+        && glyphs.windows(2).all(|pair| gap_em(&pair[0], &pair[1]) > spacing / 2.0);
     let share = |test: fn(char) -> bool| {
         glyphs.iter().filter(|glyph| glyph.text.starts_with(test)).count() as f64 / glyphs.len() as f64
     };
     // Without drawn spaces, a gap may be a space itself: between single digits, or the dots that lead to a number.
     let is_spaced = glyphs.iter().any(Glyph::is_space)
         || share(char::is_alphabetic) >= 0.75
-        || spacing < SPACE_EM && share(|character| character == '.') < 0.4;
+        || (spacing < SPACE_EM || is_code) && share(|character| character == '.') < 0.4;
     if is_spaced { spacing } else { 0.0 }
 }

@@ -7,7 +7,7 @@ use super::{Glyph, text};
 fn spaced(text: &str, x: f64, y: f64, spacing: f64) -> Vec<Glyph> {
     let glyph = |(index, character): (usize, char)| {
         let x = x + index as f64 * (5.0 + spacing);
-        Glyph { text: character.to_string().into(), x, y, angle: 0.0, width: 5.0, size: 10.0 }
+        Glyph { text: character.to_string().into(), x, y, angle: 0.0, width: 5.0, size: 10.0, is_letter_spaced: false }
     };
     text.chars().enumerate().map(glyph).collect()
 }
@@ -152,4 +152,87 @@ fn long_labels_stay_with_long_values() {
     ] {
         assert_eq!(text(side_by_side(&[label; 6], &[value; 6])), vec![format!("{label} {value}"); 6].join("\n"));
     }
+}
+
+#[test]
+fn a_tilted_stamp_does_not_move_straight_rows() {
+    let table = glyphs(&[("Net", 0.0, 14.0), ("10.00", 450.0, 14.0), ("Tax", 0.0, 0.0), ("1.90", 450.0, 0.0)]);
+    for angle in [0.01, 0.035, -0.05] {
+        let stamp = rotated(glyphs(&[("Received and approved by accounts", 0.0, -99.0)]), angle);
+        assert_eq!(text([table.clone(), stamp].concat()), "Net 10.00\nTax 1.90\nReceived and approved by accounts");
+    }
+}
+
+#[test]
+fn a_table_in_small_letters_is_not_running_text() {
+    let left = [
+        "delivery of the spare parts",
+        "repair of the control unit.",
+        "cleaning of the water pipes",
+        "inspection of all the wires",
+    ];
+    for right in [
+        [
+            "ordered in May, net 120.00",
+            "agreed in June, net 220.00",
+            "offered in May, net 320.00",
+            "done in August, net 420.00",
+        ],
+        [
+            "per order of the head office",
+            "per order of the warehouse",
+            "per order of the night shift",
+            "per order of the workshop",
+        ],
+        [
+            "ordered by the head office      A",
+            "agreed with the warehouse      B",
+            "offered to the night shift      C",
+            "done within the workshop      D",
+        ],
+    ] {
+        let rows: Vec<_> = left.iter().zip(right).map(|(a, b)| format!("{a} {}", b.replace("      ", " "))).collect();
+        assert_eq!(text(side_by_side(&left, &right)), rows.join("\n"));
+    }
+}
+
+#[test]
+fn right_to_left_words_leave_cells_and_numbers_intact() {
+    let name: String = "שלום".chars().rev().collect();
+    let table = [("Customer", 0.0, 12.0), (&name, 0.0, 0.0), ("2", 99.0, 0.0), ("-150.00", 150.0, 0.0)];
+    assert_eq!(page(&table), "Customer\nשלום 2 -150.00");
+    for number in ["-120.00", "1 250.00", "-1 250 000,00", "-$5", "17%", "03-1234567"] {
+        assert_eq!(page(&[(&format!("{number} {name}"), 0.0, 0.0)]), format!("שלום {number}"));
+    }
+}
+
+#[test]
+fn overlapping_phrases_stay_whole() {
+    for x in [42.0, 55.0, 60.0] {
+        assert_eq!(
+            page(&[("Contract no. 2024 of May", 0.0, 0.0), ("250.00", x, 0.0)]),
+            "Contract no. 2024 of May 250.00"
+        );
+    }
+    assert_eq!(page(&[("Total 77.00", 1.5, -1.5), ("Total 77.00", 0.0, 0.0)]), "Total 77.00");
+    assert_eq!(page(&[("No: ___ Date:", 0.0, 0.0), ("471100", 22.0, 0.0)]), "No: ___ 471100 Date:");
+    assert_eq!(page(&[("By O 2024", 0.0, 0.0), ("c", 16.0, 0.0)]), "By O c 2024");
+    let watermark = spaced("COPY", 50.0, -20.0, 0.0).into_iter().map(|glyph| Glyph { size: 60.0, ..glyph }).collect();
+    assert_eq!(text([glyphs(&[("Total", 0.0, 0.0), ("1.00", 200.0, 0.0)]), watermark].concat()), "Total 1.00\nCOPY");
+}
+
+#[test]
+fn letter_spacing_does_not_split_amounts_and_codes() {
+    for (word, spacing) in [("1250.00", 2.5), ("INV-20240017", 2.5), ("11", 1.5), ("A1", 1.5)] {
+        assert_eq!(text(spaced(word, 0.0, 0.0, spacing)), word);
+    }
+    assert_eq!(text([spaced("No.", 0.0, 0.0, 0.0), spaced("1234", 18.0, 0.0, 3.0)].concat()), "No. 1 2 3 4");
+    assert_eq!(text(spaced("A123", 0.0, 0.0, 3.0)), "A 1 2 3");
+}
+
+#[test]
+fn a_note_between_two_rows_does_not_join_them() {
+    let mut glyphs = glyphs(&[("Net", 0.0, 8.0), ("100", 99.0, 8.0), ("Tax", 0.0, 0.0), ("19", 99.0, 0.0)]);
+    glyphs.extend(spaced("note", 200.0, 4.5, 0.0).into_iter().map(|glyph| Glyph { size: 7.0, ..glyph }));
+    assert_eq!(text(glyphs), "Net 100 note\nTax 19");
 }

@@ -3,13 +3,14 @@
 //! A field has a value and a stored picture of it. Programs that fill forms often leave the picture empty or outdated,
 //! so the value counts.
 
+use super::UNKNOWN;
 use super::content::Canvas;
 use super::font::clean;
 use super::matrix::Matrix;
 use super::state::State;
-use super::{UNKNOWN, Unreadable};
 use crate::pdf::layout::Glyph;
 use crate::pdf::node::Node;
+use crate::pdf::unreadable::Unreadable;
 
 /// Flags of annotations.
 const HIDDEN: u32 = 2;
@@ -23,28 +24,59 @@ const FONT_SIZE: f64 = 10.0;
 
 /// `form` has the settings for all fields of the file.
 pub(super) fn draw(canvas: &mut Canvas<'_>, page: Node<'_>, form: Node<'_>) -> Result<(), Unreadable> {
+    let printed = Printed::new(&canvas.glyphs, page);
     for annotation in page.get("Annots").items() {
         let Some(rectangle) = annotation.get("Rect").rectangle() else { continue };
         let flags = annotation.get("F");
-        if flags.has_flag(HIDDEN) || flags.has_flag(NOT_ON_SCREEN) || canvas.is_hidden(annotation.get("OC")) {
+        if flags.has_flag(HIDDEN) || flags.has_flag(NOT_ON_SCREEN) || canvas.layers.hides(annotation.get("OC")) {
             continue;
         }
         let (value, count) = (value(annotation), canvas.glyphs.len());
         // A script formats the value, so only the picture shows what a person sees.
         let is_formatted = annotation.inherited("AA").get("F").exists() && !form.get("NeedAppearances").is_true();
-        let mut fallback = value.as_deref();
+        let is_note = annotation.get("Subtype").name() == b"FreeText";
+        let note = is_note.then(|| annotation.get("Contents").text()).flatten();
+        let mut fallback = value.as_deref().or(note.as_deref());
         if value.is_none() || is_formatted {
             match draw_picture(canvas, annotation, rectangle, form.get("DR").or(page.inherited("Resources"))) {
-                Ok(()) if canvas.glyphs[count..].iter().any(|glyph| !glyph.is_space()) => continue,
+                Ok(()) if canvas.glyphs[count..].iter().any(|glyph| !glyph.is_space()) => {
+                    let text: String = canvas.glyphs[count..].iter().map(|glyph| &*glyph.text).collect();
+                    if !printed.has(&text, rectangle) {
+                        continue;
+                    }
+                    fallback = None;
+                }
                 Ok(()) => {}
                 Err(Unreadable::Damaged(_)) => fallback = fallback.or(Some(UNKNOWN)),
                 Err(other) => return Err(other),
             }
             canvas.glyphs.truncate(count);
         }
+        let fallback = fallback.filter(|text| !printed.has(text, rectangle));
         canvas.glyphs.extend(fallback.into_iter().flat_map(|text| place(text, annotation, rectangle)));
     }
     Ok(())
+}
+
+/// The glyphs of the page itself, from bottom to top. Some programs print a value there and also keep its field.
+struct Printed(Vec<Glyph>);
+
+impl Printed {
+    fn new(glyphs: &[Glyph], page: Node<'_>) -> Self {
+        let mut glyphs = if page.get("Annots").exists() { glyphs.to_vec() } else { Vec::new() };
+        glyphs.sort_by(|a, b| a.y.total_cmp(&b.y));
+        Self(glyphs)
+    }
+
+    /// Whether the rectangle holds exactly this text, apart from spaces and a line to write on.
+    fn has(&self, text: &str, [left, bottom, right, top]: [f64; 4]) -> bool {
+        let band = self.0[self.0.partition_point(|glyph| glyph.y < bottom)..].iter().take_while(|glyph| glyph.y < top);
+        let mut within: Vec<_> = band.filter(|glyph| (left..right).contains(&(glyph.x + glyph.width / 2.0))).collect();
+        within.sort_by(|a, b| b.y.total_cmp(&a.y).then(a.x.total_cmp(&b.x)));
+        let counts = |character: &char| !character.is_whitespace() && *character != '_';
+        !within.is_empty()
+            && within.iter().flat_map(|glyph| glyph.text.chars()).filter(counts).eq(text.chars().filter(counts))
+    }
 }
 
 /// The value of a field as text.
@@ -54,7 +86,7 @@ fn value(field: Node<'_>) -> Option<String> {
         b"Btn" if flags.has_flag(PUSH_BUTTON) => Some(String::new()),
         b"Btn" => Some(if is_checked(field) { "[x]" } else { "[ ]" }.to_owned()),
         b"Tx" if flags.has_flag(PASSWORD) => Some(String::new()),
-        b"Tx" => value.text(),
+        b"Tx" => value.text().or_else(|| Some(value.number()?.to_string())),
         b"Ch" if value.exists() => {
             // An option is a text, or a pair of the stored and the shown text.
             let options = || {
@@ -114,7 +146,7 @@ fn place(text: &str, field: Node<'_>, [left, bottom, right, top]: [f64; 4]) -> V
     let glyph = |(index, line): (usize, &str)| {
         let (x, y) = from_center.point(-width / 2.0, first_baseline - index as f64 * size);
         let width = width.min(line.chars().count() as f64 * size / 2.0);
-        Glyph { text: clean(&format!(" {line} ")), x, y, angle, width, size }
+        Glyph { text: clean(&format!(" {line} ")), x, y, angle, width, size, is_letter_spaced: false }
     };
     lines.into_iter().enumerate().map(glyph).collect()
 }

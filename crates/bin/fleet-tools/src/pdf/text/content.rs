@@ -2,17 +2,16 @@
 //!
 //! Invisible text counts, because text recognition lays it over a scan. Layers that are switched off do not.
 
-use std::collections::BTreeSet;
-
 use lopdf::Object;
-use lopdf::content::{Content, Operation};
+use lopdf::content::Content;
 
-use super::Unreadable::{self, Damaged};
 use super::font::{Fonts, clean};
 use super::matrix::Matrix;
 use super::state::State;
+use crate::pdf::layers::Layers;
 use crate::pdf::layout::Glyph;
 use crate::pdf::node::{DEPTH_MAX, Node, STREAM_BYTES_MAX, number};
+use crate::pdf::unreadable::Unreadable::{self, Damaged};
 
 /// Most glyphs on a page.
 const GLYPHS_MAX: usize = 1_000_000;
@@ -22,14 +21,15 @@ const OPERATIONS_MAX: usize = 20_000_000;
 const STACK_MAX: usize = 100_000;
 /// The parser stops silently at a syntax error. It reaches this appended operator only if there is none.
 const END: &str = "EndOfContent";
+/// Operators without operands that some programs write directly after another operator.
+const ATTACHED: [&str; 6] = ["q", "Q", "BT", "ET", "EMC", "T*"];
 const MALFORMED: Unreadable = Damaged("its content is malformed");
 
 /// Collects the glyphs of one page.
 pub(super) struct Canvas<'a> {
     pub(super) glyphs: Vec<Glyph>,
     fonts: &'a mut Fonts,
-    /// The addresses of the layers that are switched off.
-    hidden_layers: BTreeSet<usize>,
+    pub(super) layers: Layers,
     operation_count: usize,
     depth: usize,
 }
@@ -40,6 +40,7 @@ struct Scope<'a> {
     state: State,
     saved: Vec<State>,
     spans: Vec<Span>,
+    is_within_text: bool,
 }
 
 /// Marked content.
@@ -51,17 +52,17 @@ struct Span {
 
 impl<'a> Canvas<'a> {
     pub(super) fn new(fonts: &'a mut Fonts, catalog: Node<'_>) -> Self {
-        let hidden_layers = catalog.get("OCProperties").get("D").get("OFF").items().filter(|layer| layer.exists());
-        let hidden_layers = hidden_layers.map(Node::address).collect();
-        Self { glyphs: Vec::new(), fonts, hidden_layers, operation_count: 0, depth: 0 }
+        Self { glyphs: Vec::new(), fonts, layers: Layers::new(catalog), operation_count: 0, depth: 0 }
     }
 
     pub(super) fn draw_page(&mut self, page: Node<'_>) -> Result<(), Unreadable> {
-        if matches!(page.entry("Contents"), Some(Object::Reference(_))) && !page.get("Contents").exists() {
+        let is_lost = |part: &Object| matches!(part, Object::Reference(_)) && !page.resolve(part).exists();
+        let has_lost_part = page.get("Contents").object.as_array().is_ok_and(|parts| parts.iter().any(is_lost));
+        if has_lost_part || page.entry("Contents").is_some_and(is_lost) {
             return Err(Damaged("its content is missing"));
         }
         let mut content = Vec::new();
-        for part in page.get("Contents").items() {
+        for part in page.get("Contents").items().filter(|part| part.exists()) {
             content.extend(part.data()?);
             content.push(b'\n');
             if content.len() > STREAM_BYTES_MAX {
@@ -78,7 +79,7 @@ impl<'a> Canvas<'a> {
         resources: Node<'_>,
         mut state: State,
     ) -> Result<(), Unreadable> {
-        if self.is_hidden(form.get("OC")) {
+        if self.layers.hides(form.get("OC")) {
             return Ok(());
         }
         if self.depth == DEPTH_MAX {
@@ -92,61 +93,69 @@ impl<'a> Canvas<'a> {
         result
     }
 
-    pub(super) fn is_hidden(&self, layer: Node<'_>) -> bool {
-        self.hidden_layers.contains(&layer.address())
-    }
-
     fn draw(&mut self, mut content: Vec<u8>, resources: Node<'_>, state: State) -> Result<(), Unreadable> {
-        let mut scope = Scope { resources, state, saved: Vec::new(), spans: Vec::new() };
+        let mut scope = Scope { resources, state, saved: Vec::new(), spans: Vec::new(), is_within_text: false };
         content.extend(format!("\n{END}").bytes());
         for operation in Content::decode_iter(&content) {
             let operation = operation.map_err(|_| MALFORMED)?;
             if operation.operator == END {
-                // Operands without their operator show that the content is cut off.
-                return if operation.operands.is_empty() { Ok(()) } else { Err(MALFORMED) };
+                // Operands without their operator show that text is cut off, unless they are stray numbers after it.
+                let is_stray = |operand: &Object| !scope.is_within_text && number(operand).is_some();
+                return if operation.operands.iter().all(is_stray) { Ok(()) } else { Err(MALFORMED) };
             }
-            self.operation_count += 1;
-            if self.operation_count > OPERATIONS_MAX || scope.saved.len().max(scope.spans.len()) > STACK_MAX {
-                return Err(Unreadable::TooComplex);
-            }
-            self.execute(&operation, &mut scope)?;
+            let (operator, attached) = detach(&operation.operator);
+            self.execute(operator, &operation.operands, &mut scope)?;
+            attached.into_iter().try_for_each(|operator| self.execute(operator, &[], &mut scope))?;
         }
         Err(MALFORMED)
     }
 
-    fn execute(
-        &mut self,
-        Operation { operator, operands }: &Operation,
-        scope: &mut Scope<'_>,
-    ) -> Result<(), Unreadable> {
+    fn execute(&mut self, operator: &str, operands: &[Object], scope: &mut Scope<'_>) -> Result<(), Unreadable> {
+        self.operation_count += 1;
+        if self.operation_count > OPERATIONS_MAX || scope.saved.len().max(scope.spans.len()) > STACK_MAX {
+            return Err(Unreadable::TooComplex);
+        }
         let resources = scope.resources;
         let resource = |kind: &str, name: &[u8]| resources.get(kind).get(name);
         scope.state.apply(operator, operands).ok_or(MALFORMED)?;
-        match (operator.as_str(), operands.as_slice()) {
+        match (operator, operands) {
             ("q", _) => scope.saved.push(scope.state.clone()),
             ("Q", _) => scope.state = scope.saved.pop().unwrap_or_else(|| scope.state.clone()),
-            ("Tf", [.., Object::Name(name), size]) => self.select_font(resource("Font", name), number(size), scope)?,
+            ("BT" | "ET", _) => scope.is_within_text = operator == "BT",
+            ("Tf", _) => {
+                let [.., Object::Name(name), size] = operands else { return Err(MALFORMED) };
+                self.select_font(resource("Font", name), number(size), scope)?;
+            }
             ("gs", [.., Object::Name(name)]) => {
                 if let [font, size] = resource("ExtGState", name).get("Font").items().collect::<Vec<_>>()[..] {
                     self.select_font(font, size.number(), scope)?;
                 }
             }
-            ("Tj" | "'" | "\"", [.., text @ Object::String(..)]) => self.show(std::slice::from_ref(text), scope)?,
-            ("TJ", [.., Object::Array(items)]) => self.show(items, scope)?,
-            ("Do", [.., Object::Name(name)]) => match resource("XObject", name) {
-                object if !object.exists() => return Err(Damaged("a part of it is missing")),
-                form if form.get("Subtype").name() == b"Form" => {
-                    self.draw_form(form, resources, scope.state.clone())?
-                }
-                _ => {}
+            ("Tj" | "TJ" | "'" | "\"", _) => match operands.last() {
+                Some(text @ Object::String(..)) => self.show(std::slice::from_ref(text), scope)?,
+                Some(Object::Array(items)) => self.show(items, scope)?,
+                _ => return Err(MALFORMED),
             },
+            ("Do", _) => {
+                let [.., Object::Name(name)] = operands else { return Err(MALFORMED) };
+                let object = resource("XObject", name);
+                if !object.exists() {
+                    return Err(Damaged("a part of it is missing"));
+                }
+                if object.get("Subtype").name() == b"Form" {
+                    self.draw_form(object, resources, scope.state.clone())?;
+                }
+            }
             ("BMC" | "BDC", _) => {
                 let properties = match operands.get(1).unwrap_or(&Object::Null) {
                     Object::Name(name) => resource("Properties", name),
                     properties => resources.resolve(properties),
                 };
-                let replacement =
-                    if self.is_hidden(properties) { Some(String::new()) } else { properties.get("ActualText").text() };
+                let replacement = if self.layers.hides(properties) {
+                    Some(String::new())
+                } else {
+                    properties.get("ActualText").text()
+                };
                 scope.spans.push(Span { first_glyph: self.glyphs.len(), replacement });
             }
             ("EMC", _) => {
@@ -154,7 +163,6 @@ impl<'a> Canvas<'a> {
                     self.replace(first_glyph, &text);
                 }
             }
-            ("Tf" | "Tj" | "'" | "\"" | "TJ" | "Do", _) => return Err(MALFORMED),
             // An unknown operator that takes text is a damaged operator for text.
             (_, [.., Object::String(..)]) => return Err(MALFORMED),
             _ => {}
@@ -211,4 +219,17 @@ impl<'a> Canvas<'a> {
         let (x, y) = (base.x + shift * cosine, base.y + shift * sine);
         self.glyphs.extend((!text.is_empty()).then_some(Glyph { text, x, y, width: end - start, ..*base }));
     }
+}
+
+/// Divides a word such as `TjETQ` into its first operator and those that follow.
+fn detach(mut word: &str) -> (&str, Vec<&'static str>) {
+    let mut attached = Vec::new();
+    while attached.len() < STACK_MAX
+        && let Some(last) = ATTACHED.into_iter().find(|last| word.len() > last.len() && word.ends_with(*last))
+    {
+        word = &word[..word.len() - last.len()];
+        attached.push(last);
+    }
+    attached.reverse();
+    (word, attached)
 }

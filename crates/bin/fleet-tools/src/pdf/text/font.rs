@@ -4,6 +4,7 @@
 //! from the embedded font program. If nothing tells them, they are [`UNKNOWN`].
 
 mod composite;
+mod repair;
 mod simple;
 mod standard;
 
@@ -99,7 +100,8 @@ fn unicode_table(font: Node<'_>) -> Option<CMap> {
     // The parser gives up on irregular headers and trailers, and on glyphs without text. All three are common.
     let entries =
         source.find("beginbf").and_then(|start| source.get(start..source.find("endcmap").unwrap_or(source.len())));
-    parse_table(entries.unwrap_or(&source).replace("<>", "<200B>").as_bytes())
+    let entries = entries.unwrap_or(&source).replace("<>", "<200B>");
+    parse_table(entries.as_bytes()).or_else(|| parse_table(repair::valid_entries(&entries)?.as_bytes()))
 }
 
 fn parse_table(source: &[u8]) -> Option<CMap> {

@@ -104,6 +104,7 @@ impl State {
             angle: along.1.atan2(along.0),
             width: character.width * length,
             size,
+            is_letter_spaced: self.character_spacing / self.font_size > 0.02,
         }
     }
 }

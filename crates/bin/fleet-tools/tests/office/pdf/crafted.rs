@@ -10,7 +10,7 @@ use super::INVALID;
 use crate::client::Outcome;
 use crate::office::client;
 
-/// A file with one page. `/F` is Helvetica.
+/// A file with one page. `/F` is Helvetica. An entry `Contents` of `page` follows `content`.
 struct File {
     document: Document,
     content: Stream,
@@ -48,7 +48,9 @@ impl File {
         let Self { mut document, content, fonts, mut resources, mut page, mut catalog } = self;
         let root = document.new_object_id();
         resources.set("Font", fonts);
-        page.set("Contents", document.add_object(content));
+        let mut parts = vec![Object::from(document.add_object(content))];
+        parts.extend(page.remove(b"Contents"));
+        page.set("Contents", parts);
         page.set("Parent", root);
         let kids = vec![document.add_object(page).into()];
         document
@@ -126,6 +128,7 @@ fn each_kind_of_encoding_gives_the_right_characters() {
         (simple("Courier", "MacRomanEncoding".into()), r"(\216)", "é"),
         (simple("Times-Bold", dictionary! {"Differences" => differences}.into()), r"(a\351\352\353)", "aéfiŁ"),
         (simple("Symbol", Object::Null), "(abg)", "αβγ"),
+        (simple("SymbolaText", "WinAnsiEncoding".into()), "(abg)", "abg"),
         (simple("ZapfDingbats", Object::Null), "(4)", "✔"),
         (composite("90ms-RKSJ-H", "Japan1"), "<90bf8b818f91 41>", "請求書A"),
         (composite("UniGB-UCS2-V", "GB1"), "<53d17968>", "发票"),
@@ -245,4 +248,114 @@ fn flaws_of_the_index_pass_and_a_cut_revision_does_not() {
         assert_eq!(read(flawed.as_bytes()).value["text"], "Total");
     }
     assert_refused(&[&bytes[..], b"\n2 0 obj\n<</Length 99>>stream\nBT"].concat(), "incomplete");
+}
+
+const TOTAL: &str = "BT /F 10 Tf 50 700 Td (Total) Tj ET";
+
+/// The text after `merge`.
+fn merged(files: Vec<File>) -> Value {
+    let folder = TempDir::new().expect("a folder");
+    let names: Vec<_> = (0..files.len()).map(|index| format!("{index}.pdf")).collect();
+    for (name, file) in names.iter().zip(files) {
+        fs::write(folder.path().join(name), file.bytes()).expect("it is written");
+    }
+    let mut pdf = client("pdf", folder.path());
+    pdf.call("merge", json!({"from": names, "to": "all.pdf"}));
+    pdf.call("text", json!({"path": "all.pdf"}))["text"].clone()
+}
+
+#[test]
+fn stated_letter_spacing_does_not_split_numbers() {
+    for (spacing, text) in [(2, "42"), (3, "20240017"), (4, "Qty 12"), (7, "Total 1100.00")] {
+        assert_eq!(File::new(&format!("BT /F 10 Tf {spacing} Tc 50 700 Td ({text}) Tj ET")).text(), text);
+    }
+    assert_eq!(File::new("BT /F 10 Tf 30 Tc 50 700 Td (123) Tj ET").text(), "1 2 3");
+}
+
+#[test]
+fn hidden_layers_stay_hidden_in_new_files() {
+    let file = || {
+        let names = ["on", "off", "any", "all", "none", "not"];
+        let lines = names.map(|name| format!("/OC /{name} BDC ({name}) ' EMC")).join(" ");
+        let mut file = File::new(&format!("BT /F 10 Tf 20 TL 50 700 Td {lines} ET"));
+        let [on, off] = [(); 2].map(|()| Object::from(file.document.add_object(dictionary! {"Type" => "OCG"})));
+        let both = vec![on.clone(), off.clone()];
+        let policy = |policy: &str| dictionary! {"Type" => "OCMD", "OCGs" => both.clone(), "P" => policy};
+        let not = dictionary! {"Type" => "OCMD", "VE" => vec![Object::from("Not"), on.clone()]};
+        let properties = dictionary! {
+            "on" => on.clone(), "off" => off, "not" => not,
+            "any" => policy("AnyOn"), "all" => policy("AllOn"), "none" => policy("AllOff"),
+        };
+        file.resources.set("Properties", properties);
+        let settings = dictionary! {"BaseState" => "OFF", "ON" => vec![on]};
+        file.catalog.set("OCProperties", dictionary! {"OCGs" => both, "D" => settings});
+        file
+    };
+    assert_eq!(file().text(), "on\nany");
+    assert_eq!(merged(vec![file(), file()]), "on\nany\n\non\nany");
+}
+
+/// Adds an annotation to the right of [`TOTAL`].
+fn annotated(mut file: File, mut annotation: Dictionary) -> File {
+    annotation.set("Rect", numbers(&[100, 696, 200, 710]));
+    file.page.set("Annots", vec![Object::from(annotation)]);
+    file
+}
+
+#[test]
+fn fields_show_the_same_amounts_in_new_files() {
+    let file = |picture: &str, is_outdated: bool| {
+        let mut file = File::new(TOTAL);
+        let content = format!("BT /F 9 Tf 2 4 Td ({picture}) Tj ET");
+        let pictures = dictionary! {"N" => file.stream(dictionary! {"BBox" => numbers(&[0, 0, 100, 14])}, &content)};
+        file.catalog.set("AcroForm", dictionary! {"NeedAppearances" => is_outdated});
+        let script = dictionary! {"F" => dictionary! {}};
+        annotated(file, dictionary! {"FT" => "Tx", "V" => text_string("1250"), "AA" => script, "AP" => pictures})
+    };
+    assert_eq!(merged(vec![file("0.00", true)]), "Total 1250");
+    assert_eq!(merged(vec![file("0.00", true), file("1,250.00", false)]), "Total 1250\n\nTotal 1,250.00");
+}
+
+#[test]
+fn notes_and_values_appear_exactly_once() {
+    let field = |value: Object| dictionary! {"FT" => "Tx", "V" => value};
+    let note = dictionary! {"Subtype" => "FreeText", "Contents" => text_string("12")};
+    for annotation in [note, field(Object::string_literal(b"\xff\xfe1\x002\x00".to_vec())), field(12.into())] {
+        assert_eq!(annotated(File::new(TOTAL), annotation).text(), "Total 12");
+    }
+    let printed = || File::new(&format!("{TOTAL} BT 102 699 Td (125.50) Tj ET"));
+    assert_eq!(annotated(printed(), field(text_string("125.50"))).text(), "Total 125.50");
+    assert_eq!(annotated(printed(), field(text_string("25"))).text(), "Total 25 125.50");
+}
+
+#[test]
+fn a_flawed_entry_does_not_discard_the_table_of_a_font() {
+    let font = |file: &mut File| {
+        let table = "2 beginbfchar <20> /space <31> <0039> endbfchar
+            2 beginbfrange <41> <43> [<0416> <20AC>] <61> <62> <0078> endbfrange";
+        dictionary! {"Subtype" => "Type1", "BaseFont" => "Helvetica", "ToUnicode" => file.stream(dictionary! {}, table)}
+    };
+    assert_eq!(File::with_font(font, "(AB 1ab)").text(), "Ж€ 9xy");
+}
+
+#[test]
+fn flaws_that_lose_no_text_pass() {
+    assert_eq!(File::new(&format!("{TOTAL} 0")).text(), "Total");
+    assert_refused(&File::new(&format!("{TOTAL} BT 50")).bytes(), "page 1 is damaged");
+    let attached = "q 1 0 0 1 0 -99 cm BT/F 10 Tf 50 700 Td(below)TjETQBT/F 10 Tf 50 700 Td(above)TjET";
+    assert_eq!(File::new(attached).text(), "above\nbelow");
+    let with_part = |part: Object| {
+        let mut file = File::new(TOTAL);
+        file.page.set("Contents", part);
+        file
+    };
+    assert_eq!(with_part(Object::Null).text(), "Total");
+    assert_refused(&with_part(Object::Reference((99, 0))).bytes(), "its content is missing");
+    // One block that is stored without compression, and then a checksum of zero or a flush.
+    let length = TOTAL.len() as u8;
+    for (is_last, end) in [(1, &[0, 0, 0, 0][..]), (0, &[0, 0, 0, 0xff, 0xff][..])] {
+        let data = [&[0x78, 1, is_last, length, 0, !length, 0xff][..], TOTAL.as_bytes(), end].concat();
+        let file = File { content: Stream::new(dictionary! {"Filter" => "FlateDecode"}, data), ..File::new("") };
+        assert_eq!(file.text(), "Total");
+    }
 }

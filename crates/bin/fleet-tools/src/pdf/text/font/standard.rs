@@ -49,8 +49,9 @@ impl Standard {
     /// The font with which a viewer replaces the font `name`.
     pub(super) fn closest_to(name: &str) -> Self {
         let name = name.split_once('+').map_or(name, |(_subset, name)| name);
+        let family = name.split([',', '-']).next().unwrap_or(name);
         Self(match (name.contains("Times"), name.contains("Bold"), name.contains("Italic")) {
-            _ if name.starts_with("Symbol") => "Symbol",
+            _ if matches!(family, "Symbol" | "SymbolMT" | "SymbolPS" | "SymbolStd") => "Symbol",
             _ if name.contains("Dingbats") => "ZapfDingbats",
             _ if name.contains("Courier") => "Courier",
             (true, false, false) => "Times-Roman",
