@@ -3,6 +3,7 @@
 mod choices;
 mod elements;
 mod failures;
+mod lookalikes;
 mod pages;
 mod processes;
 mod site;

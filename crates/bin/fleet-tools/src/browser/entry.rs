@@ -5,6 +5,8 @@
 
 /// The characters with which a field hides its content.
 const BULLETS: [char; 3] = ['•', '●', '*'];
+/// A shorter number is not taken for a phone number.
+const PHONE_DIGITS_MIN: usize = 5;
 
 /// The verdicts, from the best to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,13 +20,18 @@ pub(super) enum Verdict {
 }
 
 /// `content` is the field's text after `typed` was entered into an empty field.
-pub(super) fn judge(typed: &str, content: &str) -> Verdict {
+fn judge(typed: &str, content: &str) -> Verdict {
     let (wanted, found) = (essence(typed), essence(content));
     if typed.trim() == content.trim() {
         Verdict::Kept
+    } else if is_same_phone_number(typed, content) || is_same_phone_number(content, typed) && content.starts_with('0') {
+        Verdict::Changed
     } else if let Some(verdict) = judge_numbers(typed, content) {
         verdict
-    } else if typed.contains('@') && !content.contains('@') || wanted.is_empty() && content.trim().is_empty() {
+    } else if is_regrouped(typed, content)
+        || typed.contains('@') && !content.contains('@')
+        || wanted.is_empty() && content.trim().is_empty()
+    {
         Verdict::Rejected
     } else if wanted == found && is_subsequence(symbols(typed), symbols(content)) {
         Verdict::Kept
@@ -34,6 +41,28 @@ pub(super) fn judge(typed: &str, content: &str) -> Verdict {
     } else {
         Verdict::Rejected
     }
+}
+
+/// `typed` has replaced the text `before`. If that text is back, its further characters are no completion.
+pub(super) fn judge_replacement(typed: &str, before: &str, content: &str) -> Verdict {
+    let is_other_format = || {
+        essence(typed) == essence(content)
+            || is_same_phone_number(typed, content)
+            || is_same_phone_number(content, typed)
+            || judge_numbers(typed, content).is_some()
+            || is_reordered(typed, content)
+            || is_hidden(typed, content)
+    };
+    match judge(typed, content) {
+        Verdict::Changed if content == before && !is_other_format() => Verdict::Rejected,
+        verdict => verdict,
+    }
+}
+
+/// Whether the field has taken the decimal point of `number` for a separator of thousands, as with `1.125` and `1125`.
+pub(super) fn has_lost_decimal_mark(number: &str, content: &str) -> bool {
+    let found = readings(split_unit(content).0);
+    matches!(&readings(number)[..], [decimal, grouped] if found.contains(grouped) && !found.contains(decimal))
 }
 
 /// `typed` was added to the text `before`. A mask may have replaced parts of that text, such as `dd/mm/yyyy`.
@@ -87,6 +116,32 @@ fn is_subsequence(mut part: impl Iterator<Item = char>, mut whole: impl Iterator
     part.all(|wanted| whole.any(|character| character == wanted))
 }
 
+/// As `030 123` and `+49 30 123`: the code of a country has up to three digits, and replaces the leading zeros.
+fn is_same_phone_number(national: &str, international: &str) -> bool {
+    let (own, full) = (essence(national), essence(international));
+    let code = full.strip_suffix(own.trim_start_matches('0'));
+    let is_plain = full.chars().all(|character| character.is_ascii_digit()) && own.len() >= PHONE_DIGITS_MIN;
+    let adds_code = international.starts_with('+') && !national.starts_with('+');
+    is_plain && adds_code && code.is_some_and(|code| code.len() <= 3)
+}
+
+/// Whether a mask has moved digits between the parts of a date or a time, as with `1/2/2030` and `12/20/30`.
+fn is_regrouped(typed: &str, content: &str) -> bool {
+    let [own, shown] = [typed, content].map(|text| {
+        text.split(|character: char| !character.is_ascii_digit()).filter(|part| !part.is_empty()).collect::<Vec<_>>()
+    });
+    let is_date_or_time = (matches!(own.len(), 2 | 3) || typed.contains(':'))
+        && own.iter().all(|part| matches!(part.len(), 1 | 2 | 4))
+        && own.iter().any(|part| part.len() <= 2);
+    let is_shown = |part: &&str| {
+        let is_its_year = |other: &str| part.len() == 2 && other.len() == 4 && other.ends_with(*part);
+        shown.iter().any(|other| other.trim_start_matches('0') == part.trim_start_matches('0') || is_its_year(other))
+    };
+    is_date_or_time
+        && [typed, content].iter().all(|text| text.contains(['/', ':', '.', '-']))
+        && !own.iter().all(is_shown)
+}
+
 /// As `2030-12-31` and `31.12.2030`.
 fn is_reordered(typed: &str, content: &str) -> bool {
     let [typed, content] = [typed, content].map(|text| {
@@ -130,7 +185,10 @@ fn judge_numbers(typed: &str, content: &str) -> Option<Verdict> {
     let is_plain = own.chars().all(|character| character.is_ascii_digit());
     Some(if any(&|wanted, found| wanted == found) {
         // A leading zero matters in a postal code, but not in an amount.
-        if is_plain && essence(shown).len() < own.len() { Verdict::Changed } else { Verdict::Kept }
+        let has_lost_zero = is_plain && essence(shown).len() < own.len();
+        // The field may have chosen either meaning of `1.125`.
+        let is_open = wanted.first() != wanted.last() && (wanted != found || !shown.contains(own));
+        if has_lost_zero || is_open { Verdict::Changed } else { Verdict::Kept }
     } else if any(&|wanted, found| is_rounded(wanted, found, decimals(shown))) {
         Verdict::Changed
     } else if is_plain && essence(shown).trim_start_matches('0') == own.trim_start_matches('0') {
@@ -193,7 +251,7 @@ fn is_rounded(wanted: &Number, found: &Number, decimals: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::Verdict::{Changed, Kept, Rejected};
-    use super::{judge, judge_addition, judge_deletion};
+    use super::{has_lost_decimal_mark, judge, judge_addition, judge_deletion, judge_replacement};
 
     #[test]
     fn formats_keep_the_text() {
@@ -219,6 +277,13 @@ mod tests {
         let cases = [
             ("30123", "+49 30123"),
             ("+49 30 123", "4930123"),
+            ("0301234567", "+49 301234567"),
+            ("0049 30 1234", "+49 30 1234"),
+            ("+49 30 1234", "030 1234"),
+            ("1.125", "1125"),
+            ("1.125", "1,125"),
+            ("1/2/30", "01/02/2030"),
+            ("1:30", "01:30:00"),
             ("Ber", "Berlin"),
             ("1.2.2030", "01.02.2030"),
             ("2030-12-31", "31.12.2030"),
@@ -248,6 +313,10 @@ mod tests {
             ("12.5", "12"),
             ("1234.5", "12,345 CHF"),
             ("12 kg", "12"),
+            ("1/2/2030", "12/20/30__"),
+            ("2030-1-2", "2030-12-__"),
+            ("1:30", "13:0_"),
+            ("0301234567", "+49 3012345"),
             ("-5", "5"),
             ("10", "100"),
             ("12", "0.0120"),
@@ -255,6 +324,19 @@ mod tests {
         for (typed, content) in cases {
             assert_eq!(judge(typed, content), Rejected, "{typed} {content}");
         }
+    }
+
+    #[test]
+    fn point_of_a_number_is_its_decimal_mark() {
+        assert_eq!(["1125", "1.125,00 EUR"].map(|shown| has_lost_decimal_mark("1.125", shown)), [true; 2]);
+        assert_eq!(["1,125", "1.13", "$ 1.125"].map(|shown| has_lost_decimal_mark("1.125", shown)), [false; 3]);
+    }
+
+    #[test]
+    fn restored_text_is_no_completion() {
+        assert_eq!(judge_replacement("INV-10", "INV-100", "INV-100"), Rejected);
+        assert_eq!(judge_replacement("030123", "+49 30123", "+49 30123"), Changed);
+        assert_eq!(judge_replacement("Ber", "Bonn", "Berlin"), Changed);
     }
 
     #[test]

@@ -1,6 +1,18 @@
-// Finds elements by the steps of `selector.rs`, and chooses the best match. The search includes open shadow trees.
+// Finds elements by the steps of `selector.rs`. The search includes open shadow trees.
 //
-// A match is an element with `ranks`, one for each step. Of two matches, the first different rank decides.
+// A match is an element with `grades`, one for each step. Of two matches, the first different grade decides.
+
+/**
+ * @typedef {object} Grade
+ * @property {number} rank How well the text matches; see `RANK`.
+ * @property {boolean} [isOuter] Whether a container inside this one matches as well, as in a layout table.
+ */
+/**
+ * @typedef {object} Match
+ * @property {Element} element
+ * @property {Grade[]} grades
+ * @property {boolean} [isGuessed] Whether only the layout gives the element the wanted label.
+ */
 
 /** Ends an operation. `missing` and `waiting` allow another attempt; `invalid` does not. */
 export class Problem {
@@ -9,28 +21,33 @@ export class Problem {
   }
 }
 
-/** A label that only the layout shows ranks below a declared one with the same text. */
-const ADJACENT_PENALTY = 0.5;
-/** A container ranks below a matching one inside it, such as a layout table's row below the row of a record. */
-const OUTER_PENALTY = 0.25;
-const CLICKABLE = "button, a[href], [role=button], [role=link], [role=menuitem], [role=tab]";
+const declaredLabelsOf = (element) => [...labelsOf(element), attribute(element, "placeholder")];
 
-function rankOfNames(pattern, names, element) {
-  const adjacent = Math.max(bestRankOf(pattern, adjacentNamesOf(element)), RANK.decorated) + ADJACENT_PENALTY;
-  return Math.min(bestRankOf(pattern, names), adjacent);
+function rankOfName(pattern, element) {
+  const rank = bestRankOf(pattern, [...namesOf(element), adjacentNameOf(element)]);
+  // The name of a row consists of its cells.
+  if (rank === RANK.words && is(element, ROW)) return Math.min(rank, rankOfContent(pattern, element));
+  return rankBetweenElements(pattern, element, rank);
 }
 
 function rankInStep(element, { role, name, label, text, has }, options) {
   if (role && roleOf(element) !== role.toLowerCase()) return Infinity;
   const ranks = [RANK.whole];
-  if (name) ranks.push(rankBetweenElements(name, element, rankOfNames(name, namesOf(element), element)));
-  if (label) ranks.push(rankOfNames(label, [...labelsOf(element), attribute(element, "placeholder")], element));
+  if (name) ranks.push(rankOfName(name, element));
+  if (label) ranks.push(bestRankOf(label, [...declaredLabelsOf(element), adjacentNameOf(element)]));
   if (text) ranks.push(rankOfContent(text, element));
   if (has.length) {
     const inner = matchSteps(element, has, { ...options, keepsAll: true });
-    ranks.push(inner.reduce((best, match) => Math.min(best, Math.max(...match.ranks)), Infinity));
+    ranks.push(
+      inner.reduce((best, { grades }) => Math.min(best, Math.max(...grades.map(({ rank }) => rank))), Infinity),
+    );
   }
   return Math.max(...ranks);
+}
+
+function hasGuessedLabel(element, { name, label }) {
+  if (!(name || label) || !adjacentLabelOf(element)) return false;
+  return bestRankOf(label ?? name, label ? declaredLabelsOf(element) : namesOf(element)) > RANK.words;
 }
 
 function byXpath(root, xpath) {
@@ -58,10 +75,10 @@ function byText(root, pattern) {
     childrenOf(element).some((child) => found.has(child) || (is(child, "slot") && hasInner(child)));
   const rank = (element) => {
     const own = rankOfContent(pattern, element);
-    const parent = is(element, EMPHASIS) && drawnParentOf(element);
-    // An emphasis may be a part of a longer word, or of the text of a button.
+    const parent = isSeamless(element) && drawnParentOf(element);
+    // It may be a part of a longer word, or an emphasis in the text of a button.
     const outer = parent && found.has(parent) ? rankOfContent(pattern, parent) : own;
-    return outer === RANK.inside || (parent && is(parent, CLICKABLE)) ? outer : own;
+    return outer === RANK.inside || (parent && is(element, EMPHASIS) && is(parent, BUTTON_OR_LINK)) ? outer : own;
   };
   return [...found].filter((element) => !hasInner(element)).map((element) => ({ element, rank: rank(element) }));
 }
@@ -74,60 +91,71 @@ function search(root, step, options) {
     text && !(css || xpath || role || label)
       ? byText(root, text)
       : candidates().map((element) => ({ element, rank: rankInStep(element, step, options) }));
-  return found.filter(({ rank }) => rank < (options.isStrict ? RANK.inside : Infinity));
+  return found.filter(({ rank }) => rank < Infinity);
 }
 
-function compareRanks(first, second) {
-  const position = first.ranks.findIndex((rank, own) => rank !== second.ranks[own]);
-  return position < 0 ? 0 : first.ranks[position] - second.ranks[position];
+/** The rank in the last step. */
+export const rankOfMatch = ({ grades }) => grades.at(-1).rank;
+
+/** Compares the steps that `first` has. */
+export function compareGrades(first, second) {
+  const differences = first.grades.map(({ rank, isOuter = false }, position) => {
+    const other = second.grades[position];
+    return rank - other.rank || Number(isOuter) - Number(other.isOuter ?? false);
+  });
+  return differences.find(Boolean) ?? 0;
+}
+
+/** Marks the containers that have an equal or better one inside them. */
+function withOuterMarked(roots) {
+  const innerRanks = new Map();
+  for (const root of roots) {
+    for (const outer of lineageOf(root.element).slice(1)) {
+      innerRanks.set(outer, Math.min(innerRanks.get(outer) ?? Infinity, rankOfMatch(root)));
+    }
+  }
+  return roots.map((root) => {
+    const rank = rankOfMatch(root);
+    return { ...root, grades: root.grades.with(-1, { rank, isOuter: innerRanks.get(root.element) <= rank }) };
+  });
 }
 
 /** The matches of a step inside the matches of the previous one. */
 function advance(roots, previous, step, options) {
-  const searches = roots.map((root) => ({ ...root, found: search(root.element, step, options) }));
-  const fruitful = searches.filter(({ found }) => found.length);
-  const innerRanks = new Map();
-  for (const { element, ranks } of previous?.text || previous?.has.length ? fruitful : []) {
-    for (const outer of lineageOf(element).slice(1)) {
-      innerRanks.set(outer, Math.min(innerRanks.get(outer) ?? Infinity, ranks.at(-1)));
-    }
-  }
+  const areNamed = Boolean(previous?.text || previous?.name || previous?.has.length);
+  const belongs =
+    areNamed && !options.keepsAll
+      ? recordTest(roots.map((root) => ({ element: root.element, rank: rankOfMatch(root) })))
+      : () => true;
+  const foundIn = (root) => search(root, step, options).filter(({ element }) => belongs(root, element));
+  const fruitful = roots.map((root) => ({ ...root, found: foundIn(root.element) })).filter(({ found }) => found.length);
   const matches = new Map();
-  for (const root of fruitful) {
-    const isOuter = innerRanks.get(root.element) <= root.ranks.at(-1);
-    const earlier = isOuter ? root.ranks.with(-1, root.ranks.at(-1) + OUTER_PENALTY) : root.ranks;
+  for (const root of areNamed ? withOuterMarked(fruitful) : fruitful) {
     for (const { element, rank } of root.found) {
-      const match = { element, ranks: [...earlier, rank] };
-      if (!matches.has(element) || compareRanks(match, matches.get(element)) < 0) matches.set(element, match);
+      const match = { element, grades: [...root.grades, { rank }], isGuessed: hasGuessedLabel(element, step) };
+      if (!matches.has(element) || compareGrades(match, matches.get(element)) < 0) matches.set(element, match);
     }
   }
   return [...matches.values()];
 }
 
-/** If the row of "INV-10" lacks the wanted button, the row of "INV-100" must not stand in for it. */
-function withoutFragments(matches) {
-  const isBetter = (limit) => (match) => match.ranks.at(-1) < limit;
-  const limit = [RANK.compound, RANK.inside].find((own) =>
-    matches.some((match) => isBetter(own)(match) && isVisible(match.element)),
-  );
-  return limit ? matches.filter(isBetter(limit)) : matches;
-}
-
 function matchSteps(root, steps, options) {
-  let matches = [{ element: root, ranks: [] }];
+  // A container that `strict` refuses still shows where another record is, so it is dropped as late as possible.
+  const isAllowed = ({ grades }) => !options.isStrict || grades.every(({ rank }) => rank < RANK.inside);
+  let matches = [{ element: root, grades: [] }];
   for (const [position, step] of steps.entries()) {
-    if (step.index !== null) {
-      matches = [matches.at(step.index) ?? []].flat().map((one) => ({ ...one, ranks: [...one.ranks, RANK.whole] }));
-      continue;
+    if (step.index === null) {
+      matches = advance(matches, steps[position - 1], step, options);
+    } else {
+      const match = matches.filter(isAllowed).at(step.index);
+      matches = match ? [{ ...match, grades: [...match.grades, { rank: RANK.whole }] }] : [];
     }
-    matches = advance(matches, steps[position - 1], step, options);
-    // An index counts all matches of its step.
-    if (!options.keepsAll && steps[position + 1]?.index === null) matches = withoutFragments(matches);
   }
-  return matches;
+  return matches.filter(isAllowed);
 }
 
-function findMatches({ steps, description, isStrict }, keepsAll) {
+/** @type {(selector: {steps: object[], description: string, isStrict: boolean}, keepsAll: boolean) => Match[]} */
+export function findMatches({ steps, description, isStrict }, keepsAll) {
   try {
     return matchSteps(document, steps, { isStrict, keepsAll });
   } catch (error) {
@@ -138,35 +166,4 @@ function findMatches({ steps, description, isStrict }, keepsAll) {
 
 const findAll = (selector) => findMatches(selector, true).map(({ element }) => element);
 
-const isByName = ({ steps }) => Boolean(steps.at(-1).name || steps.at(-1).label);
-
-/** Pages often hide a checkbox or a file field, and style its label. */
-const isShown = (element) =>
-  isVisible(element) || (is(element, `${TICKED_FIELD}, input[type=file]`) && ownLabelsOf(element).some(isVisible));
-
-/** The matches that are equally good and better than all others, in the order of the page. */
-function bestMatches(selector) {
-  const all = findMatches(selector, false);
-  const visible = all.filter(({ element }) => (isByName(selector) ? isShown : isVisible)(element));
-  const sorted = (visible.length ? visible : all).toSorted(compareRanks);
-  return sorted.filter((match) => compareRanks(match, sorted[0]) === 0);
-}
-
-/** Text behind a dialog can still be read, so a banner about cookies does not replace the heading of its page. */
-function reachableAmong(matches, selector, isAction) {
-  if (matches.length < 2 || !(isAction || isByName(selector))) return matches;
-  const reachable = new Set(inFront(matches.map(({ element }) => element)));
-  return matches.filter(({ element }) => reachable.has(element));
-}
-
-export const findBest = (selector) => reachableAmong(bestMatches(selector), selector, false)[0]?.element;
-
-/** Whether the selector probably means another element, which the page has not added yet. */
-function isPartial({ ranks }, steps, isAction) {
-  return steps.some(({ name, label }, position) => {
-    const isIndexed = (steps[position + 1]?.index ?? null) !== null;
-    // A container, or a text that is only read, usually has more words than its selector.
-    const needsWhole = name || label || (isAction && position === steps.length - 1);
-    return !isIndexed && Math.floor(ranks[position]) > (needsWhole ? RANK.line : RANK.words);
-  });
-}
+export const findBest = (selector) => choose(selector, {}).matches[0]?.element;

@@ -16,7 +16,7 @@ pub(super) type Point = [f64; 2];
 
 pub(super) fn click(page: &Page, Click { target, button, count, wait_until }: Click) -> Result<Value, Failure> {
     let count @ 1..=3 = count.unwrap_or(1) else { return Err(Failure::invalid("`count` must be 1, 2 or 3")) };
-    let (place, point) = reach(page, &Locator::required(&target)?, &["action", "enabled"])?;
+    let (place, point) = reach(page, &Locator::required(&target)?, &["enabled"])?;
     let since = begin_action(page);
     press_button(page, &place, point, button.unwrap_or_default(), count)?;
     follow(page, &place, since, wait_until.unwrap_or_default())?;
@@ -25,33 +25,33 @@ pub(super) fn click(page: &Page, Click { target, button, count, wait_until }: Cl
 
 /// A plain click. Returns whether it has opened a new document.
 pub(super) fn click_on(page: &Page, locator: &Locator) -> Result<bool, Failure> {
-    let (place, point) = reach(page, locator, &["action", "enabled"])?;
+    let (place, point) = reach(page, locator, &["enabled"])?;
     let since = begin_action(page);
     press_button(page, &place, point, Button::Left, 1)?;
     follow(page, &place, since, Readiness::Load)
 }
 
 pub(super) fn hover(page: &Page, Hover { target }: Hover) -> Result<Value, Failure> {
-    reach(page, &Locator::required(&target)?, &["action"])?;
+    reach(page, &Locator::required(&target)?, &[])?;
     Ok(json!({}))
 }
 
 pub(super) fn check(page: &Page, Check { target, checked }: Check) -> Result<Value, Failure> {
     let (locator, wanted) = (Locator::required(&target)?, json!({"checked": checked.unwrap_or(true)}));
     let differs = |locator: &Locator| {
-        let place = page.find(locator, &["action", "control", "checkable"])?;
+        let place = page.find_for_action(locator, &["control", "checkable"])?;
         Ok(page.run(&place.scope, "differs", wanted.clone())? == true)
     };
     if !page.poll(|| differs(&locator))? {
         return Ok(wanted);
     }
-    let (place, point) = reach(page, &locator, &["action", "control", "enabled"])?;
+    let (place, point) = reach(page, &locator, &["control", "enabled"])?;
     let since = begin_action(page);
     press_button(page, &place, point, Button::Left, 1)?;
     if !follow(page, &place, since, Readiness::Load)? {
         // The page may have drawn the checkbox again. Only then does another search follow, which could find its twin.
         let still_differs = || match page.run(&place.scope, "differs", wanted.clone()) {
-            Err(Problem::Pending(_)) => differs(&locator.unreported()),
+            Err(Problem::Pending(_)) => differs(&locator.auxiliary()),
             own => Ok(own? == true),
         };
         page.poll(|| match still_differs() {
@@ -70,7 +70,7 @@ pub(super) fn press(page: &Page, Press { target, key }: Press) -> Result<Value, 
         if locator.element.is_none() {
             return page.enter(&locator.frames);
         }
-        let place = page.find(&locator, &["action", "control", "visible", "enabled"])?;
+        let place = page.find_for_action(&locator, &["control", "visible", "enabled"])?;
         page.run(&place.scope, "focus", Value::Null)?;
         Ok(place)
     })?;
@@ -87,7 +87,7 @@ pub(super) fn select(page: &Page, Select { target, value, values, position }: Se
     let values: Vec<_> = value.into_iter().chain(values.into_iter().flatten()).map(Text::into_string).collect();
     let locator = Locator::required(&target)?;
     let (place, since, chosen) = page.poll(|| {
-        let place = page.find(&locator, &["action", "control", "select", "visible", "enabled"])?;
+        let place = page.find_for_action(&locator, &["control", "select", "visible", "enabled"])?;
         let since = begin_action(page);
         let chosen = page.run(&place.scope, "select", json!({"values": values, "position": position}))?;
         Ok((place, since, chosen))
@@ -104,7 +104,7 @@ pub(super) fn upload(page: &Page, Upload { target, path, paths }: Upload) -> Res
     let locator = Locator::required(&target)?;
     // Pages often hide the field, so it need not be visible.
     let (place, field) = page.poll(|| {
-        let place = page.find(&locator, &["action", "control", "enabled"])?;
+        let place = page.find_for_action(&locator, &["control", "enabled"])?;
         let Value::Bool(allows_several) = page.run(&place.scope, "fileField", Value::Null)? else {
             return Ok((place, None));
         };
@@ -151,7 +151,7 @@ fn readable(path: &std::path::Path) -> Result<String, Failure> {
 /// Moves the mouse to an element, once it is visible, uncovered and at rest.
 fn reach(page: &Page, locator: &Locator, needs: &[&str]) -> Result<(Place, Point), Problem> {
     page.poll(|| {
-        let place = page.find(locator, needs)?;
+        let place = page.find_for_action(locator, needs)?;
         let is_nested = !place.outer.is_empty();
         let [x, y] = in_tab(page, &place, &page.run(&place.scope, "aim", json!({"isNested": is_nested}))?)?;
         page.command(&place.tab.session, "Input.dispatchMouseEvent", json!({"type": "mouseMoved", "x": x, "y": y}))?;

@@ -38,16 +38,31 @@ function listOf(elements) {
   return elements.slice(0, MENTIONS_MAX).map(mentionOf).join(", ") + rest;
 }
 
+const ambiguityOf = (found, description) =>
+  `${found.length} elements match ${description} equally well: ${listOf(found)}`;
+
 function absence(selector) {
   const near = selector.isStrict && findBest({ ...selector, isStrict: false });
   const hint = near ? ` (\`strict\` ignores the match inside a word or number of ${mentionOf(near)})` : "";
   return new Problem("missing", `no element matches ${selector.description}${hint}`);
 }
 
-/** Whether a dialog has the match only because it is still open, after an action in it that may close it. */
-function mayBeClosing(first, reachable) {
-  const { actedOn } = globalThis;
-  return first !== reachable && actedOn?.isConnected && !inFront([first, actedOn]).includes(first);
+/** Whether the last action was in the open dialog, and so may close it. */
+const mayBeClosing = () => Boolean(globalThis.actedOn?.isConnected) && isReachable(globalThis.actedOn);
+
+/** The warnings about a choice, in which `found` are the equal candidates. */
+function doubtsAbout({ matches: [match], passedOver }, found, isBehind, description) {
+  const mention = () => mentionOf(found[0]);
+  const doubts = [];
+  if (found.length > 1) doubts.push(`${ambiguityOf(found, description)}; the first was used`);
+  if (match.grades.some(({ rank }) => rank === RANK.inside)) {
+    doubts.push(`${description} matches only inside a word or number: ${mention()}`);
+  }
+  if (passedOver && compareGrades(passedOver, match) < 0 && match.grades.some(({ rank }) => rank > RANK.line)) {
+    doubts.push(`${description} matches ${mentionOf(passedOver.element)} behind a dialog better than ${mention()}`);
+  }
+  if (isBehind) doubts.push(`${description} is behind a dialog: ${mention()}`);
+  return doubts;
 }
 
 /** A label stands for its field. */
@@ -114,33 +129,31 @@ function middleOf(element) {
 }
 
 export const OPERATIONS = {
-  /** With `mayWait`, a doubtful match is only reported as provisional. */
-  find({ selector, needs, mayWait }) {
-    const [{ description, steps, isStrict }, isAction] = [selector, needs.includes("action")];
-    const best = bestMatches(selector);
-    if (!best.length) throw absence(selector);
-    const matches = reachableAmong(best, selector, isAction);
-    const found = [
-      ...new Set(matches.map(({ element }) => (needs.includes("control") ? controlOf(element) : element))),
-    ];
-    const [element, isAmbiguous] = [found[0], found.length > 1];
+  /** With `mayWait`, a doubtful match is provisional, and has an `element` only if it could be used as it is. */
+  find({ selector, isAction, needs, mayWait }) {
+    const { description, isStrict } = selector;
+    const wantsControl = needs.includes("control");
+    const purpose = { isAction, isPointing: isAction && !wantsControl };
+    const choice = choose(selector, purpose);
+    if (!choice.matches.length) throw absence(selector);
+    const found = [...new Set(choice.matches.map(({ element }) => (wantsControl ? controlOf(element) : element)))];
+    const [element, isRefused] = [found[0], isStrict && found.length > 1];
+    // The mouse has its own test for covers. Keys and values would reach the field through a dialog.
+    const isBehind = isAction && wantsControl && isVisible(element) && !isReachable(element);
+    const unmet = needs.map((need) => NEEDS[need]).find((need) => need && !need[0](element));
     // A page may show its old and its new content for a moment.
-    const isUnsettled = (isStrict && isAmbiguous) || mayBeClosing(best[0].element, matches[0].element);
-    if (mayWait && (isUnsettled || isPartial(matches[0], steps, isAction))) return { isProvisional: true };
-    const warnings = [];
-    if (isAmbiguous) {
-      const list = `${found.length} elements match ${description} equally well: ${listOf(found)}`;
-      if (isStrict) throw new Problem("invalid", `${list}; narrow the selector, or choose one with \`index\``);
-      warnings.push(`${list}; the first was used`);
-    }
-    if (matches[0].ranks.some((rank) => rank >= RANK.inside)) {
-      warnings.push(`${description} matches only inside a word or number: ${mentionOf(element)}`);
+    const isUnsettled = isRefused || isBehind || (Boolean(choice.passedOver) && mayBeClosing());
+    const isProvisional = mayWait && (isUnsettled || isPartial(choice.matches[0], selector, purpose));
+    if (isProvisional && (isUnsettled || unmet)) return { isProvisional };
+    if (isRefused) {
+      const advice = "narrow the selector, or choose one with `index`";
+      throw new Problem("invalid", `${ambiguityOf(found, description)}; ${advice}`);
     }
     Object.assign(globalThis, { chosen: element, chosenAs: description });
-    for (const [test, kind, state] of needs.map((need) => NEEDS[need]).filter(Boolean)) {
-      if (!test(element)) throw problem(kind, state);
-    }
-    return { element: descriptionOf(element), warnings };
+    if (unmet) throw problem(unmet[1], unmet[2]);
+    if (isBehind && isStrict) throw problem("waiting", "is behind a dialog");
+    const warnings = doubtsAbout(choice, found, isBehind, description);
+    return { element: descriptionOf(element), warnings, isProvisional };
   },
 
   absent({ selector, mayBeHidden }) {

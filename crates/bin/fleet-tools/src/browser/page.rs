@@ -13,7 +13,7 @@ use super::choices::Choices;
 use super::connection::{Connection, Problem};
 use super::model::{Command, Model, Target, text};
 use super::script;
-use super::selector::{self, Locator, Selector};
+use super::selector::{self, Locator, Selector, Standing};
 
 /// The time after the limit in which an attempt may still end. It separates a missing element from a page that hangs.
 const GRACE: Duration = Duration::from_secs(3);
@@ -25,10 +25,12 @@ const SCRIPT: &str = concat!(
     include_str!("script/dom.js"),
     include_str!("script/text.js"),
     include_str!("script/rank.js"),
+    include_str!("script/records.js"),
     include_str!("script/labels.js"),
     include_str!("script/names.js"),
     include_str!("script/layers.js"),
     include_str!("find.js"),
+    include_str!("choose.js"),
     include_str!("operations.js"),
     // The files for tables have a scope of their own, so their names cannot replace others.
     "(() => {\n",
@@ -72,6 +74,21 @@ pub(super) struct Place {
     /// The documents around it, the outermost first.
     pub(super) outer: Vec<Scope>,
     pub(super) scope: Scope,
+}
+
+/// What a call does with its element. A dialog hides an element from an action, but its text can still be read.
+#[derive(Clone, Copy, PartialEq)]
+enum Purpose {
+    Action,
+    Observation,
+}
+
+/// The outcome of one search.
+struct Choice {
+    /// The description of the match, unless it cannot be used yet.
+    element: Option<Value>,
+    /// Whether the call still waits for a better match.
+    is_provisional: bool,
 }
 
 impl<'a> Page<'a> {
@@ -142,7 +159,7 @@ impl<'a> Page<'a> {
         let tab = self.tab()?;
         let mut place = Place { scope: self.scope(&tab.session, &tab.id)?, outer: Vec::new(), tab };
         for selector in frames {
-            self.choose(&place.scope, selector, &["frame"])?;
+            self.choose(&place.scope, selector, Purpose::Observation, &["frame"])?;
             let frame = text(&self.node(&place.scope, "globalThis.chosen")?["frameId"]);
             let own = self.connection.model(|model| model.target(&frame).map(|target| target.session.clone()));
             let inner = self.scope(own.as_ref().unwrap_or(&place.scope.session), &frame)?;
@@ -153,31 +170,94 @@ impl<'a> Page<'a> {
 
     /// Finds an element that meets `needs`, which `operations.js` defines.
     pub(super) fn find(&self, locator: &Locator, needs: &[&str]) -> Result<Place, Problem> {
+        self.find_for(Purpose::Observation, locator, needs)
+    }
+
+    /// Like [`Self::find`], for an element that receives input.
+    pub(super) fn find_for_action(&self, locator: &Locator, needs: &[&str]) -> Result<Place, Problem> {
+        self.find_for(Purpose::Action, locator, needs)
+    }
+
+    fn find_for(&self, purpose: Purpose, locator: &Locator, needs: &[&str]) -> Result<Place, Problem> {
         let place = self.enter(&locator.frames)?;
         let selector = locator.element.as_ref().ok_or_else(selector::missing)?;
-        if let Some(element) = self.choose(&place.scope, selector, needs)? {
-            self.choices.borrow_mut().element = Some(element);
-        }
+        self.report(selector, self.choose(&place.scope, selector, purpose, needs)?);
         Ok(place)
     }
 
-    /// Makes the best match the element of `scope`. Returns its description if the result reports this selector.
-    fn choose(&self, scope: &Scope, selector: &Selector, needs: &[&str]) -> Result<Option<Value>, Problem> {
-        let mut choices = self.choices.borrow_mut();
-        let search = choices.search(&selector.description);
+    /// Finds an element and returns what `look` sees in it. A provisional match is looked at too, because it may be a
+    /// message that is gone before the wait for a better match ends.
+    pub(super) fn observe<T>(
+        &self,
+        locator: &Locator,
+        needs: &[&str],
+        look: impl Fn(&Scope) -> Result<T, Problem>,
+    ) -> Result<T, Problem> {
+        let selector = locator.element.as_ref().ok_or_else(selector::missing)?;
+        let mut latest = None;
         loop {
-            let may_wait = selector.is_reported && search.may_wait(Instant::now(), self.deadline);
-            let mut found =
-                self.run(scope, "find", json!({"selector": selector, "needs": needs, "mayWait": may_wait}))?;
-            if found["isProvisional"] == true {
-                search.note_provisional(Instant::now());
-                self.pause();
-            } else if selector.is_reported {
-                search.warnings = found["warnings"].as_array().cloned().unwrap_or_default();
-                return Ok(Some(found["element"].take()));
-            } else {
-                return Ok(None);
+            let attempt = self.enter(&locator.frames).and_then(|Place { scope, .. }| {
+                let Choice { element, is_provisional } = self.search(&scope, selector, Purpose::Observation, needs)?;
+                if element.is_some() {
+                    latest = Some(look(&scope)?);
+                    self.report(selector, element);
+                }
+                Ok(is_provisional)
+            });
+            let is_provisional = match attempt {
+                Err(Problem::Pending(_)) if latest.is_some() => self.may_wait(selector),
+                attempt => attempt?,
+            };
+            match latest {
+                Some(seen) if !is_provisional => return Ok(seen),
+                _ => self.pause(),
             }
+        }
+    }
+
+    /// Makes the best match the element of `scope`, and returns its description.
+    fn choose(
+        &self,
+        scope: &Scope,
+        selector: &Selector,
+        purpose: Purpose,
+        needs: &[&str],
+    ) -> Result<Option<Value>, Problem> {
+        loop {
+            match self.search(scope, selector, purpose, needs)? {
+                Choice { is_provisional: true, .. } => self.pause(),
+                Choice { element, .. } => return Ok(element),
+            }
+        }
+    }
+
+    fn search(&self, scope: &Scope, selector: &Selector, purpose: Purpose, needs: &[&str]) -> Result<Choice, Problem> {
+        let (is_action, may_wait) = (purpose == Purpose::Action, self.may_wait(selector));
+        let request = json!({"selector": selector, "isAction": is_action, "needs": needs, "mayWait": may_wait});
+        let mut found = self.run(scope, "find", request)?;
+        let is_provisional = found["isProvisional"] == true;
+        if selector.standing == Standing::Subject {
+            let mut choices = self.choices.borrow_mut();
+            let search = choices.search(&selector.description);
+            if is_provisional {
+                search.note_provisional(Instant::now());
+            }
+            if let Some(warnings) = found["warnings"].as_array() {
+                search.warnings.clone_from(warnings);
+            }
+        }
+        Ok(Choice { element: found.get_mut("element").map(Value::take), is_provisional })
+    }
+
+    fn may_wait(&self, selector: &Selector) -> bool {
+        selector.standing == Standing::Subject
+            && self.choices.borrow_mut().search(&selector.description).may_wait(Instant::now(), self.deadline)
+    }
+
+    /// Puts the element of the call's subject into the result.
+    fn report(&self, selector: &Selector, element: Option<Value>) {
+        if selector.standing == Standing::Subject {
+            self.choices.borrow_mut().element = element;
         }
     }
 

@@ -49,9 +49,9 @@ fn check_state(page: &Page, locator: &Locator, state: ElementState) -> Result<()
         Err(problem) => Err(problem),
     };
     match state {
-        ElementState::Visible => page.find(locator, &["visible"]).map(drop),
-        ElementState::Enabled => page.find(locator, &["visible", "enabled"]).map(drop),
-        ElementState::Attached => page.find(locator, &[]).map(drop),
+        ElementState::Visible => page.observe(locator, &["visible"], |_| Ok(())),
+        ElementState::Enabled => page.observe(locator, &["visible", "enabled"], |_| Ok(())),
+        ElementState::Attached => page.observe(locator, &[], |_| Ok(())),
         ElementState::Hidden => absent(true),
         ElementState::Detached => absent(false),
     }
@@ -68,15 +68,16 @@ pub(super) fn read(
         "selector": locator.element, "property": property, "attribute": attribute, "offset": offset, "limit": limit,
     });
     let run = |place: Place, operation| page.run(&place.scope, operation, options.clone());
+    let observe = |needs: &[&str]| page.observe(&locator, needs, |scope| page.run(scope, "read", options.clone()));
     let value = page.poll(|| match (&locator.element, property) {
         _ if is_all => run(page.enter(&locator.frames)?, "readAll"),
         (None, _) => run(page.enter(&locator.frames)?, "readPage"),
-        (_, Property::Visible) => match page.find(&locator, &[]) {
+        (_, Property::Visible) => match observe(&[]) {
             Err(Problem::Pending(failure)) if failure.kind == FailureKind::NotFound => Ok(false.into()),
-            found => run(found?, "read"),
+            seen => seen,
         },
-        (_, Property::Value | Property::Checked) => run(page.find(&locator, &["control"])?, "read"),
-        _ => run(page.find(&locator, &[])?, "read"),
+        (_, Property::Value | Property::Checked) => observe(&["control"]),
+        _ => observe(&[]),
     })?;
     Ok(if is_all { value } else { json!({"value": value}) })
 }

@@ -24,9 +24,18 @@ pub(super) struct Selector {
     steps: Vec<Step>,
     /// The selector in messages.
     pub(super) description: String,
-    /// Whether the call waits for a better match, and its result describes the match.
-    pub(super) is_reported: bool,
+    #[serde(skip)]
+    pub(super) standing: Standing,
     is_strict: bool,
+}
+
+/// What a selector means to its call.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Standing {
+    /// It names what the call is about. The call waits for a better match, and reports its doubts.
+    Subject,
+    /// It serves a further search, such as that for the next page. The best match is used at once.
+    Auxiliary,
 }
 
 /// Conditions that an element must all meet.
@@ -90,7 +99,7 @@ impl Locator {
             let parts: Vec<_> = parts.chain(index.map(|index| format!("index={index}"))).collect();
             Selector::new(steps, &parts.join(" "))
         });
-        Ok(Self { frames: frames(frame.as_deref())?, element }.with_mode(true, *strict == Some(true)))
+        Ok(Self { frames: frames(frame.as_deref())?, element }.with_mode(Standing::Subject, *strict == Some(true)))
     }
 
     pub(super) fn required(target: &Target) -> Result<Self, Failure> {
@@ -98,12 +107,12 @@ impl Locator {
     }
 
     /// A copy for a search after the action, which must neither fail the call nor change its result.
-    pub(super) fn unreported(&self) -> Self {
-        self.with_mode(false, false)
+    pub(super) fn auxiliary(&self) -> Self {
+        self.with_mode(Standing::Auxiliary, false)
     }
 
-    fn with_mode(&self, is_reported: bool, is_strict: bool) -> Self {
-        let copy = |selector: &Selector| Selector { is_reported, is_strict, ..selector.clone() };
+    fn with_mode(&self, standing: Standing, is_strict: bool) -> Self {
+        let copy = |selector: &Selector| Selector { standing, is_strict, ..selector.clone() };
         Self { frames: self.frames.iter().map(copy).collect(), element: self.element.as_ref().map(copy) }
     }
 }
@@ -114,7 +123,7 @@ impl Selector {
     }
 
     fn new(steps: Vec<Step>, description: &str) -> Self {
-        Self { steps, description: format!("`{description}`"), is_reported: false, is_strict: false }
+        Self { steps, description: format!("`{description}`"), standing: Standing::Auxiliary, is_strict: false }
     }
 }
 

@@ -6,7 +6,7 @@ use fleet_tool_server::{Failure, FailureKind};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::arguments::{Readiness, Type};
+use super::arguments::{Readiness, Text, Type};
 use super::connection::Problem;
 use super::entry::{self, Verdict};
 use super::input::{begin_action, dispatch, press_keys};
@@ -27,6 +27,8 @@ const UNVERIFIED: &str = "the text cannot be verified, because the page has repl
 /// The text of one call.
 struct Input {
     text: String,
+    /// Whether the value was a number, so that its point is a decimal mark.
+    is_number: bool,
     is_replacing: bool,
     is_key_by_key: bool,
 }
@@ -53,6 +55,7 @@ pub(super) fn type_text(
 ) -> Result<Value, Failure> {
     let locator = Locator::required(&target)?;
     let input = Input {
+        is_number: matches!(value, Text::Number(_)),
         text: value.into_string(),
         is_replacing: clear != Some(false),
         is_key_by_key: key_by_key == Some(true),
@@ -62,7 +65,7 @@ pub(super) fn type_text(
         return Err(Failure::invalid(format!("with `keyByKey`, `value` must have at most {KEYS_MAX} characters")));
     }
     let (place, since, prepared) = page.poll(|| {
-        let place = page.find(&locator, &["action", "control", "field", "visible", "enabled", "writable"])?;
+        let place = page.find_for_action(&locator, &["control", "field", "visible", "enabled", "writable"])?;
         let since = begin_action(page);
         let prepared = page.run(&place.scope, "prepare", json!({"value": input.text, "clear": input.is_replacing}))?;
         Ok((place, since, prepared))
@@ -118,7 +121,8 @@ impl Input {
         match self.text.as_str() {
             typed if !self.is_replacing => entry::judge_addition(typed, before, content),
             "" => entry::judge_deletion(before, content),
-            typed => entry::judge(typed, content),
+            typed if self.is_number && entry::has_lost_decimal_mark(typed, content) => Verdict::Rejected,
+            typed => entry::judge_replacement(typed, before, content),
         }
     }
 

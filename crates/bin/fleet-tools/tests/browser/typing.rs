@@ -20,6 +20,7 @@ fn field_that_loses_the_text_fails_before_the_last_key() {
         ("#phone", "+49 30 123", "it is empty"),
         ("#amount", "12.5", "it has another text"),
         ("#fixed", "new", "it has its earlier text"),
+        ("#fixed", "ol", "it has its earlier text"),
         ("#fixed", "", "it has its earlier text"),
         ("#day", "2030-12-31", "it is empty"),
         ("#pin", "secret", "it has another text"),
@@ -29,6 +30,7 @@ fn field_that_loses_the_text_fails_before_the_last_key() {
         let message = browser.fails("type", arguments, INVALID, state).message;
         assert!(message.contains(r#"title: "open""#) && !message.contains("secr"), "{message}");
     }
+    browser.fails("type", json!({"css": "#amount", "value": 1.125, "timeoutSeconds": 0}), INVALID, "another text");
     let unverified = json!({"css": "#phone", "value": "+49", "verify": false, "press": "Enter"});
     assert_eq!(browser.call("type", unverified)["title"], "sent");
 }

@@ -58,19 +58,83 @@ const formPartsOf = remembered((element) => {
 const hasLooseLabel = remembered((/** @type {Element} */ element) => formPartsOf(element).some(isLooseLabel));
 
 /**
- * The element that a user takes for the label of a field: an adjacent `label` without a field, or the previous cell.
+ * The element that a user takes for the label of a field: an adjacent `label` without a field, or an adjacent cell.
  * @type {(field: Element) => Element | undefined}
  */
 export function adjacentLabelOf(field) {
-  if (!is(field, FORM_FIELD) || ownLabelsOf(field).length || !isVisible(field)) return undefined;
+  if (!is(field, FORM_FIELD) || labelsOf(field).length || !isVisible(field)) return undefined;
   const lineage = lineageOf(field);
   const group = lineage.find(hasLooseLabel);
   const label = group && labelAmong(formPartsOf(group), field);
   const cell = lineage.find((ancestor) => is(ancestor, "td, dd"));
-  const previous = cell && formPartsOf(cell)[0] === field ? cell.previousElementSibling : null;
-  const isHeading = previous && !formPartsOf(previous).length && normalized(textOf(previous));
+  const heading = cell && formPartsOf(cell)[0] === field ? headingOf(cell, field) : undefined;
   // The heading of the field's own row is nearer than a label in another row.
-  return isHeading && !(label && cell?.parentElement?.contains(label)) ? previous : label;
+  return heading && !(label && cell?.parentElement?.contains(label)) ? heading : label;
+}
+
+/** @type {(cell: Element, field: Element) => Element | undefined} */
+function headingOf(cell, field) {
+  const isHeading = (/** @type {Element} */ own) => !formPartsOf(own).length && Boolean(normalized(textOf(own)));
+  let neighbor = cell.previousElementSibling;
+  if (is(field, TICKED_FIELD) && is(cell, "td") && cell.parentElement) {
+    const cells = childrenOf(cell.parentElement).filter((own) => isHeading(own) || formPartsOf(own).length);
+    const kinds = cells.map((own) => (isHeading(own) ? "L" : kindOf(formPartsOf(own)[0])));
+    const run = runAround(kinds.join(""), cells.indexOf(cell));
+    // A last cell may be a hint, so it only is a label if the row begins with a box.
+    const side = /^L+BL+$/.test(run) ? -1 : sideOfLabels(run);
+    if (!side) return undefined;
+    if (side > 0) neighbor = cell.nextElementSibling;
+  }
+  return neighbor && isHeading(neighbor) ? neighbor : undefined;
+}
+
+/**
+ * `L` for a label, `B` for a box that needs one, and `F` for another field.
+ * @type {(part: Element) => string}
+ */
+function kindOf(part) {
+  if (isLooseLabel(part)) return "L";
+  return is(part, TICKED_FIELD) && !labelsOf(part).length ? "B" : "F";
+}
+
+/**
+ * The labels and boxes around a position, and the field that ends them.
+ * @type {(kinds: string, position: number) => string}
+ */
+const runAround = (kinds, position) => kinds.slice(kinds.lastIndexOf("F", position) + 1).replace(/F.*/, "F");
+
+/**
+ * 1 if the labels of a run follow their boxes, -1 if they precede them, and 0 if both are possible.
+ * @type {(run: string) => number}
+ */
+function sideOfLabels(run) {
+  if (/^B.*LF?$/.test(run)) return 1;
+  return /^L.*BF?$|^L+BL+F$/.test(run) ? -1 : 0;
+}
+
+/**
+ * The label of a checkbox or radio button, by the order of the labels and boxes in its line.
+ * @type {(parts: Element[], position: number) => Element | undefined}
+ */
+function labelInLine(parts, position) {
+  // A line of siblings may wrap at any place.
+  const continues = (/** @type {number} */ own) =>
+    parts[own] &&
+    parts[own + 1] &&
+    (parts[own].nextElementSibling === parts[own + 1] || gapBetween(parts[own], parts[own + 1]) < 0);
+  let [start, end] = [position, position];
+  while (continues(start - 1)) start -= 1;
+  while (continues(end)) end += 1;
+  const run = runAround(
+    parts
+      .slice(start, end + 1)
+      .map(kindOf)
+      .join(""),
+    position - start,
+  );
+  // With a label at both ends, the first is the title of the group.
+  const label = parts[position + (/^L.*L$/.test(run) ? 1 : sideOfLabels(run))];
+  return isLooseLabel(label) ? label : undefined;
 }
 
 /** @type {(parts: Element[], field: Element) => Element | undefined} */
@@ -85,7 +149,7 @@ function labelAmong(parts, field) {
   const near = (/** @type {Element | undefined} */ label) =>
     label && gapBetween(label, field) <= LABEL_DISTANCE_MAX ? label : undefined;
   const [startsWithLabel, endsWithLabel] = [parts[0], parts[parts.length - 1]].map(isLooseLabel);
-  if (is(field, TICKED_FIELD) && (endsWithLabel || !beside(previous)) && beside(next)) return next;
+  if (is(field, TICKED_FIELD) && (beside(previous) || beside(next))) return labelInLine(parts, position);
   if (!startsWithLabel && endsWithLabel) return near(next);
   // With a row of labels above a row of fields, the previous label belongs to the last field.
   const isAbove = (/** @type {Element} */ part) => sharesColumn(part, field) && gapBetween(part, field) >= 0;

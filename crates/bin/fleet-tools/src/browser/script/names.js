@@ -2,6 +2,7 @@
 
 import { attribute, is, lineageOf } from "./dom.js";
 import { FORM_FIELD, adjacentLabelOf, labelsOf } from "./labels.js";
+import { ROW } from "./records.js";
 import { normalized, textOf } from "./text.js";
 
 /** @type {Record<string, string>} */
@@ -68,8 +69,11 @@ export function namesOf(element) {
   return [name, decorations.reduce((rest, decoration) => rest.replace(decoration, ""), name)];
 }
 
-/** @type {(field: Element) => string[]} */
-export const adjacentNamesOf = (field) => [adjacentLabelOf(field) ?? []].flat().map(textOf);
+/** @type {(field: Element) => string | null} */
+export function adjacentNameOf(field) {
+  const label = adjacentLabelOf(field);
+  return label ? textOf(label) : null;
+}
 
 /**
  * A selector for the element's place in the document.
@@ -103,13 +107,9 @@ function excerptOf(text) {
  */
 export function descriptionOf(element) {
   const names = is(element, FORM_FIELD)
-    ? [
-        ...labelsOf(element),
-        ...adjacentNamesOf(element),
-        ...["title", "placeholder"].map((own) => attribute(element, own)),
-      ]
+    ? [...labelsOf(element), adjacentNameOf(element), ...["title", "placeholder"].map((own) => attribute(element, own))]
     : namesOf(element).toReversed();
-  const row = lineageOf(element).find((own) => own !== element && is(own, "tr, li, [role=row], [role=listitem]"));
+  const row = lineageOf(element).find((own) => own !== element && is(own, ROW));
   return {
     role: roleOf(element) ?? element.localName,
     name: excerptOf(names.find(normalized)),

@@ -1,4 +1,4 @@
-// How well a text matches a pattern. A lower rank is better, and `Infinity` means no match.
+// How well a text matches a pattern. The ranks are those of the manual, and `Infinity` means no match.
 
 import { drawnNodesOf, is } from "./dom.js";
 import { WITHOUT_TEXT, normalized, textsOf } from "./text.js";
@@ -8,21 +8,23 @@ import { WITHOUT_TEXT, normalized, textsOf } from "./text.js";
 /** The comments show a text of each rank for the pattern `Order 10`. */
 export const RANK = {
   /** `order 10` */
-  whole: 0,
+  whole: 1,
   /** `Order 10: *` */
-  decorated: 1,
+  decorated: 2,
   /** A row with the cell `Order 10`. */
-  line: 2,
+  line: 3,
   /** `Cancel order 10` */
-  words: 3,
+  words: 4,
   /** `Order 10-B` */
-  compound: 4,
+  compound: 5,
   /** `Order 100`, `Order 10.5`, `Reorder 10` */
-  inside: 5,
+  inside: 6,
 };
 
 /** Elements that may mark a part of a word, as in the results of a search. */
 export const EMPHASIS = "mark, b, strong, em, u";
+export const BUTTON_OR_LINK = "button, a[href], [role=button], [role=link], [role=menuitem], [role=tab]";
+export const CONTROL = `${BUTTON_OR_LINK}, input, select, textarea, label, summary, [role=option], [onclick]`;
 /** The marks of labels and of links to other pages. */
 const DECORATION = /^[ *:<>«»‹›←→]*$/;
 /** The characters on each side of a position that decide whether a word ends there. */
@@ -50,6 +52,7 @@ function rankOfPlace(text, start, end) {
 
 /** @type {(pattern: Pattern, text: string | null) => number} */
 export function rankOf({ part, whole, expression }, text) {
+  if (text === null) return Infinity;
   if (expression) return new RegExp(...expression).test(normalized(text)) ? RANK.whole : Infinity;
   if (part === undefined) return normalized(text) === normalized(whole) ? RANK.whole : Infinity;
   const [own, wanted] = [normalized(text).toLowerCase(), normalized(part).toLowerCase()];
@@ -88,17 +91,43 @@ export const rankBetweenElements = (pattern, element, rank) =>
   rank === RANK.inside ? Math.min(rank, Math.max(bestRankOf(pattern, runsOf(element)), RANK.words)) : rank;
 
 /**
+ * Whether nothing sets the element apart from the text around it.
+ * @type {(element: Element) => boolean}
+ */
+export function isSeamless(element) {
+  if (is(element, EMPHASIS)) return true;
+  const { display, marginLeft, marginRight, paddingLeft, paddingRight } = getComputedStyle(element);
+  const hasSpace = [marginLeft, marginRight, paddingLeft, paddingRight].some((length) => parseFloat(length) > 0);
+  return display === "inline" && !hasSpace && !is(element, `${CONTROL}, a, br, img, svg, sup, sub`);
+}
+
+/**
+ * Whether a user reads two adjacent texts as one word or number.
+ * @type {(before: string, after: string) => boolean}
+ */
+const isContinued = (before, after) =>
+  /\d[.,]?$/.test(before) ? !/^\p{Lu}\p{L}/u.test(after) : /\p{L}$/u.test(before) && /^\p{Ll}/u.test(after);
+
+/**
  * The texts between the borders of elements.
  * @type {(element: Element) => string[]}
  */
 function runsOf(element) {
   const runs = [""];
+  let isAtBorder = false;
+  const append = (/** @type {string} */ text) => {
+    if (isAtBorder && !isContinued(runs[runs.length - 1], text)) runs.push(text);
+    else runs[runs.length - 1] += text;
+  };
   for (const node of drawnNodesOf(element)) {
     if (node instanceof Text || (node instanceof Element && is(node, EMPHASIS))) {
-      runs[runs.length - 1] += node.textContent;
+      append(node.textContent ?? "");
+      isAtBorder = false;
     } else if (node instanceof Element && !is(node, WITHOUT_TEXT)) {
-      for (const run of runsOf(node)) runs.push(run);
-      runs.push("");
+      const inner = isSeamless(node) ? runsOf(node) : ["", ...runsOf(node), ""];
+      isAtBorder = true;
+      append(inner[0]);
+      for (const run of inner.slice(1)) runs.push(run);
     }
   }
   return runs;

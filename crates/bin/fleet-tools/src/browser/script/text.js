@@ -8,6 +8,8 @@ export const WITHOUT_TEXT = "head, head *, script, style, noscript, template";
 const WITH_FALLBACK = "iframe, canvas, video, audio";
 /** Stands for an empty line until the texts are joined. */
 const PARAGRAPH_BREAK = "\u2029";
+/** These stand for a tab and for a `br`, which count even beside other white space. Unicode reserves them for such uses. */
+const [TAB, LINE_BREAK] = ["\ufdd0", "\ufdd1"];
 /** @type {Record<string, string>} */
 const BUTTON_TEXTS = { submit: "Submit", reset: "Reset" };
 
@@ -30,7 +32,11 @@ export function textOf(element) {
     return element.value || (BUTTON_TEXTS[element.type] ?? "");
   }
   if (!composedElements(document).has(element)) return plainText(element);
-  return isDrawn(element) ? assembledText(element).trim() : sourceText(element);
+  if (!isDrawn(element)) return sourceText(element);
+  return assembledText(element)
+    .trim()
+    .replaceAll(TAB, "\t")
+    .replace(new RegExp(` ?${LINE_BREAK} ?`, "g"), "\n");
 }
 
 /** @type {(element: Element) => boolean} */
@@ -50,15 +56,40 @@ function sourceText(node) {
 
 /** @type {(element: Element) => string} */
 const assembledText = remembered((element) => {
-  const { visibility, whiteSpace, textTransform } = getComputedStyle(element);
+  const { display, visibility, contentVisibility, whiteSpace, textTransform } = getComputedStyle(element);
+  if (contentVisibility === "hidden") return "";
+  const holdsCells = /table$|^table-(row|.*-group)$/.test(display);
+  const showsText = visibility === "visible" && !is(element, "details:not([open])");
   const parts = drawnNodesOf(element).map((node) => {
     if (node instanceof Element) return textInParent(node);
-    if (!(node instanceof Text) || visibility !== "visible") return "";
+    if (!(node instanceof Text) || !showsText || (holdsCells && !node.data.trim())) return "";
     const text = ["normal", "nowrap"].includes(whiteSpace) ? node.data.replace(/[ \t\r\n]+/g, " ") : node.data;
-    return { uppercase: text.toUpperCase(), lowercase: text.toLowerCase() }[textTransform] ?? text;
+    return transformed(text, textTransform).replaceAll("\t", TAB);
   });
   return joined(parts);
 });
+
+/** @type {(text: string, transform: string) => string} */
+function transformed(text, transform) {
+  if (transform === "capitalize") return text.replace(/(?<![\p{L}\p{M}\p{N}'’_])\p{Ll}/gu, (own) => own.toUpperCase());
+  return { uppercase: text.toUpperCase(), lowercase: text.toLowerCase() }[transform] ?? text;
+}
+
+/**
+ * The plain text, in a form in which its tabs and outer line breaks survive joining.
+ * @type {(element: Element) => string}
+ */
+const protectedText = (element) =>
+  plainText(element)
+    .replaceAll("\t", TAB)
+    .replace(/^\n|\n$/g, LINE_BREAK);
+
+/** @type {(cell: Element) => boolean} */
+function isLastCell(cell) {
+  let next = cell.nextElementSibling;
+  while (next && !isDrawn(next)) next = next.nextElementSibling;
+  return !next;
+}
 
 /**
  * The text of an element with the separators that its layout implies.
@@ -66,13 +97,13 @@ const assembledText = remembered((element) => {
  */
 function textInParent(element) {
   if (!isDrawn(element) || is(element, `${WITHOUT_TEXT}, ${WITH_FALLBACK}`)) return "";
-  if (is(element, "br")) return "\n";
+  if (is(element, "br")) return LINE_BREAK;
   const { display } = getComputedStyle(element);
   const isInline = display === "inline" || display === "contents";
   // `innerText` drops the spaces at the ends of an inline element.
-  const text = isInline || composedElements(document).has(element) ? assembledText(element) : plainText(element);
+  const text = isInline || composedElements(document).has(element) ? assembledText(element) : protectedText(element);
   if (isInline || display.startsWith("inline")) return text;
-  if (display === "table-cell") return `${text.trim()}\t`;
+  if (display === "table-cell") return text.trim() + (isLastCell(element) ? "" : TAB);
   const separator = is(element, "p") ? PARAGRAPH_BREAK : "\n";
   return separator + text.trim() + separator;
 }
@@ -85,7 +116,7 @@ function joined(parts) {
   let [text, gap] = ["", ""];
   const separator = () => {
     if (gap.includes(PARAGRAPH_BREAK)) return "\n\n";
-    return gap.includes("\n") ? "\n" : gap.replace(/[^\t]/g, "") || gap.slice(0, 1);
+    return gap.includes("\n") ? "\n" : gap.slice(0, 1);
   };
   for (const part of parts) {
     const core = part.trim();
