@@ -45,7 +45,7 @@ pub(super) fn check(page: &Page, Check { target, checked }: Check) -> Result<Val
     if !page.poll(|| differs(&locator))? {
         return Ok(wanted);
     }
-    let (place, point) = reach(page, &locator, &["control", "enabled"])?;
+    let (place, point) = reach(page, &locator, &["control", "checkable", "enabled"])?;
     let since = begin_action(page);
     press_button(page, &place, point, Button::Left, 1)?;
     if !follow(page, &place, since, Readiness::Load)? {

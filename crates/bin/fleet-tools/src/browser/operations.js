@@ -28,6 +28,12 @@ const NEEDS = {
   checkable: [(element) => is(element, CHECKABLE), "invalid", "is not a checkbox or radio button"],
 };
 
+function unmetNeed(element, needs) {
+  for (const [test, kind, state] of needs.map((need) => NEEDS[need]).filter(Boolean)) {
+    if (!test(element)) return { kind, state };
+  }
+}
+
 export function chosen() {
   if (!globalThis.chosen?.isConnected) throw new Problem("waiting", "the element is still changing");
   return globalThis.chosen;
@@ -70,6 +76,14 @@ function controlOf(element) {
   const label = !is(element, "input, select, textarea") && lineageOf(element).find((own) => is(own, "label"));
   if (!label) return element;
   return label.control ?? byCss(document, FORM_FIELD).find((field) => adjacentLabelOf(field) === label) ?? element;
+}
+
+/** The elements of equal matches. A label between a box and a field names the one that suits the tool. */
+function candidatesOf(matches, needs) {
+  const all = [...new Set(matches.map(({ element }) => (needs.includes("control") ? controlOf(element) : element)))];
+  if (!matches.every(({ isGuessed }) => isGuessed)) return all;
+  const suitable = all.filter((element) => unmetNeed(element, needs)?.kind !== "invalid");
+  return suitable.length ? suitable : all;
 }
 
 const contentOf = (field) => (is(field, TEXT_FIELD) ? field.value : textOf(field));
@@ -136,11 +150,11 @@ export const OPERATIONS = {
     const purpose = { isAction, isPointing: isAction && !wantsControl };
     const choice = choose(selector, purpose);
     if (!choice.matches.length) throw absence(selector);
-    const found = [...new Set(choice.matches.map(({ element }) => (wantsControl ? controlOf(element) : element)))];
+    const found = candidatesOf(choice.matches, needs);
     const [element, isRefused] = [found[0], isStrict && found.length > 1];
     // The mouse has its own test for covers. Keys and values would reach the field through a dialog.
     const isBehind = isAction && wantsControl && isVisible(element) && !isReachable(element);
-    const unmet = needs.map((need) => NEEDS[need]).find((need) => need && !need[0](element));
+    const unmet = unmetNeed(element, needs);
     // A page may show its old and its new content for a moment.
     const isUnsettled = isRefused || isBehind || (Boolean(choice.passedOver) && mayBeClosing());
     const isProvisional = mayWait && (isUnsettled || isPartial(choice.matches[0], selector, purpose));
@@ -150,7 +164,7 @@ export const OPERATIONS = {
       throw new Problem("invalid", `${ambiguityOf(found, description)}; ${advice}`);
     }
     Object.assign(globalThis, { chosen: element, chosenAs: description });
-    if (unmet) throw problem(unmet[1], unmet[2]);
+    if (unmet) throw problem(unmet.kind, unmet.state);
     if (isBehind && isStrict) throw problem("waiting", "is behind a dialog");
     const warnings = doubtsAbout(choice, found, isBehind, description);
     return { element: descriptionOf(element), warnings, isProvisional };

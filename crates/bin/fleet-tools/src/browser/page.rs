@@ -194,12 +194,14 @@ impl<'a> Page<'a> {
         look: impl Fn(&Scope) -> Result<T, Problem>,
     ) -> Result<T, Problem> {
         let selector = locator.element.as_ref().ok_or_else(selector::missing)?;
-        let mut latest = None;
+        let (mut latest, mut described) = (None, None);
         loop {
             let attempt = self.enter(&locator.frames).and_then(|Place { scope, .. }| {
                 let Choice { element, is_provisional } = self.search(&scope, selector, Purpose::Observation, needs)?;
-                if element.is_some() {
+                // Each further look at the same match could come just after the page has emptied it.
+                if element.is_some() && element != described {
                     latest = Some(look(&scope)?);
+                    described.clone_from(&element);
                     self.report(selector, element);
                 }
                 Ok(is_provisional)
