@@ -121,6 +121,7 @@ fn component_does_not_change_the_text_around_it() {
         "<div style='text-transform: capitalize'>it's in progress @</div>",
         "<details><summary>Total 5 @</summary>Old total 9<p>Older</details>",
         "a <br><br> b @",
+        "a<svg style='display: block'>\n<path/>\n</svg>@",
     ];
     for content in contents {
         let [plain, composed] = ["<span>x</span>", "<x-a><template shadowrootmode=open>x</template></x-a>"]

@@ -79,10 +79,11 @@ function transformed(text, transform) {
  * The plain text, in a form in which its tabs and outer line breaks survive joining.
  * @type {(element: Element) => string}
  */
-const protectedText = (element) =>
-  plainText(element)
-    .replaceAll("\t", TAB)
-    .replace(/^\n|\n$/g, LINE_BREAK);
+function protectedText(element) {
+  const text = plainText(element);
+  // The white space in an SVG is only that of its source.
+  return element instanceof HTMLElement ? text.replaceAll("\t", TAB).replace(/^\n|\n$/g, LINE_BREAK) : text;
+}
 
 /** @type {(cell: Element) => boolean} */
 function isLastCell(cell) {
