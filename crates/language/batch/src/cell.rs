@@ -26,10 +26,10 @@ pub(crate) fn convert(
     options: &Options,
 ) -> Option<Result<Value, String>> {
     let as_type = |wanted| match (wanted, cell) {
-        (JsonType::String, Value::Number(number)) => Some(text_of_number(number).map(Value::String)),
+        (JsonType::String, Value::Number(number)) => Some(Ok(text_of_number(number).into())),
         (JsonType::String, Value::Bool(flag)) => Some(Ok(flag.to_string().into())),
         (JsonType::Number, Value::String(text)) => Some(number(text, marks, options).map(Value::Number)),
-        (JsonType::Integer, Value::String(text)) => Some(integer(text, marks, options).map(Value::Number)),
+        (JsonType::Integer, Value::String(text)) => Some(integer(text, options).map(Value::Number)),
         (JsonType::Boolean, Value::String(_) | Value::Number(_)) => Some(boolean(&fleet_tables::cell_text(cell))),
         (JsonType::Array, Value::String(text)) => Some(nested(text, Value::is_array, "a list such as `[1, 2]`")),
         (JsonType::Object, Value::String(text)) => Some(nested(text, Value::is_object, "an object")),
@@ -40,17 +40,19 @@ pub(crate) fn convert(
     order.into_iter().filter(|one| wanted.contains(*one)).filter_map(as_type).min_by_key(Result::is_err)
 }
 
+/// The reason why `cell` may differ from what was entered into its workbook.
+pub(crate) fn loss(cell: &Value) -> Option<String> {
+    cell.as_f64().filter(|float| float.abs() >= 10_f64.powi(SHEET_DIGITS as i32)).map(|_| {
+        format!("the workbook keeps only {SHEET_DIGITS} digits of the number {cell}; format the column as text, and enter it again")
+    })
+}
+
 /// A number of a workbook as its cell shows it without a format.
-pub(crate) fn text_of_number(number: &Number) -> Result<String, String> {
+pub(crate) fn text_of_number(number: &Number) -> String {
     let float = number.as_f64().unwrap_or_default();
-    if float.abs() >= 10_f64.powi(SHEET_DIGITS as i32) {
-        return Err(format!(
-            "the workbook keeps only {SHEET_DIGITS} digits of the number {number}; format the column as text, and enter it again"
-        ));
-    }
     // A formula such as 0.1 + 0.2 has an error in its last digits.
     let rounded = format!("{float:.decimals$e}", decimals = SHEET_DIGITS - 1).parse().unwrap_or(float);
-    Ok(rounded.to_string())
+    rounded.to_string()
 }
 
 fn number(text: &str, marks: Marks, options: &Options) -> Result<Number, String> {
@@ -71,13 +73,16 @@ fn number(text: &str, marks: Marks, options: &Options) -> Result<Number, String>
     })
 }
 
-fn integer(text: &str, marks: Marks, options: &Options) -> Result<Number, String> {
-    match number(text, marks, options)? {
+/// The column does not decide here: among whole numbers, one with decimals is more likely a typing error than evidence.
+fn integer(text: &str, options: &Options) -> Result<Number, String> {
+    // A whole number is a float only if it is -0 or has more than 64 bits. Any other float has lost its fraction.
+    let is_whole = |float: f64| float == 0.0 || float.abs() >= i64::MAX as f64;
+    match number(text, Marks::default(), options)? {
         // This is how spreadsheet programs save a long identifier to CSV.
         _ if text.contains(['e', 'E']) => {
             Err(format!("{} has an exponent, so digits may be lost; write all digits", shown(text)))
         }
-        whole if whole.as_f64().is_some_and(|float| float.fract() == 0.0) => Ok(whole),
+        whole if !whole.is_f64() || whole.as_f64().is_some_and(is_whole) => Ok(whole),
         _ => Err(format!("{} is not a whole number", shown(text))),
     }
 }

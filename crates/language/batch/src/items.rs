@@ -50,7 +50,7 @@ impl<'a> Items<'a> {
             Content::Bad(problems) => return Err(Refusal { line, problems }),
             Content::Json(input) => {
                 let problems = self.schema.map(|schema| schema.problems(&input)).unwrap_or_default();
-                let reference = field.map(|field| reference(field, input.get(field), |number| Ok(number.to_string())));
+                let reference = field.map(|field| reference(field, input.get(field), ToString::to_string));
                 (if problems.is_empty() { Ok(input) } else { Err(problems) }, reference)
             }
             // The reference is the cell as it is written, so a change of the schema does not change it.
@@ -109,7 +109,7 @@ impl Iterator for Items<'_> {
 fn reference(
     field: &str,
     value: Option<&Value>,
-    text_of_number: fn(&serde_json::Number) -> Result<String, String>,
+    text_of_number: fn(&serde_json::Number) -> String,
 ) -> Result<String, Problem> {
     let text = match value {
         None => Err("the reference is missing, because the item has no such field".to_owned()),
@@ -118,7 +118,7 @@ fn reference(
             Err(format!("the reference has {} bytes, at most {REFERENCE_BYTES_MAX} are allowed", text.len()))
         }
         Some(Value::String(text)) => Ok(text.clone()),
-        Some(Value::Number(number)) => text_of_number(number),
+        Some(Value::Number(number)) => Ok(text_of_number(number)),
         Some(_) => Err("the reference must be text or a number".to_owned()),
     };
     text.map_err(|message| Problem::of_field(field, message))

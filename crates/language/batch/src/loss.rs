@@ -5,7 +5,7 @@
 
 use std::collections::HashSet;
 
-use fleet_workflow::source::{Content, Node};
+use fleet_workflow::source::{Content, Node, Position};
 
 use crate::Problem;
 use crate::number::{self, Fault};
@@ -87,7 +87,7 @@ fn needs_quotes(fault: Fault, literal: &str) -> String {
 
 /// The losses in the tree of the YAML `text`. Its parser reports repeated names itself.
 pub(crate) fn in_yaml(root: &Node, text: &str) -> Vec<(u64, Problem)> {
-    let lines: Vec<&str> = text.lines().collect();
+    let lines: Vec<&str> = text.lines().flat_map(|line| line.split('\r')).collect();
     let items = if let Content::Array(items) = &root.content { items.as_slice() } else { std::slice::from_ref(root) };
     let of_item = |(position, item)| below(item, &[], &lines).into_iter().map(move |problem| (position, problem));
     (1..).zip(items).flat_map(of_item).collect()
@@ -99,12 +99,21 @@ fn below(node: &Node, path: &[String], lines: &[&str]) -> Vec<Problem> {
         Content::Array(items) => items.iter().enumerate().flat_map(|(at, item)| inner(at.to_string(), item)).collect(),
         Content::Object(members) => members.iter().flat_map(|one| inner(one.key.clone(), &one.value)).collect(),
         Content::Number(_) => {
-            let line = lines.get((node.position.line as usize).saturating_sub(1)).copied().unwrap_or_default();
-            let start = line.char_indices().nth((node.position.column as usize).saturating_sub(1));
-            let written = start.map_or("", |(start, _)| literal(&line[start..]));
-            let refusal = number::parse(written, Some('.')).err().filter(|_| !written.is_empty());
+            let written = number_at(node.position, lines);
+            let refusal = number::parse(written, Some('.')).err();
             Vec::from_iter(refusal.map(|why| Problem::at(path, needs_quotes(why, written))))
         }
         _ => Vec::new(),
     }
+}
+
+/// The number of YAML at `position`, after any anchor, tag, comment or quote.
+fn number_at<'a>(position: Position, lines: &[&'a str]) -> &'a str {
+    let mut lines = lines.iter().copied().skip((position.line as usize).saturating_sub(1));
+    let line = lines.next().unwrap_or_default();
+    let start = line.char_indices().nth((position.column as usize).saturating_sub(1));
+    let lines = start.map(|(start, _)| &line[start..]).into_iter().chain(lines);
+    let mut words = lines.flat_map(|line| line.split_whitespace().take_while(|word| !word.starts_with('#')));
+    let word = words.find(|word| !word.starts_with(['&', '!', '|', '>'])).unwrap_or_default();
+    literal(word.trim_start_matches(['"', '\'']))
 }

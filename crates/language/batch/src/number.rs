@@ -1,4 +1,4 @@
-//! Reads numbers as people of any country write them, and never changes their value.
+//! Reads numbers as people of any country write them, and never loses a digit before the decimal mark.
 //!
 //! Text is read once with a decimal point and once with a decimal comma. Most numbers have only one valid reading. The
 //! others, such as `1.234`, need the decimal mark from the caller or from the other [`Marks`] of their column.
@@ -12,6 +12,10 @@ const MARKS: [char; 2] = ['.', ','];
 const GROUPING: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '’'];
 /// Digits that distinguish all floating-point numbers. Many programs write that many.
 const FLOAT_DIGITS: usize = 17;
+/// Below this, a floating-point number holds each whole number.
+const EXACT_END: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
+/// Fewest numbers that show the role of a mark. A single one may be a typing error.
+const WITNESSES_MIN: usize = 2;
 
 /// Why text does not become a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,18 +83,23 @@ fn as_json(text: &str, decimal: char) -> Option<String> {
     Some(format!("{sign}{whole}{point}{fraction}{exponent}"))
 }
 
-/// The number for a `literal` of JSON, unless it would be rounded.
+/// The number for a `literal` of JSON, unless it would lose digits before its decimal point.
 pub(crate) fn exact(literal: &str) -> Option<Number> {
     let number: Number = literal.parse().ok()?;
-    let Some(float) = number.as_f64().filter(|_| number.is_f64()) else { return Some(number) };
+    let Some(float) = number.as_f64().filter(|float| number.is_f64() && float.abs() >= EXACT_END) else {
+        return Some(number);
+    };
     let written = significant_digits(literal);
-    // Such as 0.10000000000000001, which is the number 0.1 as C prints it.
+    // Such as 9.9999999999999992e22, which is the number 1e23 as C prints it.
     let is_printed_float = || {
         literal.contains('.')
             && (1..=FLOAT_DIGITS).contains(&written.len())
             && written == significant_digits(&format!("{float:.decimals$e}", decimals = written.len() - 1))
     };
-    (written == significant_digits(&format!("{float:e}")) || is_printed_float()).then_some(number)
+    let held = format!("{:.0}", float.abs());
+    let whole = written.get(..held.len()).unwrap_or(&written).trim_end_matches('0');
+    let is_kept = whole == significant_digits(&format!("{float:e}")) || whole == significant_digits(&held);
+    (is_kept || is_printed_float()).then_some(number)
 }
 
 fn significant_digits(literal: &str) -> String {
@@ -103,8 +112,12 @@ fn significant_digits(literal: &str) -> String {
 pub(crate) struct Marks {
     /// Whether a number can only be read with this decimal mark.
     is_decimal: [bool; 2],
-    /// Whether such a number contains the mark.
-    is_used: [bool; 2],
+    /// How many such numbers contain the mark.
+    witnesses: [usize; 2],
+    /// How many ambiguous numbers contain the mark.
+    doubts: [usize; 2],
+    /// Whether the witnesses of the mark were in the majority at the end of a part of the table.
+    is_shown: [bool; 2],
 }
 
 impl Marks {
@@ -112,18 +125,30 @@ impl Marks {
         if !text.contains(MARKS) {
             return;
         }
-        let is_readable = MARKS.map(|mark| as_json(text, mark).is_some());
-        if is_readable[0] != is_readable[1] {
-            for (index, mark) in MARKS.into_iter().enumerate() {
-                self.is_decimal[index] |= is_readable[index];
-                self.is_used[index] |= text.contains(mark);
+        let is_readable = MARKS.map(|mark| parse(text, Some(mark)).is_ok());
+        for (index, mark) in MARKS.into_iter().enumerate() {
+            match is_readable {
+                [false, false] => {}
+                [true, true] => self.doubts[index] += usize::from(text.contains(mark)),
+                _ => {
+                    self.is_decimal[index] |= is_readable[index];
+                    self.witnesses[index] += usize::from(text.contains(mark));
+                }
             }
+        }
+    }
+
+    /// Weighs the numbers so far. The result also holds for later parts, unless a number contradicts it.
+    pub(crate) fn conclude(&mut self) {
+        for ((is_shown, witnesses), doubts) in self.is_shown.iter_mut().zip(self.witnesses).zip(self.doubts) {
+            *is_shown |= witnesses >= WITNESSES_MIN && witnesses > doubts;
         }
     }
 
     /// The decimal mark of the ambiguous `text`, if the column agrees on one and shows the role of the mark in `text`.
     pub(crate) fn decimal_for(self, text: &str) -> Option<char> {
-        let is_explained = MARKS.into_iter().zip(self.is_used).all(|(mark, is_used)| is_used || !text.contains(mark));
+        let is_explained =
+            MARKS.into_iter().zip(self.is_shown).all(|(mark, is_shown)| is_shown || !text.contains(mark));
         match self.is_decimal {
             [true, false] if is_explained => Some(MARKS[0]),
             [false, true] if is_explained => Some(MARKS[1]),

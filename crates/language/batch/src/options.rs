@@ -34,7 +34,7 @@ pub struct Options {
 /// A family of formats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
-    /// JSON Lines, an array or one value.
+    /// JSON Lines, or a list or one value in JSON or YAML.
     Json,
     /// CSV, a workbook or a web page with a table.
     Table,
@@ -56,7 +56,7 @@ impl Format {
     /// The format that the extension of a file suggests.
     pub fn of_file(name: &str) -> Option<Self> {
         match Path::new(name).extension()?.to_str()?.to_lowercase().as_str() {
-            "json" | "jsonl" | "ndjson" => Some(Self::Json),
+            "json" | "jsonl" | "ndjson" | "yaml" | "yml" => Some(Self::Json),
             "csv" | "tsv" | "xls" => Some(Self::Table),
             _ => None,
         }

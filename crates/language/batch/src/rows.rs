@@ -15,11 +15,13 @@ use serde_json::{Map, Value};
 
 use crate::number::Marks;
 use crate::options::unreadable;
-use crate::source::{Content, Layout, Record, Records, append, append_line};
+use crate::source::{Content, Layout, Record, Records, append, append_line, without_mark};
 use crate::{Options, Problem, Spelling, cell};
 
 /// Size of a part of CSV, bytes. Even with empty cells only, it has fewer than the reader's limit.
 pub(crate) const PART_BYTES: usize = 4 * 1024 * 1024;
+/// The usual characters between the values of CSV.
+pub(crate) const SEPARATORS: &str = ",;\t|";
 /// The name by which an archive is an xlsx or xlsm file.
 const XLSX_PART: &[u8] = b"xl/workbook.xml";
 /// The words with which spreadsheet programs begin a row of totals.
@@ -44,14 +46,15 @@ pub(crate) fn open<'a>(
     mut rest: impl BufRead + 'a,
     options: &Options,
 ) -> Result<(Layout, Records<'a>), Error> {
-    let has_more = start.len() >= PART_BYTES && complete_record(&mut rest, &mut start)?;
+    let has_more = start.len() >= PART_BYTES && complete_record(&mut rest, &mut start, options.separator.as_deref())?;
     let (mut settings, spelling) = (options.for_tables(), options.spelling);
     // A postal code with the format `00000` must keep its zeros. The reader knows such formats only for xlsx.
     settings.leading_zeros = start.starts_with(b"PK") && start.windows(XLSX_PART.len()).any(|name| name == XLSX_PART);
     let table = fleet_tables::read(&start, &settings).map_err(|error| spelling.error(&error))?;
     let layout = layout(&table);
+    let mut marks = Vec::new();
     if !has_more {
-        return Ok((layout, Box::new(records(table, 0).into_iter().map(Ok))));
+        return Ok((layout, Box::new(records(table, 0, &mut marks).into_iter().map(Ok))));
     }
     let header_lines = table.rows.first().filter(|_| table.format == Format::Csv).map_or(0, |row| row.number - 1);
     let Some(header_end) = line_ends(&start).take(header_lines).last() else {
@@ -60,8 +63,8 @@ pub(crate) fn open<'a>(
     (settings.first_row, settings.separator) = (table.header_row, table.separator.map(String::from));
     settings.encoding = settings.encoding.or(table.encoding.clone().filter(|_| !start.is_ascii()));
     let (header, skipped_lines) = (start[..=header_end].to_vec(), line_ends(&start).count() - header_lines);
-    let current = records(table, 0).into_iter();
-    Ok((layout, Box::new(Parts { rest, header, skipped_lines, settings, spelling, current })))
+    let current = records(table, 0, &mut marks).into_iter();
+    Ok((layout, Box::new(Parts { rest, header, skipped_lines, settings, spelling, marks, current })))
 }
 
 fn layout(table: &Table) -> Layout {
@@ -97,20 +100,26 @@ fn doubt(table: &Table, unit: &str) -> Option<String> {
 }
 
 /// The records of a part, between whose header and rows the file has `skipped_lines`.
-fn records(table: Table, skipped_lines: usize) -> Vec<Record> {
+/// It adds its numbers to the `marks` of the earlier parts.
+fn records(table: Table, skipped_lines: usize, marks: &mut Vec<Marks>) -> Vec<Record> {
     let columns = table.columns.unwrap_or_default();
-    let mut marks = vec![Marks::default(); columns.len()];
+    marks.resize(columns.len(), Marks::default());
     for row in table.rows.iter().filter(|row| row.cells.len() <= columns.len()) {
         for (marks, cell) in marks.iter_mut().zip(&row.cells) {
             marks.observe(cell.as_str().unwrap_or_default());
         }
     }
-    let marks = Rc::new(columns.iter().cloned().zip(marks).collect::<HashMap<_, _>>());
+    marks.iter_mut().for_each(Marks::conclude);
+    let marks = Rc::new(columns.iter().cloned().zip(marks.iter().copied()).collect::<HashMap<_, _>>());
     let record = |row: fleet_tables::Row| {
         let (values, names) = (row.cells.len(), columns.len());
+        let loss = |(column, value): (&String, &Value)| Some(Problem::of_field(column, cell::loss(value)?));
+        let losses: Vec<_> = columns.iter().zip(&row.cells).filter_map(loss).collect();
         // In CSV, a missing separator has moved the later values to the wrong columns.
         let content = if values > names || values < names && table.format == Format::Csv {
             Content::Bad(vec![Problem::of_item(format!("the header has {names} columns, but this row has {values}"))])
+        } else if !losses.is_empty() {
+            Content::Bad(losses)
         } else {
             let cells = row.cells.into_iter().chain(std::iter::repeat(Value::Null));
             let cells = cells.map(|cell| if cell.is_null() { Value::from("") } else { cell });
@@ -131,6 +140,7 @@ struct Parts<Data> {
     /// What the earlier parts have shown about the file.
     settings: fleet_tables::Options,
     spelling: Spelling,
+    marks: Vec<Marks>,
     current: vec::IntoIter<Record>,
 }
 
@@ -141,7 +151,7 @@ impl<Data: BufRead> Parts<Data> {
             if append(&mut self.rest, &mut part, PART_BYTES)? == 0 {
                 return Ok(None);
             }
-            complete_record(&mut self.rest, &mut part)?;
+            complete_record(&mut self.rest, &mut part, self.settings.separator.as_deref())?;
             let read = |blank_lines| {
                 fleet_tables::read(&[self.header.as_slice(), &vec![b'\n'; blank_lines], &part].concat(), &self.settings)
             };
@@ -151,7 +161,7 @@ impl<Data: BufRead> Parts<Data> {
             if !part.is_ascii() && self.settings.encoding.is_none() {
                 self.settings.encoding.clone_from(&table.encoding);
             }
-            self.current = records(table, self.skipped_lines).into_iter();
+            self.current = records(table, self.skipped_lines, &mut self.marks).into_iter();
             self.skipped_lines += line_ends(&part).count();
         }
         Ok(self.current.next())
@@ -166,20 +176,43 @@ impl<Data: BufRead> Iterator for Parts<Data> {
     }
 }
 
+/// A place in a value of CSV. Only a quote at its start opens it, so that of `5" pipe` does not.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Place {
+    Start,
+    Bare,
+    Quoted,
+    /// After a quote that ends the value unless another one follows.
+    Closing,
+}
+
+impl Place {
+    fn after(self, byte: u8, separators: &[u8]) -> Self {
+        match (self, byte) {
+            (Self::Quoted, b'"') => Self::Closing,
+            (Self::Quoted, _) | (Self::Start | Self::Closing, b'"') => Self::Quoted,
+            (Self::Start, b' ') | (_, b'\n' | b'\r') => Self::Start,
+            _ if separators.contains(&byte) => Self::Start,
+            _ => Self::Bare,
+        }
+    }
+}
+
 /// Extends `part` to the end of a line outside quotes. Returns whether `rest` had further bytes.
 ///
-/// A value such as `5" pipe` spoils the count of quotes, so the search ends after the length of the largest item. If a part
-/// then ends within a value, the reader of tables refuses it for its open quote.
-fn complete_record(rest: &mut impl BufRead, part: &mut Vec<u8>) -> Result<bool, Error> {
-    let quotes = |bytes: &[u8]| bytes.iter().filter(|byte| **byte == b'"').count();
-    let (start, mut count) = (part.len(), quotes(part));
+/// The search ends after the length of the largest item. If a part then ends within a value, the reader of tables refuses
+/// it for its open quote.
+fn complete_record(rest: &mut impl BufRead, part: &mut Vec<u8>, separator: Option<&str>) -> Result<bool, Error> {
+    let separators = separator.filter(|one| one.len() == 1).unwrap_or(SEPARATORS).as_bytes();
+    let scan = |place: Place, bytes: &[u8]| bytes.iter().fold(place, |place, byte| place.after(*byte, separators));
+    let (start, mut place) = (part.len(), scan(Place::Start, without_mark(part)));
     loop {
         let length = append_line(rest, part, BYTES_MAX)?;
-        count += quotes(&part[part.len() - length..]);
+        place = scan(place, &part[part.len() - length..]);
         if length > BYTES_MAX {
             return Err(unreadable(format!("a line is longer than {BYTES_MAX} bytes")));
         }
-        if length == 0 || count % 2 == 0 || part.len() - start > INPUT_BYTES_MAX {
+        if length == 0 || place != Place::Quoted || part.len() - start > INPUT_BYTES_MAX {
             return Ok(part.len() > start);
         }
     }

@@ -8,7 +8,7 @@ use fleet_core::text::cut;
 use fleet_workflow::dsl::resource::SchemaContent;
 use jsonschema::error::{TypeKind, ValidationErrorKind as Kind};
 use jsonschema::{JsonType, JsonTypeSet, ValidationError, Validator};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::entry::shown;
 use crate::rows::Row;
@@ -19,7 +19,11 @@ const MESSAGE_BYTES_MAX: usize = 300;
 
 /// The schema of a workflow's input.
 #[derive(Debug)]
-pub struct Schema(Validator);
+pub struct Schema {
+    validator: Validator,
+    /// Whether the type of one field may depend on the value of another.
+    has_conditions: bool,
+}
 
 /// The warning for data whose schema is unknown for this `reason`.
 pub fn unchecked(reason: &str) -> String {
@@ -39,7 +43,7 @@ impl Schema {
             None => Ok(None),
             Some(SchemaContent::Resource(_)) => Err("it is in another file, which only a job reads".to_owned()),
             Some(SchemaContent::Document(document)) => match jsonschema::options().offline().build(&document) {
-                Ok(validator) => Ok(Some(Self(validator))),
+                Ok(validator) => Ok(Some(Self { validator, has_conditions: has_conditions(&document) })),
                 Err(error) => Err(format!("it is not valid: {}", error.masked())),
             },
         }
@@ -47,26 +51,75 @@ impl Schema {
 
     /// The violations of `input`.
     pub(crate) fn problems(&self, input: &Value) -> Vec<Problem> {
-        self.0.iter_errors(input).map(|error| describe(&error)).collect()
+        self.validator.iter_errors(input).map(|error| describe(&error)).collect()
     }
 
     /// The valid input for `row`, or its violations.
     pub(crate) fn convert(&self, row: &Row, options: &Options) -> Result<Value, Vec<Problem>> {
         let mut input = Value::Object(row.cells.clone());
+        let mut problems = self.settle(&mut input, row, options);
+        // Each round corrects at least one link in a chain of conditions.
+        for _ in 0..row.cells.len() {
+            if !self.has_conditions || !self.revise(&mut input, row, options) {
+                break;
+            }
+            problems = self.settle(&mut input, row, options);
+        }
+        if !problems.is_empty() {
+            return Err(problems);
+        }
+        let field = |column: &String| Some((column.clone(), input.get_mut(column)?.take()));
+        Ok(Value::Object(row.cells.keys().filter_map(field).collect::<Map<_, _>>()))
+    }
+
+    /// Converts the cells that the schema rejects, and returns the remaining violations.
+    fn settle(&self, input: &mut Value, row: &Row, options: &Options) -> Vec<Problem> {
         // A converted cell can make a condition of the schema apply. Each cell changes at most once, so this ends.
         loop {
-            let errors: Vec<_> = self.0.iter_errors(&input).collect();
-            let Findings { changes, problems } = Findings::of(&errors, row, options);
-            let Some(fields) = input.as_object_mut().filter(|_| !changes.is_empty()) else {
-                return if problems.is_empty() { Ok(input) } else { Err(problems) };
-            };
+            let Findings { changes, problems } = self.findings(input, row, options);
+            if changes.is_empty() {
+                return problems;
+            }
             for (column, value) in changes {
-                match value {
-                    Some(value) => fields.insert(column, value),
-                    None => fields.shift_remove(&column),
-                };
+                set(input, &column, value);
             }
         }
+    }
+
+    /// Converts each changed cell anew, because a condition may have chosen its branch while its own field was still text.
+    /// Returns whether a result differs.
+    fn revise(&self, input: &mut Value, row: &Row, options: &Options) -> bool {
+        let before = input.clone();
+        for (column, cell) in row.cells.iter().filter(|(column, cell)| before.get(column.as_str()) != Some(*cell)) {
+            set(input, column, Some(cell.clone()));
+            let changes = self.findings(input, row, options).changes;
+            if let Some((_, value)) = changes.into_iter().rfind(|(changed, _)| changed == column) {
+                set(input, column, value);
+            }
+        }
+        *input != before
+    }
+
+    fn findings(&self, input: &Value, row: &Row, options: &Options) -> Findings {
+        Findings::of(&self.validator.iter_errors(input).collect::<Vec<_>>(), row, options)
+    }
+}
+
+fn has_conditions(schema: &Value) -> bool {
+    match schema {
+        Value::Object(members) => members.contains_key("if") || members.values().any(has_conditions),
+        Value::Array(elements) => elements.iter().any(has_conditions),
+        _ => false,
+    }
+}
+
+/// Changes a field of `input`. `None` omits it.
+fn set(input: &mut Value, column: &str, value: Option<Value>) {
+    if let Some(fields) = input.as_object_mut() {
+        match value {
+            Some(value) => fields.insert(column.to_owned(), value),
+            None => fields.shift_remove(column),
+        };
     }
 }
 

@@ -5,6 +5,7 @@ use fleet_workflow::source::{self, Content};
 use serde_json::value::RawValue;
 
 use crate::options::unreadable;
+use crate::rows::SEPARATORS;
 use crate::{Format, Options};
 
 /// The reader that data needs.
@@ -32,6 +33,8 @@ impl Shape {
             Some(Format::Table) => Self::Table,
             _ if is_line_of_json && first.starts_with('{') => Self::Lines { warning: None },
             Some(Format::Json) if is_line_of_json => Self::Lines { warning: None },
+            _ if follows_damaged_line(text, first) => Self::Lines { warning: None },
+            Some(Format::Json) if is_yaml(text, first) => Self::Yaml,
             Some(Format::Json) => Self::Json,
             // A header such as `#id` looks like a comment.
             None if is_line_of_json && text.trim_start().starts_with(first) => {
@@ -39,9 +42,27 @@ impl Shape {
             }
             None if first.starts_with('[') && second.is_some() && is_bracketed_name(first) => Self::Table,
             None if first.starts_with(['{', '[']) || first.starts_with("/*") => Self::Json,
-            None if is_yaml(text, first) => Self::Yaml,
+            None if is_yaml(text, first) => Self::of_yaml(text, first, options)?,
             None => Self::Table,
         })
+    }
+
+    /// The text looks like YAML, but so does a table with a header such as `Subject: text,id`.
+    fn of_yaml(text: &str, first: &str, options: &Options) -> Result<Self, Error> {
+        let is_in_all = |separator| text.lines().all(|line| line.trim().is_empty() || line.contains(separator));
+        let has_columns = SEPARATORS.chars().any(is_in_all);
+        let is_named_yaml = options.likely_format == Some(Format::Json);
+        let is_bracketed = first.starts_with("- {") || first.starts_with("- [") || first.starts_with("- \"");
+        if options.first_row.is_some() || options.separator.is_some() {
+            Ok(Self::Table)
+        } else if is_bracketed || !has_columns && (is_named_yaml || begins_list(first)) {
+            Ok(Self::Yaml)
+        } else if has_columns && !is_named_yaml && !(begins_list(first) && source::parse(text.as_bytes()).is_ok()) {
+            Ok(Self::Table)
+        } else {
+            Err(unreadable("it may be YAML or a table")
+                .with_next_step(format!("Set `{}` to `json` for YAML, or to `table`.", options.spelling.format)))
+        }
     }
 
     /// The first line is a JSON string or number. It may also be a title, or the header of a single column.
@@ -81,9 +102,28 @@ fn is_bracketed_name(line: &str) -> bool {
     name.starts_with(|first: char| first.is_alphabetic() || first == '_') && !is_json(first_word)
 }
 
-/// Whether `text` is a list or an object in YAML. As a table, it would have one column with a meaningless name.
+/// Whether `text` is JSON Lines whose `first` line is damaged, and not one object in several lines.
+fn follows_damaged_line(text: &str, first: &str) -> bool {
+    let code = first.split(" //").next().unwrap_or_default().trim_end();
+    if !first.starts_with('{') || code.ends_with(['{', '[']) {
+        return false;
+    }
+    let later = text.split(['\n', '\r']).filter(|line| has_content(line)).skip(1);
+    let objects: Vec<_> = later.take_while(|line| line.starts_with('{')).collect();
+    let joined = format!("{code}\n{}", objects.join("\n"));
+    objects.iter().any(|line| is_json(line))
+        && serde_json::from_str::<&RawValue>(&joined).is_err_and(|error| !error.is_eof())
+        && source::read_json(text.as_bytes()).is_err()
+}
+
+/// Whether `line` begins a list or a document of YAML.
+fn begins_list(line: &str) -> bool {
+    line.starts_with("- ") || ["-", "---"].contains(&line)
+}
+
+/// Whether `text` may be a list or an object in YAML.
 fn is_yaml(text: &str, first: &str) -> bool {
     let is_object = || source::parse(text.as_bytes()).is_ok_and(|tree| matches!(tree.root.content, Content::Object(_)));
     let has_key = first.contains(": ") || first.ends_with(':');
-    first.starts_with("- ") || ["-", "---"].contains(&first) || has_key && is_object()
+    begins_list(first) || has_key && !first.starts_with(['{', '[', '/']) && is_object()
 }

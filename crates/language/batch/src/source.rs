@@ -53,7 +53,7 @@ pub(crate) type Records<'a> = Box<dyn Iterator<Item = Result<Record, Error>> + '
 pub(crate) fn open<'a>(mut data: impl BufRead + 'a, options: &'a Options) -> Result<(Layout, Records<'a>), Error> {
     let mut bytes = first_lines(&mut data)?;
     if let Some(start) = plain_text(&bytes).filter(|_| options.encoding.is_none())
-        && let Shape::Lines { warning } = Shape::of(start, options)?
+        && let Ok(Shape::Lines { warning }) = Shape::of(start, options)
     {
         return Ok(json::lines(Cursor::new(start.to_owned()).chain(data), warning));
     }
@@ -98,7 +98,7 @@ fn plain_text(bytes: &[u8]) -> Option<&str> {
     text.lines().all(|line| !line.trim_end().contains(['\r', '\0'])).then_some(text)
 }
 
-fn without_mark(bytes: &[u8]) -> &[u8] {
+pub(crate) fn without_mark(bytes: &[u8]) -> &[u8] {
     bytes.strip_prefix(UTF8_MARK).unwrap_or(bytes)
 }
 

@@ -108,7 +108,6 @@ fn items_are_read_in_every_format() {
         read("{\n \"id\": 1,\n \"tags\": [\n  \"a\",\n  \"b\"\n ]\n}\n"),
         json!([{ "id": 1, "tags": ["a", "b"] }])
     );
-    assert_eq!(read("id: 1\nname: Ada\n"), json!([{ "id": 1, "name": "Ada" }]));
 }
 
 #[test]
@@ -175,10 +174,11 @@ fn unusable_data_is_refused() {
 fn json_keeps_every_digit_and_member_or_is_refused() {
     let big = "12345678901234567890123";
     assert_refused(&read(format!("{{\"id\":{big}}}"))[0], &format!("1: field `id`: `{big}` has more digits"));
-    let list =
-        read(format!("[{{\"a\": \"\\\"{big}\"}}, {{\"a\": [1, {{\"b\": {big}}}]}}, 0.1234567890123456789, 1e-999, 5]"));
+    let list = read(format!(
+        "[{{\"a\": \"\\\"{big}\"}}, {{\"a\": [1, {{\"b\": {big}}}]}}, 9007199254740993.5, 1.2345678901234567890123e22, 5]"
+    ));
     assert_eq!((&list[0], &list[4]), (&json!({ "a": format!("\"{big}") }), &json!(5)));
-    for (index, part) in [(1, "2: field `a.1.b`"), (2, "3: `0.12"), (3, "4: `1e-999`")] {
+    for (index, part) in [(1, "2: field `a.1.b`"), (2, "3: `9007"), (3, "4: `1.23")] {
         assert_refused(&list[index], part);
     }
     assert_refused(&read(format!("- id: 1\n- id: {big}\n"))[1], "2: field `id`");
@@ -226,8 +226,8 @@ fn doubtful_numbers_are_refused() {
 fn decimal_mark_comes_from_the_column_or_the_caller() {
     let number = json!({ "type": "number" });
     let first = |cells: &[&str]| column(cells, &number, &options()).remove(0);
-    assert_eq!(first(&["1.234", "2.5"]), json!(1.234));
-    assert_eq!(first(&["1.234", "7.000,50"]), json!(1234));
+    assert_eq!(first(&["1.234", "2.5", "0.75"]), json!(1.234));
+    assert_eq!(first(&["1.234", "7.000,50", "1.000.000"]), json!(1234));
     for cells in [["1,234", "2.5", "3"], ["1.234", "2.5", "2,5"], ["1.234", "5.678", "9"]] {
         assert_refused(&first(&cells), "DECIMAL");
     }
@@ -356,6 +356,105 @@ fn requests_are_limited_in_number_and_size() {
     assert_eq!(full, [500, 500]);
     assert_eq!(batch.push(item("x".repeat(INPUT_BYTES_MAX).into())).map(|items| items.len()), Some(2));
     assert_eq!(batch.finish(), None);
+}
+
+#[test]
+fn table_that_resembles_yaml_is_never_read_as_yaml() {
+    let from = |name| Options { likely_format: Format::of_file(name), ..options() };
+    let table = Options { format: Some(Format::Table), ..options() };
+    for options in [options(), from("a.csv")] {
+        for data in [
+            "Subject: text,id\nRe: hello,1\nFwd: x,2",
+            "Account: Name,Amount\n#1,5",
+            "Name:,Amount:\n Ann,5",
+            "- ,a\n1,2",
+        ] {
+            assert_eq!(outcomes(data, &options, &Value::Null), outcomes(data, &table, &Value::Null), "{data}");
+        }
+        for data in ["Subject: text\nRe: hello\n", "- x,a\n- y,b\n"] {
+            assert!(entries(data.as_bytes(), &options, &Value::Null).unwrap_err().message.contains("YAML or a table"));
+        }
+        let list = outcomes("- a: x, y\n  b: u, v\n- a: 1\n", &options, &Value::Null);
+        assert_eq!(list, json!([{ "a": "x, y", "b": "u, v" }, { "a": 1 }]));
+    }
+    for options in [from("a.yaml"), Options { format: Some(Format::Json), ..options() }] {
+        assert_eq!(outcomes("id: 1\nname: Ada\n", &options, &Value::Null), json!([{ "id": 1, "name": "Ada" }]));
+    }
+}
+
+#[test]
+fn typing_error_does_not_decide_the_decimal_mark() {
+    for (kind, cells) in [
+        ("integer", ["1,000", "2,00", "1,00"]),
+        ("number", ["1,000", "25,000", "1,00"]),
+        ("number", ["1,000", "25,000", "1.000,000"]),
+        ("number", ["1,000", "01,5", "02,5"]),
+    ] {
+        assert_refused(&column(&cells, &json!({ "type": kind }), &options())[0], "DECIMAL");
+    }
+}
+
+#[test]
+fn rounded_number_of_a_workbook_is_refused_for_any_type() {
+    let typed = |kind| json!({ "properties": { "v": { "type": kind } } });
+    for schema in [Value::Null, typed("integer"), typed("number")] {
+        let all = outcomes(workbook(&["12345", "999999999999999", "-1.23456789012345E+18"]), &options(), &schema);
+        assert_eq!(all[1]["v"].as_f64(), Some(999_999_999_999_999.0));
+        assert_refused(&all[2], "keeps only 15 digits");
+    }
+}
+
+#[test]
+fn branch_is_chosen_by_the_converted_condition() {
+    let when = |flag| json!({ "properties": { "paid": { "const": flag } } });
+    let (paid, number) =
+        (json!({ "paid": { "type": "boolean" } }), json!({ "properties": { "v": { "type": "number" } } }));
+    for then in [json!({}), json!({ "required": ["v"], "properties": { "v": { "type": "string" } } })] {
+        let schema = json!({ "properties": paid, "if": when(true), "then": then, "else": number });
+        let expected = json!([{ "v": "1.10", "paid": true }, { "v": "", "paid": true }, { "v": 1.1, "paid": false }]);
+        assert_eq!(outcomes("v;paid\n1.10;true\n;true\n1.10;false\n", &options(), &schema), expected);
+    }
+}
+
+#[test]
+fn anchors_and_tags_of_yaml_hide_no_lost_digits() {
+    for value in ["!!int 007", "&n 12345678901234567890123", "&n !!int '007'", "&n # 5\n    007"] {
+        assert_refused(&read(format!("- a: {value}\n"))[0], "write it in quotes");
+    }
+    assert_eq!(read("- a: &n 7\n- a: *n\n- a: !!int '8'\n"), json!([{ "a": 7 }, { "a": 7 }, { "a": 8 }]));
+}
+
+#[test]
+fn damaged_first_line_does_not_hide_the_others() {
+    for first in ["{\"a\": }", "{\"a\": 1", "{\"a\":", "{\"a\": \"x", "{a: 1}"] {
+        let all = read(format!("{first}\n{{\"a\": 2}}\n{{\"a\": 3}}\n"));
+        assert_refused(&all[0], "1: not JSON");
+        assert_eq!([&all[1]["a"], &all[2]["a"]], [2, 3]);
+    }
+    assert_eq!(read("{\"a\":\n{\"b\": 1}\n}\n"), json!([{ "a": { "b": 1 } }]));
+    for data in ["{\"a\": [\n{\"b\": 1}\n{\"b\": 2}\n]}", "{\"a\" 1,\n  {\"b\": 1}\n}"] {
+        assert!(entries(data.as_bytes(), &options(), &Value::Null).is_err(), "{data}");
+    }
+}
+
+#[test]
+fn surplus_decimals_are_rounded() {
+    for text in ["0.333333333333333333", "1.234567890123456789e+00"] {
+        for value in [cell(text, "number"), read(format!("[{text}]"))[0].clone()] {
+            assert!((value.as_f64().unwrap() - text.parse::<f64>().unwrap()).abs() < 1e-15, "{text}");
+        }
+    }
+    assert_refused(&cell("1.00000000000000000001", "integer"), "not a whole number");
+}
+
+#[test]
+fn later_parts_keep_quoted_values_and_the_decimal_mark() {
+    let row = format!("\"{}\nsecond\",1.125\n", "x".repeat(20_000));
+    let data = format!("k,v\n5\" pipe,2.5\n{}{}", "a,2.5\n".repeat(300), row.repeat(215));
+    let all = outcomes(data, &options(), &json!({ "properties": { "v": { "type": "number" } } }));
+    let all = all.as_array().unwrap();
+    assert_eq!(all.len(), 516);
+    assert!(all[301..].iter().all(|item| item["v"] == 1.125));
 }
 
 proptest! {
