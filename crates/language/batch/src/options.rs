@@ -98,6 +98,11 @@ impl Options {
 impl Spelling {
     /// An error of the reader of tables, with its advice in these names.
     pub(crate) fn error(&self, error: &fleet_tables::Error) -> Error {
+        unreadable(self.explain(error))
+    }
+
+    /// The text of an error or warning of the reader of tables.
+    pub(crate) fn explain(&self, error: &fleet_tables::Error) -> String {
         let name = |setting| match setting {
             Setting::FirstRow => Some(self.first_row),
             Setting::Separator => Some(self.separator),
@@ -105,7 +110,7 @@ impl Spelling {
             Setting::Sheet => Some(self.sheet),
             _ => None,
         };
-        unreadable(error.explain(name))
+        error.explain(name)
     }
 }
 

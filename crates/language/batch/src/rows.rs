@@ -51,7 +51,7 @@ pub(crate) fn open<'a>(
     // A postal code with the format `00000` must keep its zeros. The reader knows such formats only for xlsx.
     settings.leading_zeros = start.starts_with(b"PK") && start.windows(XLSX_PART.len()).any(|name| name == XLSX_PART);
     let table = fleet_tables::read(&start, &settings).map_err(|error| spelling.error(&error))?;
-    let layout = layout(&table);
+    let layout = layout(&table, &spelling);
     let mut marks = Vec::new();
     if !has_more {
         return Ok((layout, Box::new(records(table, 0, &mut marks).into_iter().map(Ok))));
@@ -67,7 +67,7 @@ pub(crate) fn open<'a>(
     Ok((layout, Box::new(Parts { rest, header, skipped_lines, settings, spelling, marks, current })))
 }
 
-fn layout(table: &Table) -> Layout {
+fn layout(table: &Table, spelling: &Spelling) -> Layout {
     let (format, unit) = match table.format {
         Format::Csv => ("CSV", "line"),
         Format::Workbook => ("a workbook", "row"),
@@ -81,12 +81,14 @@ fn layout(table: &Table) -> Layout {
         table.separator.map(|one| format!("separated by {}", separator(one))),
         table.header_row.map(|number| format!("with the header in {unit} {number}")),
     ];
+    let of_reader = table.warnings.iter().map(|warning| spelling.explain(warning));
+    let doubts: Vec<String> = of_reader.chain(doubt(table, unit)).collect();
     Layout {
         description: facts.into_iter().flatten().collect::<Vec<_>>().join(", "),
         unit,
         columns: table.columns.clone(),
         is_json_lines: false,
-        warning: doubt(table, unit),
+        warning: (!doubts.is_empty()).then(|| doubts.join("; ")),
     }
 }
 

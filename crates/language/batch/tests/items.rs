@@ -134,6 +134,8 @@ fn quoted_lines_are_strings_or_a_column_by_their_origin() {
 #[test]
 fn row_of_totals_and_lone_header_cause_a_warning() {
     let warning = |data: &str| Items::read(data.as_bytes(), &options(), None).unwrap().layout().warning.clone();
+    let below_title = warning("Account,Checking,EUR\nDate,Text,Amount\n2026-01-02,Rent,5\n2026-01-03,Fee,6\n");
+    assert!(below_title.as_ref().is_some_and(|text| text.contains("row 2")), "{below_title:?}");
     assert!(warning("id,sum\nA,1\nB,2\nTotal:,3\n").unwrap().starts_with("line 4 looks like a total"));
     assert!(warning("id,sum\n").unwrap().contains("no rows"));
     assert_eq!(warning("id,sum\nA,1\nTotal SE,2\n"), None);
