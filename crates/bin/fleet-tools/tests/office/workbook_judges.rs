@@ -14,14 +14,14 @@ use crate::client::installed;
 const AS_TEXT: &str = "csv:Text - txt - csv (StarCalc):59,34,76,1,,0,false,true,false,false,false,-1";
 
 #[test]
-#[ignore = "slow; needs FLEET_PUBLIC_FILES, openpyxl and LibreOffice"]
+#[ignore = "slow: needs FLEET_PUBLIC_FILES, openpyxl and LibreOffice"]
 fn one_cell_changes_in_each_public_workbook() {
     let folder = PathBuf::from(std::env::var_os("FLEET_PUBLIC_FILES").expect("FLEET_PUBLIC_FILES is set"));
     check_one_cell(&LibreOffice::new(), &folder.join("workbooks"));
 }
 
 #[test]
-#[ignore = "slow; needs XlsxWriter, openpyxl and LibreOffice"]
+#[ignore = "slow: needs XlsxWriter, openpyxl and LibreOffice"]
 fn one_cell_changes_in_files_of_other_programs() {
     let office = LibreOffice::new();
     python(&office, &["create", "."]);
@@ -31,7 +31,7 @@ fn one_cell_changes_in_files_of_other_programs() {
 }
 
 #[test]
-#[ignore = "slow; needs XlsxWriter and LibreOffice"]
+#[ignore = "slow: needs XlsxWriter and LibreOffice"]
 fn libreoffice_calculates_the_totals_of_a_grown_table() {
     let office = LibreOffice::new();
     python(&office, &["create", "."]);
