@@ -279,6 +279,7 @@ mod tests {
             ("name=a\nContent-Transfer-Encoding: base64\nX-Mailer: Scanner\nModel 500\n\nYWJj", "a", false),
             ("\nname=\"a:b\"\n\nabc", "a:b", false),
             ("name=a\nX-Mailer: Scanner\nModel 500\n\nabc", "a", true),
+            ("name=a\nContent-Transfer-Encoding: 7bit\nContent-Transfer-Encoding: base64\n\nYWJj", "a", false),
             ("name=a\nabc", "a", false),
             ("name=a(1) charset=utf-8\n\nabc", "a(1)", false),
             ("name=a b=c.csv\n\nabc", "a b=c.csv", false),

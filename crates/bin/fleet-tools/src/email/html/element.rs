@@ -116,7 +116,8 @@ impl Element {
             },
             is_hidden: parent.is_some_and(|parent| parent.is_hidden)
                 || role == Role::Source
-                || name == "template"
+                // Outlook keeps its settings in `xml`.
+                || matches!(name.as_str(), "template" | "xml")
                 || display == "none"
                 || display.is_empty() && attribute("hidden").is_some(),
             is_empty,

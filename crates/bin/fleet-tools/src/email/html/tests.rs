@@ -43,6 +43,7 @@ fn hidden_content_is_left_out() {
         ("<!--[if mso]><table><tr><td>a<![endif]--><![if !mso]>b<![endif]>", "b"),
         ("<div style='color:red; DISPLAY: none!important'><div>a</div>b</div>c<p hidden>d<p>e", "c\ne"),
         ("<table><tr hidden><td>a<tr><td>b<td style=display:none>c<td>d</table>", "b\td"),
+        ("<head><xml><o:PixelsPerInch>96</o:PixelsPerInch></xml></head><body>a", "a"),
         ("<title/>a <noscript><b>b</b></noscript><img hidden>c", "a bc"),
     ]);
 }

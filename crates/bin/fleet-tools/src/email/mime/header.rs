@@ -47,9 +47,12 @@ impl<'a> Header<'a> {
         header
     }
 
+    /// Of a repeated field, the last one counts. But after a stray line, a repeat may belong to an inner part.
     pub(super) fn field(&self, wanted: &HeaderName<'a>) -> Field {
-        let value = self.fields.iter().find(|(name, _)| name == wanted).map(|(_, value)| &self.bytes[value.clone()]);
-        Field::parse(value.unwrap_or_default())
+        let mut values = self.fields.iter().filter(|(name, _)| name == wanted).map(|(_, value)| value.clone());
+        let own_end = self.first_stray_line.unwrap_or(self.bytes.len());
+        let value = values.clone().rfind(|value| value.end <= own_end).or_else(|| values.next());
+        Field::parse(&self.bytes[value.unwrap_or_default()])
     }
 
     /// The body, and the reason if its start is a guess.
