@@ -2,7 +2,7 @@
 
 use std::io::{self, ErrorKind, Read};
 
-use encoding_rs::UTF_16LE;
+use encoding_rs::Encoding;
 use flate2::read::{DeflateDecoder, ZlibDecoder};
 use lopdf::{Document, Object, ObjectId, Stream};
 
@@ -125,14 +125,11 @@ impl<'a> Node<'a> {
         if bytes.iter().all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace()) {
             return String::from_utf8(bytes).ok();
         }
-        // The standard does not allow this order of bytes, but viewers read it.
-        if bytes.starts_with(b"\xff\xfe") {
-            return Some(UTF_16LE.decode_with_bom_removal(&bytes).0.into_owned());
+        // A damaged character becomes U+FFFD, which the result reports.
+        if let Some((encoding, _)) = Encoding::for_bom(&bytes) {
+            return Some(encoding.decode_with_bom_removal(&bytes).0.into_owned());
         }
         let decode = |bytes: &[u8]| lopdf::decode_text_string(&Object::string_literal(bytes)).ok();
-        if bytes.starts_with(b"\xfe\xff") || bytes.starts_with(b"\xef\xbb\xbf") {
-            return decode(&bytes);
-        }
         let lines: Option<Vec<_>> = bytes.split(|byte| b"\r\n\t".contains(byte)).map(decode).collect();
         Some(lines?.join("\n"))
     }

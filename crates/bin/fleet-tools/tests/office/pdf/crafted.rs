@@ -329,6 +329,14 @@ fn notes_and_values_appear_exactly_once() {
 }
 
 #[test]
+fn value_with_a_damaged_character_is_marked_and_not_lost() {
+    for value in [&b"\xfe\xff\x001\x002\xd8\x00"[..], b"\xfe\xff\x001\x002\x00", b"\xef\xbb\xbf12\xff"] {
+        let field = dictionary! {"FT" => "Tx", "V" => Object::string_literal(value.to_vec())};
+        assert_eq!(annotated(File::new(TOTAL), field).text(), "Total 12\u{fffd}");
+    }
+}
+
+#[test]
 fn a_flawed_entry_does_not_discard_the_table_of_a_font() {
     let font = |file: &mut File| {
         let table = "2 beginbfchar <20> /space <31> <0039> endbfchar
