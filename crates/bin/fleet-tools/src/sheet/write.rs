@@ -8,6 +8,7 @@ mod area_index;
 mod changes;
 mod columns;
 mod content;
+mod follower;
 mod formula;
 mod growth;
 mod inputs;

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::xlsx::{OTHER_SHEET, SHEET, TABLE, WORKBOOK, Xlsx};
+use super::xlsx::{OTHER_SHEET, SHEET, STYLES, TABLE, WORKBOOK, Xlsx};
 
 const COLUMNS: &str = r#"<tableColumn name="Item"/><tableColumn name="Qty"/><tableColumn name="Share"/>"#;
 
@@ -250,4 +250,63 @@ fn header_has_the_names_that_read_returns() {
     file.write(json!({"append": true, "rows": [{"true": 2, "2025-03-31": 1}]}));
     file.write(json!({"append": true, "rows": [{"TRUE": 4, "45747": 3}]}));
     assert_eq!(file.read("Data", "A1:B3"), json!([["2025-03-31", true], [1, 2], [3, 4]]));
+}
+
+#[test]
+fn wider_range_grows_over_empty_cells() {
+    let formulas = [r#"=VLOOKUP("c",Data!A2:E3,2,0)|=SUM(Data!2:3)|=SUM(Data!A3:E3)"#];
+    let before = plain_table(&["a|1|||3", "b|2|||4", "|||||", "", "||||Note"]).with_other_sheet(&formulas);
+    let before = before.with_name(r#"name="_xlnm.Print_Titles" localSheetId="0""#, "Data!$1:$3");
+    let mut file = before.open();
+    let (_, after) = file.write(two_rows());
+    after.assert_has(OTHER_SHEET, &["Data!A2:E5,", "SUM(Data!2:5)", "SUM(Data!A3:E3)"]);
+    after.assert_has(WORKBOOK, &["Data!$1:$3"]);
+    file.refuses(two_rows(), "a reference to A2:E5");
+}
+
+#[test]
+fn ranges_are_paired_through_names() {
+    let with_formula = |formula: &str| {
+        let names = [
+            (r#"name="Amounts""#, "Data!$B$2:$B$3"),
+            (r#"name="Doubled""#, "amounts*2"),
+            (r#"name="Total""#, "SUM(Amounts)"),
+            (r#"name="Weights""#, "Data!$C$2:$C$3"),
+            (r#"name="Weights" localSheetId="0""#, "Data!$E$2:$E$3"),
+            (r#"name="Circle""#, "Circle+1"),
+        ];
+        let file = plain_table(&[&format!("a|1|||3|={formula}"), "b|2|||4"]);
+        names.into_iter().fold(file, |file, (name, text)| file.with_name(name, text))
+    };
+    for formula in ["Amounts,Weights", "B2:B3,Weights", "Doubled,$E$2:$E$3", "Sales*Weights"] {
+        with_formula(&format!("SUMPRODUCT({formula})")).open().refuses(two_rows(), "pairs its rows with $E$2:$E$3");
+    }
+    let apart = with_formula("SUM(Amounts,Weights)+SUMPRODUCT(Weights/Total)+Circle");
+    let (_, after) = apart.with_other_sheet(&["=SUMPRODUCT(Amounts,Weights)"]).open().write(two_rows());
+    after.assert_has(WORKBOOK, &["$B$2:$B$5", "$C$2:$C$5", "$E$2:$E$3"]);
+}
+
+#[test]
+fn empty_table_gives_its_formats_to_the_first_rows() {
+    let format = |code| format!(r#"<dxf><numFmt numFmtId="19" formatCode="{code}"/></dxf>"#);
+    let formats = format!("</cellXfs><dxfs>{}</dxfs>", ["dd.mm.yyyy", "0%", "General"].map(format).concat());
+    let columns = r#"<tableColumn name="Day" dataDxfId="0"/><tableColumn name="Share" dataDxfId="1"/>
+        <tableColumn name="Note" dataDxfId="2"/>"#;
+    let before = Xlsx::new(&["Day|Share|Note"]).with_table(r#"ref="A1:C2" insertRow="1""#, "A1:C2", columns);
+    let rows = json!([["2025-03-31", 0.5, "2025-03-31"], ["2025-04-01", {"date": "2025-04-02"}]]);
+    let mut file = before.replace(STYLES, "</cellXfs>", &formats).open();
+    let (_, after) = file.write(json!({"append": true, "rows": rows}));
+    after.assert_has(SHEET, &[r#""A2" s="3"><v>45747<"#, r#""B2" s="4"><v>0.5<"#, r#""C2" t="inlineStr""#]);
+    after.assert_has(SHEET, &[r#""A3" s="3"><v>45748<"#, r#"<col width="11" customWidth="1" min="1""#]);
+    after.assert_has(STYLES, &[r#""164" formatCode="dd.mm.yyyy""#, r#""165" formatCode="0%""#]);
+    assert_eq!(file.read("Data", "A3:B3"), json!([["2025-04-01", "2025-04-02"]]));
+}
+
+#[test]
+fn gap_in_the_last_row_does_not_lose_the_format() {
+    let before = Xlsx::new(&["Item|Paid|1", "a|1", "b"]).with_cell("B2", r#" s="1""#, "<v>45000</v>");
+    let mut file = before.with_cell("C1", r#" s="1""#, "<v>45747</v>").open();
+    let (_, after) = file.write(json!({"append": true, "rows": [["c", "2025-03-31", 5]]}));
+    assert!(after.cell("B4").ends_with("<v>45747</v></c>"), "{}", after.cell("B4"));
+    assert_eq!(file.read("Data", "A4:C4"), json!([["c", "2025-03-31", 5]]));
 }

@@ -188,3 +188,24 @@ fn clear_removes_links_with_their_addresses() {
         assert_eq!(after.part(RELATIONSHIPS), table.part(RELATIONSHIPS));
     }
 }
+
+#[test]
+fn dates_and_times_keep_their_type_in_their_formats() {
+    let cases = [
+        ("d.m.", "2025-03-31", Some("45747")),
+        ("D/M/Y", "2025-03-31", Some("45747")),
+        (r#"[Red]0\d&quot;day&quot;"#, "2025-03-31", None),
+        ("hh:mm", "06:00:00", Some("0.25")),
+        ("[h]:mm", "36:00", Some("1.5")),
+        ("hh:mm", "06:61", None),
+        ("yyyy-mm-dd hh:mm", "06:00:00", None),
+        ("0.00", "06:00:00", None),
+    ];
+    for (code, text, number) in cases {
+        let formats = format!(r#"<numFmts><numFmt numFmtId="164" formatCode="{code}"/></numFmts><cellXfs"#);
+        let before = Xlsx::new(&["1"]).with_cell("A1", r#" s="2""#, "").replace(STYLES, r#"Id="2""#, r#"Id="164""#);
+        let (_, after) = before.replace(STYLES, "<cellXfs", &formats).open().write(json!({"cells": {"A1": text}}));
+        let expected = number.map_or(format!("{text}</t>"), |number| format!("<v>{number}</v>"));
+        assert!(after.cell("A1").contains(&expected), "{code}: {}", after.cell("A1"));
+    }
+}

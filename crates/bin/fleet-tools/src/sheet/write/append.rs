@@ -41,14 +41,14 @@ pub(super) fn append(
         let survey = Survey { sheet: &sheet, strings: &strings, tables, left, is_1904 };
         (survey.place(rows)?, sheet.root.child("autoFilter").and_then(area_of))
     };
-    let Placement { rows, above, model, mut table } = placement;
+    let Placement { rows, above, model, mut table, formats } = placement;
     let new_rows = above.row + 1..=above.moved(rows.len(), 0)?.row;
     let count = table.as_ref().map_or(0, |table| new_rows.end().saturating_sub(*table.body().end()));
     let before = table.clone().filter(|_| count > 0);
     let growth = before.as_ref().map(|table| Growth { table, count });
     if let (Some(growth), Some(table)) = (&growth, &mut table) {
         above.moved(rows.len() + usize::from(table.has_total), 0)?;
-        growth.follow(book)?;
+        growth.follow(book, &strings)?;
         // The formulas of its columns may have changed.
         *table = Table::load(book, table.part.clone(), index)?;
         table.grow(book, count)?;
@@ -73,6 +73,9 @@ pub(super) fn append(
         }
         appender.fill(&formulas, number, row.as_ref());
         appender.write(Position { row: number, ..above }, values, row.as_ref())?;
+        for (&column, &source) in &formats {
+            appender.changes.offer_format(Position { row: number, column }, source);
+        }
     }
     Ok(())
 }

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::content::Content;
 use super::reference::{address, bounds, only, top_left};
+use super::styles::FormatSource;
 use super::worksheet::{FormulaKind, Worksheet, area_of};
 use super::xml::Tag;
 
@@ -24,6 +25,8 @@ pub(super) struct Changes {
 #[derive(Default)]
 pub(super) struct Change {
     pub(super) style: Option<usize>,
+    /// It applies if the style has no number format.
+    pub(super) fallback: Option<FormatSource>,
     pub(super) entry: Option<Entry>,
 }
 
@@ -72,6 +75,13 @@ impl Changes {
 
     pub(super) fn format(&mut self, position: Position, style: usize) {
         self.cells.entry(position).or_default().style = Some(style);
+    }
+
+    /// Offers a number format to a cell that gets an entry.
+    pub(super) fn offer_format(&mut self, position: Position, source: FormatSource) {
+        if let Some(change) = self.cells.get_mut(&position).filter(|change| change.entry.is_some()) {
+            change.fallback = Some(source);
+        }
     }
 
     /// Adds a cell to the range of the result.

@@ -52,6 +52,15 @@ pub(super) fn parse_date(text: &str) -> Option<DateTime> {
     text.trim_end_matches('Z').parse().ok().filter(is_usable)
 }
 
+/// Reads a time of day or a duration, such as `08:30` or `36:30:00`, as a number of days.
+pub(super) fn parse_clock(text: &str) -> Option<f64> {
+    let number = |digits: &str| digits.parse::<u32>().ok().filter(|_| !digits.starts_with('+')).map(f64::from);
+    let below_sixty = |digits: &str| number(digits).filter(|count| digits.len() == 2 && *count < 60.0);
+    let (hours, rest) = text.split_once(':')?;
+    let (minutes, seconds) = rest.split_once(':').unwrap_or((rest, "00"));
+    Some((number(hours)? * 3600.0 + below_sixty(minutes)? * 60.0 + below_sixty(seconds)?) / DAY_SECONDS)
+}
+
 /// The number that a cell holds for `time`.
 pub(super) fn serial(time: DateTime, is_1904: bool) -> f64 {
     let epoch = if is_1904 { date(1904, 1, 1) } else { date(1899, 12, 30) };

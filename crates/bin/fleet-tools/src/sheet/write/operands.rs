@@ -21,7 +21,10 @@ const REDUCING: [&str; 13] = [
     "ROWS",
 ];
 
-/// A reference or a part of a table.
+/// The group of the operands that are in none of these functions.
+pub(super) const OUTERMOST_GROUP: usize = 0;
+
+/// A reference, a name or a part of a table.
 pub(super) struct Operand<'a> {
     pub(super) token: Token<'a>,
     /// Ranges of one group may need the same size, as in `SUMPRODUCT(A1:A3,B1:B3)`.
@@ -31,7 +34,7 @@ pub(super) struct Operand<'a> {
 }
 
 /// An open bracket.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy)]
 struct Call {
     group: usize,
     is_total: bool,
@@ -41,7 +44,7 @@ pub(super) fn operands(formula: &str) -> Vec<Operand<'_>> {
     let (mut operands, mut calls, mut function) = (Vec::new(), Vec::<Call>::new(), String::new());
     let (mut rest, mut starts_argument) = (tokens(formula).zip(1_usize..).peekable(), false);
     while let Some((token, number)) = rest.next() {
-        let call = calls.last().copied().unwrap_or_default();
+        let call = calls.last().copied().unwrap_or(Call { group: OUTERMOST_GROUP, is_total: false });
         let is_argument = starts_argument && matches!(rest.peek().map(|it| &it.0.kind), Some(Kind::Sign(',' | ')')));
         starts_argument = matches!(token.kind, Kind::Sign('(' | ','));
         match token.kind {
@@ -53,7 +56,7 @@ pub(super) fn operands(formula: &str) -> Vec<Operand<'_>> {
                 function.clear();
             }
             Kind::Sign(')') => _ = calls.pop(),
-            Kind::Reference(_) | Kind::Table(..) => {
+            Kind::Reference(_) | Kind::Name(_) | Kind::Table(..) => {
                 let is_totaled = call.is_total && is_argument;
                 operands.push(Operand { token, group: if is_totaled { number } else { call.group }, is_totaled });
             }

@@ -1,7 +1,8 @@
 //! Decides where appended rows go: below which header, into which table, and after which row.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use fleet_tables::area::{Area, Position};
 use fleet_tables::value::DAY_SECONDS;
@@ -13,6 +14,7 @@ use super::content::{parse_date, serial};
 use super::list::List;
 use super::reference::overlap;
 use super::strings::Strings;
+use super::styles::FormatSource;
 use super::table::Table;
 use super::worksheet::{Row, Worksheet};
 use super::xml::Element;
@@ -28,6 +30,8 @@ pub(super) struct Placement {
     /// The row that the new rows imitate. A header is none.
     pub(super) model: Option<u32>,
     pub(super) table: Option<Table>,
+    /// Where new cells find a number format if the model has none, by column.
+    pub(super) formats: BTreeMap<u32, FormatSource>,
 }
 
 /// A sheet with content.
@@ -76,7 +80,31 @@ impl Survey<'_, '_> {
             None => last.filter(|last| *last != header),
         };
         let above = Position { row: last.unwrap_or(numbers.start() - 1), column: self.left };
-        Ok(Placement { rows, above, model, table })
+        let first = table.as_ref().map_or(header + 1, |table| *table.body().start());
+        let formats = self.formats(first..first.max(above.row + 1), written, table.as_ref())?;
+        Ok(Placement { rows, above, model, table, formats })
+    }
+
+    /// The number format of the last value in each of the `written` columns, or else the one that the table declares.
+    fn formats(
+        &self,
+        records: Range<u32>,
+        mut written: BTreeSet<u32>,
+        table: Option<&Table>,
+    ) -> Result<BTreeMap<u32, FormatSource>, String> {
+        let columns = table.into_iter().flat_map(|table| table.area.columns.clone().zip(&table.columns));
+        let declared = columns.filter_map(|(number, column)| Some((number, FormatSource::Column(column.style?))));
+        let (mut formats, mut rows): (BTreeMap<_, _>, _) = (declared.collect(), self.sheet.rows(records).rev());
+        while !written.is_empty()
+            && let Some(row) = rows.next()
+        {
+            for (column, cell) in &row?.cells {
+                if !self.strings.is_blank(cell) && written.remove(column) {
+                    formats.insert(*column, FormatSource::Cell(cell.number("s").unwrap_or(0)));
+                }
+            }
+        }
+        Ok(formats)
     }
 
     /// Moves rows without keys to the first column of their table, if they fit it and only a title is further left.

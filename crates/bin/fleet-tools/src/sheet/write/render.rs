@@ -7,10 +7,10 @@ use jiff::civil::{DateTime, Time};
 
 use super::changes::{Change, Changes, Entry};
 use super::columns::Columns;
-use super::content::{Content, parse_date, serial};
+use super::content::{Content, parse_clock, parse_date, serial};
 use super::reference::{address, bounds, only, overlap};
 use super::strings::{encoded, shared_index};
-use super::styles::Styles;
+use super::styles::{FormatSource, Styles};
 use super::table::Table;
 use super::workbook::Workbook;
 use super::worksheet::{self, Row, Worksheet, area_of};
@@ -18,6 +18,7 @@ use super::xml::{Element, Patch, Tag, escaped};
 
 /// The attributes of a cell that describe its value: the type, and links to dynamic arrays and pictures.
 const VALUE_ATTRIBUTES: [&str; 3] = ["t", "cm", "vm"];
+const DATE_FORMAT: &str = "yyyy-mm-dd";
 
 /// The consequences of changes for the rest of the workbook.
 #[derive(Default)]
@@ -137,6 +138,7 @@ impl Renderer<'_, '_> {
             let cell = old.and_then(|row| row.cells.get(&position.column));
             let inherited = || row_style.or(self.columns.style(position.column));
             let style = change.style.or_else(|| cell.map_or_else(inherited, |cell| cell.number("s"))).unwrap_or(0);
+            let style = change.fallback.map_or(Ok(style), |source| self.with_fallback(position, style, source))?;
             let xml = self.cell(position, cell, style, change.entry).map_err(|it| format!("{position}: {it}"))?;
             cells.insert(position.column, xml);
         }
@@ -149,6 +151,20 @@ impl Renderer<'_, '_> {
         };
         let extensions = element.into_iter().flat_map(|row| &row.children).map(Element::xml);
         Ok(tag.around(&cells.values().map(String::as_str).chain(extensions).collect::<String>()))
+    }
+
+    fn with_fallback(&mut self, at: Position, style: usize, source: FormatSource) -> Result<usize, String> {
+        let new = self.styles.with_fallback(style, source)?;
+        // The column has shown no date so far.
+        if new != style && matches!(source, FormatSource::Column(_)) && self.styles.shows_date(new) {
+            self.make_room(at, DATE_FORMAT);
+        }
+        Ok(new)
+    }
+
+    /// Widens a column for dates in this `format`. A date that does not fit shows as ###.
+    fn make_room(&mut self, at: Position, format: &str) {
+        self.columns.widen(at.column, format.len() as f64 + 1.0);
     }
 
     fn cell(
@@ -195,17 +211,17 @@ impl Renderer<'_, '_> {
                 self.effects.has_changed_formulas = true;
                 (tag, self.data.new_tag("f").around(&escaped(&text)))
             }
-            // `read` returns dates as text, and they must stay dates when a workflow writes them back.
-            Content::Text(text) => match parse_date(&text).filter(|_| self.styles.shows_date(*style)) {
-                Some(time) => (tag, self.date(time)?),
-                None => self.text(tag, &text),
+            // `read` returns dates and times as text, and they must keep their type when a workflow writes them back.
+            Content::Text(text) => match (parse_date(&text), parse_clock(&text)) {
+                (Some(time), _) if self.styles.shows_date(*style) => (tag, self.date(time)?),
+                (_, Some(days)) if self.styles.shows_time(*style) => (tag, self.number(days)),
+                _ => self.text(tag, &text),
             },
             Content::Date(time) => {
                 if !self.styles.shows_date(*style) {
-                    let format = if time.time() == Time::midnight() { "yyyy-mm-dd" } else { "yyyy-mm-dd hh:mm:ss" };
+                    let format = if time.time() == Time::midnight() { DATE_FORMAT } else { "yyyy-mm-dd hh:mm:ss" };
                     *style = self.styles.with_format(*style, format)?;
-                    // A date that does not fit shows as ###.
-                    self.columns.widen(at.column, format.len() as f64 + 1.0);
+                    self.make_room(at, format);
                 }
                 (tag, self.date(time)?)
             }

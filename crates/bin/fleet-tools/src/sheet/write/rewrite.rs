@@ -26,7 +26,7 @@ pub(super) enum Role {
     Cell(Position),
     /// The data of a chart or a sparkline.
     Series,
-    /// A place that takes no further cells: a title in a chart, or the cell of a sparkline.
+    /// A place that takes no further cells: a title in a chart or on each page, or the cell of a sparkline.
     Single,
     /// A name, a conditional format or a validation. Its relative references mean other cells at each use.
     Rule,
@@ -126,8 +126,11 @@ fn rewrite_chart(source: &str, rewrite: Rewrite) -> Result<Patch, String> {
 fn rewrite_names(source: &str, rewrite: Rewrite) -> Result<Patch, String> {
     let (root, mut patch) = (Element::parse(source)?, Patch::default());
     for name in root.items("definedNames") {
-        let is_scope = name.attribute("name").is_some_and(|name| name == "_xlnm.Print_Area");
-        let role = if is_scope { Role::Scope } else { Role::Rule };
+        let role = match name.attribute("name").as_deref() {
+            Some("_xlnm.Print_Area") => Role::Scope,
+            Some("_xlnm.Print_Titles") => Role::Single,
+            _ => Role::Rule,
+        };
         rewrite_element(name, Site::new(name.number("localSheetId"), role), rewrite, &mut patch)?;
     }
     Ok(patch)

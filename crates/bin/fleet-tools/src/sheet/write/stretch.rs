@@ -16,6 +16,8 @@ pub(super) struct Stretch<'t> {
     pub(super) reference: Reference,
     /// Whether it is a whole argument of a function such as `SUM`.
     pub(super) is_totaled: bool,
+    /// Whether its columns outside the table are empty beside the new rows.
+    pub(super) has_room: bool,
 }
 
 impl Stretch<'_> {
@@ -26,8 +28,10 @@ impl Stretch<'_> {
             Some(rows)
         } else if *rows.end() != last {
             self.rows_with_total(count)
-        } else if self.site.role == Role::Scope || self.is_within_columns() && self.means_last_row() {
+        } else if self.site.role == Role::Scope {
             Some(*rows.start()..=last + count)
+        } else if self.means_last_row() {
+            self.has_room.then_some(*rows.start()..=last + count)
         } else {
             // A total such as `=B2+B3` would miss the new rows.
             (!self.is_in_total_row()).then_some(rows)

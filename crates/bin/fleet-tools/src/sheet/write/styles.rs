@@ -6,17 +6,29 @@ use fleet_tables::book::damaged;
 
 use super::xml::{Element, Patch};
 
+/// The number format of a cell that has none.
+const GENERAL: u32 = 0;
 /// Lower numbers are reserved for built-in number formats.
 const FIRST_CUSTOM_FORMAT: u32 = 164;
+
+/// The place of a number format that a cell can adopt.
+#[derive(Clone, Copy)]
+pub(super) enum FormatSource {
+    /// The style of another cell.
+    Cell(usize),
+    /// The differential style of a column of a table.
+    Column(usize),
+}
 
 pub(super) struct Styles<'a> {
     root: Element<'a>,
     /// The codes of the custom number formats.
     codes: HashMap<u32, String>,
     added_formats: Vec<u32>,
-    added_styles: Vec<String>,
-    /// The results of `with_format`.
-    variants: HashMap<(usize, &'static str), usize>,
+    /// The number format and the XML of each.
+    added_styles: Vec<(u32, String)>,
+    /// The results of `variant`.
+    variants: HashMap<(usize, u32), usize>,
 }
 
 impl<'a> Styles<'a> {
@@ -28,23 +40,65 @@ impl<'a> Styles<'a> {
     }
 
     pub(super) fn shows_date(&self, style: usize) -> bool {
-        let format: u32 = self.root.items("cellXfs").get(style).and_then(|style| style.number("numFmtId")).unwrap_or(0);
-        let is_built_in_date = matches!(format, 14..=17 | 22 | 27..=31 | 36 | 50..=58);
-        self.codes.get(&format).map_or(is_built_in_date, |code| is_date_format(code))
+        let format = self.format_of(style);
+        let is_date = |code: &String| {
+            let symbols = symbols(code);
+            symbols.contains(['d', 'y']) || symbols.contains("mmm")
+        };
+        self.codes.get(&format).map_or(matches!(format, 14..=17 | 22 | 27..=31 | 36 | 50..=58), is_date)
+    }
+
+    /// Whether a style shows a time of day or a duration, without a date.
+    pub(super) fn shows_time(&self, style: usize) -> bool {
+        let format = self.format_of(style);
+        let is_time = |code: &String| symbols(code).contains(":m") || symbols(code).contains(":s");
+        self.codes.get(&format).map_or(matches!(format, 18..=21 | 32..=35 | 45..=47), is_time)
+            && !self.shows_date(style)
     }
 
     /// A style that differs from `style` only in its number format.
-    pub(super) fn with_format(&mut self, style: usize, code: &'static str) -> Result<usize, String> {
-        if let Some(variant) = self.variants.get(&(style, code)) {
+    pub(super) fn with_format(&mut self, style: usize, code: &str) -> Result<usize, String> {
+        let format = self.format(code);
+        self.variant(style, format)
+    }
+
+    /// `style` if it has a number format, or else its variant with the format of `source`.
+    pub(super) fn with_fallback(&mut self, style: usize, source: FormatSource) -> Result<usize, String> {
+        if self.format_of(style) != GENERAL {
+            return Ok(style);
+        }
+        match source {
+            FormatSource::Cell(other) if self.format_of(other) == GENERAL => Ok(style),
+            FormatSource::Cell(other) => self.variant(style, self.format_of(other)),
+            // The numbers of these formats do not match those of the list.
+            FormatSource::Column(index) => {
+                let code =
+                    self.root.items("dxfs").get(index).and_then(|it| it.child("numFmt")?.attribute("formatCode"));
+                code.filter(|code| code != "General").map_or(Ok(style), |code| self.with_format(style, &code))
+            }
+        }
+    }
+
+    fn format_of(&self, style: usize) -> u32 {
+        let saved = self.root.items("cellXfs");
+        let format = match saved.get(style) {
+            Some(style) => style.number("numFmtId"),
+            None => self.added_styles.get(style - saved.len()).map(|(format, _)| *format),
+        };
+        format.unwrap_or(GENERAL)
+    }
+
+    fn variant(&mut self, style: usize, format: u32) -> Result<usize, String> {
+        if let Some(variant) = self.variants.get(&(style, format)) {
             return Ok(*variant);
         }
-        let (format, styles) = (self.format(code), self.root.items("cellXfs"));
-        let base = styles.get(style).ok_or_else(|| damaged(format!("the style {style} is missing")))?;
+        let added = self.added_styles.iter().map(|(_, xml)| xml.as_str());
+        let all: Vec<_> = self.root.items("cellXfs").iter().map(Element::xml).chain(added).collect();
+        let base = Element::parse(all.get(style).ok_or_else(|| damaged(format!("the style {style} is missing")))?)?;
         let xml = base.tag().with("numFmtId", format).with("applyNumberFormat", 1).around(base.inner_xml());
-        let mut all = styles.iter().map(Element::xml).chain(self.added_styles.iter().map(String::as_str));
-        let (found, count) = (all.position(|other| other == xml), styles.len() + self.added_styles.len());
-        self.added_styles.extend(found.is_none().then_some(xml));
-        Ok(*self.variants.entry((style, code)).or_insert(found.unwrap_or(count)))
+        let (found, count) = (all.iter().position(|other| *other == xml), all.len());
+        self.added_styles.extend(found.is_none().then_some((format, xml)));
+        Ok(*self.variants.entry((style, format)).or_insert(found.unwrap_or(count)))
     }
 
     /// The number of the format `code`.
@@ -67,7 +121,8 @@ impl<'a> Styles<'a> {
             self.root.new_tag("numFmt").with("numFmtId", format).with("formatCode", &self.codes[format]).around("")
         };
         let formats: Vec<_> = self.added_formats.iter().map(format).collect();
-        for (name, added) in [("numFmts", &formats), ("cellXfs", &self.added_styles)] {
+        let styles: Vec<_> = self.added_styles.iter().map(|(_, xml)| xml.clone()).collect();
+        for (name, added) in [("numFmts", formats), ("cellXfs", styles)] {
             match (self.root.child(name), self.root.children.first()) {
                 _ if added.is_empty() => {}
                 (Some(list), _) => {
@@ -85,8 +140,16 @@ impl<'a> Styles<'a> {
     }
 }
 
-/// Whether a number format such as `dd.mm.yyyy` shows a date.
-fn is_date_format(code: &str) -> bool {
-    let mut outside_literals = code.split(['"', '[', ']']).step_by(2);
-    outside_literals.any(|part| ["yy", "dd", "mmm", "d-m", "m/d"].iter().any(|mark| part.to_lowercase().contains(mark)))
+/// The code of a number format in lower case, without its literal text and its brackets.
+fn symbols(code: &str) -> String {
+    let (mut symbols, mut characters) = (String::new(), code.chars());
+    while let Some(one) = characters.next() {
+        match one {
+            '\\' | '_' | '*' => _ = characters.next(),
+            '"' => _ = characters.find(|other| *other == '"'),
+            '[' => _ = characters.find(|other| *other == ']'),
+            _ => symbols.push(one.to_ascii_lowercase()),
+        }
+    }
+    symbols
 }

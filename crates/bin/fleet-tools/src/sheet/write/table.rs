@@ -36,6 +36,8 @@ pub(super) struct Column {
     pub(super) name: String,
     /// The formula for new rows as it would be in the first row, and whether it is an array formula.
     pub(super) formula: Option<(String, bool)>,
+    /// The position of the differential style for new rows.
+    pub(super) style: Option<usize>,
 }
 
 /// The former name of a renamed column.
@@ -59,6 +61,7 @@ impl Table {
             Column {
                 name: decoded(&column.attribute("name").unwrap_or_default()),
                 formula: formula.map(|formula| (formula.text().into_owned(), formula.flag("array"))),
+                style: column.number("dataDxfId"),
             }
         };
         let has_total = root.number::<u32>("totalsRowCount").is_some_and(|count| count > 0);
