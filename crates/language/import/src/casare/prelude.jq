@@ -52,3 +52,7 @@ def hide($values): reduce ($values | .. | scalars | as_text | select(. != "") | 
 def command_words: [scan("(?:\"[^\"]*\"|'[^']*'|\\S)+") | gsub("\"(?<a>[^\"]*)\"|'(?<b>[^']*)'"; .a // .b // "")];
 def before_arguments: trim | if . == "" or test("[;&|<>(!\\\\]$")
   then error("with `args`, the command must end with a program or its arguments") end;
+# The rows in a result of `sheet.read`, with the blank ones. `$above` is the number of the row above the range.
+def with_blank_rows($above): .rows as $rows | ([$above] + .rowNumbers) as $numbers
+  | if $numbers[-1] - $above == ($rows | length) then $rows else [range($rows | length) as $at
+    | (range($numbers[$at] + 1; $numbers[$at + 1]) | $rows[0] | map(null)), $rows[$at]] end;

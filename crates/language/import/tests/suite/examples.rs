@@ -38,10 +38,11 @@ fn sales_example_writes_a_report_or_logs_the_error() {
 
 #[test]
 fn price_example_writes_one_cell_for_each_row() {
-    let (run, calls) = tools::serve(PRICE_CHECK, &Outcome::Ok(json!({"rows": [["lamp"], ["desk"]], "value": "9.50"})));
+    let result = json!({"rows": [["lamp"], ["desk"]], "rowNumbers": [2, 4], "value": "9.50"});
+    let (run, calls) = tools::serve(PRICE_CHECK, &Outcome::Ok(result));
     assert!(run.result.is_ok(), "{run:?}");
     let written: Vec<_> = calls.iter().filter(|call| call[0] == "sheet.write").map(|call| &call[1]["cells"]).collect();
-    assert_eq!(json!(written), json!([{"B2": 9.5}, {"B3": 9.5}]));
+    assert_eq!(json!(written), json!([{"B2": 9.5}, {"B4": 9.5}]));
 }
 
 fn sources(folder: &Path) -> String {

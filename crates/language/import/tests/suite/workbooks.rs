@@ -137,6 +137,15 @@ fn missing_workbook_is_created_on_request() {
 }
 
 #[test]
+fn open_warns_that_a_write_creates_the_workbook() {
+    let mut nodes = nodes(false, true);
+    nodes["open"][1]["create_if_missing"] = false.into();
+    assert!(warnings(&nodes, CHAIN).contains("`open`: the first write creates a missing workbook"));
+    nodes["write"] = json!(["Merge"]);
+    assert_eq!(warnings(&nodes, CHAIN), "");
+}
+
+#[test]
 fn lost_draft_fails_the_job_and_spares_the_workbook() {
     let mut nodes = nodes(false, false);
     nodes["lose"] = json!(["DeleteFile", {"file_path": "{{open.workbook}}"}]);

@@ -15,19 +15,25 @@ pub(super) const TYPES: &[NodeType] = &[
     (OPEN, open),
     (CLOSE, close),
     ("ExcelReadCellNode", |node| read(node, "cell", &[("value", ".rows[0][0]")])),
-    ("ExcelGetRangeNode", |node| {
-        read(node, "range", &[("data", ".rows"), ("rows", ".rows | length"), ("columns", ".rows[0] | length")])
-    }),
+    ("ExcelGetRangeNode", get_range),
     (WRITE, write_cell),
 ];
 
 /// The further port of a node that opens a draft: the folder of the draft.
 const FOLDER: &str = "_folder";
 
+/// A filter for the first row of a range such as `B2:C9` or `A:C`.
+const FIRST_ROW: &str = r#"split(":")[0] | [scan("[0-9]+") | tonumber][0] // 1"#;
+
 fn open(node: &Node<'_>) -> Outcome {
     let (path, is_draft) = (node.required("file_path")?, node.scope.drafts.contains(node.index));
-    if drafts::is_read_only(node.vertex) && (is_draft || !node.scope.drafts.is_written(Some(node.index))) {
+    let is_saved = !is_draft && node.scope.drafts.is_written(Some(node.index));
+    if drafts::is_read_only(node.vertex) && !is_saved {
         node.accept("read_only");
+    }
+    if is_saved && node.vertex.parameters.has("create_if_missing") {
+        node.accept("create_if_missing");
+        node.warn("the first write creates a missing workbook, whatever `create_if_missing` says");
     }
     if !is_draft {
         return Ok(Step::default().port("workbook", path).alias("app", "workbook"));
@@ -92,6 +98,14 @@ fn on_sheet(node: &Node<'_>, tool: Tool<'_>, must_exist: bool) -> Outcome {
 fn read(node: &Node<'_>, range: &str, ports: &[(&str, &str)]) -> Outcome {
     let tool = Tool::new(node, "sheet.read").need("range", range)?.set("header", false);
     Ok(on_sheet(node, tool, false)?.ports(ports))
+}
+
+/// The tool leaves out blank rows. They are put back, because files calculate the address of a row from its index.
+fn get_range(node: &Node<'_>) -> Outcome {
+    let above = format!("{} - 1", node.required("range")?.text().pipe(FIRST_ROW));
+    let (data, rows) =
+        (format!("with_blank_rows({above})"), format!("if .rows == [] then 0 else .rowNumbers[-1] - ({above}) end"));
+    read(node, "range", &[("data", &data), ("rows", &rows), ("columns", ".rows[0] | length")])
 }
 
 /// Only a formula that the file itself has is written as one, so that data cannot become a formula.
