@@ -10,7 +10,7 @@ pub mod csv;
 mod error;
 mod grid;
 mod header;
-mod html;
+pub mod html;
 mod options;
 mod table;
 pub mod text;

@@ -1,6 +1,7 @@
 //! Web pages that portals export as spreadsheets.
 
-use fleet_tables::{Options, Setting, sheet_names};
+use fleet_tables::html::{TextLimits, to_text};
+use fleet_tables::{Options, Setting, read, sheet_names};
 use serde_json::json;
 
 use super::{detected, refusal, rows, without_header};
@@ -70,4 +71,64 @@ fn markup_in_csv_is_text() {
         let text = format!("{name},Body\nA,<table><td>x<td>y</table>\n");
         assert_eq!(rows(text, &detected()), json!([[name, "Body"], ["A", "<table><td>x<td>y</table>"]]));
     }
+}
+
+#[test]
+fn login_page_with_a_table_is_refused() {
+    let named = Options { sheet: Some("Table1".into()), ..detected() };
+    for page in [
+        "<html><form><table><tr><td>User<td><input><td>Password<td><input type=PASSWORD></table></form>",
+        "<html><table><tr><th>User<td><input><tr><th>Password<td><input type=password></table>",
+        "<html><table><tr><td>Your session has expired<td><a href=/login>Log in</a></table>",
+        "<html><table><tr><td>Portal<td>Help</table><button>Sign in</button>",
+        "<html><table><tr><td>Please log in</table>",
+        "<html><table><tr><td><img src=logo.png></table>",
+        "<script>var a=1,b=2,c=3;location='/login'</script>",
+        "<form style='a:1;b:2;c:3'><input type=password></form>",
+    ] {
+        refusal(page, &detected(), "it is a web page");
+        refusal(page, &named, "it is a web page");
+    }
+    let page = "<html><input type=password><table><tr><td>a<td>b<tr><td>x<td>1</table>";
+    assert_eq!(refusal(page, &detected(), "asks for a password").setting(), Some(Setting::Sheet));
+    let table = read(page.as_bytes(), &named).unwrap();
+    assert_eq!((table.rows.len(), table.warnings.len()), (1, 1));
+}
+
+#[test]
+fn export_without_results_is_an_empty_table() {
+    for page in ["<form><input type=hidden><table><td>a<td>b</table></form>", "<table><th><a href=#>a</a><th>b</table>"]
+    {
+        assert_eq!(rows(page, &detected()), json!([["a", "b"]]));
+    }
+}
+
+#[test]
+fn sheet_and_text_agree_on_spans_and_hidden_content() {
+    let cases = [
+        (
+            "<tr><td colspan='2;'>a<td>b<tr><td>1<td>2<td>3",
+            json!([["a", null, "b"], ["1", "2", "3"]]),
+            "a\t\tb\n1\t2\t3",
+        ),
+        ("<tr><td rowspan=0>a<td>1<tr><td>2", json!([["a", "1"], [null, "2"]]), "a\t1\n\t2"),
+        ("<td><p hidden>x<p>a<td style='mso-display:none'>b", json!([["a", "b"]]), "a\tb"),
+        ("<td>a<table hidden><td>x</table><td>19<sup>90</sup>", json!([["a", "19 90"]]), "a\t19 90"),
+    ];
+    for (content, cells, text) in cases {
+        let page = format!("<table>{content}</table>");
+        assert_eq!(rows(&page, &without_header()), cells);
+        assert_eq!(to_text(&page, TextLimits { bytes_max: 100, tokens_max: 100 }).text, text);
+    }
+}
+
+#[test]
+fn merged_cell_ends_with_its_group() {
+    let page = "<table><tbody><tr><td>1<td>2<thead><tr><th rowspan=2>a<th>b</table>";
+    assert_eq!(rows(page, &Options { fill_merged: true, ..without_header() }), json!([["a", "b"], ["1", "2"]]));
+}
+
+#[test]
+fn table_that_lies_too_deep_is_refused() {
+    refusal("<div>".repeat(510) + "<table><tr><td>a<td>b</table>", &detected(), "512 elements deep");
 }

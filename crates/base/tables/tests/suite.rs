@@ -4,6 +4,7 @@ mod csv;
 mod encodings;
 mod headers;
 mod html;
+mod html_text;
 mod judges;
 mod properties;
 mod workbooks;

@@ -3,7 +3,6 @@
 mod charset;
 mod compose;
 mod content;
-mod html;
 mod imap;
 mod message;
 mod mime;

@@ -25,6 +25,7 @@ pub(super) fn decode(bytes: &[u8], label: Option<&str>) -> Text {
     // Many senders label all text as ASCII.
     let is_unlabeled = name.is_empty() || name.ends_with("ascii");
     let decoder: Option<fn(&[u8]) -> String> = match name.as_str() {
+        _ if is_unlabeled && is_iso_2022_jp(bytes) => charset_decoder(b"iso-2022-jp"),
         _ if is_unlabeled => None,
         "utf7" | "csutf7" | "unicode11utf7" => Some(utf7),
         "utf32" | "utf32be" => Some(|bytes| utf32(bytes, u32::from_be_bytes)),
@@ -48,6 +49,11 @@ pub(super) fn decode(bytes: &[u8], label: Option<&str>) -> Text {
         }
     };
     Text { text, damage }
+}
+
+/// This charset passes for ASCII, but its escape sequence gives it away.
+pub(super) fn is_iso_2022_jp(bytes: &[u8]) -> bool {
+    bytes.is_ascii() && bytes.windows(3).any(|bytes| bytes == b"\x1b$B")
 }
 
 /// A plus sign begins UTF-16 in Base64. The decoder of `mail-parser` drops the character that follows, even a space.

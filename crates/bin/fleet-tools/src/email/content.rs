@@ -4,11 +4,15 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use super::mime::{Decoded, Part};
-use super::{charset, html};
+use fleet_tables::html::{self, TextLimits};
+
+use super::charset;
+use super::mime::{Decoded, Level, Part};
 
 /// Most bytes of the text or the HTML of one message. One long message must not block the reading of a folder.
 pub(super) const TEXT_BYTES_MAX: usize = 100_000;
+/// The longest text fits, even as one-digit cells of 40 tokens each.
+const HTML_LIMITS: TextLimits = TextLimits { bytes_max: TEXT_BYTES_MAX, tokens_max: 2_000_000 };
 /// Most attachments of a message.
 const ATTACHMENTS_MAX: usize = 200;
 const PARTS_MAX: usize = 2000;
@@ -51,14 +55,15 @@ struct Section {
 struct Place<'p> {
     parent_type: &'p str,
     depth: usize,
-    index: usize,
+    /// Whether it follows the first part of its parent, and is not named as its start.
+    is_secondary: bool,
     damage: Option<&'static str>,
 }
 
 impl<'a> Content<'a> {
     pub(super) fn of(message: &'a [u8]) -> Self {
         let mut content = Self::default();
-        content.add(&Part::parse(message), Place::default());
+        content.add(&Part::parse(message, Level::Message), Place::default());
         content
     }
 
@@ -85,10 +90,10 @@ impl<'a> Content<'a> {
         if media_type.starts_with("multipart/") {
             return self.add_multipart(part, place);
         }
-        let is_shown = matches!(media_type, "" | "text" | "text/plain" | "text/html")
-            && part.disposition.value != "attachment"
+        let is_shown = part.is_inline_text()
+            && media_type != "message/rfc822"
             && match place.parent_type {
-                _ if place.index == 0 => true,
+                _ if !place.is_secondary => true,
                 "multipart/alternative" => true,
                 "multipart/related" => false,
                 _ => part.content_type.text("name").is_none(),
@@ -118,7 +123,10 @@ impl<'a> Content<'a> {
         if multipart.is_reopened {
             self.warn("the parts may be separated wrongly: some follow a closing boundary".to_owned());
         }
-        let mut versions = Vec::new();
+        if multipart.has_boundary_in_line {
+            self.warn("the parts may be separated wrongly: a boundary is inside a line".to_owned());
+        }
+        let (mut versions, start) = (Vec::new(), part.content_type.text("start"));
         for (index, bytes) in multipart.parts.iter().enumerate() {
             self.part_count += 1;
             if self.part_count > PARTS_MAX {
@@ -128,7 +136,9 @@ impl<'a> Content<'a> {
             let is_cut = !multipart.is_closed && index + 1 == multipart.parts.len();
             let damage = is_cut.then_some("no boundary marks its end");
             let first_section = self.sections.len();
-            self.add(&Part::parse(bytes), Place { parent_type, depth: place.depth + 1, index, damage });
+            let child = Part::parse(bytes, Level::Part);
+            let is_secondary = index > 0 && !start.as_deref().is_some_and(|start| child.has_id(start));
+            self.add(&child, Place { parent_type, depth: place.depth + 1, is_secondary, damage });
             versions.push(first_section..self.sections.len());
         }
         if parent_type == "multipart/alternative" {
@@ -157,7 +167,7 @@ impl<'a> Content<'a> {
             self.warn(format!("the text may be damaged: {damage}"));
         }
         let (text, html, is_truncated) = if is_html {
-            let rendered = html::to_text(&decoded.text, TEXT_BYTES_MAX);
+            let rendered = html::to_text(&decoded.text, HTML_LIMITS);
             (rendered.text, Some(decoded.text), rendered.is_truncated)
         } else {
             (decoded.text.replace("\r\n", "\n"), None, false)
@@ -310,6 +320,66 @@ mod tests {
         let message = [b"Content-Type: text/csv\nContent-Transfer-Encoding: binary\n\n", &bytes[..]].concat();
         let content = Content::of(&message);
         assert_eq!((&*content.attachments[0].bytes, content.attachments[0].damage), (&bytes[..], None));
+    }
+
+    #[test]
+    fn odd_file_names_are_decoded() {
+        let cases = [
+            ("\"=?utf-8?B?R3LD?=\n =?UTF-8?B?tsOfZS5wZGY=?=\"", "Größe.pdf"),
+            ("\"=?iso-2022-jp?B?GyRCQEEbKEI=?= =?iso-2022-jp?B?GyRCNWEbKEI=?=.pdf\"", "請求.pdf"),
+            ("\"a =?utf-8*de?q?=C3=A4_b?= =?x.pdf\"", "a ä b =?x.pdf"),
+            ("\"\x1b$B@A5a=q$\"\x1b(B.pdf\"", "請求書あ.pdf"),
+            ("\"Monitor 24\" Angebot.pdf\"; size=3", "Monitor 24\" Angebot.pdf"),
+            ("\"a.pdf\" creation-date=\"today\"", "a.pdf"),
+            ("\"a.pdf\"\"", "a.pdf"),
+        ];
+        for (value, name) in cases {
+            let message = format!("Content-Disposition: attachment; filename={value}\n\nabc");
+            assert_eq!(Content::of(message.as_bytes()).attachments[0].name, name);
+        }
+    }
+
+    #[test]
+    fn text_that_looks_like_a_header_is_kept() {
+        let cases = [
+            ("Order: 17\nTotal: 5", "Order: 17\nTotal: 5", 0),
+            ("Date: today\n\nbye", "Date: today\n\nbye", 0),
+            ("Content-Type: text/plain\nOrder: 17", "Order: 17", 1),
+            ("Content-Type: text/plain\nScan\nDate: today\n\nbye", "Scan\nDate: today\n\nbye", 1),
+            ("Date: today\nContent-Type: text/plain\nLines: 1\n\nbye", "bye", 0),
+        ];
+        for (part, text, warnings) in cases {
+            let message = multipart("mixed", &[part]);
+            let content = Content::of(message.as_bytes());
+            assert_eq!((content.text().as_str(), content.warnings.len()), (text, warnings));
+        }
+    }
+
+    #[test]
+    fn boundary_inside_a_line_needs_a_header_after_it() {
+        let message =
+            b"Content-Type: multipart/mixed; boundary=b\n\n--b\n\na--b\nc--b\nContent-Type: text/csv\n\nd--b--\n";
+        let content = Content::of(message);
+        assert_eq!((content.text().as_str(), content.warnings.len()), ("a--b\nc", 1));
+        assert_eq!(*content.attachments[0].bytes, *b"d");
+        let nested = multipart("mixed", &[&multipart("inner--mixed", &["Content-Type: text/plain\n\na"])]);
+        let content = Content::of(nested.as_bytes());
+        assert_eq!((content.text().as_str(), content.warnings.len()), ("a", 0));
+    }
+
+    #[test]
+    fn start_of_related_parts_is_the_text() {
+        let parts = ["Content-Type: image/png\n\nx", "Content-Type: text/html\nContent-ID: <Root>\n\n<p>a"];
+        let message = multipart("related", &parts).replacen(';', "; start=\"<Root>\";", 1);
+        assert_eq!(Content::of(message.as_bytes()).text(), "a");
+    }
+
+    #[test]
+    fn long_table_from_outlook_is_complete() {
+        let row = format!("<tr>\n{}</tr>\n", "<td>\n<p><span>1<o:p></o:p></span></p>\n</td>\n".repeat(10));
+        let message = format!("Content-Type: text/html\n\n<table>{}</table>", row.repeat(2000));
+        let content = Content::of(message.as_bytes());
+        assert_eq!((content.text().matches('1').count(), content.is_truncated()), (20_000, false));
     }
 
     #[test]

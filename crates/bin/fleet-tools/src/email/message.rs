@@ -3,10 +3,11 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use mail_parser::{Address, Message, MessageParser};
+use mail_parser::{Address, HeaderName, Message, MessageParser};
 use serde_json::{Value, json};
 
 use super::content::{Attachment, Content, TEXT_BYTES_MAX};
+use super::{charset, mime};
 
 const HEADER_BYTES_MAX: usize = 1000;
 /// Most addresses of a header.
@@ -28,6 +29,7 @@ pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_
             content.warnings.push(format!("the attachment `{}` may be damaged: {damage}", attachment.name));
         }
     }
+    let subject = message.map(|message| subject(message, bytes, &mut content.warnings)).unwrap_or_default();
     let mut result = json!({
         "messageId": message.and_then(Message::message_id).map(header),
         "from": sender.and_then(|sender| sender.address()).map(header),
@@ -35,7 +37,7 @@ pub(super) fn decode(bytes: &[u8], with_html: bool) -> (Value, Vec<Attachment<'_
         "to": addresses(message.and_then(Message::to)),
         "cc": addresses(message.and_then(Message::cc)),
         "replyTo": addresses(message.and_then(Message::reply_to)),
-        "subject": header(message.and_then(Message::subject).unwrap_or_default()),
+        "subject": header(&subject),
         "date": message.and_then(Message::date).filter(|date| date.is_valid()).map(mail_parser::DateTime::to_rfc3339),
         "text": start(text.trim_end(), TEXT_BYTES_MAX),
         "truncated": is_long || content.is_truncated(),
@@ -57,6 +59,20 @@ pub(super) fn describe(attachment: &Attachment<'_>, path: Option<&Path>) -> Valu
         "damaged": attachment.damage.is_some(),
         "path": path,
     })
+}
+
+/// `mail-parser` loses characters that are split between encoded words, or that are sent unencoded and not in UTF-8.
+fn subject(message: &Message<'_>, bytes: &[u8], warnings: &mut Vec<String>) -> String {
+    let is_damaged = |text: &str| text.contains([char::REPLACEMENT_CHARACTER, '\x1b']);
+    let parsed = message.subject().unwrap_or_default();
+    let field = message.headers().iter().rfind(|field| field.name == HeaderName::Subject);
+    let raw = field.and_then(|field| bytes.get(field.offset_start as usize..field.offset_end as usize));
+    let Some(raw) = raw.filter(|_| is_damaged(parsed)) else { return parsed.to_owned() };
+    let decoded = charset::decode(&raw[..raw.len().min(mime::FIELD_BYTES_MAX)], None);
+    let subject = mime::decode_words(&decoded.text.lines().map(str::trim).collect::<Vec<_>>().join(" "));
+    let damage = decoded.damage.or(is_damaged(&subject).then_some("it has invalid characters"));
+    warnings.extend(damage.map(|damage| format!("the subject may be damaged: {damage}")));
+    subject.trim().to_owned()
 }
 
 /// Numbers a repeated name. Some file systems ignore case.
@@ -98,6 +114,21 @@ fn start(text: &str, bytes_max: usize) -> &str {
 #[cfg(test)]
 mod tests {
     use super::decode;
+
+    #[test]
+    fn subject_is_decoded_or_has_a_warning() {
+        let cases: [(&[u8], &str, usize); 4] = [
+            (b"Re: =?utf-8?B?R3LD?=\r\n =?utf-8?B?tsOfZQ==?= 5", "Re: Größe 5", 0),
+            (b"\x1b$B@A5a=q\x1b(B", "請求書", 0),
+            (b"K\xf6ln", "Köln", 1),
+            (b"=?utf-8?q?K=F6ln?=", "K\u{fffd}ln", 1),
+        ];
+        for (raw, subject, warnings) in cases {
+            let (result, _) = decode(&[b"Subject: ", raw, b"\r\n\r\ntext"].concat(), false);
+            assert_eq!(result["subject"], subject);
+            assert_eq!(result["warnings"].as_array().map(Vec::len), Some(warnings));
+        }
+    }
 
     #[test]
     fn message_without_headers_is_read() {

@@ -6,18 +6,22 @@
 mod field;
 mod header;
 mod transfer;
+mod words;
 
 use mail_parser::HeaderName;
 
-pub(super) use self::field::Field;
+pub(super) use self::field::{FIELD_BYTES_MAX, Field};
 use self::header::Header;
+pub(super) use self::header::Level;
 pub(super) use self::transfer::Decoded;
+pub(super) use self::words::decode_words;
 
 /// A message, or one part of a multipart body.
 pub(super) struct Part<'a> {
     pub(super) content_type: Field,
     pub(super) disposition: Field,
     encoding: Field,
+    id: Field,
     pub(super) body: &'a [u8],
     /// Why the body may begin at the wrong line.
     damage: Option<&'static str>,
@@ -30,15 +34,33 @@ pub(super) struct Multipart<'a> {
     pub(super) is_closed: bool,
     /// Whether parts follow a closing boundary. This happens if a nested body has the same boundary.
     pub(super) is_reopened: bool,
+    /// Whether the line end before a boundary is missing.
+    pub(super) has_boundary_in_line: bool,
 }
 
 impl<'a> Part<'a> {
-    pub(super) fn parse(bytes: &'a [u8]) -> Self {
-        let header = Header::parse(bytes);
-        let content_type = header.field(&HeaderName::ContentType);
-        let encoding = header.field(&HeaderName::ContentTransferEncoding);
-        let (body, damage) = header.body(&content_type.value, &encoding.value);
-        Self { content_type, disposition: header.field(&HeaderName::ContentDisposition), encoding, body, damage }
+    pub(super) fn parse(bytes: &'a [u8], level: Level) -> Self {
+        let header = Header::parse(bytes, level);
+        let mut part = Self {
+            content_type: header.field(&HeaderName::ContentType),
+            disposition: header.field(&HeaderName::ContentDisposition),
+            encoding: header.field(&HeaderName::ContentTransferEncoding),
+            id: header.field(&HeaderName::ContentId),
+            body: bytes,
+            damage: None,
+        };
+        (part.body, part.damage) = header.body(&part);
+        part
+    }
+
+    /// Whether it is text that is not marked as an attachment.
+    pub(super) fn is_inline_text(&self) -> bool {
+        matches!(self.content_type.value.as_str(), "" | "text" | "text/plain" | "text/html")
+            && self.disposition.value != "attachment"
+    }
+
+    pub(super) fn has_id(&self, id: &str) -> bool {
+        self.id.value.trim_matches(['<', '>']).eq_ignore_ascii_case(id.trim_matches(['<', '>']))
     }
 
     /// The name that the sender has given to the file.
@@ -52,24 +74,22 @@ impl<'a> Part<'a> {
         Decoded { bytes, damage: damage.or(self.damage) }
     }
 
-    /// Splits the body at the lines that consist of its boundary. It stops after `parts_max` parts.
+    /// Splits the body at its boundaries. It stops after `parts_max` parts.
     pub(super) fn split(&self, parts_max: usize) -> Option<Multipart<'a>> {
-        let boundary = self.content_type.bytes("boundary")?;
-        let (mut parts, mut open, mut is_reopened) = (Vec::new(), None, false);
-        for (start, line) in lines(self.body) {
-            let rest = line.strip_prefix(b"--").and_then(|line| line.strip_prefix(boundary.trim_ascii_end()));
-            let is_closing = match rest.map(<[u8]>::trim_ascii_end) {
-                Some(b"") => false,
-                Some(b"--") => true,
-                _ => continue,
-            };
+        let delimiter = [b"--", self.content_type.bytes("boundary")?.trim_ascii_end()].concat();
+        let (mut parts, mut open, mut is_reopened, mut has_boundary_in_line) = (Vec::new(), None, false, false);
+        for (line_start, line) in lines(self.body) {
+            let line_end = line_start + line.len();
+            let Some((offset, is_closing)) = find_boundary(line, &delimiter, &self.body[line_end..]) else { continue };
+            let start = line_start + offset;
+            has_boundary_in_line |= offset > 0;
             match open {
                 // The line end before a boundary belongs to the boundary.
                 Some(from) if from < start => parts.push(without_line_end(&self.body[from..start])),
                 Some(_) => {}
                 None => is_reopened |= !is_closing && !parts.is_empty(),
             }
-            open = (!is_closing && parts.len() < parts_max).then_some(start + line.len());
+            open = (!is_closing && parts.len() < parts_max).then_some(line_end);
             if parts.len() >= parts_max {
                 break;
             }
@@ -77,7 +97,25 @@ impl<'a> Part<'a> {
         // Some senders end with an ordinary boundary.
         let last = open.map(|from| without_line_end(&self.body[from..])).filter(|last| !last.trim_ascii().is_empty());
         parts.extend(last);
-        (!parts.is_empty()).then_some(Multipart { parts, is_closed: last.is_none(), is_reopened })
+        (!parts.is_empty()).then_some(Multipart { parts, is_closed: last.is_none(), is_reopened, has_boundary_in_line })
+    }
+}
+
+/// The offset of the boundary in `line`, and whether it is the closing one.
+///
+/// Some senders omit the line end before a boundary. Content may end with the same characters, so such a boundary counts
+/// only before a MIME field or at the end of the body. A line that starts with `--` may be the boundary of an inner body.
+fn find_boundary(line: &[u8], delimiter: &[u8], rest: &[u8]) -> Option<(usize, bool)> {
+    let line = line.trim_ascii_end();
+    let before_opening = line.strip_suffix(delimiter);
+    let before_closing = line.strip_suffix(b"--").and_then(|line| line.strip_suffix(delimiter));
+    match (before_opening, before_closing) {
+        (Some([]), _) => Some((0, false)),
+        (_, Some([])) => Some((0, true)),
+        _ if line.starts_with(b"--") => None,
+        (Some(before), _) if header::starts_with(rest, "content-") => Some((before.len(), false)),
+        (_, Some(before)) if rest.trim_ascii_start().is_empty() => Some((before.len(), true)),
+        _ => None,
     }
 }
 

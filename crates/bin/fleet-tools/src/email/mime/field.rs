@@ -4,13 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use mail_parser::parsers::MessageStream;
 use percent_encoding::percent_decode;
 
+use super::decode_words;
 use crate::email::charset;
 
 /// The rest of a longer field is ignored.
-const FIELD_BYTES_MAX: usize = 16 << 10;
+pub(in crate::email) const FIELD_BYTES_MAX: usize = 16 << 10;
 
 pub(in crate::email) struct Field {
     /// The first word, in lower case. It is empty if the field is missing.
@@ -21,8 +21,12 @@ pub(in crate::email) struct Field {
 
 impl Field {
     pub(super) fn parse(raw: &[u8]) -> Self {
-        let unfolded: Vec<u8> =
+        let mut unfolded: Vec<u8> =
             raw.iter().take(FIELD_BYTES_MAX).copied().filter(|byte| !matches!(byte, b'\r' | b'\n')).collect();
+        // The bytes of its characters include quotes and semicolons.
+        if charset::is_iso_2022_jp(&unfolded) {
+            unfolded = charset::decode(&unfolded, None).text.into_bytes();
+        }
         let mut bytes = unfolded.iter().copied();
         let mut items = Vec::new();
         while let Some(item) = next_item(&mut bytes) {
@@ -30,7 +34,7 @@ impl Field {
         }
         let lower = |bytes: &[u8]| String::from_utf8_lossy(bytes).to_ascii_lowercase();
         let first = items.first().map(|item| lower(item)).unwrap_or_default();
-        let value = first.split([' ', '\t', '(']).next().unwrap_or_default().to_owned();
+        let value = first.split([' ', '\t', ',', '(']).next().unwrap_or_default().to_owned();
         let parameters = items.iter().filter_map(|item| {
             let equals = item.iter().position(|byte| *byte == b'=')?;
             // The last word, because some senders omit the semicolon before it.
@@ -45,7 +49,7 @@ impl Field {
         self.extended(name).map(|(bytes, _)| bytes).or_else(|| self.plain(name).map(<[u8]>::to_vec))
     }
 
-    /// A parameter as text, unless it is missing or empty.
+    /// A parameter as text, unless it is missing or empty. Most senders use encoded words in it, against the standard.
     pub(in crate::email) fn text(&self, name: &str) -> Option<String> {
         let (bytes, label) = self.extended(name).or_else(|| Some((self.plain(name)?.to_vec(), None)))?;
         Some(decode_words(&charset::decode(&bytes, label.as_deref()).text)).filter(|text| !text.is_empty())
@@ -126,8 +130,8 @@ fn starts_parameter(rest: impl Iterator<Item = u8>) -> bool {
     NAMES.iter().any(|name| matches!(word.strip_prefix(name.as_bytes()), Some([b'=' | b'*', ..])))
 }
 
-fn append_quoted(item: &mut Vec<u8>, bytes: &mut impl Iterator<Item = u8>) {
-    while let Some(byte) = bytes.next().filter(|byte| *byte != b'"') {
+fn append_quoted(item: &mut Vec<u8>, bytes: &mut (impl Iterator<Item = u8> + Clone)) {
+    while let Some(byte) = bytes.next().filter(|byte| *byte != b'"' || is_inner_quote(bytes.clone())) {
         match (byte == b'\\').then(|| bytes.next()).flatten() {
             Some(escaped @ (b'"' | b'\\')) => item.push(escaped),
             // Windows paths arrive with single backslashes.
@@ -137,26 +141,14 @@ fn append_quoted(item: &mut Vec<u8>, bytes: &mut impl Iterator<Item = u8>) {
     }
 }
 
+/// Some senders do not escape the quote in `"24" screen.pdf"`. Then the closing quote follows before any other parameter.
+fn is_inner_quote(rest: impl Iterator<Item = u8>) -> bool {
+    matches!(rest.enumerate().find(|(_, byte)| matches!(byte, b'"' | b';' | b'=')), Some((1.., b'"')))
+}
+
 /// Parentheses are a comment only at the end and after a space, because senders omit the quotes around `a (1).pdf` and
 /// `Boundary_(1)`.
 fn without_comment(item: &[u8]) -> &[u8] {
     let start = item.windows(2).rposition(|pair| matches!(pair, [b' ' | b'\t', b'('])).filter(|_| item.ends_with(b")"));
     start.map_or(item, |start| item[..start].trim_ascii_end())
-}
-
-/// Decodes words such as `=?utf-8?q?a?=` (RFC 2047). The standard forbids them in parameters, but most senders use them.
-fn decode_words(mut rest: &str) -> String {
-    let (mut text, mut follows_word) = (String::new(), false);
-    while let Some(start) = rest.find("=?") {
-        let (before, after) = (&rest[..start], &rest[start + 1..]);
-        let mut stream = MessageStream::new(after.as_bytes());
-        let word = stream.decode_rfc2047();
-        if !(follows_word && word.is_some() && before.trim().is_empty()) {
-            text.push_str(before);
-        }
-        text.push_str(word.as_deref().unwrap_or("="));
-        follows_word = word.is_some();
-        rest = if follows_word { after.get(stream.offset()..).unwrap_or_default() } else { after };
-    }
-    text + rest
 }

@@ -5,7 +5,9 @@
 
 use std::ops::Range;
 
-use super::flow::Lines;
+use crate::html::element::{Element, Group};
+use crate::html::flow::Lines;
+use crate::html::slots::Slots;
 
 /// Spans have no effect beyond this column.
 const SPANNED_COLUMNS_MAX: usize = 64;
@@ -14,24 +16,10 @@ const ROW_AREA_MAX: usize = 10_000;
 
 #[derive(Default)]
 pub(super) struct Table {
+    slots: Slots,
+    /// The rows with text, and their cells with text.
     rows: Vec<(Group, Vec<Cell>)>,
-    group: Group,
-    has_head: bool,
-    has_foot: bool,
-    /// The cells with text of the current row, if one is open.
-    row: Option<Vec<Cell>>,
-    next_column: usize,
-    /// For each column, how many rows from the current one a cell still covers.
-    covered_rows: Vec<usize>,
-}
-
-/// The groups of rows, in the order in which they are shown.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Group {
-    Head,
-    #[default]
-    Body,
-    Foot,
+    row: Vec<Cell>,
 }
 
 struct Cell {
@@ -40,41 +28,30 @@ struct Cell {
 }
 
 impl Table {
-    /// Spans end with their group. Only the first head and the first foot move to the ends of the table.
     pub(super) fn begin_group(&mut self, group: Group) {
         self.end_row();
-        self.covered_rows.clear();
-        let is_repeated = match group {
-            Group::Head => std::mem::replace(&mut self.has_head, true),
-            Group::Body => false,
-            Group::Foot => std::mem::replace(&mut self.has_foot, true),
-        };
-        self.group = if is_repeated { Group::Body } else { group };
+        self.slots.begin_group(group);
     }
 
     pub(super) fn begin_row(&mut self) {
         self.end_row();
-        self.row = Some(Vec::new());
+        self.slots.begin_row();
     }
 
-    pub(super) fn add(&mut self, lines: Lines, column_span: usize, row_span: usize) {
-        let column =
-            self.next_column + self.covered_rows.iter().skip(self.next_column).take_while(|rows| **rows > 0).count();
-        self.next_column = column.saturating_add(column_span).min(SPANNED_COLUMNS_MAX).max(column + 1);
-        self.covered_rows.resize(self.covered_rows.len().max(self.next_column).min(SPANNED_COLUMNS_MAX), 0);
-        self.covered_rows.iter_mut().take(self.next_column).skip(column).for_each(|rows| *rows = row_span);
-        let row = self.row.get_or_insert_default();
+    pub(super) fn add(&mut self, cell: &Element, lines: Lines) {
+        if self.slots.next_column().is_none() {
+            self.begin_row();
+        }
+        let columns = self.slots.place(cell, SPANNED_COLUMNS_MAX);
         if !lines.text.is_empty() {
-            row.push(Cell { columns: column..self.next_column, lines });
+            self.row.push(Cell { columns, lines });
         }
     }
 
     pub(super) fn end_row(&mut self) {
-        let Some(row) = self.row.take() else { return };
-        self.next_column = 0;
-        self.covered_rows.iter_mut().for_each(|rows| *rows = rows.saturating_sub(1));
-        if !row.is_empty() {
-            self.rows.push((self.group, row));
+        self.slots.end_row();
+        if !self.row.is_empty() {
+            self.rows.push((self.slots.group, std::mem::take(&mut self.row)));
         }
     }
 

@@ -1,6 +1,6 @@
 //! The lines of a page or a table cell. A space or a list marker is written only when text follows it.
 
-use super::element::Spacing;
+use super::element::{Element, Role, Spacing};
 
 /// Deeper lists are not indented further.
 const LIST_LEVEL_MAX: usize = 8;
@@ -36,7 +36,7 @@ impl Flow {
         for character in text.strip_prefix('\n').filter(|_| skips_line_end).unwrap_or(text).chars() {
             match character {
                 '\n' if spacing != Spacing::Collapsed => self.break_line(),
-                _ if character.is_ascii_whitespace() && spacing != Spacing::Kept => self.separate_words(),
+                _ if character.is_ascii_whitespace() && spacing != Spacing::Kept => self.gap = Gap::Space,
                 // Invisible characters and no-break spaces would defeat a search for the visible text.
                 '\0' | '\u{ad}' | '\u{34f}' | '\u{200b}' | '\u{2060}' | '\u{feff}' => {}
                 '\u{a0}' | '\u{202f}' => self.push(' '),
@@ -55,22 +55,32 @@ impl Flow {
         }
     }
 
-    pub(super) fn separate_words(&mut self) {
-        self.gap = Gap::Space;
+    /// Separates the content of `element` from the text before it.
+    pub(super) fn begin(&mut self, element: &Element) {
+        match element.display {
+            Role::Break => self.break_line(),
+            _ => self.separate(element),
+        }
+        // A line end directly after `<pre>` is not content.
+        self.skips_line_end |= element.name == "pre";
     }
 
-    /// Keeps two numbers apart, but not `1` and `st`.
-    pub(super) fn separate_numbers(&mut self) {
-        self.gap = self.gap.max(Gap::BetweenDigits);
-    }
-
-    /// A line end directly after `<pre>` is not content.
-    pub(super) fn skip_next_line_end(&mut self) {
-        self.skips_line_end = true;
+    /// Marks an edge of `element`.
+    pub(super) fn separate(&mut self, element: &Element) {
+        match element.display {
+            Role::Inline | Role::Source | Role::Break => {}
+            Role::Box | Role::Cell => self.gap = Gap::Space,
+            // This keeps two numbers apart, but not `1` and `st`.
+            Role::Shifted => self.gap = self.gap.max(Gap::BetweenDigits),
+            Role::Block | Role::Heading | Role::Paragraph | Role::Definition | Role::List | Role::Item => {
+                self.end_line()
+            }
+            Role::Table | Role::Rows | Role::Row => self.end_line(),
+        }
     }
 
     /// Ends the line, also if it is empty.
-    pub(super) fn break_line(&mut self) {
+    fn break_line(&mut self) {
         self.text.truncate(self.text.trim_end_matches([' ', '\t']).len());
         self.text.push('\n');
     }

@@ -1,8 +1,11 @@
 //! The effect of an HTML element on the text. It follows from the name and the attributes; style sheets are not applied.
 
+use std::borrow::Cow;
+
 use html5gum::StartTag;
 
-use super::table::Group;
+/// Types of inputs that do not show their value.
+const SILENT_INPUTS: [&str; 6] = ["hidden", "checkbox", "radio", "password", "image", "file"];
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Role {
@@ -28,12 +31,29 @@ pub(super) enum Role {
     Cell,
 }
 
+/// The groups of rows, in the order in which they are shown.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Group {
+    Head,
+    #[default]
+    Body,
+    Foot,
+}
+
 /// The treatment of white space.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Spacing {
     Collapsed,
     LinesKept,
     Kept,
+}
+
+/// An element that a person can use.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Control {
+    Password,
+    /// A link, a button or another field.
+    Other,
 }
 
 pub(super) struct Element {
@@ -45,13 +65,19 @@ pub(super) struct Element {
     /// For a group of rows, its place in the table.
     pub(super) group: Group,
     pub(super) spacing: Spacing,
-    pub(super) is_hidden: bool,
+    /// How many elements are around it.
+    pub(super) depth: usize,
+    /// The depth of the innermost element that hides it. That may be the element itself.
+    hidden_at: Option<usize>,
+    /// Whether it lies too deep to be opened, so that its content counts as that of its parent.
+    pub(super) is_too_deep: bool,
+    pub(super) control: Option<Control>,
     /// Whether it has no content of its own, and so is never open.
     pub(super) is_empty: bool,
     pub(super) column_span: usize,
     pub(super) row_span: usize,
-    /// For a numbered list, the number of its next item. For an item, the number that it sets.
-    number: Option<i64>,
+    /// For a numbered list, the number of its first item. For an item, the number that it sets.
+    pub(super) number: Option<i64>,
     /// The role that a flex layout gives to its children.
     flex_role: Option<Role>,
     is_grid: bool,
@@ -93,12 +119,17 @@ impl Role {
 impl Element {
     pub(super) fn new(tag: &StartTag<()>, role: Role, parent: Option<&Self>) -> Self {
         let name = String::from_utf8_lossy(&tag.name).into_owned();
-        let attribute = |key: &str| tag.attributes.get(key.as_bytes()).map(|value| String::from_utf8_lossy(value));
-        let number = |key| attribute(key).and_then(|value| value.trim().parse::<i64>().ok());
+        let number = |key| integer(&attribute(tag, key)?);
         let span = |key| number(key).and_then(|span| usize::try_from(span).ok()).unwrap_or(1);
-        let style = attribute("style").unwrap_or_default().to_ascii_lowercase();
+        let style = attribute(tag, "style").unwrap_or_default().to_ascii_lowercase();
         let display = property(&style, "display");
         let is_empty = is_empty(&name) || role == Role::Source && tag.self_closing;
+        let depth = parent.map_or(0, |parent| parent.depth + 1);
+        let hides = role == Role::Source
+            // Outlook keeps its settings in `xml`.
+            || matches!(name.as_str(), "datalist" | "template" | "xml")
+            || display == "none"
+            || display.is_empty() && attribute(tag, "hidden").is_some();
         Self {
             role,
             display: if is_empty { role } else { styled_role(role, &style, parent) },
@@ -114,12 +145,10 @@ impl Element {
                 _ if matches!(name.as_str(), "plaintext" | "pre" | "textarea" | "xmp") => Spacing::Kept,
                 _ => parent.map_or(Spacing::Collapsed, |parent| parent.spacing),
             },
-            is_hidden: parent.is_some_and(|parent| parent.is_hidden)
-                || role == Role::Source
-                // Outlook keeps its settings in `xml`.
-                || matches!(name.as_str(), "template" | "xml")
-                || display == "none"
-                || display.is_empty() && attribute("hidden").is_some(),
+            depth,
+            hidden_at: if hides { Some(depth) } else { parent.and_then(|parent| parent.hidden_at) },
+            is_too_deep: false,
+            control: control(tag),
             is_empty,
             column_span: span("colspan").max(1),
             // Zero stands for all remaining rows.
@@ -140,12 +169,50 @@ impl Element {
         self.display != self.role && matches!(self.display, Role::Table | Role::Rows | Role::Row)
     }
 
-    /// Counts an item of this list. A list with bullets has no numbers.
-    pub(super) fn next_number(&mut self, item: &Self) -> Option<i64> {
-        let number = self.number.map(|next| item.number.unwrap_or(next))?;
-        self.number = Some(number.saturating_add(1));
-        Some(number)
+    pub(super) fn is_hidden(&self) -> bool {
+        self.hidden_at.is_some()
     }
+
+    /// Whether it would be hidden even if its ancestor at `depth` were shown.
+    pub(super) fn is_hidden_within(&self, depth: usize) -> bool {
+        self.hidden_at.is_some_and(|hidden_at| hidden_at > depth)
+    }
+
+    pub(super) fn hides_itself(&self) -> bool {
+        self.hidden_at == Some(self.depth)
+    }
+}
+
+pub(super) fn attribute<'a>(tag: &'a StartTag<()>, name: &str) -> Option<Cow<'a, str>> {
+    tag.attributes.get(name.as_bytes()).map(|value| String::from_utf8_lossy(value))
+}
+
+/// The text that an `input` shows.
+pub(super) fn shown_value(tag: &StartTag<()>) -> Option<Cow<'_, str>> {
+    input_type(tag).filter(|kind| !SILENT_INPUTS.contains(&kind.as_str())).and_then(|_| attribute(tag, "value"))
+}
+
+/// `None` for other elements than `input`.
+fn input_type(tag: &StartTag<()>) -> Option<String> {
+    (tag.name.as_slice() == b"input").then(|| attribute(tag, "type").unwrap_or_default().to_ascii_lowercase())
+}
+
+fn control(tag: &StartTag<()>) -> Option<Control> {
+    match (tag.name.as_slice(), input_type(tag).as_deref()) {
+        (_, Some("hidden")) => None,
+        (_, Some("password")) => Some(Control::Password),
+        (b"button" | b"input", _) => Some(Control::Other),
+        (b"a", _) => attribute(tag, "href").map(|_| Control::Other),
+        _ => None,
+    }
+}
+
+/// A browser ignores whatever follows the digits, as in `2;` or `2px`.
+fn integer(text: &str) -> Option<i64> {
+    let text = text.trim_start();
+    let sign_length = usize::from(text.starts_with(['+', '-']));
+    let digit_count = text.bytes().skip(sign_length).take_while(u8::is_ascii_digit).count();
+    text[..sign_length + digit_count].parse().ok()
 }
 
 /// The tags of a table keep their roles: mail restyles them for narrow screens, but their columns still have a meaning.

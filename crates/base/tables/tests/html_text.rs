@@ -1,11 +1,12 @@
 //! HTML as mail programs and shops write it, and the text that it shows.
 
-use super::{render, to_text};
-use crate::email::content::TEXT_BYTES_MAX;
+use fleet_tables::html::{TextLimits, to_text};
+
+const LIMITS: TextLimits = TextLimits { bytes_max: 100_000, tokens_max: 2_000_000 };
 
 #[track_caller]
 fn check(cases: &[(&str, &str)]) {
-    let results = cases.iter().map(|(html, expected)| (html, expected, to_text(html, TEXT_BYTES_MAX).text));
+    let results = cases.iter().map(|(html, expected)| (html, expected, to_text(html, LIMITS).text));
     let wrong: Vec<_> = results.filter(|(_, expected, text)| text != *expected).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
@@ -94,16 +95,15 @@ fn deep_and_long_documents_are_bounded() {
         (&("<div>".repeat(2000) + table), "1\n2"),
         (&("<table><tr><td>".repeat(2000) + "a"), "a"),
     ]);
-    assert!(to_text("<table><td colspan=999999999999 rowspan=999999999999>a<td>b", TEXT_BYTES_MAX).text.len() < 100);
-    assert_eq!([3, 2].map(|tokens_max| render("a<br>b", 9, tokens_max).is_truncated), [false, true]);
-    assert_eq!([4, 3].map(|bytes_max| to_text("<p>ab cd</p>", bytes_max).is_truncated), [false, true]);
-}
-
-#[test]
-fn long_table_from_outlook_is_complete() {
-    let row = format!("<tr>\n{}</tr>\n", "<td>\n<p><span>1<o:p></o:p></span></p>\n</td>\n".repeat(10));
-    let rendered = to_text(&format!("<table>{}</table>", row.repeat(2000)), TEXT_BYTES_MAX);
-    assert_eq!((rendered.text.matches('1').count(), rendered.is_truncated), (20_000, false));
+    assert!(to_text("<table><td colspan=999999999999 rowspan=999999999999>a<td>b", LIMITS).text.len() < 100);
+    assert_eq!(
+        [3, 2].map(|tokens_max| to_text("a<br>b", TextLimits { tokens_max, ..LIMITS }).is_truncated),
+        [false, true]
+    );
+    assert_eq!(
+        [4, 3].map(|bytes_max| to_text("<p>ab cd</p>", TextLimits { bytes_max, ..LIMITS }).is_truncated),
+        [false, true]
+    );
 }
 
 #[test]
@@ -147,5 +147,25 @@ fn styles_decide_the_layout_of_any_element() {
             "100 80 5 6 2 1",
         ),
         ("<h1>Title</h2>Total 5", "Title\nTotal 5"),
+    ]);
+}
+
+#[test]
+fn careless_markup_loses_no_text_or_column() {
+    check(&[
+        ("<head><title>Invoice</head><body>Total 5</body>", "Total 5"),
+        ("<title>Invoice<p>Total 5", "Total 5"),
+        ("<title>a <b> c</TITLE>d", "d"),
+        ("<table><tr><td colspan='2;'>Sum<td>3<tr><td>a<td>b<td>c</table>", "Sum\t\t3\na\tb\tc"),
+        ("<table><tr><td rowspan=' +2.0'>a<td colspan=-2>b<td colspan=é>c<tr><td>2</table>", "a\tb\tc\n\t2"),
+        ("a<span hidden></br></p></span>b", "ab"),
+    ]);
+}
+
+#[test]
+fn fields_show_their_values() {
+    check(&[
+        ("<select><option>A<option selected>B<option>C</select><input value=17><input type=hidden value=x>", "B 17"),
+        ("<select multiple><option>A<option>B</select>", "A B"),
     ]);
 }
