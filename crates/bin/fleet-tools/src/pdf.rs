@@ -6,6 +6,7 @@ mod layout;
 mod node;
 mod selection;
 mod source;
+mod stream;
 mod text;
 mod unreadable;
 
@@ -22,6 +23,7 @@ use crate::isolate::{DOCUMENT_TIME_MAX, isolate};
 use assemble::Assembly;
 use selection::Selection;
 use source::Source;
+use text::Page;
 
 /// Most bytes that one call writes.
 const OUTPUT_BYTES_MAX: usize = 512 << 20;
@@ -101,24 +103,33 @@ fn info(Info { path, password }: Info) -> Result<Value, Failure> {
 fn text(Text { path, pages, password }: Text) -> Result<Value, Failure> {
     with_source(path, password, move |source| {
         let numbers = source.select(pages.as_ref())?;
-        let texts = page_texts(source, &numbers)?;
-        let all = || numbers.iter().zip(&texts);
-        let without_text: Vec<_> = all().filter(|(_, text)| text.is_empty()).map(|(number, _)| number).collect();
+        let pages = read_pages(source, &numbers)?;
+        let all = || numbers.iter().zip(&pages);
+        let numbers_of = |test: fn(&Page) -> bool| -> Vec<_> {
+            all().filter(|(_, page)| test(page)).map(|(number, _)| number).collect()
+        };
+        let without_text = numbers_of(|page| page.text.is_empty());
         if without_text.len() == numbers.len() {
             return Err(source.refuse("its pages have no text; a scan needs text recognition (OCR) first"));
         }
-        let with_unknown: Vec<_> =
-            all().filter(|(_, text)| text::has_unknown_characters(text)).map(|(number, _)| number).collect();
-        let pages: Vec<_> = all().map(|(number, text)| json!({"number": number, "text": text})).collect();
-        let result = json!({
-            "text": texts.join("\n\n"), "pages": pages, "pagesWithoutText": without_text,
-            "pagesWithUnknownCharacters": with_unknown, "pageCount": source.pages.len(),
+        let texts: Vec<_> = pages.iter().map(|page| page.text.as_str()).collect();
+        let listed: Vec<_> = all().map(|(number, page)| json!({"number": number, "text": page.text})).collect();
+        let mut result = json!({
+            "text": texts.join("\n\n"), "pages": listed, "pagesWithoutText": without_text,
+            "pagesWithUnknownCharacters": numbers_of(Page::has_unknown_characters), "pageCount": source.pages.len(),
         });
+        let doubts = all().flat_map(|(number, page)| page.doubts.iter().map(move |doubt| (number, doubt)));
+        let warnings: Vec<_> = doubts
+            .map(|(number, doubt)| format!("the text of page {number} may be wrong: {doubt}; compare it with the page"))
+            .collect();
+        if !warnings.is_empty() {
+            result["warnings"] = warnings.into();
+        }
         bounded(result, READ_IN_PARTS)
     })
 }
 
-fn page_texts(source: &Source, numbers: &[u32]) -> Result<Vec<String>, Failure> {
+fn read_pages(source: &Source, numbers: &[u32]) -> Result<Vec<Page>, Failure> {
     let mut reader = text::Reader::new(&source.document);
     if reader.is_dynamic_form() {
         return Err(source.refuse("it is a dynamic XFA form; print it to a new PDF file with Adobe Reader first"));
@@ -126,9 +137,9 @@ fn page_texts(source: &Source, numbers: &[u32]) -> Result<Vec<String>, Failure> 
     let mut size = 0;
     let read = |number: &u32| {
         let refuse = |reason| source.refuse(&format!("page {number} {reason}; omit it in `pages`"));
-        let text = reader.text(source.pages[number]).map_err(refuse)?;
-        size += text.len();
-        if size > RESULT_BYTES_MAX { Err(too_large(READ_IN_PARTS)) } else { Ok(text) }
+        let page = reader.page(source.pages[number]).map_err(refuse)?;
+        size += page.text.len();
+        if size > RESULT_BYTES_MAX { Err(too_large(READ_IN_PARTS)) } else { Ok(page) }
     };
     numbers.iter().map(read).collect()
 }

@@ -1,20 +1,13 @@
 //! Navigates the objects of a file. References are followed, and anything that is missing is null.
 
-use std::io::{self, ErrorKind, Read};
-
 use encoding_rs::Encoding;
-use flate2::read::{DeflateDecoder, ZlibDecoder};
 use lopdf::{Document, Object, ObjectId, Stream};
 
+use super::stream::{self, Data};
 use super::unreadable::Unreadable;
 
 /// The deepest nesting of pages, fields or forms. The limit ends a cycle in a damaged file.
 pub(super) const DEPTH_MAX: usize = 64;
-/// The largest stream after decompression.
-pub(super) const STREAM_BYTES_MAX: usize = 256 << 20;
-const FLUSH_MARKER: &[u8] = &[0, 0, 0xff, 0xff];
-const EMPTY_LAST_BLOCK: &[u8] = &[3, 0];
-const UNDECODABLE: Unreadable = Unreadable::Damaged("its data cannot be decompressed");
 
 #[derive(Clone, Copy)]
 pub(super) struct Node<'a> {
@@ -115,60 +108,41 @@ impl<'a> Node<'a> {
         (x1 != x2 && y1 != y2).then(|| [x1.min(x2), y1.min(y2), x1.max(x2), y1.max(y2)])
     }
 
-    /// The text in a string or stream.
+    /// The text in a string or stream. A damaged character becomes U+FFFD.
     pub(super) fn text(self) -> Option<String> {
         let bytes = match self.object {
             Object::String(bytes, _) => bytes.clone(),
             _ => self.data().ok()?,
         };
-        // The library's table for single bytes lacks line ends and tabs.
-        if bytes.iter().all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace()) {
-            return String::from_utf8(bytes).ok();
-        }
-        // A damaged character becomes U+FFFD, which the result reports.
-        if let Some((encoding, _)) = Encoding::for_bom(&bytes) {
-            return Some(encoding.decode_with_bom_removal(&bytes).0.into_owned());
-        }
-        let decode = |bytes: &[u8]| lopdf::decode_text_string(&Object::string_literal(bytes)).ok();
-        let lines: Option<Vec<_>> = bytes.split(|byte| b"\r\n\t".contains(byte)).map(decode).collect();
-        Some(lines?.join("\n"))
+        let text = match Encoding::for_bom(&bytes) {
+            Some((encoding, _)) => encoding.decode_with_bom_removal(&bytes).0.into_owned(),
+            None => bytes.into_iter().map(character).collect(),
+        };
+        // Some programs also write the zero that ends a string in C.
+        Some(text.trim_end_matches('\0').to_owned())
     }
 
-    /// The whole content of a stream.
+    /// The whole content of a stream, unless its checksum is wrong.
     pub(super) fn data(self) -> Result<Vec<u8>, Unreadable> {
-        let mut stream = self.object.as_stream().map_err(|_| Unreadable::Damaged("a part of it is missing"))?.clone();
-        let mut filters: Vec<_> = self.get("Filter").items().map(|filter| filter.object.clone()).collect();
-        // The library returns the start of damaged compressed data as if it were all.
-        let inflates = !self.get("DecodeParms").items().any(|parameters| parameters.get("Predictor").exists())
-            && filters.pop_if(|filter| matches!(filter.as_name(), Ok(b"FlateDecode"))).is_some();
-        stream.dict.set("Filter", filters);
-        let data = stream.get_plain_content_with_limit(STREAM_BYTES_MAX).map_err(|_| UNDECODABLE)?;
-        if inflates && !data.trim_ascii().is_empty() { inflate(&data) } else { Ok(data) }
+        let Data { bytes, has_wrong_checksum } = self.unverified_data()?;
+        if has_wrong_checksum { Err(stream::UNDECODABLE) } else { Ok(bytes) }
     }
+
+    /// The whole content of a stream. The caller reports a wrong checksum.
+    pub(super) fn unverified_data(self) -> Result<Data, Unreadable> {
+        stream::decode(self)
+    }
+}
+
+/// The character for a byte in PDFDocEncoding. The library would drop the bytes that it does not define.
+fn character(byte: u8) -> char {
+    if matches!(byte, 0 | b'\t'..=b'\r' | b' '..=b'~' | 0xad) {
+        return byte.into();
+    }
+    let text = lopdf::decode_text_string(&Object::string_literal([byte])).unwrap_or_default();
+    text.chars().next().unwrap_or(char::REPLACEMENT_CHARACTER)
 }
 
 pub(super) fn number(object: &Object) -> Option<f64> {
     object.as_float_f64().ok()
-}
-
-fn inflate(data: &[u8]) -> Result<Vec<u8>, Unreadable> {
-    fn read(decoder: impl Read) -> io::Result<Vec<u8>> {
-        let mut output = Vec::new();
-        decoder.take(STREAM_BYTES_MAX as u64 + 1).read_to_end(&mut output).map(|_| output)
-    }
-    let (blocks, trimmed) = (data.get(2..).unwrap_or(data), data.trim_ascii_end());
-    let output = match read(ZlibDecoder::new(data)) {
-        // Some programs flush their data, but never close it.
-        Err(error) if error.kind() == ErrorKind::UnexpectedEof && trimmed.ends_with(FLUSH_MARKER) => {
-            read(DeflateDecoder::new(trimmed[2..].chain(EMPTY_LAST_BLOCK)))
-        }
-        // Some omit the checksum at the end, or leave it at zero. Any other wrong checksum shows damage.
-        Err(error) if error.kind() == ErrorKind::UnexpectedEof || trimmed.ends_with(&[0; 4]) => {
-            read(DeflateDecoder::new(blocks))
-        }
-        output => output,
-    };
-    Some(output.map_err(|_| UNDECODABLE)?)
-        .filter(|output| output.len() <= STREAM_BYTES_MAX)
-        .ok_or(Unreadable::TooComplex)
 }

@@ -5,9 +5,10 @@ use std::path::PathBuf;
 
 use fleet_tool_server::files::disk;
 use fleet_tool_server::{Failure, FailureKind};
-use lopdf::{Document, LoadOptions, ObjectId};
+use lopdf::{Document, LoadOptions, Object, ObjectId};
 use serde_json::{Value, json};
 
+use super::node::Node;
 use super::selection::Selection;
 
 const FILE_BYTES_MAX: usize = 256 << 20;
@@ -66,12 +67,11 @@ impl Source {
 
     pub(super) fn properties(&self) -> Value {
         let document = &self.document;
-        let info = document.get_dict_in_dict(&document.trailer, b"Info").ok();
-        let text = |key: &str| lopdf::decode_text_string(info?.get_deref(key.as_bytes(), document).ok()?).ok();
+        let info = Node::new(document, document.trailer.get(b"Info").unwrap_or(&Object::Null));
         let mut result =
             json!({"pageCount": self.pages.len(), "version": document.version, "encrypted": document.was_encrypted()});
         for key in PROPERTIES {
-            result[key.to_lowercase()] = text(key).into();
+            result[key.to_lowercase()] = info.get(key).text().into();
         }
         result
     }

@@ -11,6 +11,8 @@ mod font;
 mod matrix;
 mod state;
 
+use std::collections::BTreeSet;
+
 use lopdf::{Document, ObjectId};
 
 use super::layout::{self, Glyph};
@@ -21,6 +23,19 @@ use font::Fonts;
 
 /// Stands for a glyph whose character the file does not tell.
 const UNKNOWN: &str = "\u{fffd}";
+
+pub(super) struct Page {
+    /// It has no blank lines.
+    pub(super) text: String,
+    /// The reasons for which the text may be wrong.
+    pub(super) doubts: BTreeSet<&'static str>,
+}
+
+impl Page {
+    pub(super) fn has_unknown_characters(&self) -> bool {
+        self.text.contains(UNKNOWN)
+    }
+}
 
 pub(super) struct Reader<'a> {
     document: &'a Document,
@@ -38,13 +53,12 @@ impl<'a> Reader<'a> {
         catalog.get("NeedsRendering").is_true() && catalog.get("AcroForm").get("XFA").exists()
     }
 
-    /// The text of a page, without blank lines.
-    pub(super) fn text(&mut self, page: ObjectId) -> Result<String, Unreadable> {
+    pub(super) fn page(&mut self, page: ObjectId) -> Result<Page, Unreadable> {
         let (page, catalog) = (Node::with_id(self.document, page), Node::catalog(self.document));
         let mut canvas = Canvas::new(&mut self.fonts, catalog);
         canvas.draw_page(page)?;
         annotations::draw(&mut canvas, page, catalog.get("AcroForm"))?;
-        let mut glyphs = canvas.glyphs;
+        let Canvas { mut glyphs, doubts, .. } = canvas;
         if let Some([left, bottom, right, top]) =
             ["CropBox", "MediaBox"].iter().find_map(|key| page.inherited(key).rectangle())
         {
@@ -52,12 +66,8 @@ impl<'a> Reader<'a> {
                 (left - size..right + size).contains(x) && (bottom - size..top + size).contains(y)
             });
         }
-        if is_illegible(&glyphs) { Err(Unreadable::Illegible) } else { Ok(layout::text(glyphs)) }
+        if is_illegible(&glyphs) { Err(Unreadable::Illegible) } else { Ok(Page { text: layout::text(glyphs), doubts }) }
     }
-}
-
-pub(super) fn has_unknown_characters(text: &str) -> bool {
-    text.contains(UNKNOWN)
 }
 
 /// A few characters for private use are icons. A page full of them has an encoding of its own.

@@ -2,7 +2,7 @@
 //!
 //! Dividing a table would take values away from their labels, which is worse than leaving two columns side by side.
 //! So a gutter counts only if the lines on both sides are long, and many of them continue a sentence.
-//! A sentence must also end somewhere, and the rows must not look like records.
+//! A sentence must also end on each side, and the rows must not look like records or like cells with sentences.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -21,6 +21,8 @@ const CELL_GAP_EM: f64 = 2.0;
 const BREAK_EM: f64 = 3.5;
 /// The fewest long lines in a column.
 const LINES_MIN: usize = 4;
+/// Fewer paragraphs may end on both sides at once by chance.
+const SHARED_ENDS_MIN: usize = 2;
 /// Most gutters that are tried on a page.
 const GUTTERS_MAX: usize = 32;
 
@@ -73,9 +75,9 @@ impl Gutter {
             let (left, right): (Vec<_>, Vec<_>) = band[first..end].iter().map(|row| self.sides(row)).unzip();
             let has_one_cell = |line: &&[Phrase]| first_cell(line).len() == line.len();
             let is_one_column = 4 * left.iter().copied().filter(has_one_cell).count() >= 3 * left.len();
-            let is_prose = |lines: &[&[Phrase]]| is_running_text(lines) && !has_records(lines);
-            let has_sentences = || band[first..end].iter().any(|row| words(row).any(ends_sentence));
-            if is_one_column && is_prose(&left) && is_prose(&right) && has_sentences() {
+            let has_sentences = |lines: &[&[Phrase]]| lines.iter().any(|line| words(line).any(ends_sentence));
+            let is_prose = |lines: &[&[Phrase]]| is_running_text(lines) && has_sentences(lines) && !has_records(lines);
+            if is_one_column && is_prose(&left) && is_prose(&right) && !end_together(&left, &right) {
                 ranges.push(start + first..start + end);
             }
             start += band.len();
@@ -135,6 +137,24 @@ fn ends_sentence(word: &Word) -> bool {
     // Chinese and Japanese have no space after a sentence.
     word.glyphs.iter().any(|glyph| &*glyph.text == "。")
         || word.glyphs.len() > 3 && word.last().text.ends_with(['.', '!', '?', '؟', '।'])
+}
+
+/// Whether most paragraphs end together with one on the other side, as the cells of a table's row do.
+fn end_together(left: &[&[Phrase]], right: &[&[Phrase]]) -> bool {
+    let (mut ends, mut shared_ends, mut has_ended) = ([0, 0], 0, [false; 2]);
+    // The last row ends both sides anyway.
+    for (left, right) in left.iter().zip(right).take(left.len().saturating_sub(1)) {
+        for (side, line) in [left, right].into_iter().enumerate() {
+            // The shorter cell of a row has empty lines.
+            let Some(word) = words(first_cell(line)).last() else { continue };
+            has_ended[side] = ends_sentence(word);
+            ends[side] += usize::from(has_ended[side]);
+        }
+        if has_ended == [true; 2] {
+            (shared_ends, has_ended) = (shared_ends + 1, [false; 2]);
+        }
+    }
+    shared_ends >= SHARED_ENDS_MIN && 3 * shared_ends >= 2 * ends[0].max(ends[1])
 }
 
 /// Whether nearly all lines have a number or start with the same word, or most have a short cell after the first.

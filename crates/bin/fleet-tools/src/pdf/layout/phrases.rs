@@ -2,6 +2,8 @@
 //!
 //! Following the order of drawing at this small scale keeps two texts apart that overlap on the page.
 
+use std::ops::RangeInclusive;
+
 use unicode_normalization::char::is_combining_mark;
 
 use super::{Glyph, bidi, median};
@@ -18,6 +20,8 @@ pub(super) const KERNING_EM: f64 = 0.25;
 const SPACE_EM: f64 = 0.21;
 /// A superscript or subscript is at most this far from the baseline.
 const SCRIPT_SHIFT_EM: f64 = 0.5;
+/// The Latin ligatures of Unicode.
+const LIGATURES: RangeInclusive<char> = '\u{fb00}'..='\u{fb06}';
 
 /// Accents that TeX draws as glyphs of their own, with the corresponding combining marks.
 const ACCENTS: [(&str, char); 13] = [
@@ -82,12 +86,20 @@ pub(super) fn is_raised_number(glyph: &Glyph, next: &Glyph) -> bool {
         && next.text.starts_with(char::is_numeric)
 }
 
-/// Drops repeated glyphs, and joins accents with their letters.
+/// InDesign draws a space over the second letter of a ligature, in the middle of a word.
+fn is_within_ligature(glyph: &Glyph, next: &Glyph) -> bool {
+    let is_ligature = || {
+        matches!(&*glyph.text, "ff" | "fi" | "fl" | "ffi" | "ffl") || glyph.text.starts_with(|c| LIGATURES.contains(&c))
+    };
+    next.is_space() && is_ligature() && (glyph.x..glyph.end()).contains(&(next.x + next.width / 2.0))
+}
+
+/// Drops glyphs that add no text, and joins accents with their letters.
 fn combine(glyphs: Vec<Glyph>) -> Vec<Glyph> {
     let mut result = Vec::<Glyph>::with_capacity(glyphs.len());
     let mut glyphs = glyphs.into_iter().peekable();
     while let Some(glyph) = glyphs.next() {
-        if result.last().is_some_and(|last| is_overprinted(last, &glyph)) {
+        if result.last().is_some_and(|last| is_overprinted(last, &glyph) || is_within_ligature(last, &glyph)) {
             continue;
         }
         let Some(mark) = mark(&glyph) else {

@@ -197,6 +197,37 @@ fn a_table_in_small_letters_is_not_running_text() {
 }
 
 #[test]
+fn a_table_of_sentences_is_read_row_by_row() {
+    let wrapped = [
+        ("We bring the goods to the", "You check them on the same"),
+        ("ramp of your main storehouse", "day and report any damage."),
+        ("and unload all of them.", ""),
+        ("Every defect is repaired in", "The broken part is sent to"),
+        ("the first year of its use.", "our factory in the north,"),
+        ("", "and you pay for the freight."),
+        ("Either party may end this", "Nothing is paid back for a"),
+        ("contract at any later time.", "month that has then begun."),
+    ];
+    let single = [
+        ("delivery of the spare parts.", "ordered by the head office."),
+        ("repair of the control unit.", "agreed with the warehouse."),
+        ("cleaning of the water pipes.", "offered to the night shift."),
+        ("inspection of all the wires.", "done within the workshop."),
+    ];
+    let labels = single.map(|(label, value)| (label.trim_end_matches('.'), value));
+    for table in [&wrapped[..], &single, &labels] {
+        let (left, right): (Vec<_>, Vec<_>) = table.iter().copied().unzip();
+        let rows: Vec<_> = table.iter().map(|(left, right)| format!("{left} {right}").trim().to_owned()).collect();
+        assert_eq!(text(side_by_side(&left, &right)), rows.join("\n"));
+    }
+}
+
+#[test]
+fn a_space_within_a_ligature_does_not_split_the_word() {
+    assert_eq!(page(&[("Proﬁ", 0.0, 0.0), (" ", 16.0, 0.0), ("t déﬁ now", 20.0, 0.0)]), "Profit défi now");
+}
+
+#[test]
 fn right_to_left_words_leave_cells_and_numbers_intact() {
     let name: String = "שלום".chars().rev().collect();
     let table = [("Customer", 0.0, 12.0), (&name, 0.0, 0.0), ("2", 99.0, 0.0), ("-150.00", 150.0, 0.0)];

@@ -2,6 +2,8 @@
 //!
 //! Invisible text counts, because text recognition lays it over a scan. Layers that are switched off do not.
 
+use std::collections::BTreeSet;
+
 use lopdf::Object;
 use lopdf::content::Content;
 
@@ -10,7 +12,8 @@ use super::matrix::Matrix;
 use super::state::State;
 use crate::pdf::layers::Layers;
 use crate::pdf::layout::Glyph;
-use crate::pdf::node::{DEPTH_MAX, Node, STREAM_BYTES_MAX, number};
+use crate::pdf::node::{DEPTH_MAX, Node, number};
+use crate::pdf::stream::STREAM_BYTES_MAX;
 use crate::pdf::unreadable::Unreadable::{self, Damaged};
 
 /// Most glyphs on a page.
@@ -28,6 +31,8 @@ const MALFORMED: Unreadable = Damaged("its content is malformed");
 /// Collects the glyphs of one page.
 pub(super) struct Canvas<'a> {
     pub(super) glyphs: Vec<Glyph>,
+    /// The reasons for which they may be wrong.
+    pub(super) doubts: BTreeSet<&'static str>,
     fonts: &'a mut Fonts,
     pub(super) layers: Layers,
     operation_count: usize,
@@ -52,7 +57,8 @@ struct Span {
 
 impl<'a> Canvas<'a> {
     pub(super) fn new(fonts: &'a mut Fonts, catalog: Node<'_>) -> Self {
-        Self { glyphs: Vec::new(), fonts, layers: Layers::new(catalog), operation_count: 0, depth: 0 }
+        let layers = Layers::new(catalog);
+        Self { glyphs: Vec::new(), doubts: BTreeSet::new(), fonts, layers, operation_count: 0, depth: 0 }
     }
 
     pub(super) fn draw_page(&mut self, page: Node<'_>) -> Result<(), Unreadable> {
@@ -63,7 +69,7 @@ impl<'a> Canvas<'a> {
         }
         let mut content = Vec::new();
         for part in page.get("Contents").items().filter(|part| part.exists()) {
-            content.extend(part.data()?);
+            content.extend(self.content(part)?);
             content.push(b'\n');
             if content.len() > STREAM_BYTES_MAX {
                 return Err(Unreadable::TooComplex);
@@ -86,11 +92,17 @@ impl<'a> Canvas<'a> {
             return Err(Damaged("a part of it contains itself"));
         }
         state.transformation = form.get("Matrix").numbers().map(Matrix).unwrap_or_default().then(state.transformation);
-        let content = form.data()?;
+        let content = self.content(form)?;
         self.depth += 1;
         let result = self.draw(content, form.get("Resources").or(resources), state);
         self.depth -= 1;
         result
+    }
+
+    fn content(&mut self, stream: Node<'_>) -> Result<Vec<u8>, Unreadable> {
+        let data = stream.unverified_data()?;
+        self.doubts.extend(data.has_wrong_checksum.then_some("its data has a wrong checksum"));
+        Ok(data.bytes)
     }
 
     fn draw(&mut self, mut content: Vec<u8>, resources: Node<'_>, state: State) -> Result<(), Unreadable> {
@@ -188,6 +200,7 @@ impl<'a> Canvas<'a> {
                 continue;
             };
             for character in font.characters(codes) {
+                self.doubts.extend(character.doubt);
                 let glyph = scope.state.place(&font, &character);
                 if glyph.size > 0.0 && !glyph.text.is_empty() {
                     self.glyphs.push(glyph);

@@ -4,22 +4,23 @@
 //! from the embedded font program. If nothing tells them, they are [`UNKNOWN`].
 
 mod composite;
-mod repair;
 mod simple;
 mod standard;
+mod unicode;
 
 use std::collections::HashMap;
 use std::rc::Rc;
 
-use hayro_cmap::{BfString, CMap, load_embedded};
+use read_fonts::ps::agl;
 
 use super::UNKNOWN;
 use crate::pdf::node::Node;
 use composite::Composite;
 use simple::Simple;
 
-/// Most brackets of dictionaries in a table. The parser recurses for each, and a stack overflow would end the process.
-const BRACKETS_MAX: usize = 1000;
+const DAMAGED_TABLE: &str = "a font has a damaged table of characters";
+/// The endings with which TeX names the sizes of a mathematical sign.
+const SIZES: [&str; 6] = ["bigg", "Bigg", "big", "Big", "display", "text"];
 
 #[derive(Clone)]
 pub(super) struct Character {
@@ -29,6 +30,8 @@ pub(super) struct Character {
     pub(super) width: f64,
     /// Whether word spacing applies.
     pub(super) is_word_separator: bool,
+    /// The reason for which the text may be wrong.
+    pub(super) doubt: Option<&'static str>,
 }
 
 pub(super) enum Font {
@@ -93,28 +96,8 @@ fn text_or_unknown(text: Option<String>) -> Rc<str> {
     clean(text.as_deref().unwrap_or(UNKNOWN))
 }
 
-/// The font's own table from codes to Unicode.
-fn unicode_table(font: Node<'_>) -> Option<CMap> {
-    let data = font.get("ToUnicode").data().ok()?;
-    let source = String::from_utf8_lossy(&data);
-    // The parser gives up on irregular headers and trailers, and on glyphs without text. All three are common.
-    let entries =
-        source.find("beginbf").and_then(|start| source.get(start..source.find("endcmap").unwrap_or(source.len())));
-    let entries = entries.unwrap_or(&source).replace("<>", "<200B>");
-    parse_table(entries.as_bytes()).or_else(|| parse_table(repair::valid_entries(&entries)?.as_bytes()))
-}
-
-fn parse_table(source: &[u8]) -> Option<CMap> {
-    let brackets = source.windows(2).filter(|pair| matches!(pair, [b'<', b'<'] | [b'>', b'>'])).count();
-    (brackets <= BRACKETS_MAX).then(|| CMap::parse(source, load_embedded))?
-}
-
-/// Programs fill gaps in a table with control characters or U+FFFD, which count as no entry.
-fn look_up(table: Option<&CMap>, code: u32) -> Option<String> {
-    let text = match table?.lookup_bf_string(code)? {
-        BfString::Char(character) => character.into(),
-        BfString::String(text) => text,
-    };
-    let is_filler = |c: char| c.is_control() && !c.is_whitespace() || ('\u{fffd}'..='\u{ffff}').contains(&c);
-    (!text.chars().all(is_filler)).then(|| text.replace('\0', ""))
+/// The text for the name of a glyph.
+fn named(name: &str) -> Option<String> {
+    let text = |name| Some(agl::name_to_chars(name).collect::<String>()).filter(|text| !text.is_empty());
+    text(name).or_else(|| text(SIZES.iter().find_map(|size| name.strip_suffix(size))?))
 }

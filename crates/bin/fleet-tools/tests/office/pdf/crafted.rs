@@ -67,7 +67,17 @@ impl File {
     #[track_caller]
     fn text(self) -> Value {
         let outcome = read(&self.bytes());
-        assert_eq!(outcome.message, "");
+        assert_eq!((outcome.message.as_str(), outcome.value.get("warnings")), ("", None));
+        outcome.value["text"].clone()
+    }
+
+    /// The text, which must come with one warning that names the page and `reason`.
+    #[track_caller]
+    fn doubtful_text(self, reason: &str) -> Value {
+        let outcome = read(&self.bytes());
+        let warnings = outcome.value["warnings"].as_array().map(Vec::as_slice);
+        let is_expected = |warning: &str| warning.contains("page 1") && warning.contains(reason);
+        assert!(matches!(warnings, Some([Value::String(warning)]) if is_expected(warning)), "{outcome:?}");
         outcome.value["text"].clone()
     }
 }
@@ -178,7 +188,9 @@ fn unknown_characters_are_marked_or_refuse_the_page() {
 fn a_deeply_nested_table_does_not_end_the_server() {
     let font = |file: &mut File| {
         let mut font = composite("Identity-H", "Identity");
-        font.set("ToUnicode", file.stream(dictionary! {}, &"<<".repeat(2_000_000)));
+        let table = file.stream(dictionary! {}, &format!("beginbfchar {}", "<<".repeat(2_000_000)));
+        font.set("ToUnicode", table.clone());
+        font.set("Encoding", table);
         font
     };
     assert_refused(&File::with_font(font, "<0001>").bytes(), "page 1 has fonts that do not name");
@@ -236,8 +248,10 @@ fn a_damaged_page_is_not_returned_in_part() {
         file
     };
     assert_refused(&compressed(|data| data.truncate(data.len() - 8)).bytes(), "cannot be decompressed");
-    assert_refused(&compressed(|data| data[20] ^= 1).bytes(), "cannot be decompressed");
+    assert_refused(&compressed(|data| data[20] ^= 1).bytes(), "page 1 is damaged");
     assert_eq!(compressed(|data| data.truncate(data.len() - 4)).text(), "Total", "only the checksum is missing");
+    let change_checksum = |data: &mut Vec<u8>| data.iter_mut().rev().take(2).for_each(|byte| *byte ^= 1);
+    assert_eq!(compressed(change_checksum).doubtful_text("a wrong checksum"), "Total");
 }
 
 #[test]
@@ -337,13 +351,72 @@ fn value_with_a_damaged_character_is_marked_and_not_lost() {
 }
 
 #[test]
-fn a_flawed_entry_does_not_discard_the_table_of_a_font() {
+fn text_strings_lose_no_byte() {
+    for (value, text) in [(&b"\xad12"[..], "-12"), (b"1\x9f2", "1\u{fffd}2"), (b"Zo\xeb\t5\xa0\0", "Zoë 5€")] {
+        let field = dictionary! {"FT" => "Tx", "V" => Object::string_literal(value)};
+        assert_eq!(annotated(File::new(TOTAL), field).text(), format!("Total {text}"));
+    }
+    let mut file = File::new(TOTAL);
+    let info = file.document.add_object(dictionary! {"Title" => Object::string_literal(&b"1\x9f2"[..])});
+    file.document.trailer.set("Info", info);
+    let folder = TempDir::new().expect("a folder");
+    fs::write(folder.path().join("a.pdf"), file.bytes()).expect("it is written");
+    let info = client("pdf", folder.path()).call("info", json!({"path": "a.pdf"}));
+    assert_eq!(json!([info["title"], info["author"]]), json!(["1\u{fffd}2", null]));
+}
+
+/// The page shows `string` in Helvetica with this table from codes to Unicode.
+fn with_table(entries: Dictionary, table: &str, string: &str) -> File {
     let font = |file: &mut File| {
-        let table = "2 beginbfchar <20> /space <31> <0039> endbfchar
-            2 beginbfrange <41> <43> [<0416> <20AC>] <61> <62> <0078> endbfrange";
-        dictionary! {"Subtype" => "Type1", "BaseFont" => "Helvetica", "ToUnicode" => file.stream(dictionary! {}, table)}
+        dictionary! {"Subtype" => "Type1", "BaseFont" => "Helvetica", "ToUnicode" => file.stream(entries, table)}
     };
-    assert_eq!(File::with_font(font, "(AB 1ab)").text(), "Ж€ 9xy");
+    File::with_font(font, string)
+}
+
+#[test]
+fn a_flawed_entry_does_not_discard_the_table_of_a_font() {
+    let table = "2 beginbfchar <20> /space <31> <0039> endbfchar
+        2 beginbfrange <41> <43> [<0416> <20AC>] <61> <62> <0078> endbfrange";
+    assert_eq!(with_table(dictionary! {}, table, "(AB 1ab)").doubtful_text("a font"), "Ж€ 9xy");
+}
+
+#[test]
+fn a_damaged_table_of_a_font_gives_a_warning() {
+    let tables = [
+        "no table at all",
+        "1 beginbfchar <31> 57 endbfchar endcmap",
+        "2 beginbfchar <41> <0041> <31> endbfchar",
+        "2 beginbfrange <41> <42> <0041> <3x> <32> [<0039>] endbfrange",
+        "2 beginbfrange <41> <42> <0041> <32> <31> <0039> endbfrange",
+        "1 beginbfchar <41> <0041> endbfchar 1 beginbfchar <31> <00",
+    ];
+    for table in tables {
+        assert_eq!(with_table(dictionary! {}, table, "(A1)").doubtful_text("a font"), "A1", "{table}");
+    }
+    assert_eq!(with_table(dictionary! {"Filter" => "FlateDecode"}, "damaged", "(A1)").doubtful_text("a font"), "A1");
+    assert_eq!(with_table(dictionary! {}, "begincmap endcmap", "(A1)").text(), "A1", "an empty table is valid");
+}
+
+#[test]
+fn later_entries_of_a_font_table_replace_earlier_ones() {
+    let table = "1 beginbfrange <41> <5a> <0061> endbfrange
+        2 beginbfchar <42> <0031> % a comment
+        <44> (2) endbfchar 1 beginbfrange <43> <43> [<00660069>] endbfrange";
+    assert_eq!(with_table(dictionary! {}, table, "(ABCDEZ)").text(), "a1fi2ez");
+}
+
+#[test]
+fn bitmap_glyphs_are_read_unless_they_are_renumbered() {
+    let file = |prefix: &str, first: u8, string: &str| {
+        let names = (first..=u8::MAX).map(|code| Object::from(format!("{prefix}{code}")));
+        let encoding = dictionary! {"Differences" => [first.into()].into_iter().chain(names).collect::<Vec<_>>()};
+        File::with_font(|_| dictionary! {"Subtype" => "Type3", "Encoding" => encoding}, string)
+    };
+    for prefix in ["", "a"] {
+        assert_eq!(file(prefix, b' ', "(Total 12)").text(), "Total 12");
+        assert_eq!(file(prefix, b' ', r"(Caf\351)").doubtful_text("Western European"), "Café");
+        assert_refused(&file(prefix, 0, "(Total 12)").bytes(), "page 1 has fonts that do not name");
+    }
 }
 
 #[test]

@@ -2,20 +2,24 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use hayro_cmap::{CMap, CMapName, CidFamily, WritingMode, load_embedded};
+use hayro_cmap::{BfString, CMap, CMapName, CidFamily, WritingMode, load_embedded};
 use lopdf::Object;
 use read_fonts::tables::cmap::CmapIterLimits;
 use read_fonts::{FontRef, TableProvider};
 
-use super::{Character, look_up, parse_table, text_or_unknown, unicode_table};
+use super::unicode::UnicodeTable;
+use super::{Character, DAMAGED_TABLE, text_or_unknown};
 use crate::pdf::node::Node;
+
+/// Most brackets of dictionaries in an encoding. The parser recurses for each, and a stack overflow ends the process.
+const BRACKETS_MAX: usize = 1000;
 
 pub(in crate::pdf::text) struct Composite {
     pub(super) is_vertical: bool,
     /// From codes to CIDs.
     encoding: Option<CMap>,
     /// From codes to text.
-    unicode: Option<CMap>,
+    unicode: UnicodeTable,
     /// From CIDs to text, for the standard collections of Chinese, Japanese and Korean characters.
     collection: Option<CMap>,
     /// From CIDs to text, according to the embedded font program.
@@ -30,18 +34,18 @@ impl Composite {
         let descendant = font.get("DescendantFonts").items().next().unwrap_or(font);
         let encoding = match font.get("Encoding").object {
             Object::Name(name) => predefined(CMapName::from_bytes(name)),
-            _ => font.get("Encoding").data().ok().and_then(|data| parse_table(&data)),
+            _ => font.get("Encoding").data().ok().and_then(|data| embedded(&data)),
         };
         let system = |key| descendant.get("CIDSystemInfo").get(key).object.as_str().unwrap_or_default();
         let family = CidFamily::from_registry_ordering(system("Registry"), system("Ordering"));
-        let unicode = unicode_table(font);
+        let unicode = UnicodeTable::of(font);
         Self {
             is_vertical: encoding
                 .as_ref()
                 .is_some_and(|table| table.metadata().writing_mode == Some(WritingMode::Vertical)),
             encoding,
             collection: family.ucs2_cmap().and_then(predefined),
-            program: unicode.is_none().then(|| program_characters(descendant)).flatten().unwrap_or_default(),
+            program: unicode.is_empty().then(|| program_characters(descendant)).flatten().unwrap_or_default(),
             unicode,
             widths: widths(descendant.get("W")),
             default_width: descendant.get("DW").number().unwrap_or(1000.0),
@@ -53,8 +57,10 @@ impl Composite {
         let code = |length: usize| codes[..length].iter().fold(0, |code, byte| code << 8 | u32::from(*byte));
         let with_length = |length| Some((self.encoding.as_ref()?.lookup_cid_code(code(length), length as u8)?, length));
         let (cid, length) = (1..=codes.len().min(4)).find_map(with_length).unwrap_or((0, codes.len().min(2)));
-        let text = look_up(self.unicode.as_ref(), code(length))
-            .or_else(|| look_up(self.collection.as_ref(), cid))
+        let text = self
+            .unicode
+            .text(code(length))
+            .or_else(|| self.collection_text(cid))
             .or_else(|| self.program.get(&cid).map(char::to_string));
         let width = match self.widths.range(..=cid).next_back() {
             _ if self.is_vertical => 1000.0,
@@ -62,8 +68,22 @@ impl Composite {
             _ => self.default_width,
         };
         let is_word_separator = codes[..length] == *b" ";
-        (Character { text: text_or_unknown(text), width: width / 1000.0, is_word_separator }, length)
+        let doubt = (self.unicode.is_damaged || self.encoding.is_none()).then_some(DAMAGED_TABLE);
+        (Character { text: text_or_unknown(text), width: width / 1000.0, is_word_separator, doubt }, length)
     }
+
+    fn collection_text(&self, cid: u32) -> Option<String> {
+        match self.collection.as_ref()?.lookup_bf_string(cid)? {
+            BfString::Char(char::REPLACEMENT_CHARACTER) => None,
+            BfString::Char(character) => Some(character.into()),
+            BfString::String(text) => Some(text),
+        }
+    }
+}
+
+fn embedded(source: &[u8]) -> Option<CMap> {
+    let brackets = source.windows(2).filter(|pair| matches!(pair, [b'<', b'<'] | [b'>', b'>'])).count();
+    (brackets <= BRACKETS_MAX).then(|| CMap::parse(source, load_embedded))?
 }
 
 fn predefined(name: CMapName<'_>) -> Option<CMap> {

@@ -4,19 +4,22 @@ use std::collections::BTreeMap;
 
 use encoding_rs::{Encoding, MACINTOSH, WINDOWS_1252};
 use lopdf::Object;
-use read_fonts::ps::agl;
 use read_fonts::ps::cff::CffFontRef;
 use read_fonts::ps::encoding::PredefinedEncoding;
 use read_fonts::ps::type1::Type1Font;
 
 use super::standard::Standard;
-use super::{Character, look_up, text_or_unknown, unicode_table};
+use super::unicode::UnicodeTable;
+use super::{Character, DAMAGED_TABLE, named, text_or_unknown};
 use crate::pdf::node::Node;
 
 /// The flag of a font that has an encoding of its own.
 const SYMBOLIC: u32 = 3;
-/// The endings with which TeX names the sizes of a mathematical sign.
-const SIZES: [&str; 6] = ["bigg", "Bigg", "big", "Big", "display", "text"];
+/// A font that uses more of the 32 codes before the space has numbered its glyphs in the order of their first use.
+const CONTROL_CODES_MAX: usize = 28;
+/// From this code on, Western fonts have the letters of Latin-1. Fonts for other languages have different ones.
+const FIRST_ACCENTED_CODE: u8 = 0xc0;
+const GUESSED_LETTERS: &str = "a font does not name its letters, so they were read as Western European ones";
 
 /// The text for each code.
 type Table = Vec<Option<String>>;
@@ -31,16 +34,19 @@ impl Simple {
     pub(super) fn new(font: Node<'_>) -> Self {
         let is_type3 = font.get("Subtype").name() == b"Type3";
         let standard = Standard::closest_to(&String::from_utf8_lossy(font.get("BaseFont").name()));
-        let (unicode, base, differences) = (unicode_table(font), base_encoding(font, standard), differences(font));
+        let (unicode, base, differences) = (UnicodeTable::of(font), base_encoding(font, standard), differences(font));
+        let keeps_codes = is_type3 && keeps_ascii_codes(&differences);
         let unit = font.get("FontMatrix").numbers::<6>().filter(|_| is_type3).map_or(0.001, |matrix| matrix[0]);
         let widths: Vec<_> = font.get("Widths").items().map(|width| width.number().unwrap_or_default()).collect();
         let first = font.get("FirstChar").number().unwrap_or_default() as usize;
         let missing_width = font.get("FontDescriptor").get("MissingWidth").number().unwrap_or_default();
         let character = |(code, base): (u8, Option<String>)| {
-            let text = look_up(unicode.as_ref(), code.into()).or_else(|| match differences.get(&code) {
-                // TeX names the glyphs of its bitmap fonts after their codes, which agree with ASCII in this range.
-                Some(name) if is_type3 && *name == format!("a{code}") => {
-                    code.is_ascii_graphic().then(|| char::from(code).into())
+            let mut doubt = unicode.is_damaged.then_some(DAMAGED_TABLE);
+            let text = unicode.text(code.into()).or_else(|| match differences.get(&code) {
+                Some(name) if keeps_codes && is_named_after(code, name) => {
+                    let is_guessed = code >= FIRST_ACCENTED_CODE;
+                    doubt = doubt.or(is_guessed.then_some(GUESSED_LETTERS));
+                    (is_guessed || (b' '..=b'~').contains(&code)).then(|| char::from(code).into())
                 }
                 Some(name) => named(name),
                 None => base,
@@ -52,11 +58,21 @@ impl Simple {
             };
             // A space is often absent from a subset of a font.
             let text = text.or_else(|| (code == b' ' && !differences.contains_key(&code)).then(|| " ".to_owned()));
-            Character { text: text_or_unknown(text), width: width * unit, is_word_separator: code == b' ' }
+            Character { text: text_or_unknown(text), width: width * unit, is_word_separator: code == b' ', doubt }
         };
         let characters: Vec<_> = (0..=u8::MAX).zip(base).map(character).collect();
         Self { em: if is_type3 { estimate_em(&characters) } else { 1.0 }, characters }
     }
+}
+
+/// TeX and printer drivers name the glyphs of bitmap fonts after their codes, as in `a65` or `65`.
+fn is_named_after(code: u8, name: &str) -> bool {
+    name.strip_prefix('a').unwrap_or(name).parse() == Ok(code)
+}
+
+/// Whether the glyphs that are named after their codes have the codes of ASCII.
+fn keeps_ascii_codes(names: &BTreeMap<u8, String>) -> bool {
+    names.range(..b' ').filter(|(code, name)| is_named_after(**code, name)).count() <= CONTROL_CODES_MAX
 }
 
 /// A Type 3 font may have any scale. An average glyph is about half an em wide.
@@ -79,11 +95,6 @@ fn differences(font: Node<'_>) -> BTreeMap<u8, String> {
         }
     }
     names
-}
-
-fn named(name: &str) -> Option<String> {
-    let text = |name| Some(agl::name_to_chars(name).collect::<String>()).filter(|text| !text.is_empty());
-    text(name).or_else(|| text(SIZES.iter().find_map(|size| name.strip_suffix(size))?))
 }
 
 fn table(text: impl FnMut(u8) -> Option<String>) -> Table {
