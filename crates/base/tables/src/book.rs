@@ -6,9 +6,11 @@
 mod mask;
 mod ods;
 mod package;
+mod recode;
 mod xls;
 mod xlsx;
 
+use std::borrow::Cow;
 use std::io::Cursor;
 
 use calamine::{
@@ -26,13 +28,13 @@ use package::Package;
 /// The first bytes of an xls file, and of an encrypted xlsx file.
 const COMPOUND_FILE: &[u8] = b"\xd0\xcf\x11\xe0";
 
-type File<'a> = Cursor<&'a [u8]>;
+type File<'a> = Cursor<Cow<'a, [u8]>>;
 
 /// A workbook.
 pub(crate) struct Book<'a>(Kind<'a>);
 
 enum Kind<'a> {
-    Xlsx(Xlsx<File<'a>>, &'a [u8]),
+    Xlsx(Xlsx<File<'a>>, Cow<'a, [u8]>),
     Xlsb(Xlsb<File<'a>>),
     /// With the layout of each sheet.
     Xls(Xls<File<'a>>, Vec<Layout>),
@@ -55,9 +57,9 @@ impl<'a> Book<'a> {
         if bytes.starts_with(COMPOUND_FILE) {
             return Self::open_compound(bytes, budget.with_blanks());
         }
-        let mut package = Package::open(bytes)?;
-        package.verify(budget)?;
-        let file = Cursor::new(bytes);
+        Package::open(bytes)?.verify(budget)?;
+        let bytes = recode::to_utf8(bytes, budget)?;
+        let (mut package, file) = (Package::open(&bytes)?, Cursor::new(bytes.clone()));
         Ok(Self(if package.has("mimetype") && package.has(ods::CONTENT_PART) {
             if ods::is_encrypted(&mut package)? {
                 return Err(encrypted());
@@ -68,7 +70,7 @@ impl<'a> Book<'a> {
             Kind::Xlsb(Xlsb::new(file).map_err(unreadable)?)
         } else {
             xlsx::check_styles(&mut package, budget)?;
-            Kind::Xlsx(Xlsx::new(file).map_err(unreadable)?, bytes)
+            Kind::Xlsx(Xlsx::new(file).map_err(unreadable)?, bytes.clone())
         }))
     }
 
@@ -76,7 +78,7 @@ impl<'a> Book<'a> {
         let layouts = xls::survey(bytes, budget)?;
         let mut options = XlsOptions::default();
         options.max_cells = budget.cells_max;
-        match Xls::new_with_options(Cursor::new(bytes), options) {
+        match Xls::new_with_options(Cursor::new(bytes.into()), options) {
             Ok(book) => Ok(Self(Kind::Xls(book, layouts))),
             Err(XlsError::CellLimitExceeded { .. }) => Err(budget.too_many_cells()),
             Err(XlsError::Password) => Err(encrypted()),
@@ -103,7 +105,7 @@ impl<'a> Book<'a> {
             return Err(Error::invalid("leading zeros can be read only from xlsx and xlsm files; save it as xlsx"));
         }
         match self.0 {
-            Kind::Xlsx(mut book, bytes) => xlsx::read(&mut book, bytes, name, grid),
+            Kind::Xlsx(mut book, bytes) => xlsx::read(&mut book, &bytes, name, grid),
             Kind::Xlsb(_) if skip_hidden_rows => {
                 Err(Error::invalid("hidden rows cannot be recognized in an xlsb file; save it as xlsx"))
             }

@@ -1,8 +1,9 @@
 //! Workbooks that are built byte by byte, because no program writes them on request: old, damaged and huge ones.
 
-use std::io::{Cursor, Write};
+use std::io::{self, Cursor, Write};
 
 use fleet_tables::Options;
+use fleet_tables::text::{Encoding, encode};
 use serde_json::json;
 use zip::write::SimpleFileOptions;
 
@@ -12,12 +13,12 @@ const RELATIONSHIPS: &str = "http://schemas.openxmlformats.org/officeDocument/20
 const BIFF5: u16 = 0x0500;
 const BIFF8: u16 = 0x0600;
 
-fn archive(parts: &[(&str, &str)]) -> Vec<u8> {
+fn archive(parts: &[(&str, impl AsRef<[u8]>)]) -> Vec<u8> {
     let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (name, content) in parts {
         let options = SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored);
         archive.start_file(*name, options).expect("a part");
-        archive.write_all(content.as_bytes()).expect("it is written");
+        archive.write_all(content.as_ref()).expect("it is written");
     }
     archive.finish().expect("an archive").into_inner()
 }
@@ -151,6 +152,8 @@ fn codes_obey_languages_and_conditions() {
         ("[>999]00000;00\\-00", json!("01-23"), 0),
         ("0.00", json!(123), 0),
         ("000/000", json!(123), 1),
+        ("[>1,5]00000;0000", json!(123), 1),
+        ("[>1,5]0.0;0", json!(123), 0),
     ];
     for (code, expected, warnings) in formats {
         let styles = format!(
@@ -158,5 +161,27 @@ fn codes_obey_languages_and_conditions() {
         );
         let table = fleet_tables::read(&xlsx(r#"<c s="0"><v>123</v></c>"#, "", &styles), &options).unwrap();
         assert_eq!((&table.rows[0].cells[0], table.warnings.len()), (&expected, warnings), "{code}");
+    }
+}
+
+#[test]
+fn parts_are_read_in_their_declared_encoding() {
+    let cell = r#"<table:table-cell office:value-type="string"><text:p>Köln</text:p></table:table-cell>"#;
+    let files =
+        [xlsx(r#"<c t="s"><v>0</v></c>"#, "Köln", ""), ods(&format!("<table:table-row>{cell}</table:table-row>"))];
+    for (file, label) in files.iter().flat_map(|file| ["ISO-8859-1", "windows-1250", "UTF-16"].map(|one| (file, one))) {
+        let mut original = zip::ZipArchive::new(Cursor::new(file)).unwrap();
+        let names: Vec<String> = original.file_names().map(|name| name.unwrap().into()).collect();
+        let mut recoded = |name: &str| {
+            let text = io::read_to_string(original.by_name(name).unwrap()).unwrap();
+            let declared = format!(r#"<?xml version="1.0" encoding="{label}"?>{text}"#);
+            if name == "mimetype" {
+                return text.into_bytes();
+            }
+            encode(&declared, Encoding::named(label).unwrap(), None, true).unwrap()
+        };
+        let mut parts: Vec<_> = names.iter().map(|name| (name.as_str(), recoded(name))).collect();
+        parts.push(("customXml/unused.xml", b"\xff\xfe<".to_vec()));
+        assert_eq!(rows(archive(&parts), &without_header()), json!([["Köln"]]), "{label}");
     }
 }

@@ -12,7 +12,7 @@ pub(super) enum Shown {
     /// Without leading zeros.
     Number,
     Code(String),
-    /// With leading zeros, but as a fraction or in another way that is no code.
+    /// With leading zeros, but as a fraction, under a malformed condition, or in another way that is no code.
     Other,
 }
 
@@ -59,10 +59,12 @@ impl Mask {
     /// A negative number or a fraction is no code, and would lose a part of its value.
     pub(super) fn apply(&self, number: f64) -> Shown {
         let is_whole = number.fract() == 0.0 && (0.0..=INTEGER_MAX as f64).contains(&number);
-        match self.0.iter().find(|section| section.is_for(number)) {
-            Some(section) if is_whole && section.has_leading_zeros() => {
-                section.code(number).map_or(Shown::Other, Shown::Code)
+        match self.0.iter().find(|section| section.is_for(number) != Some(false)) {
+            _ if !is_whole => Shown::Number,
+            Some(section) if section.is_for(number).is_none() && self.0.iter().any(Section::has_leading_zeros) => {
+                Shown::Other
             }
+            Some(section) if section.has_leading_zeros() => section.code(number).map_or(Shown::Other, Shown::Code),
             _ => Shown::Number,
         }
     }
@@ -78,16 +80,15 @@ impl Section {
         }
     }
 
-    fn is_for(&self, number: f64) -> bool {
-        let Some(condition) = &self.condition else { return true };
-        let limit = condition.trim_start_matches(['<', '=', '>']).trim().parse().ok();
-        limit.is_some_and(|limit: f64| {
-            condition.contains(match number.total_cmp(&limit) {
-                Ordering::Less => '<',
-                Ordering::Equal => '=',
-                Ordering::Greater => '>',
-            })
-        })
+    /// `None` if its condition is malformed.
+    fn is_for(&self, number: f64) -> Option<bool> {
+        let Some(condition) = &self.condition else { return Some(true) };
+        let limit = condition.trim_start_matches(['<', '=', '>']).trim().parse().ok()?;
+        Some(condition.contains(match number.total_cmp(&limit) {
+            Ordering::Less => '<',
+            Ordering::Equal => '=',
+            Ordering::Greater => '>',
+        }))
     }
 
     fn has_leading_zeros(&self) -> bool {

@@ -8,11 +8,11 @@ use quick_xml::escape::unescape;
 use quick_xml::events::{BytesStart, Event};
 use zip::ZipArchive;
 
-use super::{File, unreadable};
+use super::unreadable;
 use crate::Error;
 use crate::budget::Budget;
 
-pub(super) struct Package<'a>(ZipArchive<File<'a>>);
+pub(super) struct Package<'a>(ZipArchive<Cursor<&'a [u8]>>);
 
 impl<'a> Package<'a> {
     pub(super) fn open(bytes: &'a [u8]) -> Result<Self, Error> {

@@ -2,7 +2,6 @@
 //! last cell.
 
 use std::collections::HashMap;
-use std::io::{Cursor, Read};
 use std::ops::RangeInclusive;
 
 use calamine::{DataRef, Style, Xlsx};
@@ -17,19 +16,16 @@ use crate::budget::Budget;
 use crate::grid::{Cell, Grid};
 use crate::value::to_json;
 
-/// The part of an xlsx file with its settings.
-const SETTINGS_PART: &str = "xl/workbook.xml";
-const SETTINGS_BYTES_MAX: u64 = 64 << 20;
-
 pub(super) fn read(book: &mut Xlsx<File<'_>>, bytes: &[u8], name: &str, grid: &mut Grid<'_>) -> Result<(), Error> {
+    let mut package = Package::open(bytes)?;
     if grid.options.fill_merged {
         grid.layout.merged = areas(book.merge_cells_by_sheet_name(name).map_err(Error::damaged)?);
     }
     if grid.options.skip_hidden_rows {
-        grid.layout.hidden_rows = hidden_rows(&mut Package::open(bytes)?, name)?;
+        grid.layout.hidden_rows = hidden_rows(&mut package, name)?;
     }
     let mut masked = if grid.options.leading_zeros { masked_numbers(book, name, grid)? } else { HashMap::new() };
-    let has_placeholders = has_placeholders(bytes);
+    let has_placeholders = has_placeholders(&mut package)?;
     let mut reader = book.worksheet_cells_reader(name).map_err(Error::damaged)?;
     while let Some(cell) = reader.next_cell_with_formula().map_err(Error::damaged)? {
         let (position, is_empty) = (position(cell.pos), cell.value == DataRef::Empty);
@@ -62,16 +58,16 @@ pub(super) fn check_styles(package: &mut Package<'_>, mut budget: Budget) -> Res
 }
 
 /// Whether an xlsx file asks to be calculated when it is opened. Libraries that set this save 0 as every result.
-fn has_placeholders(bytes: &[u8]) -> bool {
-    let settings = settings(bytes);
-    [r#"fullCalcOnLoad="1""#, r#"fullCalcOnLoad="true""#].iter().any(|request| settings.contains(request))
+fn has_placeholders(package: &mut Package<'_>) -> Result<bool, Error> {
+    let mut is_requested = false;
+    for part in package.ending_with("/workbook.xml") {
+        package.each(&part, "calcPr", |settings| is_requested |= is_set(settings, "fullCalcOnLoad"))?;
+    }
+    Ok(is_requested)
 }
 
-/// The XML with the settings of an xlsx file. It is empty if it cannot be read.
-fn settings(bytes: &[u8]) -> String {
-    let Ok(mut archive) = zip::ZipArchive::new(Cursor::new(bytes)) else { return String::new() };
-    let Ok(part) = archive.by_name(SETTINGS_PART) else { return String::new() };
-    std::io::read_to_string(part.take(SETTINGS_BYTES_MAX)).unwrap_or_default()
+fn is_set(element: &BytesStart<'_>, flag: &str) -> bool {
+    attribute(element, flag).is_some_and(|value| value == "1" || value == "true")
 }
 
 /// The text of the numbers whose format has leading zeros.
@@ -115,7 +111,7 @@ fn hidden_rows(package: &mut Package<'_>, name: &str) -> Result<Vec<RangeInclusi
     let (mut hidden, mut number) = (Vec::new(), 0_u32);
     package.each(&sheet, "row", |row| {
         number = attribute(row, "r").and_then(|text| text.parse().ok()).unwrap_or(number.saturating_add(1));
-        if (is(row, "hidden", "1") || is(row, "hidden", "true")) && hidden.len() < ROWS_MAX as usize {
+        if is_set(row, "hidden") && hidden.len() < ROWS_MAX as usize {
             hidden.push(number..=number);
         }
     })?;
