@@ -21,6 +21,10 @@ fn western_text_needs_no_label() {
         "£5;¥100;10 €;20 °C;5 m²;±3 µm;§ 5;©2024;5×3",
         "DatumÄnderung;PLZÄnderung;añoFiscal;fechaÚltima;£GBP;©Acme;kg/m²h;RohrØ20",
         "“Hi” – it’s Acme®",
+        "JosÉ;deÉ;a±b;Mean±SD",
+        "europæisk;aramæisk",
+        "Guðrún stafþjöppun",
+        "S'està memòria Mètode vàlid lògic",
     ];
     // Each word also stands alone, because the statistics err most on short text.
     for text in texts.into_iter().flat_map(|text| text.split(';').chain([text])).filter(|text| !text.is_ascii()) {
@@ -35,6 +39,9 @@ fn other_code_pages_are_refused_and_suggested() {
         ("windows-1254", "Müşteri;Şehir\nAyşe Yılmaz;İstanbul\n"),
         ("windows-1250", "Klient;Miasto\nWałęsa;Łódź\nDąbrowski;Gdańsk\n"),
         ("windows-1250", "Jméno;Město\nJiří Kučera;Plzeň\n"),
+        ("windows-1250", "Név;Város\nKovács József;Győr\nTörök Miklós;Gödöllő\nSzűcs Éva;Pécs\n"),
+        ("windows-1257", "Vardas\nRūta\nAgnė\nKęstutis\nRimantė\nAušra\n"),
+        ("windows-1257", "Vārds\nDārta Vīksna\nEdvīns Baltiņš\nDiāna Siliņa\n"),
         ("windows-1251", "Клиент;Город\nИванов;Москва\n"),
         ("windows-1253", "Πελάτης;Πόλη\nΠαπαδόπουλος;Αθήνα\n"),
         ("shift_jis", "名前;住所\nさとう;東京\n"),

@@ -1,16 +1,20 @@
 //! Decides whether text in a legacy code page may be read as Windows-1252.
 //!
-//! The bytes do not say which code page they have, so two witnesses are asked. The statistics of `chardetng` know many
-//! languages, but they often reject a few Spanish or French names, and they do not know DOS or the Macintosh. The rules
-//! of [`western`](super::western) know only how Western European words look. Text is refused if it breaks these rules, or if the
-//! statistics object and the disputed letters are unusual. Another code page is only suggested, never chosen.
+//! The bytes do not say which code page they have, so three witnesses are asked:
+//!
+//! - The rules of [`western`](super::western) know how Western European words look. Text that breaks them is refused.
+//! - The statistics of `chardetng` know many languages, but they often reject a few Spanish or French names.
+//! - The alphabets of [`NEIGHBORS`] reveal languages that the statistics miss, such as Hungarian and Lithuanian.
+//!
+//! The last two only propose another code page. Text is refused if the letters in which that one differs are unusual in
+//! Western words. Another code page is only suggested, never chosen.
 
 use std::collections::BTreeSet;
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::WINDOWS_1254;
+use encoding_rs::{WINDOWS_1250, WINDOWS_1254, WINDOWS_1257};
 
-use super::western::Context;
+use super::western::{Context, is_letter, is_one_language, lower};
 use super::{Encoding, Kind, wrong_encoding};
 use crate::{Error, Setting};
 
@@ -20,6 +24,19 @@ const SAMPLE_BYTES: usize = 64 << 10;
 const EXCEPTION_RATE: usize = 5;
 /// Code pages for Western languages that the statistics do not know.
 const OTHER_WESTERN: [&str; 2] = ["cp850", "macintosh"];
+/// The letters of languages that look Western in Windows-1252, with their own code pages.
+static NEIGHBORS: [(&encoding_rs::Encoding, &str); 8] = [
+    (WINDOWS_1250, "áéíóöőúüű"),
+    (WINDOWS_1250, "áäčďéěíĺľňóôŕřšťúůýž"),
+    (WINDOWS_1250, "ąćęłńóśźż"),
+    (WINDOWS_1250, "ăâîşţ"),
+    (WINDOWS_1250, "čćđšž"),
+    (WINDOWS_1254, "çğıiöşü"),
+    (WINDOWS_1257, "ąčęėįšųūž"),
+    (WINDOWS_1257, "āčēģīķļņšūž"),
+];
+/// Fewest unusual contexts that speak for one of the [`NEIGHBORS`]. A list of Western names from many countries often has one.
+const ODD_CONTEXTS_MIN: usize = 2;
 /// Icelandic letters whose bytes are `ğ` and `ş` in the Turkish code page, where `ý` is the frequent `ı`.
 const ICELANDIC_OR_TURKISH: [char; 3] = ['ð', 'þ', 'Þ'];
 const NOT_TURKISH: [char; 4] = ['á', 'í', 'ó', 'ú'];
@@ -34,21 +51,44 @@ pub(super) fn require_western(bytes: &[u8]) -> Result<(), Error> {
     let guess = Encoding(Kind::Web(detector.guess(None, Utf8Detection::Deny)));
     let text = Encoding::WINDOWS_1252.decode(&sample).unwrap_or_default();
     let contexts = Context::all(&text);
-    let is_disputed = |context: &&Context| {
-        let letter = context.character.to_string();
-        Encoding::WINDOWS_1252.encode(&letter).and_then(|bytes| guess.decode(&bytes)) != Some(letter)
-    };
-    let disputed: BTreeSet<_> = contexts.iter().filter(is_disputed).copied().collect();
+    let reading = |encoding: Encoding| Some((encoding, encoding.decode(&sample)?));
     let is_turkish = text.contains(ICELANDIC_OR_TURKISH) && text.contains(['ý', 'Ý']) && !text.contains(NOT_TURKISH);
-    if !is_turkish && is_possible(&contexts) && is_usual(&disputed, &text) {
+    if is_turkish {
+        return Err(uncertain(&text, reading(Encoding(Kind::Web(WINDOWS_1254)))));
+    }
+    let neighbor = neighbor(&sample, &text, &contexts);
+    let is_icelandic = text.contains(ICELANDIC_OR_TURKISH) && text.contains(NOT_TURKISH);
+    if neighbor.is_none() && is_possible(&contexts) && is_usual(&disputed(&contexts, guess), is_icelandic) {
         return Ok(());
     }
-    let reading = |encoding: Encoding| Some((encoding, encoding.decode(&sample)?));
     let mut western = OTHER_WESTERN.iter().filter_map(|label| reading(Encoding::named(label).ok()?));
     let western = western.find(|(_, other)| is_prose(other));
-    let other =
-        if is_turkish { reading(Encoding(Kind::Web(WINDOWS_1254))) } else { western.or_else(|| reading(guess)) };
-    Err(uncertain(&text, other))
+    Err(uncertain(&text, western.or_else(|| reading(neighbor.unwrap_or(guess)))))
+}
+
+/// The code page in which `sample` is text of one language, while its Western reading, `text`, is an odd mix of several.
+fn neighbor(sample: &[u8], text: &str, contexts: &BTreeSet<Context>) -> Option<Encoding> {
+    if is_one_language(text) {
+        return None;
+    }
+    NEIGHBORS.iter().find_map(|(page, alphabet)| {
+        let encoding = Encoding(Kind::Web(page));
+        let fits = |(own, western): (char, char)| alphabet.contains(lower(own)) || own == western && !is_letter(own);
+        let is_language =
+            encoding.decode(sample)?.chars().zip(text.chars()).filter(|(own, _)| !own.is_ascii()).all(fits);
+        let disputed = disputed(contexts, encoding);
+        (is_language && unusual(&disputed, false) >= ODD_CONTEXTS_MIN && !is_usual(&disputed, false))
+            .then_some(encoding)
+    })
+}
+
+/// The contexts of the characters that are different in the `other` encoding.
+fn disputed(contexts: &BTreeSet<Context>, other: Encoding) -> BTreeSet<Context> {
+    let is_disputed = |context: &&Context| {
+        let letter = context.character.to_string();
+        Encoding::WINDOWS_1252.encode(&letter).and_then(|bytes| other.decode(&bytes)) != Some(letter)
+    };
+    contexts.iter().filter(is_disputed).copied().collect()
 }
 
 fn is_possible(contexts: &BTreeSet<Context>) -> bool {
@@ -57,16 +97,18 @@ fn is_possible(contexts: &BTreeSet<Context>) -> bool {
         && contexts.iter().filter(|context| context.is_impossible()).count() * EXCEPTION_RATE <= contexts.len()
 }
 
-fn is_usual(contexts: &BTreeSet<Context>, text: &str) -> bool {
-    let is_icelandic = text.contains(ICELANDIC_OR_TURKISH) && text.contains(NOT_TURKISH);
-    let unusual = contexts.iter().filter(|context| context.is_impossible() || context.is_unusual(is_icelandic));
-    unusual.count() * EXCEPTION_RATE <= contexts.len()
+fn is_usual(contexts: &BTreeSet<Context>, is_icelandic: bool) -> bool {
+    unusual(contexts, is_icelandic) * EXCEPTION_RATE <= contexts.len()
+}
+
+fn unusual(contexts: &BTreeSet<Context>, is_icelandic: bool) -> usize {
+    contexts.iter().filter(|context| context.is_impossible() || context.is_unusual(is_icelandic)).count()
 }
 
 /// Whether `text` consists of usual Western words, without symbols.
 fn is_prose(text: &str) -> bool {
     let contexts = Context::all(text);
-    contexts.iter().all(Context::is_western_letter) && is_usual(&contexts, text)
+    contexts.iter().all(Context::is_western_letter) && is_usual(&contexts, false)
 }
 
 /// Shows a word as Windows-1252 and as the `other` encoding read it.

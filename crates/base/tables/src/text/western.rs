@@ -5,7 +5,8 @@
 use std::collections::BTreeSet;
 
 /// The letters that occur together in one language.
-const ALPHABETS: [&str; 7] = ["äöüßé", "åæøäöé", "àâçéèêëîïôùûœ", "áéíóúñü", "áâãçéêíóôõú", "áæðéíóöúýþ", "àèéìòù"];
+const ALPHABETS: [&str; 9] =
+    ["äöüßé", "äöõüšž", "åæøäöé", "àâçéèêëîïôùûœ", "áéíóúñü", "áâãçéêíóôõú", "áæðéíóöúýþ", "àèéìòù", "àçèéíïòóúü"];
 /// Symbols that may stand inside of a word.
 const JOINERS: &str = "’‘´–—·…\u{a0}\u{ad}®™°×÷•«»";
 /// Other symbols that may precede a word.
@@ -42,6 +43,10 @@ impl Context {
             '£' | '¥' => !is_letter(before) && precedes_consonant,
             '©' => !is_letter(before) && after.is_ascii_uppercase(),
             '²' | '³' => before == 'm' && precedes_consonant,
+            // Polish has `ą` in its place, which follows no such letter and precedes no capital.
+            '±' => "aeoux".contains(lower(before)) || before.is_lowercase() && after.is_uppercase(),
+            // A program that knows only ASCII has changed the case, as in `JosÉ`.
+            'É' if before.is_ascii_lowercase() && !is_letter(after) => true,
             'Ø' if after.is_ascii_digit() => before.is_ascii(),
             _ => INITIALS.contains(character) && before.is_ascii_alphabetic() && after.is_ascii_lowercase(),
         }
@@ -56,7 +61,7 @@ impl Context {
             'œ' | 'Œ' => is_letter(after) && !"uidsc".contains(lower(after)),
             'š' if is_inside && !is_vowel(before) && !is_vowel(after) && before != 't' => true,
             'ñ' if after.is_ascii_alphabetic() && !is_vowel(after) => true,
-            'þ' if is_letter(before) && !is_vowel(after) => true,
+            'þ' if is_letter(before) && !is_vowel(after) && !"jrv".contains(after) => true,
             _ if is_letter(character) && is_inside && !before.is_ascii() && !after.is_ascii() => {
                 !share_alphabet(&[before, character, after])
             }
@@ -88,7 +93,7 @@ impl Context {
             'ç' => is_letter(after) && !"aouàãõ".contains(after),
             'ë' | 'ï' => !is_vowel(before),
             'è' | 'ê' => is_vowel(after) || "aeo".contains(before),
-            'æ' => is_vowel(after) || "aeio".contains(before),
+            'æ' => is_vowel(after) && after != 'i' || "aeio".contains(before),
             'ø' => is_vowel(after) && after != 'e' || "aeiou".contains(before),
             'ì' | 'ò' | 'ù' => is_letter(after) || "ae".contains(before),
             'û' => !is_letter(after) || is_vowel(after),
@@ -98,7 +103,12 @@ impl Context {
     }
 }
 
-fn is_letter(character: char) -> bool {
+/// Whether a single Western language has all letters of `text`.
+pub(super) fn is_one_language(text: &str) -> bool {
+    share_alphabet(&text.chars().filter(|one| !one.is_ascii() && is_letter(*one)).collect::<Vec<_>>())
+}
+
+pub(super) fn is_letter(character: char) -> bool {
     character.is_alphabetic() && !"ªºµƒˆ".contains(character)
 }
 
@@ -114,6 +124,6 @@ fn share_alphabet(letters: &[char]) -> bool {
     ALPHABETS.iter().any(|alphabet| letters.iter().all(|letter| alphabet.contains(lower(*letter))))
 }
 
-fn lower(character: char) -> char {
+pub(super) fn lower(character: char) -> char {
     character.to_lowercase().next().unwrap_or(character)
 }
