@@ -37,11 +37,12 @@ pub const CELLS_MAX: usize = 5_000_000;
 /// The only sheet of a CSV file.
 const CSV_SHEET: &str = "Sheet1";
 /// The first bytes and the names of formats that would pass for CSV.
-const OTHER_FORMATS: [(&str, &str); 4] = [
+const OTHER_FORMATS: [(&str, &str); 5] = [
     ("%PDF-", "a PDF file"),
     ("<?xml", "an XML file"),
-    ("ID;PWXL", "a SYLK file"),
-    ("MIME-Version:", "a web archive or an email"),
+    ("ID;PWXL;N;E", "a SYLK file"),
+    ("ID;PCALCOOO32", "a SYLK file"),
+    ("MIME-Version: 1", "a web archive or an email"),
 ];
 
 /// A file whose format is known.

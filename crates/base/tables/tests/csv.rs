@@ -42,6 +42,7 @@ fn separators_in_names_and_values_do_not_mislead() {
         ("<TICKER>,<DATE>\nA,1\n", json!([["<TICKER>", "<DATE>"], ["A", "1"]])),
         ("\"invoice\"\r\n\"A,1\"\r\n", json!([["invoice"], ["A,1"]])),
         ("# Order,Tags,Qty\n1,a;b,2\n", json!([["# Order", "Tags", "Qty"], ["1", "a;b", "2"]])),
+        ("ID;PWXL\n1;2\n", json!([["ID", "PWXL"], ["1", "2"]])),
         ("~/a\n~/b\n", json!([["~/a"], ["~/b"]])),
         ("DOE^JOHN,1\nROE^JANE,2\n", json!([["DOE^JOHN", "1"], ["ROE^JANE", "2"]])),
         ("to\na;b\nc\nd~e\n", json!([["to"], ["a;b"], ["c"], ["d~e"]])),
@@ -91,6 +92,7 @@ fn other_formats_and_too_many_cells_are_refused() {
     refusal(b"%PDF-1.7\n%\xe2\xe3\xcf\xd3\n", &detected(), "a PDF file");
     refusal("<?xml version=\"1.0\"?>\n<Workbook><Table></Table></Workbook>", &detected(), "an XML file");
     refusal("ID;PWXL;N;E\r\nP;PGeneral\r\n", &detected(), "a SYLK file");
+    refusal("ID;PCALCOOO32\nC;X1;Y1;K1\nE\n", &detected(), "a SYLK file");
     refusal(b"\x89PNG\r\n\x1a\n\0\0", &detected(), "not a text file");
     refusal(",".repeat(10), &Options { cells_max: Some(10), ..without_header() }, "more than 10 cells");
 }

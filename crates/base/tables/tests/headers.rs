@@ -17,7 +17,7 @@ fn title_is_refused_until_the_first_row_is_set() {
         ("# by A, B, C\nid,name\nx,Ada\n", 2),
         ("Name,Q1,Q1,Q2,Q2\n,net,gross,net,gross\nAda,1,2,3,4\n", 2),
         ("# exported today, by Ada\nid,sum\n1,2\n", 2),
-        ("# exported today\ninvoice\nA1\n", 2),
+        ("# exported today\ninvoice\n1001\n", 2),
     ];
     for (text, header) in files {
         let error = refusal(text, &detected(), "may be a title");
@@ -79,6 +79,9 @@ fn weak_doubt_is_a_warning_until_the_first_row_is_set() {
         ("Order,Qty,Price\nA1,pending,on request\nA2,5,3.5\n", 2),
         ("Account;Main\nOwner;Ada\nDay;Sum\n01.03.2025;5\n", 3),
         ("# exported today, by Ada\nname,city\nAda,Rome\n", 2),
+        ("# Tags\nred\nblue\n", 2),
+        ("Customers,Sales,Internal\n\nName,City,Country\nAda,Rome,IT\n", 3),
+        ("Printed by:,Ada\nName,City\nBo,Rome\n", 2),
     ];
     for (text, rival) in files {
         let table = read(text.as_bytes(), &detected()).unwrap();
@@ -88,4 +91,22 @@ fn weak_doubt_is_a_warning_until_the_first_row_is_set() {
         assert_eq!(read(text.as_bytes(), &Options { first_row: Some(1), ..detected() }).unwrap().warnings, []);
     }
     assert_eq!(read(b"Name,Ratio,Price\nAnn,#DIV/0!,#REF!\nBob,1.5,5\n", &detected()).unwrap().warnings, []);
+}
+
+#[test]
+fn comments_above_one_column_are_refused() {
+    for text in ["# exported today\n\ninvoice\nA1\n", "# exported today\n# by Ada\ninvoice\nA1\n"] {
+        refusal(text, &detected(), "may be a title");
+    }
+}
+
+#[test]
+fn missing_header_causes_a_warning() {
+    let warnings = |text: &str| read(text.as_bytes(), &detected()).unwrap().warnings;
+    for text in ["1,Ada\n2,Bo\n", "INV-1,Acme,2854.64\nINV-2,Globex,12.50\n", "Ada,2025-03-04\nBo,2025-03-05\n"] {
+        assert!(warnings(text).iter().any(|one| one.to_string().contains("row 1 looks like a record")), "{text:?}");
+    }
+    for text in ["name,2024,2025\nAda,1,2\n", "Size,100,200\nBolt,1,2\n", "Country,ISO3166\nItaly,IT\nChad,TD\n"] {
+        assert_eq!(warnings(text), [], "{text:?}");
+    }
 }

@@ -1,4 +1,4 @@
-//! Recognizes a first row that is not the header: a title, or the upper one of two header rows.
+//! Recognizes a first row that is not the header: a title, the upper one of two header rows, or a record.
 //!
 //! A later row is a *rival* if it has only words, and these stand above numbers or dates. An ordinary record such as
 //! `A1,pending,on request` is a rival too, so a rival alone is a weak doubt. The doubt is strong only if the first row
@@ -49,9 +49,13 @@ pub(super) fn doubt(rows: &[Row], is_filled: bool) -> Option<Doubt> {
     let candidates: Vec<_> = (1..rows.len()).take(CANDIDATES_MAX).filter_map(|at| Candidate::at(rows, at)).collect();
     let cause =
         |one: &Candidate<'_>| format!("row {} looks like a header, so row {number} may be a title", one.row.number);
-    let is_suspect = |one: &&Candidate<'_>| one.is_rival() || comments::is_sentence(head, one.row);
+    let is_suspect = |one: &&Candidate<'_>| {
+        one.is_rival() || comments::is_sentence(head, one.row) || one.follows_title(head, others)
+    };
     let strong = candidates.iter().find(|one| one.outranks(head)).map(cause).map(Doubt::Strong);
-    strong.or_else(|| candidates.iter().find(is_suspect).map(cause).map(Doubt::Weak))
+    let missing = || format!("row {number} looks like a record, but is read as the header; add a header");
+    let weak = || candidates.iter().find(is_suspect).map(cause).or_else(|| is_record(head).then(missing));
+    strong.or_else(|| weak().map(Doubt::Weak))
 }
 
 impl<'a> Candidate<'a> {
@@ -72,10 +76,20 @@ impl<'a> Candidate<'a> {
         self.row.filled() > 1 && !self.named.is_empty()
     }
 
+    /// Whether it is the first of the `others`, and a blank row or a label sets `head` off. Text needs no more evidence.
+    fn follows_title(&self, head: &Row, others: &[Row]) -> bool {
+        self.row.number == others[0].number && self.row.filled() > 1 && (self.is_set_apart || has_label(head))
+    }
+
     /// Whether it is more likely to be the header than the first row.
     fn outranks(&self, head: &Row) -> bool {
         if comments::is_sentence(head, self.row) {
-            return self.is_rival() || head.used() == 1 || head.used() != self.row.used() && self.row.filled() > 1;
+            // Above a single column of words, `# Tags` may be its name.
+            let is_comment =
+                self.is_set_apart || !self.named.is_empty() || comments::is_marked(text(&self.row.cells[0]));
+            return self.is_rival()
+                || head.used() == 1 && is_comment
+                || head.used() != self.row.used() && self.row.filled() > 1;
         }
         let stands_out = self.is_rival() || self.is_set_apart && self.row.filled() > 1;
         stands_out && self.row.filled() >= head.filled() && (has_label(head) || has_fact(head)) || self.completes(head)
@@ -98,6 +112,11 @@ fn names_data(row: &Row, below: &[Row], column: usize) -> bool {
     let cells = || below.iter().filter_map(|row| row.cells.get(column)).filter(|cell| !is_blank(cell));
     let data = cells().filter(|cell| is_data(cell)).count();
     is_name(name) && data > 0 && data * 5 >= cells().count() * 4 && cells().all(|cell| cell != name)
+}
+
+/// Whether it starts with a number or a date, or has a single one. A header has them only in series, after a name.
+fn is_record(row: &Row) -> bool {
+    is_data(&row.cells[0]) || row.cells.iter().any(is_data) && has_fact(row)
 }
 
 /// Whether a label such as `Printed:` is followed by its value.
