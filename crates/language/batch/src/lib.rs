@@ -22,6 +22,7 @@ mod rows;
 mod schema;
 mod shape;
 mod source;
+mod totals;
 
 pub use batch::Batch;
 pub use entry::{Entry, Item, Problem, Refusal};

@@ -7,7 +7,7 @@ use serde_json::Number;
 
 use crate::entry::shown;
 
-const MARKS: [char; 2] = ['.', ','];
+pub(crate) const MARKS: [char; 2] = ['.', ','];
 /// Separators of thousands besides the two marks.
 const GROUPING: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '’'];
 /// Digits that distinguish all floating-point numbers. Many programs write that many.

@@ -16,6 +16,7 @@ use serde_json::{Map, Value};
 use crate::number::Marks;
 use crate::options::unreadable;
 use crate::source::{Content, Layout, Record, Records, append, append_line, without_mark};
+use crate::totals::{Totals, Verdict};
 use crate::{Options, Problem, Spelling, cell};
 
 /// Size of a part of CSV, bytes. Even with empty cells only, it has fewer than the reader's limit.
@@ -24,8 +25,6 @@ pub(crate) const PART_BYTES: usize = 4 * 1024 * 1024;
 pub(crate) const SEPARATORS: &str = ",;\t|";
 /// The name by which an archive is an xlsx or xlsm file.
 const XLSX_PART: &[u8] = b"xl/workbook.xml";
-/// The words with which spreadsheet programs begin a row of totals.
-const TOTAL_LABELS: [&str; 8] = ["total", "totals", "grand total", "sum", "summe", "gesamt", "ergebnis", "totale"];
 
 /// A row with a cell for each column. An empty cell is empty text in every format.
 pub(crate) struct Row {
@@ -40,6 +39,16 @@ impl Row {
     }
 }
 
+/// What the rows so far have shown about a table.
+#[derive(Default)]
+struct Evidence {
+    /// For each column.
+    marks: Vec<Marks>,
+    totals: Totals,
+    /// The number of the last row, if that may be a total.
+    doubtful_end: Option<usize>,
+}
+
 /// The rows of the table that begins with `start` and continues in `rest`.
 pub(crate) fn open<'a>(
     mut start: Vec<u8>,
@@ -51,10 +60,15 @@ pub(crate) fn open<'a>(
     // A postal code with the format `00000` must keep its zeros. The reader knows such formats only for xlsx.
     settings.leading_zeros = start.starts_with(b"PK") && start.windows(XLSX_PART.len()).any(|name| name == XLSX_PART);
     let table = fleet_tables::read(&start, &settings).map_err(|error| spelling.error(&error))?;
-    let layout = layout(&table, &spelling);
-    let mut marks = Vec::new();
+    let (mut layout, mut evidence) = (layout(&table, &spelling), Evidence::default());
     if !has_more {
-        return Ok((layout, Box::new(records(table, 0, &mut marks).into_iter().map(Ok))));
+        let records = records(table, 0, &mut evidence);
+        if let Some(number) = evidence.doubtful_end {
+            let doubt =
+                format!("{} {number} looks like a total, but counts as an item; remove it if it is none", layout.unit);
+            layout.warning = Some(layout.warning.map(|other| format!("{other}; {doubt}")).unwrap_or(doubt));
+        }
+        return Ok((layout, Box::new(records.into_iter().map(Ok))));
     }
     let header_lines = table.rows.first().filter(|_| table.format == Format::Csv).map_or(0, |row| row.number - 1);
     let Some(header_end) = line_ends(&start).take(header_lines).last() else {
@@ -63,8 +77,8 @@ pub(crate) fn open<'a>(
     (settings.first_row, settings.separator) = (table.header_row, table.separator.map(String::from));
     settings.encoding = settings.encoding.or(table.encoding.clone().filter(|_| !start.is_ascii()));
     let (header, skipped_lines) = (start[..=header_end].to_vec(), line_ends(&start).count() - header_lines);
-    let current = records(table, 0, &mut marks).into_iter();
-    Ok((layout, Box::new(Parts { rest, header, skipped_lines, settings, spelling, marks, current })))
+    let current = records(table, 0, &mut evidence).into_iter();
+    Ok((layout, Box::new(Parts { rest, header, skipped_lines, settings, spelling, evidence, current })))
 }
 
 fn layout(table: &Table, spelling: &Spelling) -> Layout {
@@ -82,7 +96,8 @@ fn layout(table: &Table, spelling: &Spelling) -> Layout {
         table.header_row.map(|number| format!("with the header in {unit} {number}")),
     ];
     let of_reader = table.warnings.iter().map(|warning| spelling.explain(warning));
-    let doubts: Vec<String> = of_reader.chain(doubt(table, unit)).collect();
+    let no_rows = table.rows.is_empty().then(|| "the table has no rows below its header".to_owned());
+    let doubts: Vec<String> = of_reader.chain(no_rows).collect();
     Layout {
         description: facts.into_iter().flatten().collect::<Vec<_>>().join(", "),
         unit,
@@ -92,18 +107,10 @@ fn layout(table: &Table, spelling: &Spelling) -> Layout {
     }
 }
 
-/// A reason to doubt that the rows of `table` are the intended items.
-fn doubt(table: &Table, unit: &str) -> Option<String> {
-    let Some(last) = table.rows.last() else { return Some("the table has no rows below its header".to_owned()) };
-    let label = last.cells.iter().find(|cell| !cell::is_empty(cell))?.as_str()?;
-    let is_total = TOTAL_LABELS.contains(&label.trim().trim_end_matches(':').to_lowercase().as_str());
-    is_total
-        .then(|| format!("{unit} {} looks like a total, but counts as an item; remove it if it is none", last.number))
-}
-
 /// The records of a part, between whose header and rows the file has `skipped_lines`.
-/// It adds its numbers to the `marks` of the earlier parts.
-fn records(table: Table, skipped_lines: usize, marks: &mut Vec<Marks>) -> Vec<Record> {
+/// It adds to the `evidence` of the earlier parts.
+fn records(table: Table, skipped_lines: usize, evidence: &mut Evidence) -> Vec<Record> {
+    let Evidence { marks, totals, doubtful_end } = evidence;
     let columns = table.columns.unwrap_or_default();
     marks.resize(columns.len(), Marks::default());
     for row in table.rows.iter().filter(|row| row.cells.len() <= columns.len()) {
@@ -117,9 +124,15 @@ fn records(table: Table, skipped_lines: usize, marks: &mut Vec<Marks>) -> Vec<Re
         let (values, names) = (row.cells.len(), columns.len());
         let loss = |(column, value): (&String, &Value)| Some(Problem::of_field(column, cell::loss(value)?));
         let losses: Vec<_> = columns.iter().zip(&row.cells).filter_map(loss).collect();
+        let verdict = totals.judge(&row.cells);
+        *doubtful_end = (verdict == Verdict::Doubtful).then_some(row.number);
         // In CSV, a missing separator has moved the later values to the wrong columns.
         let content = if values > names || values < names && table.format == Format::Csv {
             Content::Bad(vec![Problem::of_item(format!("the header has {names} columns, but this row has {values}"))])
+        } else if verdict == Verdict::Total {
+            Content::Bad(vec![Problem::of_item("the row is the total of the rows above; remove it")])
+        } else if is_header(&row.cells, &columns) {
+            Content::Bad(vec![Problem::of_item("the row repeats the header; remove it")])
         } else if !losses.is_empty() {
             Content::Bad(losses)
         } else {
@@ -132,6 +145,14 @@ fn records(table: Table, skipped_lines: usize, marks: &mut Vec<Marks>) -> Vec<Re
     table.rows.into_iter().map(record).collect()
 }
 
+/// Joined files repeat their header, and its byte order mark. In a single column, a value may equal the name by chance.
+fn is_header(cells: &[Value], columns: &[String]) -> bool {
+    let is_name = |(cell, name): (&Value, &String)| {
+        cell.as_str().is_some_and(|text| text.trim_start_matches('\u{feff}').trim().trim_matches('"') == name)
+    };
+    cells.len() > 1 && cells.iter().zip(columns).all(is_name)
+}
+
 /// CSV that is longer than one part.
 struct Parts<Data> {
     rest: Data,
@@ -142,7 +163,7 @@ struct Parts<Data> {
     /// What the earlier parts have shown about the file.
     settings: fleet_tables::Options,
     spelling: Spelling,
-    marks: Vec<Marks>,
+    evidence: Evidence,
     current: vec::IntoIter<Record>,
 }
 
@@ -163,7 +184,7 @@ impl<Data: BufRead> Parts<Data> {
             if !part.is_ascii() && self.settings.encoding.is_none() {
                 self.settings.encoding.clone_from(&table.encoding);
             }
-            self.current = records(table, self.skipped_lines, &mut self.marks).into_iter();
+            self.current = records(table, self.skipped_lines, &mut self.evidence).into_iter();
             self.skipped_lines += line_ends(&part).count();
         }
         Ok(self.current.next())

@@ -33,7 +33,7 @@ impl Shape {
             Some(Format::Table) => Self::Table,
             _ if is_line_of_json && first.starts_with('{') => Self::Lines { warning: None },
             Some(Format::Json) if is_line_of_json => Self::Lines { warning: None },
-            _ if follows_damaged_line(text, first) => Self::Lines { warning: None },
+            _ if follows_damaged_line(text, first, options) => Self::Lines { warning: None },
             Some(Format::Json) if is_yaml(text, first) => Self::Yaml,
             Some(Format::Json) => Self::Json,
             // A header such as `#id` looks like a comment.
@@ -103,17 +103,30 @@ fn is_bracketed_name(line: &str) -> bool {
 }
 
 /// Whether `text` is JSON Lines whose `first` line is damaged, and not one object in several lines.
-fn follows_damaged_line(text: &str, first: &str) -> bool {
-    let code = first.split(" //").next().unwrap_or_default().trim_end();
-    if !first.starts_with('{') || code.ends_with(['{', '[']) {
+fn follows_damaged_line(text: &str, first: &str, options: &Options) -> bool {
+    // Programs print messages into their output. In other data, such a line is the header of a table.
+    let is_message = options.preferred_format() == Some(Format::Json)
+        && first.starts_with(char::is_alphabetic)
+        && !first.contains(['{', '[']);
+    if !(first.starts_with('{') || is_message) || opens_block(first) {
         return false;
     }
     let later = text.split(['\n', '\r']).filter(|line| has_content(line)).skip(1);
-    let objects: Vec<_> = later.take_while(|line| line.starts_with('{')).collect();
-    let joined = format!("{code}\n{}", objects.join("\n"));
-    objects.iter().any(|line| is_json(line))
+    let is_outermost = |line: &&str| line.starts_with('{') || !line.starts_with([' ', '\t']) && !opens_block(line);
+    let lines: Vec<_> = later.take_while(is_outermost).collect();
+    let joined = format!("{}\n{}", without_comment(first), lines.join("\n"));
+    lines.iter().any(|line| line.starts_with('{') && is_json(line))
+        && !lines.iter().any(|line| line.starts_with(['}', ']']))
         && serde_json::from_str::<&RawValue>(&joined).is_err_and(|error| !error.is_eof())
         && source::read_json(text.as_bytes()).is_err()
+}
+
+fn opens_block(line: &str) -> bool {
+    without_comment(line).ends_with(['{', '['])
+}
+
+fn without_comment(line: &str) -> &str {
+    line.split(" //").next().unwrap_or_default().trim_end()
 }
 
 /// Whether `line` begins a list or a document of YAML.

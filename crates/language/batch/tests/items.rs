@@ -136,9 +136,26 @@ fn row_of_totals_and_lone_header_cause_a_warning() {
     let warning = |data: &str| Items::read(data.as_bytes(), &options(), None).unwrap().layout().warning.clone();
     let below_title = warning("Account,Checking,EUR\nDate,Text,Amount\n2026-01-02,Rent,5\n2026-01-03,Fee,6\n");
     assert!(below_title.as_ref().is_some_and(|text| text.contains("row 2")), "{below_title:?}");
-    assert!(warning("id,sum\nA,1\nB,2\nTotal:,3\n").unwrap().starts_with("line 4 looks like a total"));
+    assert!(warning("id,sum\nA,1\nB,2\nTotal:,7\n").unwrap().starts_with("line 4 looks like a total"));
+    assert!(warning("id,sum\nA,1\nB,2\n,3\n").unwrap().starts_with("line 4 looks like a total"));
+    assert_eq!(warning("id,sum\nA,1\nB,2\n,4\n"), None);
     assert!(warning("id,sum\n").unwrap().contains("no rows"));
     assert_eq!(warning("id,sum\nA,1\nTotal SE,2\n"), None);
+}
+
+#[test]
+fn totals_and_repeated_headers_are_no_items() {
+    let refused = |data: &str| -> Vec<u64> {
+        let entries = entries(data.as_bytes(), &options(), &Value::Null).unwrap();
+        entries.into_iter().filter_map(Result::err).map(|bad| bad.line).collect()
+    };
+    assert_refused(&read("id,sum\nA,0.1\nB,0.2\nTotal:,0.3\nPrinted today,\n")[2], "4: the row is the total");
+    assert_eq!(refused("id;sum\nA;1.000\nB;2,50\nSumme;1.002,50\nC;4\nD;5\nSumme;9\nGesamt;1.011,50\n"), [4, 7, 8]);
+    assert_eq!(refused("supplier,city,sum\nShell,Rome,1\nBP,Oslo,2\nTotal,Paris,3\n"), [0; 0]);
+    assert_eq!(refused("supplier,sum\nShell,5\nTotal,5\n"), [0; 0]);
+    assert_eq!(refused("id,name\n1,Ada\nid,name\n2,Bo\n\u{feff}id,name\n3,Cy\n"), [3, 5]);
+    let long = format!("id,sum\n{}Total,900\n", format!("{},2\n", "x".repeat(10_000)).repeat(450));
+    assert_eq!(refused(&long), [452]);
 }
 
 #[test]
@@ -433,8 +450,18 @@ fn damaged_first_line_does_not_hide_the_others() {
         assert_refused(&all[0], "1: not JSON");
         assert_eq!([&all[1]["a"], &all[2]["a"]], [2, 3]);
     }
+    assert_eq!(read("{\"a\": \"x\ny\"}\n{\"a\": 3}\n")[2], json!({ "a": 3 }));
+    let named = Options { likely_format: Format::of_file("a.jsonl"), ..options() };
+    let below_message = outcomes("Export started\n{\"a\": 2}\n", &named, &Value::Null);
+    assert_refused(&below_message[0], "1: not JSON");
+    assert_eq!(below_message[1], json!({ "a": 2 }));
+    assert_eq!(outcomes("---\n{\"a\": 2}\n", &named, &Value::Null), json!([{ "a": 2 }]));
     assert_eq!(read("{\"a\":\n{\"b\": 1}\n}\n"), json!([{ "a": { "b": 1 } }]));
-    for data in ["{\"a\": [\n{\"b\": 1}\n{\"b\": 2}\n]}", "{\"a\" 1,\n  {\"b\": 1}\n}"] {
+    for data in [
+        "{\"a\": [\n{\"b\": 1}\n{\"b\": 2}\n]}",
+        "{\"a\" 1,\n  {\"b\": 1}\n}",
+        "{\"a\": 1,,\n\"b\": [1,\n{\"c\": 2}\n]}",
+    ] {
         assert!(entries(data.as_bytes(), &options(), &Value::Null).is_err(), "{data}");
     }
 }
