@@ -1,5 +1,7 @@
 {{- $name := .Release.Name }}
 {{- $domain := printf "%s-nodes.%s.svc" $name .Release.Namespace }}
+{{- /* `helm upgrade --reuse-values` omits the values that an earlier chart did not have. */}}
+{{- $user := default 7000 .Values.user }}
 {{- $seeds := list }}
 {{- range until (min 5 .Values.nodes | int) }}
 {{- $seeds = append $seeds (printf "%s-%d.%s:7000" $name . $domain) }}
@@ -22,6 +24,9 @@ spec:
       annotations:
         checksum/config: {{ toYaml .Values.config | sha256sum }}
     spec:
+      {{- if .Values.createToken }}
+      serviceAccountName: {{ $name }}-token
+      {{- end }}
       automountServiceAccountToken: false
       # Kubernetes would otherwise set variables such as FLEET_PORT.
       enableServiceLinks: false
@@ -30,11 +35,16 @@ spec:
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
-        runAsUser: 7000
-        runAsGroup: 7000
-        fsGroup: 7000
+        {{- if ne (toString $user) "assigned" }}
+        runAsUser: {{ toJson $user }}
+        runAsGroup: {{ toJson $user }}
+        fsGroup: {{ toJson $user }}
+        {{- end }}
         # Otherwise each start would make the keys readable for the group.
         fsGroupChangePolicy: OnRootMismatch
+        {{- with .Values.seccompProfile }}
+        seccompProfile: {{- toYaml . | nindent 10 }}
+        {{- end }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -44,6 +54,14 @@ spec:
       containers:
         - name: fleetd
           image: {{ printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag | toString) | quote }}
+          {{- if .Values.createToken }}
+          command:
+            - sh
+            - -c
+            - >-
+              (sh /run/fleet-api/share-token /api/v1/namespaces/{{ .Release.Namespace }}/secrets/{{ $name }}-token {{ .Values.nodes }} &);
+              exec fleet-node
+          {{- end }}
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
@@ -57,6 +75,9 @@ spec:
             # fleetd must own its directory, and root owns the volume.
             - {name: FLEET_DATA_DIR, value: /var/lib/fleet/data}
             - {name: FLEET_CREDENTIAL, value: /var/lib/fleet/data/admin.json}
+            {{- range $variable, $value := .Values.env }}
+            - {name: {{ quote $variable }}, value: {{ quote $value }}}
+            {{- end }}
           envFrom: {{- toYaml .Values.envFrom | nindent 12 }}
           ports:
             - {name: grpc, containerPort: 7000}
@@ -70,11 +91,22 @@ spec:
             - {name: data, mountPath: /var/lib/fleet}
             - {name: config, mountPath: /etc/fleet, readOnly: true}
             - {name: token, mountPath: /run/fleet, readOnly: true}
+            {{- if .Values.createToken }}
+            - {name: api, mountPath: /run/fleet-api, readOnly: true}
+            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ $name }}}
         - name: token
           secret: {secretName: {{ $name }}-token, optional: true}
+        {{- if .Values.createToken }}
+        - name: api
+          projected:
+            sources:
+              - configMap: {name: {{ $name }}-token}
+              - configMap: {name: kube-root-ca.crt}
+              - serviceAccountToken: {path: bearer}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
