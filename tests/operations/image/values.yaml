@@ -1,0 +1,6 @@
+createToken: true
+# The image must also work with another user than its own.
+user: 1000680000
+config:
+  robot:
+    allow: {tools: [browser]}
