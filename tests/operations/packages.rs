@@ -144,4 +144,8 @@ fn chart_is_valid_and_names_this_version() {
     for expected in [&format!("image: \"fleet:{VERSION}\""), seeds, "value: \"robots-0\"", r#""robot:\n  slots: 3""#] {
         assert!(objects.contains(expected), "{expected} in {objects}");
     }
+    for expected in ["runAsUser: 7000", "type: RuntimeDefault"] {
+        assert!(objects.contains(expected), "{expected} in {objects}");
+    }
+    assert!(!objects.contains("serviceAccount"), "the pods can use the API of Kubernetes: {objects}");
 }
