@@ -2,26 +2,33 @@
 //!
 //! Invariant: no error contains the address of a request, because it has the signature.
 
+mod request;
+mod response;
+
 use std::io;
 use std::path::Path;
 use std::time::Duration;
 
 use fleet_core::{Error, ErrorKind};
-use reqwest::{Client, Method, Response, StatusCode, Url};
-use rusty_s3::actions::{CreateMultipartUpload, ListObjectsV2};
-use rusty_s3::{Bucket, Credentials, S3Action, UrlStyle};
+use reqwest::{Client, Method, Url};
+use rusty_s3::{Bucket, Credentials, UrlStyle};
 use tokio::fs::File;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
+
+use self::request::{Request, patiently, unresponsive};
+use crate::storage::Variables;
 
 /// The smallest part that S3 accepts. Larger files are uploaded in parts.
 const PART_BYTES_MIN: u64 = 5 * 1024 * 1024;
 /// Most parts that S3 accepts.
 const PARTS_MAX: u64 = 10_000;
-/// Validity of a signature.
-const SIGNED_FOR: Duration = Duration::from_secs(3_600);
-/// Time limit for a request, and for the next bytes of a download.
-const PATIENCE: Duration = Duration::from_secs(300);
+/// Time between two checks whether the server still responds, while a request is open.
+const PROBE_EVERY: Duration = Duration::from_secs(10);
+/// Time limit for such a check.
+const PROBE_TIME: Duration = Duration::from_secs(30);
+/// Time limit for discarding the parts of a failed upload.
+const ABORT_TIME: Duration = Duration::from_secs(10);
 /// The delays before a request is repeated.
 const RETRY_DELAYS: [Duration; 3] = [Duration::from_millis(200), Duration::from_secs(1), Duration::from_secs(4)];
 
@@ -35,9 +42,9 @@ pub(crate) struct Folder {
 }
 
 impl Folder {
-    pub(crate) fn new(bucket: &str, path: &[String], client: Client) -> Result<Self, Error> {
+    pub(crate) fn new(bucket: &str, path: &[String], client: Client, variables: Variables<'_>) -> Result<Self, Error> {
         let variable = |names: &[&str]| {
-            let value = |name: &&str| Some(std::env::var(name).ok()?.trim().to_owned());
+            let value = |name: &&str| Some(variables(name)?.trim().to_owned());
             names.iter().filter_map(value).find(|value| !value.is_empty())
         };
         let wrong = |problem: &str| {
@@ -67,16 +74,15 @@ impl Folder {
             let mut action = self.bucket.list_objects_v2(Some(&self.credentials));
             action.with_prefix(self.prefix.as_str());
             action.with_delimiter("/");
-            if let Some(token) = next {
+            if let Some(token) = next.clone() {
                 action.with_continuation_token(token);
             }
-            let text = text(self.send(Method::GET, action.sign(SIGNED_FOR), &[]).await?).await?;
-            let page = ListObjectsV2::parse_response(&text).map_err(|_| not_s3())?;
-            let name = |key: &str| key.rsplit('/').next().unwrap_or_default().to_owned();
-            objects.extend(page.contents.iter().map(|object| (name(&object.key), object.size.unwrap_or_default())));
-            next = page.next_continuation_token;
-            if next.is_none() {
-                return Ok(objects);
+            let page = self.exchange(&Request::new(Method::GET, action), response::page).await?;
+            objects.extend(page.objects);
+            match page.next {
+                None => return Ok(objects),
+                token if token == next => return Err(response::endless_listing()),
+                token => next = token,
             }
         }
     }
@@ -86,17 +92,17 @@ impl Folder {
         let mut file = File::open(file).await.map_err(local)?;
         let bytes = file.metadata().await.map_err(local)?.len();
         if bytes <= PART_BYTES_MIN {
-            let url = self.bucket.put_object(credentials, &key).sign(SIGNED_FOR);
-            return self.send(Method::PUT, url, &read(&mut file, bytes).await?).await.map(drop);
+            let content = read(&mut file, bytes).await?;
+            let request = Request::put(self.bucket.put_object(credentials, &key), content);
+            return self.persistently(|| request.send(&self.client)).await.map(drop);
         }
-        let url = self.bucket.create_multipart_upload(credentials, &key).sign(SIGNED_FOR);
-        let text = text(self.send(Method::POST, url, &[]).await?).await?;
-        let upload = CreateMultipartUpload::parse_response(&text).map_err(|_| not_s3())?;
-        let uploaded = self.upload_parts(&key, upload.upload_id(), &mut file, bytes).await;
+        let request = Request::new(Method::POST, self.bucket.create_multipart_upload(credentials, &key));
+        let upload = self.exchange(&request, response::upload_id).await?;
+        let uploaded = self.upload_parts(&key, &upload, &mut file, bytes).await;
         if uploaded.is_err() {
-            let url = self.bucket.abort_multipart_upload(credentials, &key, upload.upload_id()).sign(SIGNED_FOR);
+            let request = Request::new(Method::DELETE, self.bucket.abort_multipart_upload(credentials, &key, &upload));
             // The first error names the cause.
-            let _aborted = self.send(Method::DELETE, url, &[]).await;
+            let _aborted = timeout(ABORT_TIME, self.persistently(|| request.send(&self.client))).await;
         }
         uploaded
     }
@@ -108,66 +114,83 @@ impl Folder {
             if part.is_empty() {
                 break;
             }
-            let url = self.bucket.upload_part(credentials, key, number, upload).sign(SIGNED_FOR);
-            let response = self.send(Method::PUT, url, &part).await?;
-            let tag = response.headers().get("etag").and_then(|tag| tag.to_str().ok());
-            tags.push(tag.ok_or_else(not_s3)?.to_owned());
+            let request = Request::put(self.bucket.upload_part(credentials, key, number, upload), part);
+            let stored = self.persistently(|| request.send(&self.client)).await?;
+            let tag = stored.headers().get("etag").and_then(|tag| tag.to_str().ok());
+            tags.push(tag.ok_or_else(response::not_s3)?.to_owned());
         }
-        let (url, body) = {
+        let request = {
             let action =
                 self.bucket.complete_multipart_upload(credentials, key, upload, tags.iter().map(String::as_str));
-            (action.sign(SIGNED_FOR), action.body())
+            Request::new(Method::POST, action.clone()).with_body(action.body().into_bytes())
         };
-        // This request can fail with the status 200.
-        let text = text(self.send(Method::POST, url, body.as_bytes()).await?).await?;
-        if text.contains("<CompleteMultipartUploadResult") { Ok(()) } else { Err(refusal(StatusCode::OK, &text)) }
+        self.exchange(&request, response::completion).await
     }
 
     pub(crate) async fn download(&self, name: &str, file: &Path) -> Result<(), Error> {
-        let url = self.bucket.get_object(Some(&self.credentials), &self.key(name)).sign(SIGNED_FOR);
-        let mut response = self.send(Method::GET, url, &[]).await?;
-        let mut file = File::create(file).await.map_err(local)?;
-        while let Some(bytes) = patiently(response.chunk()).await? {
-            file.write_all(&bytes).await.map_err(local)?;
-        }
-        file.flush().await.map_err(local)
+        let key = self.key(name);
+        let request = Request::new(Method::GET, self.bucket.get_object(Some(&self.credentials), &key));
+        self.persistently(|| async {
+            let mut response = request.send(&self.client).await?;
+            let mut file = File::create(file).await.map_err(local)?;
+            while let Some(bytes) = patiently(response.chunk()).await? {
+                file.write_all(&bytes).await.map_err(local)?;
+            }
+            file.flush().await.map_err(local)
+        })
+        .await
     }
 
     pub(crate) async fn delete(&self, name: &str) -> Result<(), Error> {
-        let url = self.bucket.delete_object(Some(&self.credentials), &self.key(name)).sign(SIGNED_FOR);
-        self.send(Method::DELETE, url, &[]).await.map(drop)
+        let key = self.key(name);
+        let request = Request::new(Method::DELETE, self.bucket.delete_object(Some(&self.credentials), &key));
+        match self.persistently(|| request.send(&self.client)).await {
+            // Unlike AWS, Google reports a missing object. An attempt whose response was lost may have deleted it.
+            Err(error) if error.kind == ErrorKind::NotFound => Ok(()),
+            result => result.map(drop),
+        }
     }
 
     fn key(&self, name: &str) -> String {
         format!("{}{name}", self.prefix)
     }
 
-    /// Sends a request, and repeats it while the server is unavailable.
-    async fn send(&self, method: Method, url: Url, body: &[u8]) -> Result<Response, Error> {
-        let mut delays = RETRY_DELAYS.into_iter();
+    /// Sends a request whose response is a document.
+    async fn exchange<T>(&self, request: &Request, parse: fn(&str) -> Result<T, Error>) -> Result<T, Error> {
+        self.persistently(|| async { parse(&patiently(request.send(&self.client).await?.text()).await?) }).await
+    }
+
+    /// Repeats `attempt` after failures that may pass, unless the server is silent.
+    async fn persistently<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let attempts = async {
+            for delay in RETRY_DELAYS {
+                match attempt().await {
+                    Err(error) if error.kind == ErrorKind::Unavailable => sleep(delay).await,
+                    result => return result,
+                }
+            }
+            attempt().await
+        };
+        tokio::select! {
+            result = Box::pin(attempts) => result,
+            error = Box::pin(self.silence()) => Err(error),
+        }
+    }
+
+    /// Ends when the server is silent. A slow transfer may take minutes, so only a second request can tell it from an outage.
+    async fn silence(&self) -> Error {
         loop {
-            let request = self.client.request(method.clone(), url.clone());
-            let request = request.header("content-length", body.len()).body(body.to_vec());
-            let error = match patiently(request.send()).await {
-                Ok(response) if response.status().is_success() => return Ok(response),
-                Ok(response) => refusal(response.status(), &text(response).await.unwrap_or_default()),
-                Err(error) => error,
-            };
-            match delays.next() {
-                Some(delay) if error.kind == ErrorKind::Unavailable => tokio::time::sleep(delay).await,
-                _ => return Err(error),
+            sleep(PROBE_EVERY).await;
+            let probe = Request::new(Method::HEAD, self.bucket.head_bucket(Some(&self.credentials)));
+            // A refusal is a response too.
+            if timeout(PROBE_TIME, probe.send(&self.client)).await.is_err() {
+                return unresponsive();
             }
         }
     }
-}
-
-async fn patiently<T>(request: impl Future<Output = reqwest::Result<T>>) -> Result<T, Error> {
-    let failed = || Error::new(ErrorKind::Unavailable, "the server does not respond");
-    timeout(PATIENCE, request).await.map_err(|_| failed())?.map_err(|source| failed().with_source(source.without_url()))
-}
-
-async fn text(response: Response) -> Result<String, Error> {
-    patiently(response.text()).await
 }
 
 /// The next `bytes` of `file`, or the rest.
@@ -175,22 +198,6 @@ async fn read(file: &mut File, bytes: u64) -> Result<Vec<u8>, Error> {
     let mut content = Vec::new();
     file.take(bytes).read_to_end(&mut content).await.map_err(local)?;
     Ok(content)
-}
-
-/// The error of a response. Its other elements may repeat the request, so only the code is used.
-fn refusal(status: StatusCode, body: &str) -> Error {
-    let code = body.split_once("<Code>").map(|(_, rest)| rest).unwrap_or_default();
-    let code: String = code.chars().take_while(char::is_ascii_alphanumeric).take(64).collect();
-    let kind = match status.as_u16() {
-        404 => ErrorKind::NotFound,
-        200 | 408 | 429 | 500.. => ErrorKind::Unavailable,
-        _ => ErrorKind::FailedPrecondition,
-    };
-    Error::new(kind, format!("the server responded with {} {code}", status.as_u16()).trim_end())
-}
-
-fn not_s3() -> Error {
-    Error::new(ErrorKind::FailedPrecondition, "the server's response is not that of S3")
 }
 
 fn local(source: io::Error) -> Error {

@@ -15,6 +15,9 @@ use crate::{ArchiveName, Place};
 /// Creates the HTTP client. It is called only for S3.
 type NewClient<'a> = &'a (dyn Fn() -> Result<Client, Error> + Send + Sync);
 
+/// The value of an environment variable.
+pub(crate) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
+
 /// An open folder.
 pub struct Storage {
     place: Place,
@@ -32,13 +35,22 @@ impl Storage {
     /// # Errors
     /// `FailedPrecondition` if these variables are missing or wrong.
     pub fn open(place: &Place, client: NewClient<'_>) -> Result<Self, Error> {
+        Self::open_with(place, client, &|name| std::env::var(name).ok())
+    }
+
+    /// Like [`Self::open`], with these `variables` in place of those of the process.
+    ///
+    /// # Errors
+    /// `FailedPrecondition` if they are missing or wrong.
+    pub fn open_with(place: &Place, client: NewClient<'_>, variables: Variables<'_>) -> Result<Self, Error> {
         Ok(match place {
             Place::Local(path) => {
                 let path = std::path::absolute(Path::new(".").join(path)).map_err(failed("find", place))?;
                 Self { place: Place::Local(path.clone()), backend: Backend::Directory(path) }
             }
             Place::S3 { bucket, path } => {
-                Self { place: place.clone(), backend: Backend::S3(Box::new(Folder::new(bucket, path, client()?)?)) }
+                let folder = Folder::new(bucket, path, client()?, variables)?;
+                Self { place: place.clone(), backend: Backend::S3(Box::new(folder)) }
             }
         })
     }
@@ -153,9 +165,11 @@ fn failed(verb: &'static str, place: &Place) -> impl FnOnce(io::Error) -> Error 
 
 fn refused(verb: &'static str, place: &Place) -> impl FnOnce(Error) -> Error {
     move |source| {
-        Error::new(source.kind, format!("{verb} {place}"))
-            .with_next_step("Check the bucket, AWS_ENDPOINT_URL, AWS_REGION and the access key.")
-            .with_source(source)
+        let next_step = match source.kind {
+            ErrorKind::Unavailable => "Check AWS_ENDPOINT_URL, the network and the server, and try again.",
+            _ => "Check the bucket, AWS_ENDPOINT_URL, AWS_REGION and the access key.",
+        };
+        Error::new(source.kind, format!("{verb} {place}")).with_next_step(next_step).with_source(source)
     }
 }
 
