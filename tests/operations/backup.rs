@@ -2,6 +2,7 @@
 
 mod interrupted;
 mod lost;
+mod retention;
 mod s3;
 
 use std::fs;

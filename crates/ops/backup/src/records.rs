@@ -35,6 +35,8 @@ pub(crate) struct Record {
     pub(crate) error: Option<String>,
     /// What the archive lacks, and why older archives were not deleted.
     pub(crate) warnings: Vec<String>,
+    /// Whether older archives were not deleted. That is no `error`, because this archive is good and counts for `keep`.
+    pub(crate) has_retention_failed: bool,
 }
 
 impl Document for Record {

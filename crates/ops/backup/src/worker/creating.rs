@@ -7,7 +7,7 @@ use std::sync::{Arc, PoisonError};
 
 use fleet_archives::{ArchiveName, Passphrase, Place, Storage};
 use fleet_core::error::chain;
-use fleet_core::{Clock, Error, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use uuid::Uuid;
 
 use super::{Location, Source, Worker};
@@ -38,27 +38,34 @@ impl Worker {
 
     /// Creates a backup at `place`, and records the result.
     pub(super) async fn store(&self, id: Uuid, record: &mut Record, place: &Place) -> Result<(), Error> {
-        let result = Box::pin(self.store_verified(id, record, place)).await;
+        let stored = Box::pin(self.store_verified(id, record, place)).await;
         record.ended_at = Some(SystemClock.now());
         let mut deleted = Vec::new();
-        match &result {
-            Err(error) => record.fail(&chain(error)),
-            Ok(storage) => {
-                tracing::info!(archive = record.place, bytes = record.bytes, "the backup is stored and verified");
-                if let Err(error) = self.delete_expired(storage, record, &mut deleted).await {
-                    tracing::warn!(error = chain(&error), "old backups were not deleted");
-                    record.warn(&format!("old backups were not deleted: {}", chain(&error)));
-                }
+        let result = match stored {
+            Err(error) => {
+                record.fail(&chain(&error));
+                Err(error)
             }
-        }
+            Ok((storage, cleanup)) => {
+                tracing::info!(archive = record.place, bytes = record.bytes, "the backup is stored and verified");
+                let retention = self.delete_expired(&storage, record, &mut deleted).await;
+                retention.and(cleanup).map_err(|error| fail_retention(record, error))
+            }
+        };
         if let Some(attempt) = record.attempt() {
             *self.last_attempt.lock().unwrap_or_else(PoisonError::into_inner) = Some(attempt);
         }
         records::save(&self.context.site, record, &deleted).await;
-        result.map(drop)
+        result
     }
 
-    async fn store_verified(&self, id: Uuid, record: &mut Record, place: &Place) -> Result<Storage, Error> {
+    /// Also returns the result of deleting failed archives, which must not keep a new one from becoming good.
+    async fn store_verified(
+        &self,
+        id: Uuid,
+        record: &mut Record,
+        place: &Place,
+    ) -> Result<(Storage, Result<(), Error>), Error> {
         let settings = (self.context.settings)();
         let passphrase = record.is_encrypted.then(|| settings.passphrase_to_encrypt(None)).transpose()?;
         let storage = Storage::open(place, &*self.context.http_client)?;
@@ -69,13 +76,13 @@ impl Worker {
         storage.store(&record.name, &self.tasks.archive(id)).await?;
         self.tasks.clean(id).await;
         record.place = stored.to_string();
-        self.delete_failed(&storage, record).await?;
+        let cleanup = self.delete_failed(&storage, record).await;
         let source = Source { location: Location::Stored(stored), passphrase, wants_encrypted: false };
         if self.try_out(id, source, &mut String::new()).await?.backup != record.id {
             return Err(damaged("the place returned another archive"));
         }
         record.verified_at = Some(SystemClock.now());
-        Ok(storage)
+        Ok((storage, cleanup))
     }
 
     /// Deletes all but the newest archives that failed their trial. Otherwise each further attempt would leave one.
@@ -99,17 +106,30 @@ impl Worker {
         Ok(())
     }
 
-    /// Adds the places of deleted archives to `deleted`.
+    /// Adds the places of deleted archives to `deleted`. A locked archive does not keep the older ones.
     async fn delete_expired(&self, storage: &Storage, newest: &Record, deleted: &mut Vec<String>) -> Result<(), Error> {
         let Some(verified) = ArchiveName::parse(&newest.name) else { return Ok(()) };
         let known = records::all(&self.context.site)?;
         let is_bad =
             |name: &ArchiveName| known.iter().any(|record| !record.is_good() && record.name == name.to_string());
         let (archives, _): (Vec<ArchiveName>, Vec<u64>) = storage.list().await?.into_iter().unzip();
+        let mut result = Ok(());
         for name in plan::expired(archives, &verified, is_bad, (self.context.settings)().keep) {
-            storage.delete(&name).await?;
-            deleted.push(storage.place_of(&name.to_string()).to_string());
+            match storage.delete(&name).await {
+                Ok(()) => deleted.push(storage.place_of(&name.to_string()).to_string()),
+                Err(error) if error.kind == ErrorKind::Unavailable => return Err(error),
+                Err(error) => result = result.and(Err(error)),
+            }
         }
-        Ok(())
+        result
     }
+}
+
+/// Notes in the `record` of a good backup that older ones were not deleted. Returns the error of its task.
+fn fail_retention(record: &mut Record, cause: Error) -> Error {
+    record.has_retention_failed = true;
+    record.warn(&format!("old backups were not deleted: {}", chain(&cause)));
+    Error::new(cause.kind, format!("delete old backups after storing and verifying {}", record.place))
+        .with_next_step("The new backup is good. Allow the node to delete old archives, or raise `backup.keep`.")
+        .with_source(cause)
 }

@@ -42,8 +42,8 @@ impl Worker {
         }
     }
 
-    /// Starts a backup if one is due. Returns the age of the newest good backup and whether the last one failed, if this node
-    /// leads a site with backups.
+    /// Starts a backup if one is due. Returns the age of the newest good backup and whether the last one or its retention
+    /// failed, if this node leads a site with backups.
     fn look(&self, known: &mut Remembered<Vec<Stored<Record>>>) -> Result<Option<(Duration, bool)>, Error> {
         if self.context.site.group().serving_term().is_none() {
             return Ok(None);
@@ -62,7 +62,10 @@ impl Worker {
         let newest = records.iter().find(|record| record.is_good()).map_or(self.started_at, |record| record.started_at);
         // The caller of an export has seen its failure.
         let last = records.iter().find(|record| record.ended_at.is_some() && record.origin() != Some(Origin::Exported));
-        Ok(Some((now.saturating_since(newest), last.is_some_and(|record| !record.is_good()))))
+        Ok(Some((
+            now.saturating_since(newest),
+            last.is_some_and(|record| !record.is_good() || record.has_retention_failed),
+        )))
     }
 
     /// Ends the recorded backups that are not running on this node, if it leads. Their own node cannot record a result.

@@ -1,0 +1,43 @@
+//! Old archives that cannot be deleted.
+
+use std::fs;
+
+use serde_json::json;
+
+use super::archives;
+use crate::harness::cluster::Cluster;
+use crate::harness::jobs::JOB_BOUND;
+use crate::harness::raw::metric;
+use crate::harness::tool::Operator;
+use crate::harness::wait::until;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn failed_retention_is_a_failure_with_a_good_archive() {
+    let mut cluster = Cluster::new("backup-retention", 4);
+    let folder = cluster.root().join("backups");
+    let config = cluster.write_config(&json!({ "backup": { "to": folder, "keep": 1, "encrypt": false } }).to_string());
+    cluster.add_node(&["--config", &config]).await;
+    let (operator, port) = (Operator::at(cluster.nodes[0].endpoint()), cluster.nodes[0].http_port);
+    let until_failed = async |expected: f64| {
+        until("the gauge", JOB_BOUND, || async {
+            let value = metric(port, "fleet_backup_failed").await?;
+            if value == expected { Ok(()) } else { Err(value.to_string()) }
+        })
+        .await;
+    };
+    operator.must(&["backup", "create"]).await;
+    // Not even root can delete a directory as a file.
+    let locked = archives(&folder).remove(0);
+    fs::remove_file(&locked).and_then(|()| fs::create_dir(&locked)).expect("the directory is writable");
+
+    let created = operator.run(&["backup", "create"]).await;
+    assert!(created.code == Some(1) && created.stderr.contains("delete old backups"), "{created:?}");
+    until_failed(1.0).await;
+    let newest = operator.json(&["backup", "list"]).await["backups"][0].take();
+    assert!(newest["state"] == "completed" && newest["verifiedAt"].is_string(), "{newest}");
+
+    fs::remove_dir(&locked).expect("it is empty");
+    operator.must(&["backup", "create"]).await;
+    until_failed(0.0).await;
+    assert_eq!(archives(&folder).len(), 1);
+}
