@@ -95,7 +95,7 @@ vault:
   # A token (VAULT_TOKEN), or a file with it that is read for each request. The node does not renew it.
   token: null
   token-file: null
-  # Instead of a token, an AppRole (VAULT_ROLE_ID, VAULT_SECRET_ID). The node logs in again when its token has expired.
+  # Instead of a token, an AppRole (VAULT_ROLE_ID, VAULT_SECRET_ID). The node renews its token, and logs in again if it expires.
   role-id: null
   role-id-file: null
   secret-id: null

@@ -1,6 +1,9 @@
 //! Reads secrets from the KV engines of HashiCorp Vault, versions 1 and 2. Each robot asks Vault itself, for each effect.
 
+mod api;
+mod approle;
 mod client;
+mod pace;
 mod reference;
 mod settings;
 
@@ -14,6 +17,7 @@ use fleet_effects::SecretService;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
+use self::api::Api;
 use self::client::Client;
 use crate::count_read;
 
@@ -28,7 +32,7 @@ impl Vault {
     /// The Vault in `settings`. `http` must follow no redirects. Nothing is sent before the first read.
     pub fn new(settings: VaultSettings, http: reqwest::Client) -> Self {
         let VaultSettings { address, namespace, login, secrets, .. } = settings;
-        Self { client: Client::new(http, &address, namespace, login), secrets }
+        Self { client: Client::new(Api { http, address, namespace }, login), secrets }
     }
 
     async fn value(&self, reference: &Reference) -> Result<String, Error> {

@@ -1,4 +1,5 @@
-//! Tests of the pure parts.
+//! Tests of the pure parts, and of the client for Vault.
+#![cfg(test)]
 
 #[path = "suite/cipher.rs"]
 mod cipher;
@@ -6,3 +7,7 @@ mod cipher;
 mod rules;
 #[path = "suite/vault.rs"]
 mod vault;
+#[path = "suite/vault_login.rs"]
+mod vault_login;
+#[path = "suite/vault_server.rs"]
+mod vault_server;

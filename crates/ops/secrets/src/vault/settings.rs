@@ -28,7 +28,7 @@ pub struct VaultSettings {
 pub enum Login {
     /// With a token, which it does not renew.
     Token(Credential),
-    /// With an AppRole, again whenever its token has expired.
+    /// With an AppRole. The node renews its token, and logs in again only after the token has expired.
     AppRole {
         /// Path of the method below `auth/`.
         mount: String,
