@@ -1,8 +1,10 @@
 //! The address, credentials and encryption of a mail or database server.
 //!
-//! A connection uses TLS with a verified certificate unless the host is loopback or the workflow turns TLS off. There is no
-//! fallback to an unencrypted connection.
+//! A connection uses TLS unless the host is loopback or the workflow turns TLS off. There is no fallback
+//! to an unencrypted connection.
 
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -19,6 +21,10 @@ use url::Url;
 
 /// The advice for a server without TLS.
 pub(crate) const NO_TLS: &str = "the server does not offer TLS; set `tls: false` to connect without encryption";
+/// How rustls reports a refused certificate. The libraries wrap its errors in different ways, some only as text.
+pub(crate) const BAD_CERTIFICATE: &str = "invalid peer certificate";
+/// The option that every URL may have.
+pub(crate) const SSL_MODE: &str = "sslmode";
 
 const CA_FILE_BYTES_MAX: usize = 4 << 20;
 const TIMEOUT_SECONDS_DEFAULT: f64 = 60.0;
@@ -36,7 +42,8 @@ pub(crate) struct Endpoint {
     pub(crate) password: Option<String>,
     pub(crate) uses_tls: bool,
     /// The content of `caFile`.
-    authorities: Vec<CertificateDer<'static>>,
+    pub(crate) ca_file: Vec<CertificateDer<'static>>,
+    options: BTreeMap<String, String>,
 }
 
 /// The arguments of a tool that determine an [`Endpoint`].
@@ -55,6 +62,11 @@ pub(crate) struct Executor(Option<Runtime>);
 impl Endpoint {
     /// `schemes` are the accepted schemes with their default ports. Errors do not quote the URL: it may hold a password.
     pub(crate) fn new(login: Login<'_>, schemes: &[(&str, u16)]) -> Result<Self, Failure> {
+        Self::with_options(login, schemes, &[])
+    }
+
+    /// Like [`Self::new`], for a URL that may have these `further` options.
+    pub(crate) fn with_options(login: Login<'_>, schemes: &[(&str, u16)], further: &[&str]) -> Result<Self, Failure> {
         let wrong = || {
             let forms: Vec<_> = schemes.iter().map(|(scheme, _)| format!("{scheme}://HOST:PORT")).collect();
             let forms = forms.join(" or ");
@@ -66,6 +78,8 @@ impl Endpoint {
         let is_loopback = host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback());
         let decode = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
         let given = |argument: Option<&str>| argument.filter(|text| !text.is_empty()).map(str::to_owned);
+        let options = read_options(&url, further)?;
+        let tls = login.tls.or_else(|| tls_of_mode(options.get(SSL_MODE)?));
         Ok(Self {
             scheme: url.scheme().to_owned(),
             host: host.to_owned(),
@@ -73,30 +87,41 @@ impl Endpoint {
             path: decode(url.path().trim_start_matches('/')),
             user: given(login.user).or_else(|| given(Some(&decode(url.username())))),
             password: given(login.password).or_else(|| url.password().map(decode)),
-            uses_tls: login.tls.or(tls_of_query(&url)?).unwrap_or(!is_loopback || login.ca_file.is_some()),
-            authorities: login.ca_file.map(read_authorities).transpose()?.unwrap_or_default(),
+            uses_tls: tls.unwrap_or(!is_loopback || login.ca_file.is_some()),
+            ca_file: login.ca_file.map(read_authorities).transpose()?.unwrap_or_default(),
+            options,
         })
+    }
+
+    /// The value of an option of the URL, in lower case.
+    pub(crate) fn option(&self, name: &str) -> Option<&str> {
+        self.options.get(name).map(String::as_str)
     }
 
     /// The certificates of `caFile`, or else those of the system. If it has none, the libraries' built-in ones apply.
     pub(crate) fn authorities(&self) -> Vec<CertificateDer<'static>> {
-        if !self.authorities.is_empty() {
-            return self.authorities.clone();
+        if !self.ca_file.is_empty() {
+            return self.ca_file.clone();
         }
         let mut system = rustls_native_certs::load_native_certs().certs;
         system.retain(|certificate| RootCertStore::empty().add(certificate.clone()).is_ok());
         system
     }
 
-    pub(crate) fn tls_config(&self) -> Result<ClientConfig, Failure> {
+    /// [`Self::authorities`], or else the built-in ones.
+    pub(crate) fn roots(&self) -> RootCertStore {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(self.authorities());
         if roots.is_empty() {
             roots.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
         }
+        roots
+    }
+
+    pub(crate) fn tls_config(&self) -> Result<ClientConfig, Failure> {
         let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
         let builder = builder.with_safe_default_protocol_versions().map_err(|error| self.broken(&error))?;
-        Ok(builder.with_root_certificates(roots).with_no_client_auth())
+        Ok(builder.with_root_certificates(self.roots()).with_no_client_auth())
     }
 
     /// The action in messages about this server.
@@ -112,14 +137,8 @@ impl Endpoint {
 
     /// The failure for an error of the connection.
     pub(crate) fn broken(&self, error: &dyn std::error::Error) -> Failure {
-        let mut reason = error.to_string();
-        for cause in std::iter::successors(error.source(), |error| error.source()).map(ToString::to_string) {
-            if !reason.contains(&cause) {
-                reason = format!("{reason}: {cause}");
-            }
-        }
-        // The libraries wrap the errors of rustls in different ways, some only as text.
-        if reason.contains("invalid peer certificate") {
+        let reason = describe(error);
+        if reason.contains(BAD_CERTIFICATE) {
             self.failure(FailureKind::Denied, &format!("{reason}; check the host name, or set `caFile`"))
         } else {
             self.failure(FailureKind::Unreachable, &reason)
@@ -156,14 +175,40 @@ pub(crate) fn time_limit(seconds: Option<f64>) -> Result<Duration, Failure> {
     }
 }
 
-/// The URLs that database providers hand out often end with `?sslmode=require`.
-fn tls_of_query(url: &Url) -> Result<Option<bool>, Failure> {
-    url.query_pairs().try_fold(None, |_, (key, value)| match (key.as_ref(), value.to_lowercase().as_str()) {
-        ("sslmode" | "ssl-mode", "disable" | "disabled") => Ok(Some(false)),
-        ("sslmode" | "ssl-mode", "allow" | "prefer" | "preferred") => Ok(None),
-        ("sslmode" | "ssl-mode", _) => Ok(Some(true)),
-        _ => Err(Failure::invalid("the only supported option in the URL is `sslmode`; remove the others")),
-    })
+/// The text of `error` with its causes.
+pub(crate) fn describe(error: &dyn std::error::Error) -> String {
+    let mut reason = error.to_string();
+    for cause in std::iter::successors(error.source(), |error| error.source()).map(ToString::to_string) {
+        if !reason.contains(&cause) {
+            reason = format!("{reason}: {cause}");
+        }
+    }
+    reason
+}
+
+/// The options of `url`, with values in lower case. The URLs that database providers hand out often end with `?sslmode=require`.
+fn read_options(url: &Url, further: &[&str]) -> Result<BTreeMap<String, String>, Failure> {
+    let known = [&[SSL_MODE], further].concat();
+    let option = |(key, value): (Cow<'_, str>, Cow<'_, str>)| {
+        let key = if key == "ssl-mode" { SSL_MODE } else { key.as_ref() };
+        if !known.contains(&key) {
+            return Err(Failure::invalid(format!(
+                "remove the options in the URL other than `{}`",
+                known.join("` and `")
+            )));
+        }
+        Ok((key.to_owned(), value.to_lowercase()))
+    };
+    url.query_pairs().map(option).collect()
+}
+
+/// Whether an `sslmode` turns TLS on or off.
+fn tls_of_mode(mode: &str) -> Option<bool> {
+    match mode {
+        "disable" | "disabled" => Some(false),
+        "allow" | "prefer" | "preferred" => None,
+        _ => Some(true),
+    }
 }
 
 fn read_authorities(path: &Path) -> Result<Vec<CertificateDer<'static>>, Failure> {

@@ -3,8 +3,10 @@
 mod driver;
 mod mysql;
 mod postgres;
+mod postgres_tls;
 mod postgres_value;
 mod rows;
+mod server;
 mod session;
 mod sqlite;
 mod target;
@@ -18,9 +20,10 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::deadline::Deadline;
-use crate::endpoint::Login;
+use crate::endpoint;
 use driver::Statement;
 use rows::Rows;
+use server::Login;
 use session::Session;
 
 /// Declares the arguments of a tool with those of its connection. `deny_unknown_fields` rules out `serde(flatten)`.
@@ -40,6 +43,8 @@ macro_rules! arguments {
             tls: Option<bool>,
             /// A PEM file with the authorities to trust. Default: those of the system.
             ca_file: Option<PathBuf>,
+            /// Whether to check the server's certificate. With false, anybody on the way can pose as the server. Default: true.
+            verify: Option<bool>,
             /// The time limit. Default: 60.
             timeout_seconds: Option<f64>,
         }
@@ -47,7 +52,8 @@ macro_rules! arguments {
         impl $name {
             fn login(&self) -> Login<'_> {
                 let (user, password, ca_file) = (self.user.as_deref(), self.password.as_deref(), self.ca_file.as_deref());
-                Login { url: &self.url, user, password, tls: self.tls, ca_file }
+                let endpoint = endpoint::Login { url: &self.url, user, password, tls: self.tls, ca_file };
+                Login { endpoint, verify: self.verify }
             }
         }
     };

@@ -7,6 +7,7 @@ mod pdf;
 mod sheet;
 mod sheet_read;
 mod sql;
+mod sql_tls;
 mod workbook_append;
 mod workbook_cells;
 mod workbook_judges;

@@ -8,41 +8,64 @@ use serde_json::Value;
 
 use super::driver::{CLEANUP_TIME, Changes, Driver, Statement};
 use super::rows::Rows;
+use super::server::{Check, Server};
 use super::value;
 use crate::deadline::Deadline;
-use crate::endpoint::{Endpoint, Executor, NO_TLS};
+use crate::endpoint::{Executor, NO_TLS, describe};
 
 /// The character set of columns that hold bytes.
 const BINARY: u16 = 63;
+/// The library ignores a wrong name only if the text of the error contains this word, which rustls no longer writes. That text
+/// does quote the expected name.
+const ANY_NAME: &str = "NotValidForName";
 
 struct Mysql {
     connection: Conn,
-    endpoint: Endpoint,
+    server: Server,
+    is_mariadb: bool,
     executor: Executor,
 }
 
-pub(super) fn connect(endpoint: &Endpoint, deadline: Deadline) -> Result<Box<dyn Driver>, Failure> {
+pub(super) fn connect(server: &Server, deadline: Deadline) -> Result<Box<dyn Driver>, Failure> {
     // The library uses the provider of the process. An error means that there already is one.
     drop(rustls::crypto::aws_lc_rs::default_provider().install_default());
-    let tls = endpoint.uses_tls.then(|| {
-        let roots: Vec<_> = endpoint.authorities().iter().map(|certificate| certificate.to_vec().into()).collect();
-        SslOpts::default().with_disable_built_in_roots(!roots.is_empty()).with_root_certs(roots)
+    let executor = Executor::new()?;
+    let opened = executor.run(deadline.remaining(), async {
+        let mut connection = open(server).await?;
+        let version: Option<String> = connection.query_first("SELECT VERSION()").await?;
+        Ok((connection, version.is_some_and(|version| version.contains("MariaDB"))))
     });
+    let opened = opened.ok_or_else(|| deadline.passed(&server.endpoint.action()))?;
+    let (connection, is_mariadb) = opened.map_err(|error| failure(server, &error))?;
+    Ok(Box::new(Mysql { connection, server: server.clone(), is_mariadb, executor }))
+}
+
+async fn open(Server { endpoint, check, .. }: &Server) -> Result<Conn, Error> {
     let options = OptsBuilder::default()
         .ip_or_hostname(endpoint.host.as_str())
         .tcp_port(endpoint.port)
         .user(endpoint.user.as_deref())
         .pass(endpoint.password.as_deref())
         .db_name(Some(endpoint.path.as_str()).filter(|name| !name.is_empty()))
-        .ssl_opts(tls)
         .prefer_socket(false)
         // Like the other databases, an update then counts the rows that already have the new values.
         .client_found_rows(true);
-    let executor = Executor::new()?;
-    let connection = executor.run(deadline.remaining(), Conn::new(options));
-    let connection = connection.ok_or_else(|| deadline.passed(&endpoint.action()))?;
-    let connection = connection.map_err(|error| failure(endpoint, &error))?;
-    Ok(Box::new(Mysql { connection, endpoint: endpoint.clone(), executor }))
+    if !endpoint.uses_tls {
+        return Conn::new(options).await;
+    }
+    let roots: Vec<_> = endpoint.authorities().iter().map(|certificate| certificate.to_vec().into()).collect();
+    let tls = SslOpts::default()
+        .with_disable_built_in_roots(!roots.is_empty())
+        .with_root_certs(roots)
+        .with_danger_skip_domain_validation(*check == Check::Authority)
+        .with_danger_accept_invalid_certs(*check == Check::Nothing);
+    // The real name comes first, because a proxy may choose the server by it.
+    match Conn::new(options.clone().ssl_opts(tls.clone())).await {
+        Err(error) if *check == Check::Authority && describe(&error).contains("not valid for name") => {
+            Conn::new(options.ssl_opts(tls.with_danger_tls_hostname_override(Some(ANY_NAME)))).await
+        }
+        result => result,
+    }
 }
 
 impl Mysql {
@@ -50,17 +73,17 @@ impl Mysql {
     fn until<T>(
         &mut self,
         deadline: Deadline,
-        work: impl AsyncFnOnce(&mut Conn, &Endpoint) -> Result<T, Failure>,
+        work: impl AsyncFnOnce(&mut Conn, &Server) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
         let (id, options): (_, Opts) = (self.connection.id(), self.connection.opts().clone());
-        self.executor.run(deadline.remaining(), work(&mut self.connection, &self.endpoint)).unwrap_or_else(|| {
+        self.executor.run(deadline.remaining(), work(&mut self.connection, &self.server)).unwrap_or_else(|| {
             let kill = async {
                 let mut other = Conn::new(options).await?;
                 other.query_drop(format!("KILL {id}")).await?;
                 other.disconnect().await
             };
             drop(self.executor.run(CLEANUP_TIME, kill));
-            Err(deadline.passed(&self.endpoint.action()))
+            Err(deadline.passed(&self.server.endpoint.action()))
         })
     }
 }
@@ -72,8 +95,9 @@ impl Driver for Mysql {
         mut rows: Option<&mut Rows>,
         deadline: Deadline,
     ) -> Result<Changes, Failure> {
-        self.until(deadline, async |connection, endpoint| {
-            let failed = |error| failure(endpoint, &error);
+        let is_mariadb = self.is_mariadb;
+        self.until(deadline, async |connection, server| {
+            let failed = |error| failure(server, &error);
             let prepared = connection.prep(statement.sql).await.map_err(failed)?;
             statement.require_parameters(prepared.num_params().into())?;
             let mut changes = Changes::default();
@@ -84,7 +108,8 @@ impl Driver for Mysql {
                     rows.set_columns(found.columns_ref().iter().map(Column::name_str));
                     while let Some(row) = found.next().await.map_err(failed)? {
                         rows.push(|index| {
-                            Ok(row.as_ref(index).map(|stored| cell(stored, &row.columns_ref()[index])).into())
+                            let column = &row.columns_ref()[index];
+                            Ok(row.as_ref(index).map(|stored| cell(stored, column, is_mariadb)).into())
                         })?;
                     }
                 }
@@ -97,13 +122,14 @@ impl Driver for Mysql {
     }
 
     fn control(&mut self, sql: &str, deadline: Deadline) -> Result<(), Failure> {
-        self.until(deadline, async |connection, endpoint| {
-            connection.query_drop(sql).await.map_err(|error| failure(endpoint, &error))
+        self.until(deadline, async |connection, server| {
+            connection.query_drop(sql).await.map_err(|error| failure(server, &error))
         })
     }
 }
 
-fn failure(endpoint: &Endpoint, error: &Error) -> Failure {
+fn failure(server: &Server, error: &Error) -> Failure {
+    let endpoint = &server.endpoint;
     match error {
         Error::Server(error) => {
             let kind = match (error.code, error.state.get(..2).unwrap_or_default()) {
@@ -116,7 +142,7 @@ fn failure(endpoint: &Endpoint, error: &Error) -> Failure {
             endpoint.failure(kind, &format!("{} (error {})", error.message, error.code))
         }
         Error::Driver(DriverError::NoClientSslFlagFromServer) => endpoint.failure(FailureKind::Denied, NO_TLS),
-        Error::Io(_) | Error::Driver(DriverError::ConnectionClosed) => endpoint.broken(error),
+        Error::Io(_) | Error::Driver(DriverError::ConnectionClosed) => server.broken(error),
         other => endpoint.failure(FailureKind::Failed, &other.to_string()),
     }
 }
@@ -134,7 +160,7 @@ fn parameter(value: &Value) -> Result<Stored, Failure> {
     })
 }
 
-fn cell(stored: &Stored, column: &Column) -> Value {
+fn cell(stored: &Stored, column: &Column, is_mariadb: bool) -> Value {
     let (kind, is_one_wide) = (column.column_type(), column.column_length() == 1);
     match *stored {
         Stored::NULL => Value::Null,
@@ -156,11 +182,11 @@ fn cell(stored: &Stored, column: &Column) -> Value {
             value::clock(if is_negative { -length } else { length }).into()
         }
         Stored::Bytes(ref bytes) if kind == ColumnType::MYSQL_TYPE_BIT && is_one_wide => (*bytes != [0]).into(),
-        Stored::Bytes(ref bytes) => bytes_cell(bytes, column),
+        Stored::Bytes(ref bytes) => bytes_cell(bytes, column, is_mariadb),
     }
 }
 
-fn bytes_cell(bytes: &[u8], column: &Column) -> Value {
+fn bytes_cell(bytes: &[u8], column: &Column, is_mariadb: bool) -> Value {
     let Ok(text) = str::from_utf8(bytes) else { return value::from_bytes(bytes) };
     match column.column_type() {
         ColumnType::MYSQL_TYPE_DECIMAL | ColumnType::MYSQL_TYPE_NEWDECIMAL => value::from_decimal(text),
@@ -168,7 +194,7 @@ fn bytes_cell(bytes: &[u8], column: &Column) -> Value {
         _ if column.character_set() == BINARY => value::from_bytes(bytes),
         // MariaDB reports JSON as long text with a binary collation.
         ColumnType::MYSQL_TYPE_BLOB
-            if column.flags().contains(ColumnFlags::BINARY_FLAG) && text.starts_with(['{', '[']) =>
+            if is_mariadb && column.flags().contains(ColumnFlags::BINARY_FLAG) && text.starts_with(['{', '[']) =>
         {
             value::from_json(text)
         }

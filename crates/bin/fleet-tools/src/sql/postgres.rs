@@ -9,36 +9,42 @@ use tokio_postgres::{Client, Config, Error};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 use super::driver::{CLEANUP_TIME, Changes, Driver, Statement};
+use super::postgres_tls::connector;
 use super::postgres_value::{Cell, Parameter, is_supported};
 use super::rows::Rows;
+use super::server::Server;
 use crate::deadline::Deadline;
-use crate::endpoint::{Endpoint, Executor, NO_TLS};
+use crate::endpoint::{Executor, NO_TLS};
+
+const NO_CHANNEL_BINDING: &str =
+    "the URL requires channel binding, which the server did not use; it needs TLS and a login with `scram-sha-256`";
 
 struct Postgres {
     client: Client,
-    endpoint: Endpoint,
+    server: Server,
     tls: MakeRustlsConnect,
     /// It runs the task that owns the socket.
     executor: Executor,
 }
 
-pub(super) fn connect(endpoint: &Endpoint, deadline: Deadline) -> Result<Box<dyn Driver>, Failure> {
+pub(super) fn connect(server: &Server, deadline: Deadline) -> Result<Box<dyn Driver>, Failure> {
+    let endpoint = &server.endpoint;
     let user = endpoint.user.as_ref().ok_or_else(|| endpoint.failure(FailureKind::Invalid, "set `user`"))?;
     let mut config = Config::new();
     config.host(&endpoint.host).port(endpoint.port).user(user).dbname(&endpoint.path).application_name("fleet");
     config.ssl_mode(if endpoint.uses_tls { SslMode::Require } else { SslMode::Disable });
+    config.channel_binding(server.channel_binding);
     if let Some(password) = &endpoint.password {
         config.password(password);
     }
-    let (executor, tls) = (Executor::new()?, MakeRustlsConnect::new(endpoint.tls_config()?));
+    let (executor, tls) = (Executor::new()?, connector(server)?);
     let client = executor.run(deadline.remaining(), async {
         let (client, connection) = config.connect(tls.clone()).await?;
         tokio::spawn(connection);
         Ok(client)
     });
-    let client =
-        client.ok_or_else(|| deadline.passed(&endpoint.action()))?.map_err(|error| failure(endpoint, &error))?;
-    Ok(Box::new(Postgres { client, endpoint: endpoint.clone(), tls, executor }))
+    let client = client.ok_or_else(|| deadline.passed(&endpoint.action()))?.map_err(|error| failure(server, &error))?;
+    Ok(Box::new(Postgres { client, server: server.clone(), tls, executor }))
 }
 
 impl Postgres {
@@ -46,12 +52,12 @@ impl Postgres {
     fn until<T>(&self, deadline: Deadline, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
         self.executor.run(deadline.remaining(), work).unwrap_or_else(|| {
             drop(self.executor.run(CLEANUP_TIME, self.client.cancel_token().cancel_query(self.tls.clone())));
-            Err(deadline.passed(&self.endpoint.action()))
+            Err(deadline.passed(&self.server.endpoint.action()))
         })
     }
 
     async fn exchange(&self, statement: &Statement<'_>, mut rows: Option<&mut Rows>) -> Result<Changes, Failure> {
-        let failed = |error| failure(&self.endpoint, &error);
+        let failed = |error| failure(&self.server, &error);
         let prepared = self.client.prepare(statement.sql).await.map_err(|error| match failed(error) {
             failure if failure.message.contains("syntax error") && statement.sql.contains('?') => {
                 Failure::invalid(format!("{failure}; PostgreSQL writes parameters as $1, $2"))
@@ -96,18 +102,20 @@ impl Driver for Postgres {
 
     fn control(&mut self, sql: &str, deadline: Deadline) -> Result<(), Failure> {
         self.until(deadline, async {
-            self.client.batch_execute(sql).await.map_err(|error| failure(&self.endpoint, &error))
+            self.client.batch_execute(sql).await.map_err(|error| failure(&self.server, &error))
         })
     }
 }
 
-fn failure(endpoint: &Endpoint, error: &Error) -> Failure {
+fn failure(server: &Server, error: &Error) -> Failure {
+    let endpoint = &server.endpoint;
     let Some(error) = error.as_db_error() else {
         // The library gives these causes only as text.
         return match std::error::Error::source(error).map(ToString::to_string).as_deref() {
             Some("server does not support TLS") => endpoint.failure(FailureKind::Denied, NO_TLS),
             Some("password missing") => endpoint.failure(FailureKind::Denied, "the server needs a `password`"),
-            _ => endpoint.broken(error),
+            Some("server did not use channel binding") => endpoint.failure(FailureKind::Denied, NO_CHANNEL_BINDING),
+            _ => server.broken(error),
         };
     };
     let code = error.code().code();

@@ -8,14 +8,14 @@ use tempfile::TempDir;
 
 use super::driver::{CLEANUP_TIME, Changes, Driver, Statement};
 use super::rows::Rows;
+use super::server::{Login, Server};
 use super::target::{Database, Target};
 use super::{mysql, postgres, sqlite};
 use crate::deadline::Deadline;
-use crate::endpoint::{Endpoint, Login};
+use crate::endpoint;
 
 /// Most open transactions, and most connections without one.
 const CONNECTIONS_MAX: usize = 8;
-const SCHEMES: [(&str, u16); 4] = [("postgres", 5432), ("postgresql", 5432), ("mysql", 3306), ("mariadb", 3306)];
 const LOST: &str = "the transaction is lost; call `rollback` or `begin`, and repeat its statements";
 
 #[derive(Default)]
@@ -64,7 +64,8 @@ impl Session {
             }
             return transaction.run(statement, rows, deadline);
         }
-        let mut connection = self.connect(target, rows.is_none() || login.url.ends_with(":memory:"), deadline)?;
+        let mut connection =
+            self.connect(target, rows.is_none() || login.endpoint.url.ends_with(":memory:"), deadline)?;
         let driver = &mut connection.driver;
         let begin = match statement.sets.len() {
             2.. => Some(driver.begin()),
@@ -130,7 +131,8 @@ impl Session {
         if url.is_none() && self.transactions.len() > 1 {
             return Err(Failure::invalid("several databases have a transaction; set `url`"));
         }
-        let login = url.map(|url| Login { url, user: None, password: None, tls: None, ca_file: None });
+        let login = url.map(|url| endpoint::Login { url, user: None, password: None, tls: None, ca_file: None });
+        let login = login.map(|endpoint| Login { endpoint, verify: None });
         let wanted = login.map(|login| self.target(login)).transpose()?.map(|target| target.database());
         let index =
             self.transactions.iter().position(|open| wanted.as_ref().is_none_or(|wanted| open.database == *wanted));
@@ -149,17 +151,17 @@ impl Session {
         }
         let driver = match &target {
             Target::File(path) => sqlite::open(path, may_create)?,
-            Target::Server(endpoint) if endpoint.scheme.starts_with("postgres") => {
-                postgres::connect(endpoint, deadline)?
-            }
-            Target::Server(endpoint) => mysql::connect(endpoint, deadline)?,
+            Target::Server(server) if server.is_postgres() => postgres::connect(server, deadline)?,
+            Target::Server(server) => mysql::connect(server, deadline)?,
         };
         Ok(Connection { target, driver })
     }
 
     fn target(&mut self, login: Login<'_>) -> Result<Target, Failure> {
-        match login.url.strip_prefix("sqlite:").map(|path| path.strip_prefix("//").unwrap_or(path)) {
-            None if login.url.contains("://") => Endpoint::new(login, &SCHEMES).map(Target::Server),
+        match login.endpoint.url.strip_prefix("sqlite:").map(|path| path.strip_prefix("//").unwrap_or(path)) {
+            None if login.endpoint.url.contains("://") => {
+                Server::new(login).map(|server| Target::Server(Box::new(server)))
+            }
             None | Some("") => {
                 Err(Failure::invalid("`url` must be sqlite:PATH, postgres://HOST/NAME or mysql://HOST/NAME"))
             }

@@ -3,13 +3,14 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::server::Server;
 use crate::endpoint::Endpoint;
 
 /// Everything that determines a connection.
 #[derive(PartialEq, Eq)]
 pub(super) enum Target {
     File(PathBuf),
-    Server(Endpoint),
+    Server(Box<Server>),
 }
 
 /// A database, regardless of the account and of the spelling of its URL.
@@ -23,7 +24,8 @@ impl Target {
     pub(super) fn database(&self) -> Database {
         match self {
             Self::File(path) => Database::File(canonical(path).unwrap_or_else(|| path.clone())),
-            Self::Server(Endpoint { host, port, path, .. }) => {
+            Self::Server(server) => {
+                let Endpoint { host, port, path, .. } = &server.endpoint;
                 let host = if host.eq_ignore_ascii_case("localhost") { "127.0.0.1" } else { host.as_str() };
                 Database::Server { host: host.to_lowercase(), port: *port, name: path.clone() }
             }
@@ -33,7 +35,7 @@ impl Target {
     pub(super) fn user(&self) -> Option<&str> {
         match self {
             Self::File(_) => None,
-            Self::Server(endpoint) => endpoint.user.as_deref(),
+            Self::Server(server) => server.endpoint.user.as_deref(),
         }
     }
 }
