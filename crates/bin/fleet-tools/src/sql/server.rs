@@ -78,6 +78,11 @@ impl Server {
         let own = if self.is_postgres() { "the server's own certificate or " } else { "" };
         let advice = if reason.contains("UnsupportedCertVersion") {
             "give the server a certificate of X.509 version 3, such as one with a subjectAltName".to_owned()
+        } else if reason.contains("CaUsedAsEndEntity") && !self.is_postgres() {
+            // The library for MySQL takes no verifier that could accept such a certificate.
+            "the certificate is marked as an authority; issue one with `CA:FALSE` and set `caFile` to it, or set \
+             `verify: false` to encrypt without checking the server"
+                .to_owned()
         } else {
             format!(
                 "set `caFile` to {own}the certificate of its authority, and add `?sslmode=verify-ca` to the URL if the \

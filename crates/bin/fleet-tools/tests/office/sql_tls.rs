@@ -11,6 +11,8 @@ use crate::client::Client;
 
 const INVALID: &str = "validation 400";
 const DENIED: &str = "authorization 403";
+/// `openssl req -x509` marks a certificate in this way.
+const AUTHORITY: IsCa = IsCa::Ca(BasicConstraints::Unconstrained);
 
 /// Calls that differ in the options of their URL and in further arguments.
 struct Probe {
@@ -80,10 +82,10 @@ fn postgres(daemon: &mut Daemon) -> Probe {
     Probe { client: client("sql", daemon.path()), url: format!("postgres://localhost:{port}/postgres"), sql }
 }
 
-/// Replaces `cert.pem` with the kind that `openssl req -x509` makes: its own authority, without a host name.
-fn sign_itself(daemon: &Daemon, last_year: i32) {
+/// Replaces `cert.pem` with a self-signed certificate without a host name.
+fn sign_itself(daemon: &Daemon, is_ca: IsCa, last_year: i32) {
     let (mut certificate, key) = (CertificateParams::default(), KeyPair::generate().expect("a key"));
-    certificate.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    certificate.is_ca = is_ca;
     certificate.not_after = date_time_ymd(last_year, 12, 31);
     daemon.write("cert.pem", &certificate.self_signed(&key).expect("signed").pem());
     daemon.write("key.pem", &key.serialize_pem());
@@ -93,7 +95,7 @@ fn sign_itself(daemon: &Daemon, last_year: i32) {
 #[ignore = "needs PostgreSQL"]
 fn postgresql_may_have_a_self_signed_certificate() {
     let mut daemon = Daemon::new();
-    sign_itself(&daemon, 2999);
+    sign_itself(&daemon, AUTHORITY, 2999);
     let mut probe = postgres(&mut daemon);
     probe.encrypts("sslmode=require", json!({"caFile": "cert.pem"}));
     probe.check_unknown_certificate();
@@ -103,7 +105,7 @@ fn postgresql_may_have_a_self_signed_certificate() {
 #[ignore = "needs PostgreSQL"]
 fn expired_certificate_is_refused_also_from_the_ca_file() {
     let mut daemon = Daemon::new();
-    sign_itself(&daemon, 2001);
+    sign_itself(&daemon, AUTHORITY, 2001);
     postgres(&mut daemon).fails("", json!({"caFile": "cert.pem"}), DENIED, "expired");
 }
 
@@ -148,6 +150,20 @@ fn stock_mysql_works_with_tls_and_keeps_text() {
     }
     let select = probe.arguments("", json!({"sql": "SELECT * FROM t"}));
     assert_eq!(probe.client.call("query", select.clone())["rows"], json!([{"s": "[1]", "j": [1]}]));
+
+    let mut reload = |is_ca| {
+        sign_itself(&daemon, is_ca, 2999);
+        let paths = format!(
+            "SET GLOBAL ssl_ca = NULL, ssl_cert = '{0}/cert.pem', ssl_key = '{0}/key.pem'",
+            daemon.path().display()
+        );
+        for sql in [paths.as_str(), "ALTER INSTANCE RELOAD TLS"] {
+            probe.client.call("execute", probe.arguments("", json!({"sql": sql})));
+        }
+        probe.client.outcome("query", probe.arguments("sslmode=verify-ca", json!({"caFile": "cert.pem"})))
+    };
+    assert!(reload(AUTHORITY).message.contains("`CA:FALSE`"));
+    assert_eq!(reload(IsCa::ExplicitNoCa).value["rows"], json!([{"a": "yes"}]));
     drop(daemon);
     probe.client.fails("query", select, "communication 503", "refused");
 }
