@@ -1,7 +1,10 @@
-//! Cron expressions: five fields, or six with seconds first, or an alias such as `@daily`.
+//! Cron expressions: five fields, six with seconds first, seven with a year of `*`, or an alias such as `@daily`.
 //!
 //! A [`Cron`] matches local times; `zoned` adds the time zone. As in other programs, a day must match both day fields if one
 //! of them begins with `*` or is `?`, and one of them otherwise.
+
+pub(crate) mod apscheduler;
+pub(crate) mod quartz;
 
 use jiff::civil::{Date, DateTime, Time, time};
 
@@ -200,7 +203,7 @@ fn workday_near(date: Date, day: i8) -> i8 {
 }
 
 /// The day of the week.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Weekdays {
     listed: u64,
     /// `5L`: the last Friday of the month.
@@ -275,11 +278,6 @@ impl Cron {
         self.hours.count_ones() == HOUR.count
     }
 
-    /// Whether it matches several times in an hour.
-    pub(crate) fn is_several_per_hour(&self) -> bool {
-        self.minutes.count_ones() > 1 || self.seconds.count_ones() > 1
-    }
-
     /// The first matching local time at or after `from`, which is a whole second.
     pub(crate) fn next(&self, from: DateTime) -> Option<DateTime> {
         if let Some(time) = self.next_time(from.time()).filter(|_| self.has_date(from.date())) {
@@ -318,6 +316,19 @@ impl Cron {
     }
 }
 
+/// `expression` in the form to store, which every release reads: without a year of `*`.
+pub fn portable_cron(expression: &str) -> String {
+    match expression.split_ascii_whitespace().collect::<Vec<_>>()[..] {
+        [ref fields @ .., "*"] if fields.len() == 6 => fields.join(" "),
+        _ => expression.trim().to_owned(),
+    }
+}
+
+/// The name of a weekday in an expression, such as `MON`; 0 is Sunday.
+fn weekday_name(weekday: usize) -> String {
+    WEEKDAY.names[weekday][..3].to_ascii_uppercase()
+}
+
 fn alias(name: &str) -> Result<&'static str, ScheduleError> {
     let found = ALIASES.iter().find(|(alias, _)| alias.eq_ignore_ascii_case(name));
     found.map(|(_, expression)| *expression).ok_or_else(|| {
@@ -339,7 +350,17 @@ fn fields(expression: &str) -> Result<[&str; 6], ScheduleError> {
             Err(ScheduleError(format!("a cron expression cannot contain `{first}`; set the time zone separately")))
         }
         [minute, hour, day, month, weekday] => Ok(["0", minute, hour, day, month, weekday]),
-        [second, minute, hour, day, month, weekday] => Ok([second, minute, hour, day, month, weekday]),
+        [_, _, "?", _, _, _] | [_, _, _, _, "?", _] => Err(ScheduleError(format!(
+            "the cron expression `{expression}` ends with a year, as in AWS, but 6 fields begin with the second; put `0` in \
+             front of it"
+        ))),
+        [second, minute, hour, day, month, weekday] | [second, minute, hour, day, month, weekday, "*"] => {
+            Ok([second, minute, hour, day, month, weekday])
+        }
+        [_, _, _, _, _, _, year] => Err(ScheduleError(format!(
+            "the cron expression `{expression}` has 7 fields, so `{year}` is the year, which must be `*`; to limit the years, \
+             give the schedule a start and an end"
+        ))),
         _ => Err(ScheduleError(format!(
             "the cron expression `{expression}` has {} fields; use 5 (minute, hour, day, month, weekday) as in \
              `0 9 * * MON-FRI`, or 6 with seconds first",
@@ -370,6 +391,7 @@ mod tests {
             ("30 9 * * *", ["Thu 01-01 09:30:00", "Fri 01-02 09:30:00"]),
             ("*/20 0 9 * * *", ["Thu 01-01 09:00:00", "Thu 01-01 09:00:20"]),
             ("0 5/20 0 * * ?", ["Thu 01-01 00:05:00", "Thu 01-01 00:25:00"]),
+            ("0 0 12 ? * MON-FRI *", ["Thu 01-01 12:00:00", "Fri 01-02 12:00:00"]),
             ("0 0 L * *", ["Sat 01-31 00:00:00", "Sat 02-28 00:00:00"]),
             ("0 0 L-3 * *", ["Wed 01-28 00:00:00", "Wed 02-25 00:00:00"]),
             ("0 0 LW * *", ["Fri 01-30 00:00:00", "Fri 02-27 00:00:00"]),
@@ -396,6 +418,14 @@ mod tests {
     }
 
     #[test]
+    fn stored_expression_has_no_year() {
+        assert_eq!(portable_cron(" 0 0 12 ? *\tMON-FRI * "), "0 0 12 ? * MON-FRI");
+        for kept in ["0  9 * * *", "0 0 9 * * *", "0 0 9 * * ? 2027", "0 0 9 * * * * *", "@daily"] {
+            assert_eq!(portable_cron(&format!(" {kept}\n")), kept);
+        }
+    }
+
+    #[test]
     fn impossible_date_ends_the_search() {
         assert_eq!(matches("0 0 30 2 *", 1), [""; 0]);
         assert_eq!(matches("0 0 31 4,6,9,11 *", 1), [""; 0]);
@@ -412,6 +442,10 @@ mod tests {
             ("*/90 * * * *", ["`*/90` in the minute field has a step", "1 to 60"]),
             ("70 0 9 * * *", ["`70` in the second field", "`*/10`"]),
             ("0 9 * *", ["has 4 fields", "`0 9 * * MON-FRI`"]),
+            ("0 0 9 * * ? 2027", ["`2027` is the year", "a start and an end"]),
+            ("0 12 ? * MON-FRI *", ["as in AWS", "put `0` in front"]),
+            ("0 10 * * ? *", ["as in AWS", "put `0` in front"]),
+            ("0 0 9 * * * * *", ["has 8 fields", "use 5"]),
             ("", ["has 0 fields", "use 5"]),
             ("CRON_TZ=Europe/Berlin 0 9 * * *", ["time zone", "separately"]),
             ("@often", ["`@often` is not an alias", "@daily"]),

@@ -12,8 +12,11 @@ mod zoned;
 use fleet_core::{Error, ErrorKind, Timestamp};
 
 pub use calendar::Calendar;
+pub use cron::apscheduler::{Translation, from_apscheduler};
+pub use cron::portable_cron;
+pub use cron::quartz::quartz_note;
 pub use recurrence::Recurrence;
-pub use zone::{format, zone_name};
+pub use zone::{find as time_zone, format, instant, zone_name};
 
 /// A setting of a schedule is invalid. The message names the part and a correct example.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

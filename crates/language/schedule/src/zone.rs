@@ -1,9 +1,10 @@
-//! Finds time zones by common spellings of their names.
+//! Finds time zones by common spellings of their names, and converts between their local times and instants.
 
 use std::sync::LazyLock;
 
 use fleet_core::Timestamp;
-use jiff::tz::{TimeZone, TimeZoneDatabase};
+use jiff::civil::DateTime;
+use jiff::tz::{AmbiguousOffset, TimeZone, TimeZoneDatabase};
 
 use crate::{ScheduleError, checked_time};
 
@@ -29,8 +30,20 @@ pub fn format(time: Timestamp, zone: &str) -> Result<String, ScheduleError> {
     Ok(time.display_with_offset(zone.to_offset(time)).to_string())
 }
 
+/// The instant at which clocks in `zone` first show `local`. As for cron expressions, a time that a clock change skips means
+/// the change itself. `None` at the ends of the calendar.
+pub fn instant(local: DateTime, zone: &TimeZone) -> Option<jiff::Timestamp> {
+    let candidates = zone.to_ambiguous_timestamp(local);
+    let is_skipped = matches!(candidates.offset(), AmbiguousOffset::Gap { .. });
+    let earlier = candidates.earlier().ok()?;
+    if is_skipped { zone.following(earlier).next().map(|change| change.timestamp()) } else { Some(earlier) }
+}
+
 /// The zone that `text` names; see [`zone_name`].
-pub(crate) fn find(text: &str) -> Result<TimeZone, ScheduleError> {
+///
+/// # Errors
+/// If there is no such zone, or several.
+pub fn find(text: &str) -> Result<TimeZone, ScheduleError> {
     let name = text.trim().replace(' ', "_");
     if name.is_empty() || name.eq_ignore_ascii_case("z") {
         return Ok(TimeZone::UTC);
@@ -91,6 +104,19 @@ mod tests {
         let several = zone_name("Eastern").unwrap_err().to_string();
         assert!(several.contains("Canada/Eastern") && several.contains("US/Eastern"), "{several}");
         assert!(zone_name("+02:30").is_err() && zone_name("UTC+99").is_err());
+    }
+
+    #[test]
+    fn local_times_follow_the_rule_for_clock_changes() {
+        let zone = find("New York").unwrap();
+        for (local, expected) in [
+            ("2027-01-15T09:00", "2027-01-15T14:00:00Z"),
+            ("2027-03-14T02:00", "2027-03-14T07:00:00Z"),
+            ("2027-03-14T02:30", "2027-03-14T07:00:00Z"),
+            ("2027-11-07T01:30", "2027-11-07T05:30:00Z"),
+        ] {
+            assert_eq!(instant(local.parse().unwrap(), &zone).unwrap().to_string(), expected, "{local}");
+        }
     }
 
     #[test]

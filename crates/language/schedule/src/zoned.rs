@@ -1,7 +1,8 @@
-//! A cron expression in a time zone. Only this module handles clock changes:
+//! A cron expression in a time zone. Its hour field alone decides how it passes a clock change:
 //!
-//! - Ticks at skipped local times run once, right after the gap. An expression for every hour continues without them.
-//! - Ticks at repeated local times run the first time only. Expressions that match hourly or more often run both times.
+//! - An expression for every hour follows the clock: skipped local times have no tick, and repeated ones have two.
+//! - Any other has one tick for each of its local times. A repeated time counts the first time. The first skipped time moves
+//!   to the change, and further ones keep their distance from it. Ticks that then coincide are one.
 
 use fleet_core::Timestamp;
 use fleet_core::time::age;
@@ -61,10 +62,9 @@ impl ZonedCron {
         let mut at = to_jiff(Timestamp((after.0 / 1_000).checked_add(1)?.checked_mul(1_000)?))?;
         for _ in 0..CHANGES_MAX {
             let period = Period::with(&self.zone, at);
-            if period.start == Some(at) && self.skipped_tick(&period).is_some() {
-                return from_jiff(at);
-            }
-            let tick = period.offset.to_timestamp(self.cron.next(self.earliest(&period, at))?).ok()?;
+            let regular = self.cron.next(self.earliest(&period, at));
+            let regular = regular.and_then(|local| period.offset.to_timestamp(local).ok());
+            let tick = regular.into_iter().chain(self.skipped_tick(&period, at).map(|(tick, _)| tick)).min()?;
             match period.end.filter(|end| tick >= *end) {
                 Some(end) => at = end,
                 None => return from_jiff(tick),
@@ -76,24 +76,26 @@ impl ZonedCron {
     /// The local time of `at`, or a later one if the times until then are repeated and do not count again.
     fn earliest(&self, period: &Period, at: jiff::Timestamp) -> DateTime {
         let local = period.offset.to_datetime(at);
-        let counts_again = self.cron.is_in_every_hour() || self.cron.is_several_per_hour();
         match period.change() {
-            Some((old, new)) if new < old && !counts_again => local.max(old),
+            Some((old, new)) if new < old && !self.cron.is_in_every_hour() => local.max(old),
             _ => local,
         }
     }
 
-    /// The first tick at a local time that was skipped at the start of `period`, if the start replaces it.
-    fn skipped_tick(&self, period: &Period) -> Option<DateTime> {
+    /// The first tick from `at` on that replaces a local time which the start of `period` skipped, and that local time.
+    fn skipped_tick(&self, period: &Period, at: jiff::Timestamp) -> Option<(jiff::Timestamp, DateTime)> {
         let (old, new) = period.change().filter(|(old, new)| old < new && !self.cron.is_in_every_hour())?;
-        self.cron.next(old).filter(|tick| *tick < new)
+        let skipped_from = |from: DateTime| self.cron.next(from).filter(|local| *local < new);
+        let (start, first) = (period.start?, skipped_from(old)?);
+        let local = skipped_from(first.checked_add(at.duration_since(start)).ok()?)?;
+        Some((start.checked_add(local.duration_since(first)).ok()?, local))
     }
 
     /// Describes how a clock change affects `tick`; empty if it does not.
     pub(crate) fn describe(&self, tick: Timestamp) -> String {
         let Some(at) = to_jiff(tick) else { return String::new() };
         let period = Period::with(&self.zone, at);
-        if let Some(skipped) = self.skipped_tick(&period).filter(|_| period.start == Some(at)) {
+        if let Some((_, skipped)) = self.skipped_tick(&period, at).filter(|(tick, _)| *tick == at) {
             return format!("{} is skipped by the clock change", skipped.strftime("%H:%M"));
         }
         let local = period.offset.to_datetime(at);

@@ -123,6 +123,42 @@ fn daily_ticks_run_once_a_day() {
 }
 
 #[test]
+fn fixed_hours_have_one_tick_for_each_time() {
+    check(&[
+        (
+            "15,45 1 * * *",
+            NEW_YORK,
+            "2027-11-06T12:00:00Z",
+            ["2027-11-07T01:15:00-04:00", "2027-11-07T01:45:00-04:00", "2027-11-08T01:15:00-05:00"],
+        ),
+        (
+            "*/30 1,2 * * *",
+            NEW_YORK,
+            "2027-11-07T05:10:00Z",
+            ["2027-11-07T01:30:00-04:00", "2027-11-07T02:00:00-05:00", "2027-11-07T02:30:00-05:00"],
+        ),
+        (
+            "0,30 2 * * *",
+            NEW_YORK,
+            "2027-03-13T12:00:00Z",
+            ["2027-03-14T03:00:00-04:00", "2027-03-14T03:30:00-04:00", "2027-03-15T02:00:00-04:00"],
+        ),
+        (
+            "20,40 15 2 * * *",
+            NEW_YORK,
+            "2027-03-13T12:00:00Z",
+            ["2027-03-14T03:00:00-04:00", "2027-03-14T03:00:20-04:00", "2027-03-15T02:15:20-04:00"],
+        ),
+        (
+            "0,30 2,3 * * *",
+            NEW_YORK,
+            "2027-03-13T12:00:00Z",
+            ["2027-03-14T03:00:00-04:00", "2027-03-14T03:30:00-04:00", "2027-03-15T02:00:00-04:00"],
+        ),
+    ]);
+}
+
+#[test]
 fn quarter_hourly_ticks_follow_elapsed_time() {
     check(&[
         (
@@ -174,6 +210,8 @@ fn clock_changes_are_described() {
     };
     assert_eq!(notes("30 2 * * *", "2026-03-28T00:00:00Z"), ["", "02:30 is skipped by the clock change", ""]);
     assert_eq!(notes("0 9 * * *", "2026-03-28T00:00:00Z"), ["", "first after the clocks go forward by 1 h", ""]);
+    let skipped = ["02:15 is skipped by the clock change", "02:45 is skipped by the clock change", ""];
+    assert_eq!(notes("15,45 2 * * *", "2026-03-29T00:00:00Z"), skipped);
     let autumn = ["", "first of two 02:30", "first after the clocks go back by 1 h"];
     assert_eq!(notes("30 2 * * *", "2026-10-24T00:00:00Z"), autumn);
 }
@@ -231,14 +269,15 @@ impl Fields {
         let local = zone.to_datetime(at);
         let is_every_hour = self.hours.len() == 24;
         let is_repeated = [30, 60].into_iter().any(|minutes| earlier(minutes) == local);
-        let mut has_skipped = false;
-        let mut skipped = earlier(1) + minute;
-        while skipped < local {
-            has_skipped |= self.matches(skipped);
-            skipped += minute;
-        }
-        (self.matches(local) && (!is_repeated || is_every_hour || self.minutes.len() > 1))
-            || (has_skipped && !is_every_hour)
+        let is_after_change = zone.to_offset(at) != zone.to_offset(at - SignedDuration::from_mins(61));
+        let replaces_skipped = is_after_change
+            && (0..60).any(|since_change| {
+                let (old, new) = (earlier(since_change + 1) + minute, earlier(since_change));
+                let gap = old.series(jiff::Span::new().minutes(1)).take_while(|skipped| *skipped < new);
+                let skipped: Vec<DateTime> = gap.filter(|skipped| self.matches(*skipped)).collect();
+                skipped.iter().any(|one| one.duration_since(skipped[0]).as_mins() == since_change)
+            });
+        (self.matches(local) && (!is_repeated || is_every_hour)) || (replaces_skipped && !is_every_hour)
     }
 }
 
