@@ -184,7 +184,7 @@ fn timing(plan: &v1::SchedulePlan) -> Result<Timing, Error> {
     }
     if let Some(expression) = &plan.cron {
         let zone = fleet_schedule::zone_name(plan.zone.as_deref().unwrap_or_default())?;
-        return Ok(Timing::Cron { expression: expression.trim().to_owned(), zone });
+        return Ok(Timing::Cron { expression: fleet_schedule::portable_cron(expression), zone });
     }
     if let Some(strategy) = &plan.on {
         return on(strategy);
@@ -319,6 +319,12 @@ mod tests {
         assert_eq!(store(&message(&plan)).unwrap(), plan);
         assert_eq!(store(&of_file("every: PT15M", "")).unwrap().timing, Timing::Every(900_000));
         assert_eq!(store(&of_file("after: {hours: 1}", "")).unwrap().timing, Timing::After(3_600_000));
+    }
+
+    #[test]
+    fn year_is_not_stored_because_older_nodes_refuse_it() {
+        let plan = store(&of_file("cron: '0 0 12 ? * MON-FRI *'", "")).unwrap();
+        assert_eq!(message(&plan).cron.as_deref(), Some("0 0 12 ? * MON-FRI"));
     }
 
     #[test]
