@@ -14,7 +14,7 @@ use fleet_workflow::{Parsed, Problem, Severity};
 use serde_json::Value;
 
 pub use casare::node_types as casare_node_types;
-pub use checking::problems;
+pub use checking::{problems, schedule_problem};
 
 /// The standard workflow for a file of another system.
 #[derive(Clone, Debug, PartialEq)]

@@ -329,6 +329,22 @@ fn trigger_cases() -> Value {
 }
 
 #[test]
+fn suggested_schedule_has_the_days_of_casare() {
+    for (config, flags, is_explained) in [
+        (json!({"cron_expression": "0 9 * * 1"}), "--cron '0 9 * * TUE'", true),
+        (json!({"cron_expression": "0 9 1-7 * mon"}), "--cron '0 9 * * MON#1'", true),
+        (json!({"cron_expression": "0 9 13 * 4"}), r#"--cron '0 9 13 * *' --calendar '{"days":"FRI"}'"#, true),
+        (json!({"cron_expression": "0 9 * * mon-fri"}), "--cron '0 9 * * mon-fri'", false),
+        (json!({"frequency": "weekly", "day_of_week": 0}), "--cron '0 9 * * MON'", false),
+        (json!({"frequency": "monthly", "day_of_month": "last"}), "--cron '0 9 L * *'", false),
+    ] {
+        let warnings = driver::warnings(&single("ScheduleTriggerNode", &config, &[])).join("\n");
+        assert!(warnings.contains(&format!("NAME FILE {flags} --timezone UTC`")), "{warnings}");
+        assert_eq!(warnings.contains("read different days"), is_explained, "{warnings}");
+    }
+}
+
+#[test]
 fn triggers_read_the_input_and_name_their_command() {
     for case in trigger_cases().as_array().expect("cases") {
         let [node_type, name, command] = [0, 2, 4].map(|index| case[index].as_str().expect("a text"));

@@ -2,6 +2,7 @@
 //!
 //! The input is an object with the ports, or the list of events that a trigger of Fleet gives to its jobs.
 
+use fleet_schedule::from_apscheduler;
 use serde_json::Value;
 
 use crate::casare::node::Node;
@@ -39,7 +40,11 @@ fn shown(node: &Node<'_>, names: &str, default: &str) -> String {
 
 fn schedule(node: &Node<'_>) -> Outcome {
     let (minute, hour) = (shown(node, "time_minute", "0"), shown(node, "time_hour", "9"));
-    let cron = |line: String| format!("--cron '{line}' --timezone {}", shown(node, "timezone", "UTC"));
+    let cron = |line: String| {
+        let flags =
+            from_apscheduler(&line).map_or_else(|| format!("--cron '{line}'"), |translation| translation.flags());
+        format!("{flags} --timezone {}", shown(node, "timezone", "UTC"))
+    };
     let when = match node
         .choice("frequency", if node.given("cron_expression").is_some() { "cron" } else { "daily" })?
         .as_str()
@@ -50,7 +55,16 @@ fn schedule(node: &Node<'_>) -> Outcome {
         "daily" => cron(format!("{minute} {hour} * * *")),
         "weekly" => cron(format!("{minute} {hour} * * {}", shown(node, "day_of_week", "mon"))),
         "monthly" => cron(format!("{minute} {hour} {} * *", shown(node, "day_of_month", "1"))),
-        "cron" => cron(shown(node, "cron_expression", "0 9 * * *")),
+        "cron" => {
+            let line = shown(node, "cron_expression", "0 9 * * *");
+            if from_apscheduler(&line).is_some() {
+                node.warn(format!(
+                    "CasareRPA and Fleet read different days in `{line}`; the suggested schedule keeps those of CasareRPA, \
+                     where weekday 0 is Monday and both day fields must match"
+                ));
+            }
+            cron(line)
+        }
         other => return Err(format!("`{other}` is not a `frequency`")),
     };
     entry(node, &format!("fleetctl schedule create NAME FILE {when}"), SCHEDULE_PORTS)
