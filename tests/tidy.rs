@@ -26,8 +26,8 @@ const EDGES: &[(&str, &[&str])] = &[
     ("trust", &["core", "protocol", "store"]),
     ("http-server", &["core", "protocol", "operations", "journal"]),
     ("listener", &["core", "protocol", "trust", "http-server"]),
-    ("operations", &["core", "protocol"]),
-    ("rest", &["core", "protocol", "operations", "http-server", "tool-server"]),
+    ("operations", &["core", "protocol", "schedule"]),
+    ("rest", &["core", "protocol", "operations", "http-server", "tool-server", "schedule"]),
     ("diagram", &["core", "workflow"]),
     ("editor", &["core", "workflow"]),
     (

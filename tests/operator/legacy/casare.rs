@@ -88,6 +88,12 @@ async fn schedules(old: &Client) {
     native.until_state(&job, "completed").await;
     assert_eq!(old.call(200, "PUT /schedules/leap/disable").await["enabled"], false);
     assert_eq!(native.get("/schedules/leap").await["paused"], true);
+    let line = "0 9 1-7 2 1";
+    let new = json!({ "workflow_id": "shop:report:1.0.0", "schedule_name": "days", "cron_expression": line, "enabled": false });
+    let created = old.post("/schedules", new).await;
+    assert_eq!(created["cron_expression"], line);
+    assert!(text(&created["warnings"][0]).contains("--cron '0 9 * 2 TUE#1'"), "{created}");
+    old.call(200, "DELETE /schedules/days").await;
 }
 
 async fn refusals(old: &Client) {

@@ -228,12 +228,17 @@ pub struct Preview {
 }
 
 async fn preview(calls: Calls, preview: Preview) -> Result<Ticks, Error> {
+    let Settings { cron, every_ms, after_ms, at, on, .. } = &preview.settings;
+    let has_timing = cron.is_some() || every_ms.is_some() || after_ms.is_some() || at.is_some() || !on.is_null();
+    let given_cron = cron.clone();
     let request = v1::ListTicksRequest {
-        schedule: preview.schedule,
+        schedule: preview.schedule.clone(),
         plan: Some(preview.settings.into()),
         count: preview.count,
         from_ms: 0,
         local_zone: preview.local_zone,
     };
-    Ok(Ticks::from(&calls.fleet(FleetClient::list_ticks, request).await?))
+    let response = calls.fleet(FleetClient::list_ticks, request).await?;
+    let cron = if has_timing { given_cron } else { get(calls, Which { schedule: preview.schedule }).await?.plan.cron };
+    Ok(Ticks::new(&response, cron.as_deref()))
 }

@@ -131,8 +131,13 @@ pub(crate) fn parse_seconds(text: &str) -> Result<Duration, String> {
 
 /// A time in milliseconds since 1970: with an offset, in the time zone of this machine, or a delay from now.
 pub(crate) fn parse_moment(text: &str) -> Result<u64, String> {
+    parse_moment_in(text, TimeZone::system())
+}
+
+/// As [`parse_moment`], but a time without an offset is in `zone`.
+pub(crate) fn parse_moment_in(text: &str, zone: TimeZone) -> Result<u64, String> {
     let now = i64::try_from(SystemClock.now().0).ok().and_then(|now| Timestamp::from_millisecond(now).ok());
-    moment(text.trim(), &now.unwrap_or(Timestamp::MAX).to_zoned(TimeZone::system()))
+    moment(text.trim(), &now.unwrap_or(Timestamp::MAX).to_zoned(zone))
 }
 
 fn moment(text: &str, now: &Zoned) -> Result<u64, String> {
@@ -140,10 +145,13 @@ fn moment(text: &str, now: &Zoned) -> Result<u64, String> {
     let delay = parse_duration(text).ok().filter(|_| !text.contains(':'));
     let at = match delay {
         Some(delay) => now.timestamp().checked_add(delay).ok(),
-        None => text.parse::<Timestamp>().ok().or_else(|| {
-            let local = local_time(text, now)?;
-            Some(local.to_zoned(now.time_zone().clone()).ok()?.timestamp())
-        }),
+        // A local time would ignore a zone in brackets.
+        None if text.contains('[') => {
+            text.parse::<Timestamp>().or_else(|_| text.parse().map(|time: Zoned| time.timestamp())).ok()
+        }
+        None => {
+            text.parse::<Timestamp>().ok().or_else(|| fleet_schedule::instant(local_time(text, now)?, now.time_zone()))
+        }
     };
     at.and_then(|at| u64::try_from(at.as_millisecond()).ok()).ok_or_else(|| {
         "use a time such as 2026-12-24T18:00:00+01:00, \"2026-12-24 18:00\" or 18:00, or a delay such as 2h".to_owned()
@@ -227,6 +235,7 @@ mod tests {
             ("2026-12-25 18:00Z", "2026-12-25T18:00:00Z"),
             ("2026-12-25T18:00", "2026-12-25T17:00:00Z"),
             ("2026-12-25 18:00", "2026-12-25T17:00:00Z"),
+            ("2026-12-25T18:00[Asia/Tokyo]", "2026-12-25T09:00:00Z"),
             ("2026-12-25", "2026-12-24T23:00:00Z"),
             ("18:45", "2026-12-24T17:45:00Z"),
             ("18:45:00", "2026-12-24T17:45:00Z"),

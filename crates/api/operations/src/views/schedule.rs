@@ -146,11 +146,20 @@ pub struct PutSchedule {
     /// `created`, `changed` or `unchanged`.
     pub result: String,
     pub schedule: Option<Schedule>,
+    /// Settings that may not mean what their author expects.
+    pub notes: Vec<String>,
+}
+
+/// The notes about the settings of a schedule with this cron expression.
+pub fn notes(cron: Option<&str>) -> Vec<String> {
+    cron.and_then(fleet_schedule::quartz_note).into_iter().collect()
 }
 
 impl From<&v1::PutScheduleResponse> for PutSchedule {
     fn from(response: &v1::PutScheduleResponse) -> Self {
-        Self { result: response.result.clone(), schedule: response.schedule.as_ref().map(Schedule::from) }
+        let schedule = response.schedule.as_ref().map(Schedule::from);
+        let notes = notes(schedule.as_ref().and_then(|schedule| schedule.plan.cron.as_deref()));
+        Self { result: response.result.clone(), schedule, notes }
     }
 }
 
@@ -181,6 +190,8 @@ impl ControlledSchedule {
 pub struct Ticks {
     pub zone: Option<String>,
     pub ticks: Vec<Tick>,
+    /// Settings that may not mean what their author expects.
+    pub notes: Vec<String>,
 }
 
 /// A tick.
@@ -201,9 +212,10 @@ impl From<&v1::Tick> for Tick {
     }
 }
 
-impl From<&v1::ListTicksResponse> for Ticks {
-    fn from(response: &v1::ListTicksResponse) -> Self {
-        Self { zone: text(&response.zone), ticks: all(&response.ticks) }
+impl Ticks {
+    /// The ticks in `response`, which are those of `cron` if the schedule has a cron expression.
+    pub fn new(response: &v1::ListTicksResponse, cron: Option<&str>) -> Self {
+        Self { zone: text(&response.zone), ticks: all(&response.ticks), notes: notes(cron) }
     }
 }
 
@@ -317,7 +329,7 @@ mod tests {
         };
         check(Schedules::from(&list), &json!({ "schedules": [expected()], "next": "nightly" }));
         let put = v1::PutScheduleResponse { schedule: Some(schedule()), result: "created".to_owned() };
-        check(PutSchedule::from(&put), &json!({ "result": "created", "schedule": expected() }));
+        check(PutSchedule::from(&put), &json!({ "result": "created", "schedule": expected(), "notes": [] }));
         let triggered = v1::ControlScheduleResponse { schedule: Some(schedule()), job_id: vec![1; 16] };
         let view = ControlledSchedule::new("nightly", &triggered);
         check(view, &json!({ "name": "nightly", "jobId": JOB, "schedule": expected() }));
@@ -330,6 +342,17 @@ mod tests {
         let tick = v1::Tick { at_ms: 1_000, time: "t".to_owned(), local: String::new(), note: "n".to_owned() };
         let ticks = v1::ListTicksResponse { ticks: vec![tick], zone: "UTC".to_owned() };
         let expected = json!({ "at": "1970-01-01T00:00:01.000Z", "time": "t", "local": null, "note": "n" });
-        check(Ticks::from(&ticks), &json!({ "zone": "UTC", "ticks": [expected] }));
+        check(Ticks::new(&ticks, None), &json!({ "zone": "UTC", "ticks": [expected], "notes": [] }));
+    }
+
+    #[test]
+    fn weekdays_of_quartz_get_a_note() {
+        let cron = "0 0 9 ? * 2-6";
+        let plan = Some(v1::SchedulePlan { cron: Some(cron.to_owned()), ..v1::SchedulePlan::default() });
+        let put =
+            v1::PutScheduleResponse { schedule: Some(v1::Schedule { plan, ..schedule() }), result: String::new() };
+        for notes in [PutSchedule::from(&put).notes, Ticks::new(&v1::ListTicksResponse::default(), Some(cron)).notes] {
+            assert!(notes.concat().contains("Tuesday to Saturday in Fleet, but Monday to Friday"), "{notes:?}");
+        }
     }
 }

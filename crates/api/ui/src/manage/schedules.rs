@@ -5,6 +5,7 @@ mod words;
 
 use fleet_core::Error;
 use fleet_operations::schedules::{self, Preview, Which};
+use fleet_operations::views::schedule::notes;
 use fleet_operations::views::{Schedule, Ticks, time_ms};
 use maud::{Markup, html};
 use serde_json::{Value, json};
@@ -87,6 +88,9 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&format!("Schedule {name}"), details, buttons))
         (problem(&visit, &schedule, state))
+        @for note in notes(schedule.plan.cron.as_deref()) {
+            (notice::warning(html! { "Check the days of this schedule" }, text::message(&note), html! {}))
+        }
         div.columns {
             div.stack { (parts::sheet("Latest times", recent(&visit, &schedule))) (latest) }
             div.stack {

@@ -189,7 +189,7 @@ fn show_put(session: &Session, put: &PutSchedule) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The result of a change in a sentence.
+/// The result of a change in a sentence, and its notes.
 pub(crate) fn described(put: &PutSchedule) -> String {
     let schedule = put.schedule.clone().unwrap_or_default();
     let result = match put.result.as_str() {
@@ -197,7 +197,12 @@ pub(crate) fn described(put: &PutSchedule) -> String {
         "changed" => "Changed schedule",
         _ => "Unchanged: schedule",
     };
-    render::one_line(&format!("{result} {}. {}", schedule.name, next(&schedule)))
+    with_notes(render::one_line(&format!("{result} {}. {}", schedule.name, next(&schedule))), &put.notes)
+}
+
+/// `text`, and a line for each note.
+fn with_notes(text: String, notes: &[String]) -> String {
+    notes.iter().fold(text, |text, note| format!("{text}\nNote: {note}."))
 }
 
 fn next(schedule: &Schedule) -> String {
@@ -312,7 +317,7 @@ async fn preview(session: &Session, site: Option<&str>, preview: Preview) -> Res
     })?;
     let local = local_zone.map(|zone| format!(", local time in {zone}")).unwrap_or_default();
     let first = if found.ticks.is_empty() { "No further times. " } else { "" };
-    render::say(&format!("{first}Time in {zone}{local}."));
+    render::say(&with_notes(format!("{first}Time in {zone}{local}."), &found.notes));
     Ok(())
 }
 

@@ -200,11 +200,15 @@ async fn schedule(
 
 /// Fails if any file is invalid, after printing the problems of all files.
 fn check(files: &[(&str, Vec<u8>)]) -> Result<(), Failure> {
+    // Errors of a schedule are left to the node, which checks all of its settings.
+    let is_warning = |problem: &fleet_workflow::Problem| problem.severity == fleet_workflow::Severity::Warning;
     let mut bad = false;
     for (file, bytes) in files {
         let problems = match fleet_import::convert(bytes) {
             Some(converted) => converted.map(|converted| converted.warnings),
-            None => fleet_workflow::parse(bytes).map(|_| Vec::new()),
+            None => fleet_workflow::parse(bytes).map(|parsed| {
+                fleet_import::schedule_problem(bytes, &parsed.workflow).into_iter().filter(is_warning).collect()
+            }),
         };
         bad |= problems.is_err();
         problems.unwrap_or_else(|errors| errors).iter().for_each(|problem| render::say(&line(file, problem)));

@@ -1,7 +1,11 @@
 //! Schedules. The id of a schedule is its name.
+//!
+//! Cron expressions have Fleet's meaning, on which the clients of released versions rely. The original is no guide: it reports
+//! the next run by Fleet's rules, but runs by those of `APScheduler`. Where the two differ, the response has a warning.
 
 use fleet_core::Error;
 use fleet_operations::views::Schedule;
+use fleet_operations::views::schedule::notes;
 use fleet_operations::{Operation, schedules};
 use fleet_protocol::methods::Method;
 use serde_json::{Value, json};
@@ -11,10 +15,11 @@ use crate::legacy::request::{List, Reply, Request, ok, time_ms};
 
 pub(in crate::legacy) async fn create(request: Request) -> Reply {
     let (name, is_paused) = (request.required("schedule_name")?, request.flag("enabled")? == Some(false));
+    let (workflow, cron) = (request.required("workflow_id")?, request.required("cron_expression")?);
     let input = json!({
         "name": name,
-        "workflow": native_workflow(request.required("workflow_id")?),
-        "cron": request.required("cron_expression")?,
+        "workflow": native_workflow(workflow),
+        "cron": cron,
         "priority": request.number("priority", 0..=20)?,
         "zone": request.optional("timezone")?,
     });
@@ -25,7 +30,23 @@ pub(in crate::legacy) async fn create(request: Request) -> Reply {
     if is_paused {
         schedule = request.run(schedules::PAUSE, json!({ "schedule": name })).await?.schedule;
     }
-    ok(schedule.as_ref().map(view))
+    let mut created = schedule.as_ref().map(view);
+    if let Some(created) = &mut created {
+        created["warnings"] = warnings(cron).into();
+    }
+    ok(created)
+}
+
+/// The ways in which `cron` may not mean what its sender expects.
+pub(super) fn warnings(cron: &str) -> Vec<String> {
+    let other_days = fleet_schedule::from_apscheduler(cron).map(|translation| {
+        format!(
+            "Fleet runs `{cron}` on other days than CasareRPA, where weekday 0 is Monday and both day fields must match; \
+             for those days, run `fleetctl schedule set NAME {}`",
+            translation.flags()
+        )
+    });
+    other_days.into_iter().chain(notes(Some(cron))).collect()
 }
 
 async fn selected(request: &Request, enabled: Option<bool>, limit: usize) -> Result<Vec<Value>, Error> {

@@ -6,6 +6,7 @@ use fleet_operations::{jobs, schedules, workflows};
 use fleet_protocol::methods::Method;
 use serde_json::{Value, json};
 
+use super::schedules::warnings;
 use super::{native_workflow, now, workflow_id};
 use crate::legacy::job::WorkflowName;
 use crate::legacy::request::{Reply, Request, invalid, ok};
@@ -57,6 +58,7 @@ pub(in crate::legacy) async fn submit(request: Request) -> Reply {
     let deployed = request.run(workflows::DEPLOY, json!({ "files": [file] })).await?;
     let deployed = deployed.workflows.first().map_or("", |deployed| &deployed.workflow);
     let mut input = json!({ "workflow": deployed, "priority": priority });
+    let warnings = if let Start::Cron(cron) = start { warnings(cron) } else { Vec::new() };
     let (job, schedule, message) = match start {
         Start::Never => (None, None, "The workflow is deployed."),
         Start::Now => (
@@ -77,7 +79,9 @@ pub(in crate::legacy) async fn submit(request: Request) -> Reply {
         "job_id": job,
         "schedule_id": schedule,
         "status": "success",
-        "message": message,
+        // The original client shows only this text.
+        "message": warnings.iter().fold(message.to_owned(), |message, warning| format!("{message} {warning}.")),
+        "warnings": warnings,
         "created_at": now().to_string(),
     }))
 }

@@ -1,6 +1,8 @@
 //! The actions about schedules.
 
+use fleet_core::Timestamp;
 use fleet_operations::schedules::{self, Settings};
+use fleet_operations::views::{Schedule, time_ms};
 use serde_json::{Map, Value, json};
 
 use crate::action::{Action, Current, Open, Reversal};
@@ -40,7 +42,7 @@ pub(super) const CHANGE: Action = Action {
     fields: &["cron", "zone", "everyMs", "workflow"],
     more_fields: MORE_SETTINGS,
     keywords,
-    current: Some(&Current(schedules::GET, |schedule, _| json!(schedule))),
+    current: Some(&Current(schedules::GET, |schedule, _| with_local_times(schedule))),
     prepare: reset_emptied_settings,
     ..Action::new("schedule_set", &schedules::SET, ["Change", "Change the schedule", "The schedule is changed"])
 };
@@ -74,7 +76,18 @@ pub(super) const DELETE: Action = Action {
 };
 pub(in crate::manage) const ACTIONS: &[Action] = &[CREATE, CHANGE, PAUSE, RESUME, RUN, DELETE];
 
+/// The values for the form, which shows times in the zone of the schedule.
+fn with_local_times(mut schedule: Schedule) -> Value {
+    let plan = &mut schedule.plan;
+    let zone = plan.zone.as_deref().unwrap_or_default();
+    for time in [&mut plan.at, &mut plan.starts_at, &mut plan.ends_at] {
+        *time = time_ms(time).and_then(|ms| fleet_schedule::format(Timestamp(ms), zone).ok());
+    }
+    json!(schedule)
+}
+
 fn keywords() -> Value {
+    let time = |title: &str, description: &str| json!({ "title": title, "description": description, "type": "string", "format": "date-time", "x-zone-field": "/zone" });
     json!({
         "required": ["workflow"],
         "workflow": workflow_field("A deployed workflow"),
@@ -85,12 +98,12 @@ fn keywords() -> Value {
         "zone": { "title": "Time zone" },
         "everyMs": { "title": "Or at this interval", "description": "" },
         "afterMs": { "title": "Or this long after the previous job", "description": "" },
-        "at": { "title": "Or once, at this time", "description": "", "type": "string", "format": "date-time" },
+        "at": time("Or once, at this time", ""),
         "on": { "title": "Or for events" },
         "overlap": { "enum": Settings::OVERLAPS },
         "catchUp": { "enum": Settings::CATCH_UPS },
-        "startsAt": { "type": "string", "format": "date-time" },
-        "endsAt": { "type": "string", "format": "date-time" },
+        "startsAt": time("Starts at", "Start no jobs before this time."),
+        "endsAt": time("Ends at", "Start no jobs from this time on."),
     })
 }
 
@@ -100,5 +113,26 @@ fn reset_emptied_settings(input: &mut Map<String, Value>) {
     let ways = ["cron", "everyMs", "afterMs", "at", "on"];
     if ways.iter().any(|way| input.get(*way).is_some_and(|value| !value.is_null())) {
         input.retain(|name, value| !value.is_null() || !ways.contains(&name.as_str()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_operations::views::schedule::Plan;
+
+    use super::*;
+    use crate::parts::form::Form;
+
+    #[test]
+    fn form_shows_and_reads_times_in_the_zone_of_the_schedule() {
+        let schema = json!({ "properties": { "zone": { "type": "string" }, "endsAt": keywords()["endsAt"] } });
+        let form = Form::new(&schema, "", "");
+        for (zone, shown) in [(Some("Asia/Tokyo"), "2027-01-17T00:00:00"), (None, "2027-01-16T15:00:00")] {
+            let ends_at = Some("2027-01-16T15:00:00.000Z".to_owned());
+            let plan = Plan { zone: zone.map(str::to_owned), ends_at, ..Plan::default() };
+            let filled = form.filled(&with_local_times(Schedule { plan, ..Schedule::default() }));
+            assert_eq!(filled["/endsAt"], shown);
+            assert_eq!(form.read(&filled).unwrap()["endsAt"], "2027-01-16T15:00:00Z");
+        }
     }
 }

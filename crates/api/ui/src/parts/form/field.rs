@@ -1,5 +1,6 @@
 //! The fields that a JSON Schema describes, and the conversion between their texts and values. Pure.
 
+use jiff::civil::DateTime;
 use serde_json::{Map, Value};
 
 use super::Filled;
@@ -10,6 +11,10 @@ use crate::parts::{text, time};
 const LEVELS_MAX: usize = 5;
 /// Fields of one form. Objects that would add more are typed as JSON.
 const FIELDS_MAX: usize = 200;
+/// The keyword of a time that names the field with its time zone. The value to show must have the offset of that zone.
+const ZONE_FIELD: &str = "x-zone-field";
+/// A time as browsers send it.
+const TIME_FORMAT: &str = "%Y-%m-%dT%H:%M:%S";
 
 /// A field, or a group of them.
 pub(super) struct Field<'a> {
@@ -32,7 +37,7 @@ pub(super) enum Kind<'a> {
     Number,
     /// Milliseconds with the format `duration-ms`, typed with units.
     Duration,
-    /// RFC 3339, typed in UTC.
+    /// RFC 3339, typed in UTC, or in the time zone of the field that [`ZONE_FIELD`] names.
     Time,
     Flag,
     Choice(&'a [Value]),
@@ -152,10 +157,15 @@ impl<'a> Field<'a> {
         self.member.get(name).unwrap_or(&self.schema[name])
     }
 
+    fn zone_field(&self) -> Option<&'a str> {
+        self.keyword(ZONE_FIELD).as_str()
+    }
+
     /// The description, and how to type the value.
     pub(super) fn hint(&self) -> String {
         let how = match self.kind {
             Kind::Duration => "For example `30 s`, `5 min` or `1 d`.",
+            Kind::Time if self.zone_field().is_some() => "In the time zone of this form, or in UTC if that is empty.",
             Kind::Time => "In UTC.",
             Kind::Lines(_) => "One per line.",
             Kind::Document => "JSON or YAML.",
@@ -170,9 +180,13 @@ impl<'a> Field<'a> {
             (Kind::Group(fields), _) => return fields.iter().for_each(|field| field.write(&value[field.key], filled)),
             (_, Value::Null) => return,
             (Kind::Duration, _) => time::write_duration(value.as_u64().unwrap_or_default()),
+            (Kind::Time, _) if self.zone_field().is_some() => {
+                let time = plain(value).parse::<DateTime>();
+                time.map(|time| time.strftime(TIME_FORMAT).to_string()).unwrap_or_default()
+            }
             (Kind::Time, _) => {
                 let time = plain(value).parse::<jiff::Timestamp>();
-                time.map(|time| time.strftime("%Y-%m-%dT%H:%M:%S").to_string()).unwrap_or_default()
+                time.map(|time| time.strftime(TIME_FORMAT).to_string()).unwrap_or_default()
             }
             (Kind::Choice(_), _) => value.to_string(),
             (Kind::Lines(_), Value::Array(items)) => items.iter().map(plain).collect::<Vec<_>>().join("\n"),
@@ -197,17 +211,19 @@ impl<'a> Field<'a> {
             return Ok(if is_present || is_root { Value::Object(members) } else { Value::Null });
         }
         let text = filled.get(&self.name).map(|text| text.replace("\r\n", "\n")).unwrap_or_default();
+        let zone = self.zone_field().and_then(|name| filled.get(name)).map_or("", String::as_str);
         match text.trim() {
             "" if self.is_required && matches!(self.kind, Kind::Lines(_)) => Ok(Value::Array(Vec::new())),
             "" if self.is_required => Err("a value is required".to_owned()),
             "" => Ok(Value::Null),
-            _ => read(&self.kind, &text),
+            _ => read(&self.kind, &text, zone),
         }
         .map_err(|problem| format!("{}: {problem}", text::short(&self.label, 100)))
     }
 }
 
-fn read(kind: &Kind<'_>, text: &str) -> Result<Value, String> {
+/// The value of `text`. A time without an offset is in `zone`.
+fn read(kind: &Kind<'_>, text: &str, zone: &str) -> Result<Value, String> {
     let trimmed = text.trim();
     let wrong = |what: &str| format!("`{}` is not {what}", text::short(trimmed, 60));
     match kind {
@@ -222,8 +238,10 @@ fn read(kind: &Kind<'_>, text: &str) -> Result<Value, String> {
             time::read_duration(trimmed).map(Value::from).ok_or_else(|| wrong("a duration such as `5 min`"))
         }
         Kind::Time => {
-            let time = trimmed.parse::<jiff::Timestamp>().or_else(|_| format!("{trimmed}Z").parse());
-            time.map(|time| time.to_string().into()).map_err(|_| wrong("a time such as `2026-12-24T18:00`"))
+            let zone = fleet_schedule::time_zone(zone).map_err(|error| error.to_string())?;
+            let local = || fleet_schedule::instant(trimmed.parse().ok()?, &zone);
+            let time = trimmed.parse::<jiff::Timestamp>().ok().or_else(local);
+            time.map(|time| time.to_string().into()).ok_or_else(|| wrong("a time such as `2026-12-24T18:00`"))
         }
         Kind::Flag => Ok((trimmed == "true").into()),
         Kind::Choice(values) => {
@@ -231,7 +249,7 @@ fn read(kind: &Kind<'_>, text: &str) -> Result<Value, String> {
             chosen.ok_or_else(|| wrong("one of the choices"))
         }
         Kind::Lines(kind) => {
-            text.lines().map(str::trim).filter(|line| !line.is_empty()).map(|line| read(kind, line)).collect()
+            text.lines().map(str::trim).filter(|line| !line.is_empty()).map(|line| read(kind, line, zone)).collect()
         }
         Kind::Document | Kind::Group(_) => {
             let tree = fleet_workflow::source::parse(text.as_bytes());

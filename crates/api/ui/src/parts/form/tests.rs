@@ -39,6 +39,18 @@ fn value_is_read_as_it_was_written() {
 }
 
 #[test]
+fn time_is_typed_in_the_zone_of_another_field() {
+    let schema =
+        json!({ "properties": { "at": { "type": "string", "format": "date-time", "x-zone-field": "/zone" } } });
+    let form = Form::new(&schema, "", "Input");
+    assert_eq!(form.filled(&json!({ "at": "2027-01-15T09:00:00-05:00" }))["/at"], "2027-01-15T09:00:00");
+    let read = |zone: &str| form.read(&posted(format!("/at=2027-01-15T09:00&/zone={zone}").as_bytes()));
+    assert_eq!(read("New+York").unwrap(), json!({ "at": "2027-01-15T14:00:00Z" }));
+    assert_eq!(read("").unwrap(), json!({ "at": "2027-01-15T09:00:00Z" }));
+    assert!(read("Nowhere").unwrap_err().message.contains("`Nowhere` is not a time zone"));
+}
+
+#[test]
 fn empty_fields_and_groups_are_omitted() {
     let schema = schema();
     let form = Form::new(&schema, "", "Input");

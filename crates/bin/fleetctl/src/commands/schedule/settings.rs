@@ -10,7 +10,7 @@ use fleet_operations::views::schedule::Plan;
 use serde_json::Value;
 
 use crate::error::invalid;
-use crate::input::{milliseconds, parse_duration, parse_moment, parse_priority, read_flag};
+use crate::input::{milliseconds, parse_duration, parse_moment, parse_moment_in, parse_priority, read_flag};
 use crate::render::duration;
 
 /// The settings of a schedule. At most one of the first five is given.
@@ -27,12 +27,13 @@ pub(crate) struct SettingFlags {
     #[arg(long, group = "timing", value_parser = parse_duration, value_name = "DURATION")]
     after: Option<Duration>,
     /// Start one job at this time, such as 2026-12-24T18:00:00+01:00
-    #[arg(long, group = "timing", value_parser = parse_moment, value_name = "TIME|DURATION")]
-    at: Option<u64>,
+    #[arg(long, group = "timing", value_parser = checked_moment, value_name = "TIME|DURATION")]
+    at: Option<String>,
     /// Start a job for each event of this type, or for a strategy of the workflow language as JSON
     #[arg(long, group = "timing", value_name = "TYPE|JSON")]
     on: Option<String>,
-    /// Time zone of the cron expression and the calendar, such as Europe/Berlin [default: UTC]
+    /// Time zone of the cron expression, the calendar and times without an offset, such as Europe/Berlin [default: UTC; for
+    /// times, that of this machine]
     #[arg(long, alias = "zone", value_name = "ZONE")]
     timezone: Option<String>,
     /// Input of the jobs: JSON, `@FILE`, or `-` for standard input [default: {}]
@@ -61,11 +62,11 @@ pub(crate) struct SettingFlags {
     #[arg(long, value_name = "JSON|@FILE")]
     calendar: Option<String>,
     /// Start no jobs before this time
-    #[arg(long, value_parser = parse_moment, value_name = "TIME|DURATION")]
-    start: Option<u64>,
+    #[arg(long, value_parser = checked_moment, value_name = "TIME|DURATION")]
+    start: Option<String>,
     /// Start no jobs from this time on
-    #[arg(long, value_parser = parse_moment, value_name = "TIME|DURATION")]
-    end: Option<u64>,
+    #[arg(long, value_parser = checked_moment, value_name = "TIME|DURATION")]
+    end: Option<String>,
     /// Stop after this many jobs; 0 removes the limit
     #[arg(long, value_name = "NUMBER")]
     max_runs: Option<u64>,
@@ -76,12 +77,14 @@ impl SettingFlags {
     pub(crate) fn read(self, workflow: &str) -> Result<Settings, Error> {
         let input = self.input.map(|input| read_flag("input", workflow, &input)).transpose()?;
         let calendar = self.calendar.map(|calendar| read_flag("calendar", workflow, &calendar)).transpose()?;
-        let moment = |ms: Option<u64>| ms.map(|ms| Moment(Timestamp(ms)));
+        let zone = self.timezone.as_deref();
+        let (at, starts_at, ends_at) =
+            (moment("--at", self.at, zone)?, moment("--start", self.start, zone)?, moment("--end", self.end, zone)?);
         Ok(Settings {
             every_ms: self.every.map(milliseconds),
             cron: self.cron,
             after_ms: self.after.map(milliseconds),
-            at: moment(self.at),
+            at,
             on: self.on.as_deref().map(strategy).transpose()?.unwrap_or_default(),
             zone: self.timezone,
             input,
@@ -91,12 +94,28 @@ impl SettingFlags {
             catch_up: self.catch_up,
             catch_up_within_ms: self.catch_up_within.map(milliseconds),
             jitter_ms: self.jitter.map(milliseconds),
-            starts_at: moment(self.start),
-            ends_at: moment(self.end),
+            starts_at,
+            ends_at,
             max_runs: self.max_runs,
             calendar,
         })
     }
+}
+
+/// Checks the form of a time. It stays text, because its meaning depends on `--timezone`.
+fn checked_moment(text: &str) -> Result<String, String> {
+    parse_moment(text).map(|_| text.to_owned())
+}
+
+/// The time in `flag`. Without an offset it is in `zone`, or else in the time zone of this machine.
+fn moment(flag: &str, text: Option<String>, zone: Option<&str>) -> Result<Option<Moment>, Error> {
+    let Some(text) = text else { return Ok(None) };
+    let ms = match zone {
+        Some(zone) => parse_moment_in(&text, fleet_schedule::time_zone(zone)?),
+        None => parse_moment(&text),
+    };
+    ms.map(|ms| Some(Moment(Timestamp(ms))))
+        .map_err(|advice| invalid(format!("`{flag} {text}` is not valid; {advice}")))
 }
 
 /// The type of an event, or a strategy as JSON.
@@ -155,9 +174,24 @@ mod tests {
     }
 
     #[test]
+    fn times_without_an_offset_are_in_the_given_zone() {
+        let ms = |time: &str| Some(time.parse::<jiff::Timestamp>().unwrap().as_millisecond().unsigned_abs());
+        let once = |at: &str| plan(&["--at", at, "--timezone", "America/New_York"]).unwrap().at_ms;
+        assert_eq!(once("2027-01-15T09:00"), ms("2027-01-15T14:00:00Z"));
+        assert_eq!(once("2027-01-15T09:00+01:00"), ms("2027-01-15T08:00:00Z"));
+        assert_eq!(once("2027-03-14 02:30"), ms("2027-03-14T07:00:00Z"), "the clocks skip this time");
+        let days = plan(&["--timezone", "Tokyo", "--start", "2027-01-15", "--end", "2027-01-17"]).unwrap();
+        assert_eq!((days.starts_ms, days.ends_ms), (ms("2027-01-14T15:00:00Z"), ms("2027-01-16T15:00:00Z")));
+        let next = plan(&["--at", "9:00", "--timezone", "Asia/Tokyo"]).unwrap().at_ms;
+        assert_eq!(next.map(|ms| ms % 86_400_000), Some(0), "9:00 in Tokyo is midnight in UTC");
+    }
+
+    #[test]
     fn contradicting_and_invalid_flags_are_refused() {
         for (flags, part) in [
             (&["--every", "5m", "--cron", "@daily"] as &[&str], "cannot be used with"),
+            (&["--at", "soon"], "use a time such as"),
+            (&["--start", "2027-01-15", "--timezone", "Nowhere"], "is not a time zone"),
             (&["--overlap", "never"], "cancel-previous"),
             (&["--calendar", "mon-fri"], "the calendar is not JSON"),
         ] {
