@@ -192,6 +192,8 @@ backup:
   zone: UTC
   # Number of good backups to keep. Scheduled and requested backups are counted separately.
   keep: 7
+  # With false, the node deletes no archive. Use it if the key may not delete, or if the bucket has a rule of its own.
+  delete-old: true
   # File with the passphrase. Keep a copy outside the fleet: nothing can be restored without it.
   passphrase-file: null
   # Without encryption, a backup has no keys, credentials, triggers or secrets.

@@ -41,3 +41,16 @@ async fn failed_retention_is_a_failure_with_a_good_archive() {
     until_failed(0.0).await;
     assert_eq!(archives(&folder).len(), 1);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node_that_may_not_delete_keeps_all_archives() {
+    let mut cluster = Cluster::new("backup-keep-all", 4);
+    let folder = cluster.root().join("backups");
+    let backup = json!({ "to": folder, "keep": 1, "delete-old": false, "encrypt": false });
+    let config = cluster.write_config(&json!({ "backup": backup }).to_string());
+    cluster.add_node(&["--config", &config]).await;
+    for _ in 0..2 {
+        Operator::at(cluster.nodes[0].endpoint()).must(&["backup", "create"]).await;
+    }
+    assert_eq!(archives(&folder).len(), 2);
+}

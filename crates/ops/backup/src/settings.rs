@@ -15,6 +15,8 @@ pub struct Settings {
     pub schedule: Option<Schedule>,
     /// Number of good backups to keep of each origin.
     pub keep: usize,
+    /// Whether the node deletes the other archives. A bucket may forbid that, and have its own rule.
+    pub deletes_old: bool,
     /// The file with the passphrase. It is read for each backup.
     pub passphrase_file: Option<PathBuf>,
     /// Whether backups in `to` are encrypted.
@@ -23,7 +25,7 @@ pub struct Settings {
 
 impl Default for Settings {
     fn default() -> Self {
-        Self { to: None, schedule: None, keep: 7, passphrase_file: None, encrypt: true }
+        Self { to: None, schedule: None, keep: 7, deletes_old: true, passphrase_file: None, encrypt: true }
     }
 }
 

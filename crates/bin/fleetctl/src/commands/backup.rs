@@ -167,7 +167,8 @@ async fn create(session: &Session, flags: &CreateFlags) -> Result<(), Failure> {
     render::data(session.format, &created, || tables::created(&created.backups))?;
     tables::say_warnings(&created.backups);
     failure.map_or(Ok(()), |error| {
-        let mut incomplete = Error::new(error.kind, "some sites have no new backup");
+        let mut incomplete =
+            Error::new(error.kind, "some sites have no new backup, or could not delete their old ones");
         incomplete.next_step = error.next_step;
         Err(incomplete.into())
     })

@@ -76,7 +76,7 @@ impl Worker {
         storage.store(&record.name, &self.tasks.archive(id)).await?;
         self.tasks.clean(id).await;
         record.place = stored.to_string();
-        let cleanup = self.delete_failed(&storage, record).await;
+        let cleanup = if settings.deletes_old { self.delete_failed(&storage, record).await } else { Ok(()) };
         let source = Source { location: Location::Stored(stored), passphrase, wants_encrypted: false };
         if self.try_out(id, source, &mut String::new()).await?.backup != record.id {
             return Err(damaged("the place returned another archive"));
@@ -108,13 +108,14 @@ impl Worker {
 
     /// Adds the places of deleted archives to `deleted`. A locked archive does not keep the older ones.
     async fn delete_expired(&self, storage: &Storage, newest: &Record, deleted: &mut Vec<String>) -> Result<(), Error> {
-        let Some(verified) = ArchiveName::parse(&newest.name) else { return Ok(()) };
+        let settings = (self.context.settings)();
+        let Some(verified) = ArchiveName::parse(&newest.name).filter(|_| settings.deletes_old) else { return Ok(()) };
         let known = records::all(&self.context.site)?;
         let is_bad =
             |name: &ArchiveName| known.iter().any(|record| !record.is_good() && record.name == name.to_string());
         let (archives, _): (Vec<ArchiveName>, Vec<u64>) = storage.list().await?.into_iter().unzip();
         let mut result = Ok(());
-        for name in plan::expired(archives, &verified, is_bad, (self.context.settings)().keep) {
+        for name in plan::expired(archives, &verified, is_bad, settings.keep) {
             match storage.delete(&name).await {
                 Ok(()) => deleted.push(storage.place_of(&name.to_string()).to_string()),
                 Err(error) if error.kind == ErrorKind::Unavailable => return Err(error),
@@ -130,6 +131,8 @@ fn fail_retention(record: &mut Record, cause: Error) -> Error {
     record.has_retention_failed = true;
     record.warn(&format!("old backups were not deleted: {}", chain(&cause)));
     Error::new(cause.kind, format!("delete old backups after storing and verifying {}", record.place))
-        .with_next_step("The new backup is good. Allow the node to delete old archives, or raise `backup.keep`.")
+        .with_next_step(
+            "The new backup is good. Allow the node to delete old archives, or set `backup.delete-old: false`.",
+        )
         .with_source(cause)
 }

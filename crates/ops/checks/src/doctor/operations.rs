@@ -51,7 +51,7 @@ pub fn backups(metrics: &str) -> Option<Check> {
     let gauge = |name| samples(metrics, name).next().map(|(_, value)| value);
     if gauge("fleet_backup_failed").is_some_and(|failed| failed > 0.0) {
         let next_step = "Run `fleetctl backup create` to see the cause.";
-        return Some(Check::warn("backups", "the last backup failed", next_step));
+        return Some(Check::warn("backups", "the last backup failed, or could not delete the old ones", next_step));
     }
     let since = Duration::try_from_secs_f64(gauge("fleet_backup_age_seconds")?).ok()?;
     let detail = format!("the age of the newest backup is {}", age(since));

@@ -22,6 +22,7 @@ pub(super) fn read(mut backup: Section<'_>) -> Settings {
             schedule.map_err(|problem| backup.problems.push(format!("backup.schedule: {problem}"))).ok()
         }),
         keep: backup.number("keep", 1, KEEP_MAX).and_then(|keep| keep.try_into().ok()).unwrap_or(default.keep),
+        deletes_old: backup.boolean("delete-old").unwrap_or(default.deletes_old),
         passphrase_file: backup.string("passphrase-file").map(PathBuf::from),
         encrypt: backup.boolean("encrypt").unwrap_or(default.encrypt),
     };
