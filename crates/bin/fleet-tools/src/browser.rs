@@ -19,6 +19,8 @@ mod navigation;
 mod output;
 mod page;
 mod reading;
+mod requests;
+mod sandbox;
 mod screenshot;
 mod script;
 mod selector;

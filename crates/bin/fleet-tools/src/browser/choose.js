@@ -6,7 +6,7 @@
 import { compareGrades, findMatches, rankOfMatch } from "./find.js";
 import { is, isVisible, lineageOf } from "./script/dom.js";
 import { TICKED_FIELD, ownLabelsOf } from "./script/labels.js";
-import { isReachable } from "./script/layers.js";
+import { isInDeclaredDialog, isReachable } from "./script/layers.js";
 import { CONTROL, RANK } from "./script/rank.js";
 
 /** @typedef {import("./find.js").Match} Match */
@@ -66,6 +66,17 @@ function likeliestAmong(matches, selector, { isPointing }) {
 }
 
 /**
+ * Banners that leave the page usable also have `aria-modal`. So it decides only between equal or whole texts.
+ * @type {(matches: Match[], best: Match[]) => Match[]}
+ */
+function inDeclaredDialog(matches, best) {
+  const isRival = (/** @type {Match} */ match) =>
+    best.includes(match) || match.grades.every(({ rank }) => rank <= RANK.decorated);
+  const inside = matches.filter((match) => isRival(match) && isInDeclaredDialog(match.element));
+  return inside.length && !best.every(({ element }) => isInDeclaredDialog(element)) ? bestAmong(inside) : best;
+}
+
+/**
  * `matches` are the equal candidates. `passedOver` is the match that would have been first without an open dialog.
  * @type {(selector: Selector, purpose: Purpose) => {matches: Match[], passedOver?: Match}}
  */
@@ -82,7 +93,7 @@ export function choose(selector, purpose) {
     (match) => (best.includes(match) || mayReplace(match)) && isReachable(match.element),
   );
   if (!reachable.length) return { matches: best };
-  const matches = likeliestAmong(reachable, selector, purpose);
+  const matches = inDeclaredDialog(reachable, likeliestAmong(reachable, selector, purpose));
   return { matches, passedOver: isReachable(best[0].element) ? undefined : best[0] };
 }
 

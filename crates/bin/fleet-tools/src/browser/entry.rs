@@ -65,6 +65,11 @@ pub(super) fn has_lost_decimal_mark(number: &str, content: &str) -> bool {
     matches!(&readings(number)[..], [decimal, grouped] if found.contains(grouped) && !found.contains(decimal))
 }
 
+/// Whether `content` may mean a thousand times `number`, as `2.375` does in a field that groups digits with points.
+pub(super) fn may_have_lost_decimal_mark(number: &str, content: &str) -> bool {
+    matches!(&readings(number)[..], [_, grouped] if readings(split_unit(content).0).contains(grouped))
+}
+
 /// `typed` was added to the text `before`. A mask may have replaced parts of that text, such as `dd/mm/yyyy`.
 pub(super) fn judge_addition(typed: &str, before: &str, content: &str) -> Verdict {
     match judge(&(before.replace('_', "") + typed), content) {
@@ -96,7 +101,8 @@ pub(super) fn is_code(typed: &str, content: &str, boxes: &str) -> bool {
 pub(super) fn are_tags(typed: &str, tags: &str, content: &str) -> bool {
     let shown = essence(&format!("{tags}{content}"));
     let has_separator = typed.contains([',', ';', '\n']) || typed.ends_with(' ');
-    has_separator && !shown.is_empty() && words(typed).all(|word| shown.contains(&essence(word)))
+    let has_tag = words(typed).next().is_some_and(|first| essence(tags).contains(&essence(first)));
+    has_separator && has_tag && words(typed).all(|word| shown.contains(&essence(word)))
 }
 
 /// The letters and digits, in one case.

@@ -6,6 +6,7 @@
  * @typedef {object} Grade
  * @property {number} rank How well the text matches; see `RANK`.
  * @property {boolean} [isOuter] Whether a container inside this one matches as well, as in a layout table.
+ * @property {boolean} [mayBeForeign] Whether the element may be in another record than the previous step names.
  */
 /**
  * @typedef {object} Match
@@ -97,6 +98,8 @@ function search(root, step, options) {
 /** The rank in the last step. */
 export const rankOfMatch = ({ grades }) => grades.at(-1).rank;
 
+export const mayBeForeign = ({ grades }) => grades.some((grade) => grade.mayBeForeign);
+
 /** Compares the steps that `first` has. */
 export function compareGrades(first, second) {
   const differences = first.grades.map(({ rank, isOuter = false }, position) => {
@@ -123,16 +126,20 @@ function withOuterMarked(roots) {
 /** The matches of a step inside the matches of the previous one. */
 function advance(roots, previous, step, options) {
   const areNamed = Boolean(previous?.text || previous?.name || previous?.has.length);
-  const belongs =
+  const recordOf =
     areNamed && !options.keepsAll
       ? recordTest(roots.map((root) => ({ element: root.element, rank: rankOfMatch(root) })))
-      : () => true;
-  const foundIn = (root) => search(root, step, options).filter(({ element }) => belongs(root, element));
+      : () => "own";
+  const foundIn = (root) =>
+    search(root, step, options)
+      .map((found) => ({ ...found, record: recordOf(root, found.element) }))
+      .filter(({ record }) => record !== "other");
   const fruitful = roots.map((root) => ({ ...root, found: foundIn(root.element) })).filter(({ found }) => found.length);
   const matches = new Map();
   for (const root of areNamed ? withOuterMarked(fruitful) : fruitful) {
-    for (const { element, rank } of root.found) {
-      const match = { element, grades: [...root.grades, { rank }], isGuessed: hasGuessedLabel(element, step) };
+    for (const { element, rank, record } of root.found) {
+      const grades = [...root.grades, { rank, mayBeForeign: record === "doubtful" }];
+      const match = { element, grades, isGuessed: hasGuessedLabel(element, step) };
       if (!matches.has(element) || compareGrades(match, matches.get(element)) < 0) matches.set(element, match);
     }
   }
@@ -141,7 +148,8 @@ function advance(roots, previous, step, options) {
 
 function matchSteps(root, steps, options) {
   // A container that `strict` refuses still shows where another record is, so it is dropped as late as possible.
-  const isAllowed = ({ grades }) => !options.isStrict || grades.every(({ rank }) => rank < RANK.inside);
+  const isAllowed = ({ grades }) =>
+    !options.isStrict || (grades.every(({ rank }) => rank < RANK.inside) && !mayBeForeign({ grades }));
   let matches = [{ element: root, grades: [] }];
   for (const [position, step] of steps.entries()) {
     if (step.index === null) {

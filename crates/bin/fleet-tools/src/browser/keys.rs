@@ -32,6 +32,21 @@ const NAMED: [(&str, &[&str], u32, &str); 15] = [
     ("Delete", &["Del"], 46, ""),
 ];
 
+/// The symbols that need no Shift, with their keys and virtual key codes. Fields for numbers ignore unknown keys.
+const SYMBOLS: [(char, &str, u32); 11] = [
+    (';', "Semicolon", 186),
+    ('=', "Equal", 187),
+    (',', "Comma", 188),
+    ('-', "Minus", 189),
+    ('.', "Period", 190),
+    ('/', "Slash", 191),
+    ('`', "Backquote", 192),
+    ('[', "BracketLeft", 219),
+    ('\\', "Backslash", 220),
+    (']', "BracketRight", 221),
+    ('\'', "Quote", 222),
+];
+
 #[derive(Default)]
 struct Key {
     name: String,
@@ -65,6 +80,11 @@ pub(super) fn events(combination: &str) -> Result<Vec<Value>, Failure> {
     Ok(down.chain(up).collect())
 }
 
+/// The event with which an on-screen keyboard ends an insertion. Some fields discard their text without it.
+pub(super) fn end_of_insertion() -> Value {
+    event(&Key { name: "Unidentified".to_owned(), number: 229, ..Key::default() }, 0, false)
+}
+
 fn is_spelling(text: &str, name: &str, spellings: &[&str]) -> bool {
     spellings.iter().chain([&name]).any(|spelling| spelling.eq_ignore_ascii_case(text))
 }
@@ -84,7 +104,10 @@ fn key(spelling: &str, modifiers: u8) -> Option<Key> {
     let (code, number) = match upper {
         'A'..='Z' => (format!("Key{upper}"), upper.into()),
         '0'..='9' => (format!("Digit{upper}"), upper.into()),
-        _ => (String::new(), 0),
+        _ => match SYMBOLS.iter().find(|(symbol, ..)| *symbol == character) {
+            Some(&(_, code, number)) => (code.to_owned(), number),
+            None => (String::new(), 0),
+        },
     };
     let text = if modifiers & SHIFT == 0 { character } else { upper }.to_string();
     Some(Key { name: text.clone(), code, number, text })

@@ -13,6 +13,7 @@ use tempfile::TempDir;
 use super::arguments::{Open, Viewport};
 use super::connection::Connection;
 use super::model::{Command, Model};
+use super::sandbox;
 use crate::{KEY_VARIABLE, platform};
 
 const START_LIMIT: Duration = Duration::from_secs(60);
@@ -92,6 +93,7 @@ impl Browser {
             Ok(connection) => Ok(Self { connection, process }),
             Err(cause) => {
                 let output = process.kill();
+                let cause = sandbox::diagnose(&output).unwrap_or(cause);
                 let message = format!("cannot {action}: {cause}; its last output: {}", output.trim());
                 Err(Failure::new(FailureKind::Failed, message))
             }
@@ -179,6 +181,9 @@ fn flags(options: &Open) -> Result<Vec<String>, Failure> {
         flags.extend(["--headless", "--disable-gpu", "--hide-scrollbars", "--mute-audio"].map(str::to_owned));
     } else if let Some(reason) = platform::desktop::obstacle() {
         return Err(Failure::invalid(format!("cannot show a browser window: {reason}; remove `headless: false`")));
+    }
+    if !sandbox::is_wanted(std::env::var_os(sandbox::VARIABLE).as_deref())? {
+        flags.push("--no-sandbox".to_owned());
     }
     if options.ignore_certificate_errors == Some(true) {
         flags.push("--ignore-certificate-errors".to_owned());

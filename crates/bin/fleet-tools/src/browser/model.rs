@@ -1,4 +1,4 @@
-//! The state of a browser as its events describe it: tabs, frames, dialogs and downloads. It does no I/O.
+//! The state of a browser as its events describe it: tabs, frames, requests, dialogs and downloads. It does no I/O.
 //!
 //! The browser has one DevTools session for each tab, and one for each frame that runs in another process. The id of a
 //! tab is also the id of its main frame.
@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde_json::{Value, json};
 
 use super::arguments::{Dialog, Readiness, Viewport};
+use super::requests::Requests;
 
 const DIALOGS_MAX: usize = 20;
 const DIALOG_CHARACTERS_MAX: usize = 2_000;
@@ -76,6 +77,7 @@ pub(super) struct Frame {
     pub(super) targeted_at: u64,
     /// The address of the document, if the browser shows an error instead.
     pub(super) unreachable_url: Option<String>,
+    pub(super) requests: Requests,
 }
 
 pub(super) struct Download {
@@ -179,6 +181,9 @@ impl Model {
             // With the reason `swap`, the frame continues in another process.
             "Page.frameDetached" if event["reason"] == "swap" => {}
             "Page.frameDetached" => drop(self.frames.remove(&text(&event["frameId"]))),
+            _ if method.starts_with("Network.") => {
+                self.frames.iter_mut().for_each(|(id, frame)| frame.requests.apply(id, method, event));
+            }
             _ => self.advance_frame(session, method, event),
         }
         Vec::new()
@@ -190,6 +195,8 @@ impl Model {
         let command = |method, parameters| Command::new(&session, method, parameters);
         let mut commands = vec![
             command("Inspector.enable", json!({})),
+            // Only the events matter, so the browser need not keep or send any content.
+            command("Network.enable", json!({"maxTotalBufferSize": 0, "maxPostDataSize": 1})),
             command("Page.enable", json!({})),
             command("Page.setLifecycleEventsEnabled", json!({"enabled": true})),
             command("Page.setInterceptFileChooserDialog", json!({"enabled": true})),
@@ -254,6 +261,7 @@ impl Model {
             moved_at: 0,
             targeted_at: 0,
             unreachable_url: None,
+            requests: Requests::default(),
         });
         let now = self.clock;
         match (method, event["name"].as_str().unwrap_or_default()) {
@@ -268,7 +276,7 @@ impl Model {
             ("Page.navigatedWithinDocument", _) => (frame.navigation, frame.moved_at) = (Navigation::None, now),
             ("Page.frameNavigated", _) | ("Page.lifecycleEvent", "commit") => {
                 (frame.navigation, frame.stage) = (Navigation::None, Readiness::Commit);
-                (frame.committed_at, frame.moved_at) = (now, now);
+                (frame.committed_at, frame.moved_at, frame.requests) = (now, now, Requests::default());
                 frame.unreachable_url = event["frame"]["unreachableUrl"].as_str().map(str::to_owned);
             }
             ("Page.frameStoppedLoading", _) => {

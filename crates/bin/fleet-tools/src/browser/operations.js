@@ -48,8 +48,9 @@ const ambiguityOf = (found, description) =>
   `${found.length} elements match ${description} equally well: ${listOf(found)}`;
 
 function absence(selector) {
-  const near = selector.isStrict && findBest({ ...selector, isStrict: false });
-  const hint = near ? ` (\`strict\` ignores the match inside a word or number of ${mentionOf(near)})` : "";
+  const near = selector.isStrict && choose({ ...selector, isStrict: false }, {}).matches[0];
+  const place = near && mayBeForeign(near) ? "in what may be another record:" : "inside a word or number of";
+  const hint = near ? ` (\`strict\` ignores the match ${place} ${mentionOf(near.element)})` : "";
   return new Problem("missing", `no element matches ${selector.description}${hint}`);
 }
 
@@ -64,6 +65,7 @@ function doubtsAbout({ matches: [match], passedOver }, found, isBehind, descript
   if (match.grades.some(({ rank }) => rank === RANK.inside)) {
     doubts.push(`${description} matches only inside a word or number: ${mention()}`);
   }
+  if (mayBeForeign(match)) doubts.push(`${description} matches in what may be another record: ${mention()}`);
   if (passedOver && compareGrades(passedOver, match) < 0 && match.grades.some(({ rank }) => rank > RANK.line)) {
     doubts.push(`${description} matches ${mentionOf(passedOver.element)} behind a dialog better than ${mention()}`);
   }
@@ -266,8 +268,8 @@ export const OPERATIONS = {
     const isTiny = (element) => getComputedStyle(element).overflow !== "visible" && element.offsetHeight <= 2;
     const isProxy = !field.checkVisibility({ opacityProperty: true }) || lineageOf(field).slice(0, 2).some(isTiny);
     const isCompleting = field.selectionStart > 0 && field.selectionEnd > field.selectionStart;
-    const isMultiline = !is(field, "input");
-    return { content: contentOf(field), ...surroundingsOf(field), isMultiline, isCompleting, isProxy };
+    const [isMultiline, isNumeric] = [!is(field, "input"), is(field, "[type=number], [type=range]")];
+    return { content: contentOf(field), ...surroundingsOf(field), isMultiline, isNumeric, isCompleting, isProxy };
   },
 
   select({ values, position }) {

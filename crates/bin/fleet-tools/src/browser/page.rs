@@ -44,6 +44,7 @@ const SCRIPT: &str = concat!(
     include_str!("table/stitch.js"),
     include_str!("table/watch.js"),
     include_str!("table/columns.js"),
+    include_str!("table/wheel.js"),
     include_str!("table/scan.js"),
     include_str!("table/operations.js"),
     "})();\n",
@@ -298,8 +299,8 @@ impl<'a> Page<'a> {
     /// Ends an action: notes its element, and lets the document run its queued tasks, such as the submission of a form.
     pub(super) fn yield_to(&self, scope: &Scope) -> Result<(), Failure> {
         // Unlike a timer, a task also runs in a sandboxed frame without scripts.
-        let expression =
-            "globalThis.actedOn = globalThis.chosen, scheduler.postTask(() => {}, {priority: 'background'})";
+        let expression = "globalThis.actedOn = globalThis.chosen, globalThis.actedAt = performance.now(), \
+                          scheduler.postTask(() => {}, {priority: 'background'})";
         let parameters = json!({"expression": expression, "contextId": scope.context, "awaitPromise": true});
         match self.command(&scope.session, "Runtime.evaluate", parameters) {
             Ok(_) | Err(Problem::Pending(_)) => Ok(()),

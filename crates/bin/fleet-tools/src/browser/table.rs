@@ -3,6 +3,7 @@
 //! The scripts in `table/` read one page; `table/scan.js` explains how. A result has `more` if the tool has stopped
 //! early, or if the page shows in any way that the table has other rows.
 
+use std::cell::Cell;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
@@ -29,6 +30,9 @@ const SCAN_GRACE: Duration = Duration::from_secs(3);
 /// How long a page may take to enable its link again. A clock in a cell also ticks within this time.
 const PATIENCE: Duration = Duration::from_millis(1_500);
 
+const UNANSWERED: &str =
+    "the page still has a request open, so the table may change; if that request brings rows, add a `wait` for them";
+
 struct Source {
     table: Locator,
     next: Option<Locator>,
@@ -36,12 +40,18 @@ struct Source {
     /// The number of rows after which a page need not be read further.
     rows_max: Option<usize>,
     limit: Duration,
+    /// Whether requests have outlasted the wait of a scan. Later pages then do not wait for requests.
+    is_unanswered: Cell<bool>,
+    /// Whether the latest page was read despite a request, which may also be overdue since an earlier call.
+    has_open_request: Cell<bool>,
 }
 
 /// The result of `table/scan.js`.
 #[derive(Deserialize)]
 struct Scan {
     rows: Vec<Row>,
+    #[serde(rename = "isUnanswered")]
+    is_unanswered: bool,
     #[serde(flatten)]
     extent: Extent,
 }
@@ -102,7 +112,11 @@ pub(super) fn read(page: &Page, arguments: Table) -> Result<Value, Failure> {
     output.add(&grid, &extent)?;
     let Output { rows, total, shown, lacks_rows, .. } = output;
     let more = has_next || total > end || lacks_rows || shown < extent.announced;
-    Ok(json!({"columns": columns, "count": rows.len(), "rows": rows, "pages": pages, "more": more}))
+    let mut result = json!({"columns": columns, "count": rows.len(), "rows": rows, "pages": pages, "more": more});
+    if source.has_open_request.get() {
+        result["warnings"] = json!([UNANSWERED]);
+    }
+    Ok(result)
 }
 
 impl Output {
@@ -135,7 +149,15 @@ impl Source {
         let next = next.as_deref().filter(|next| !next.is_empty()).map(Selector::parse).transpose()?;
         let next = next.map(|next| Locator { frames: table.frames.clone(), element: Some(next) });
         let rows_max = limit.map(|limit| limit.saturating_add(offset.unwrap_or_default()));
-        Ok(Self { table, next, has_header: header != Some(false), rows_max, limit: time_limit })
+        Ok(Self {
+            table,
+            next,
+            has_header: header != Some(false),
+            rows_max,
+            limit: time_limit,
+            is_unanswered: Cell::new(false),
+            has_open_request: Cell::new(false),
+        })
     }
 
     /// Reads the rows of the current page.
@@ -145,11 +167,42 @@ impl Source {
         let options = json!({
             "hasHeader": self.has_header, "hasPages": self.next.is_some(), "rowsMax": self.rows_max,
             "limitMs": self.limit.max(SCAN_MIN).as_millis(), "remainingMs": remaining.as_millis(),
+            "activity": self.activity(page, &scope),
         });
         page.run(&scope, "startScan", options)?;
-        let Scan { rows, extent } = serde_json::from_value(await_scan(&page.within(remaining + SCAN_GRACE), &scope)?)
+        let scan = self.await_scan(&page.within(remaining + SCAN_GRACE), &scope)?;
+        let Scan { rows, is_unanswered, extent } = serde_json::from_value(scan)
             .map_err(|error| Failure::invalid(format!("cannot read the table: {error}")))?;
+        page.connection.model(|model| {
+            let Some(frame) = model.frames.get_mut(&scope.frame) else { return };
+            if is_unanswered {
+                self.is_unanswered.set(true);
+                frame.requests.mark_overdue();
+            }
+            self.has_open_request.set(self.is_unanswered.get() || frame.requests.has_overdue());
+        });
         Ok((Grid::new(rows, self.has_header)?, extent))
+    }
+
+    fn await_scan(&self, page: &Page, scope: &Scope) -> Result<Value, Problem> {
+        loop {
+            match page.run(scope, "scanResult", self.activity(page, scope))? {
+                Value::Null if Instant::now() < page.deadline => page.pause(),
+                Value::Null => return Err(Failure::new(FailureKind::Timeout, "the page is not responding").into()),
+                scan => return Ok(scan),
+            }
+        }
+    }
+
+    /// What a scan cannot see from inside the document. See `Activity` in `table/watch.js`.
+    fn activity(&self, page: &Page, scope: &Scope) -> Value {
+        page.connection.model(|model| {
+            let frame = model.frames.get(&scope.frame);
+            json!({
+                "isLoading": frame.is_some_and(|frame| frame.stage < Readiness::NetworkIdle),
+                "hasRequests": !self.is_unanswered.get() && frame.is_some_and(|frame| frame.requests.has_awaited()),
+            })
+        })
     }
 
     fn usable_next(&self, page: &Page) -> Result<Option<&Locator>, Problem> {
@@ -195,18 +248,5 @@ impl Source {
             }
             Err(Problem::pending(FailureKind::Timeout, "`next` was clicked, but the table has no new rows"))
         })
-    }
-}
-
-/// Waits for the running scan, and tells it whether the document is still loading.
-fn await_scan(page: &Page, scope: &Scope) -> Result<Value, Problem> {
-    loop {
-        let stage = page.connection.model(|model| model.frames.get(&scope.frame).map(|frame| frame.stage));
-        let is_loading = stage.is_some_and(|stage| stage < Readiness::NetworkIdle);
-        match page.run(scope, "scanResult", json!({"isPageLoading": is_loading}))? {
-            Value::Null if Instant::now() < page.deadline => page.pause(),
-            Value::Null => return Err(Failure::new(FailureKind::Timeout, "the page is not responding").into()),
-            scan => return Ok(scan),
-        }
     }
 }

@@ -23,6 +23,8 @@ const SETTLING_LIMIT: Duration = Duration::from_secs(1);
 
 const CHANGED: &str = "the field has changed the text; read its `value` to see the result";
 const UNVERIFIED: &str = "the text cannot be verified, because the page has replaced the field or moved the text";
+const AMBIGUOUS: &str = "the field may take the point for a separator of thousands; \
+                         write `value` as a text with the page's decimal mark";
 
 /// The text of one call.
 struct Input {
@@ -43,6 +45,8 @@ struct Field {
     /// The text before it, where a field for several entries shows the finished ones.
     tags: String,
     is_multiline: bool,
+    /// Whether its type makes the point its decimal mark.
+    is_numeric: bool,
     /// Whether it proposes a completion, as selected text after the input.
     is_completing: bool,
     /// Whether it only receives the keys for an editor that draws the text itself.
@@ -91,7 +95,10 @@ impl Input {
                 .chars()
                 .filter(|character| *character != '\r')
                 .try_for_each(|character| press_keys(page, place, keys::events(&character.to_string())?)),
-            text => dispatch(page, place, "Input.insertText", json!({"text": text})),
+            text => {
+                dispatch(page, place, "Input.insertText", json!({"text": text}))?;
+                press_keys(page, place, vec![keys::end_of_insertion()])
+            }
         }
     }
 
@@ -107,6 +114,7 @@ impl Input {
                 Err(Problem::Final(failure)) => return Err(failure),
             };
             match self.judge(before, &field.content) {
+                Verdict::Kept if self.is_ambiguous(&field) => return Ok(Some(AMBIGUOUS)),
                 Verdict::Kept => return Ok(None),
                 Verdict::Changed => return Ok(Some(CHANGED)),
                 Verdict::Rejected if field.is_completing => return Ok(Some(CHANGED)),
@@ -124,6 +132,10 @@ impl Input {
             typed if self.is_number && entry::has_lost_decimal_mark(typed, content) => Verdict::Rejected,
             typed => entry::judge_replacement(typed, before, content),
         }
+    }
+
+    fn is_ambiguous(&self, field: &Field) -> bool {
+        self.is_number && !field.is_numeric && entry::may_have_lost_decimal_mark(&self.text, &field.content)
     }
 
     /// Whether the text is meant to end up outside of the field.

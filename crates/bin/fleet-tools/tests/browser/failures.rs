@@ -79,3 +79,18 @@ fn wrong_starts_fail_without_a_browser() {
     client.fails("click", json!({"css": "a"}), "lost 500", "no browser is open");
     assert_eq!(client.call("close", json!({}))["closed"], false);
 }
+
+#[test]
+fn missing_sandbox_names_the_setting() {
+    let folder = tempfile::tempdir().expect("it is created");
+    // This browser also prints its arguments. As root, they have one `--no-sandbox` in any case.
+    let confined = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/confined.sh");
+    let message = |setting: &str, part: &str| {
+        let mut command = program_in(folder.path());
+        command.env("FLEET_BROWSER", confined).env("FLEET_BROWSER_SANDBOX", setting);
+        Client::start_with("browser", &mut command).fails("open", json!({}), "runtime 500", part).message
+    };
+    let [with, without] = ["true", "false"].map(|setting| message(setting, "set FLEET_BROWSER_SANDBOX=false"));
+    assert_eq!(without.matches("--no-sandbox").count(), with.matches("--no-sandbox").count() + 1, "{without}");
+    message("no", "FLEET_BROWSER_SANDBOX is `no`");
+}

@@ -144,3 +144,51 @@ fn short_message_counts_although_it_matches_in_part() {
         assert_eq!(browser.call(tool, json!({"text": "Created INV", "timeoutSeconds": 5}))[member], expected);
     }
 }
+
+#[test]
+#[ignore = "needs chromium"]
+fn neighbor_of_the_same_build_may_be_another_record() {
+    let mut browser = Browser::start();
+    let selector = "div:has-text('INV-10') >> text=Pay";
+    let strict = json!({"selector": selector, "strict": true, "timeoutSeconds": 0});
+    let doubtful = [
+        "<div><p>INV-10<p>paid</div><div><p>INV-11<p><button>Pay</button></div>",
+        "<div class='card paid'><div>INV-10</div></div><div class=card><div>INV-11</div><button>Pay</button></div>",
+        "<div>INV-10 paid</div><div>INV-11 <button>Pay</button></div>",
+    ];
+    for records in doubtful {
+        browser.show(&format!("<div>{records}</div>"));
+        browser.fails("click", strict.clone(), MISSING, "may be another record");
+        let lenient = at_once(&mut browser, "read", json!({"selector": selector}));
+        assert!(lenient["warnings"][0].to_string().contains("may be another record"), "{lenient}");
+    }
+    let clear = [
+        "<div class=head>INV-10</div><div class=body>12 EUR <button>Pay</button></div>",
+        "<div><a href=#>INV-10</a></div><div><a href=#>Pay</a></div>",
+        "<div>INV-10</div><div>12 EUR</div><div><button>Edit</button><button>Pay</button></div>",
+        "<div>INV-10 <button>Pay</button></div><div>INV-11 <button>Pay</button></div>",
+    ];
+    for parts in clear {
+        browser.show(&format!("<div>{parts}</div>"));
+        assert_eq!(browser.call("read", strict.clone())["warnings"], Value::Null, "{parts}");
+    }
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn dialog_without_a_backdrop_wins_only_with_a_whole_text() {
+    let mut browser = Browser::start();
+    let cases = [
+        ("inset: 30%", "<label>Name * <input id=own></label>", "#own"),
+        ("right: 0", "<label>Name <input id=own></label><script>own.focus()</script>", "#own"),
+        ("inset: 30%", "<label>Name of the cookie <input></label>", "#page"),
+        ("inset: 30%", "We use cookies", "#page"),
+    ];
+    for (place, content, expected) in cases {
+        browser.show(&format!(
+            "<label>Name <input id=page></label><div aria-modal=true style='position: fixed; {place}'>{content}</div>"
+        ));
+        let result = at_once(&mut browser, "type", json!({"label": "Name", "value": "Ada", "strict": true}));
+        assert_eq!(result["element"]["selector"], expected, "{content}");
+    }
+}

@@ -41,6 +41,7 @@ impl Site {
             .route("/moved", get(|| async { Redirect::to("/notes.txt") }))
             .route("/echo", post(|body: String| async { body }))
             .route("/empty", get(|| async { StatusCode::NO_CONTENT }))
+            .route("/uncached", get(|| async { ([(header::CACHE_CONTROL, "no-store")], "news") }))
             .route("/never", get(std::future::pending::<()>))
             .route("/broken.zip", get(broken))
             .with_state(Arc::clone(&pages));

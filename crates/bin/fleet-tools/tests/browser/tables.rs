@@ -2,6 +2,7 @@
 
 mod libraries;
 mod plain;
+mod requests;
 mod scrolling;
 
 use serde_json::{Value, json};
@@ -35,6 +36,45 @@ fn spans_and_headers_become_named_columns() {
     browser.show("<table><tr><th colspan=2>Title<tr><th>N<th>M<tr><td>1<td>2</table><table id=list><tr><td>Title<tr><td colspan=2>a<tr><td>1<td>2</table>");
     assert_eq!(browser.call("table", json!({}))["rows"], json!([{"N": "1", "M": "2"}]));
     assert_eq!(browser.call("table", json!({"css": "#list", "header": false}))["count"], 2);
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn rowspan_covers_only_the_rows_of_its_record() {
+    let mut browser = Browser::start();
+    let cases = [
+        ("<td rowspan=2>A<td>1<tr hidden><td>2", "AB"),
+        ("<td rowspan=2>A<td>1<tr hidden><td>2<tr><td>3", "AAB"),
+        ("<td rowspan=3>A<td>1<tr hidden><td>2<tr><td>3", "AAB"),
+        ("<td rowspan=2>A<td>1<tr style='visibility: collapse'><td>2", "AB"),
+        ("<td rowspan=2>A<td rowspan=2>1<tr>", "AB"),
+        ("<td rowspan=0>A<td>1<tr><td>2<tbody>", "AAB"),
+        ("<td rowspan=9>A<td>1<tbody>", "AB"),
+    ];
+    for (first, expected) in cases {
+        browser.show(&format!("<!doctype html><table><tr><th>N<th>M<tr>{first}<tr><td>B<td>4</table>"));
+        let table = browser.call("table", json!({}));
+        assert_eq!((numbers(&table).as_str(), &table["columns"]), (expected, &json!(["N", "M"])), "{first}");
+    }
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn grid_that_follows_only_the_wheel_has_more() {
+    let mut browser = Browser::start();
+    let wheel = "grid.onwheel = ({ deltaY }) => draw(Math.min(Math.max(first + Math.sign(deltaY), 1), 7))";
+    let cases = [(1, wheel, "123", true), (7, wheel, "789", true), (1, "onwheel = () => draw(5)", "123", false)];
+    for (first, script, expected, more) in cases {
+        browser.show(&format!(
+            "<table role=grid id=grid><thead><tr><th>N<th>M<tbody id=rows></table><script>
+              const draw = (own) => rows.innerHTML = [0, 1, 2].map((row) => `<tr><td>${{(first = own) + row}}<td>`).join('');
+              draw({first}); {script}
+            </script>"
+        ));
+        let table = browser.call("table", json!({}));
+        assert_eq!((numbers(&table).as_str(), &table["more"]), (expected, &json!(more)), "{script}");
+        assert_eq!(browser.evaluate("first"), first);
+    }
 }
 
 #[test]

@@ -19,6 +19,7 @@ fn field_that_loses_the_text_fails_before_the_last_key() {
     let cases = [
         ("#phone", "+49 30 123", "it is empty"),
         ("#amount", "12.5", "it has another text"),
+        ("#amount", "12,5", "it has another text"),
         ("#fixed", "new", "it has its earlier text"),
         ("#fixed", "ol", "it has its earlier text"),
         ("#fixed", "", "it has its earlier text"),
@@ -47,11 +48,16 @@ fn field_may_format_the_text_or_pass_it_on() {
         <div><input id=code oninput="nextSibling.focus()"><input oninput="nextSibling.focus()"><input></div>
         <div><input id=tags oninput="if (value.endsWith(',')) { this.before(value); value = '' }"></div>
         <div style="height: 0; overflow: hidden"><textarea id=editor oninput="value = ''"></textarea></div>
-        <input id=zip oninput="value = '10115'; setSelectionRange(3, 5)"><input id=first><input>"#,
+        <input id=zip oninput="value = '10115'; setSelectionRange(3, 5)"><input id=first><input>
+        <input id=plain><input id=number type=number step=any>"#,
     );
     let cases = [
         (json!({"css": "#iban", "value": "de8937040044"}), None),
         (json!({"css": "#amount", "value": 1234.5}), None),
+        (json!({"css": "#plain", "value": 2.375}), Some("separator of thousands")),
+        (json!({"css": "#plain", "value": "2.375"}), None),
+        (json!({"css": "#plain", "value": 0.375}), None),
+        (json!({"css": "#number", "value": 2.375}), None),
         (json!({"css": "#late", "value": "Ada"}), None),
         (json!({"css": "#phone", "value": "30123"}), Some("has changed the text")),
         (json!({"css": "#zip", "value": 101}), Some("has changed the text")),
@@ -67,4 +73,17 @@ fn field_may_format_the_text_or_pass_it_on() {
         assert!(is_expected, "{arguments}: {warnings}");
     }
     assert_eq!([browser.text("#iban"), browser.text("#amount")], ["DE89 3704 0044", "1.234,50"]);
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn field_that_listens_to_keys_gets_the_text() {
+    let mut browser = Browser::start();
+    browser.show(
+        r#"<input id=inserted onkeyup="dataset.kept = value" onblur="value = dataset.kept ?? ''">
+        <input id=keyed onkeydown="return event.keyCode >= 48">"#,
+    );
+    browser.call("type", json!({"css": "#inserted", "value": "-1,5"}));
+    browser.call("type", json!({"css": "#keyed", "value": "-1,5", "keyByKey": true}));
+    assert_eq!([browser.text("#inserted"), browser.text("#keyed")], ["-1,5"; 2]);
 }

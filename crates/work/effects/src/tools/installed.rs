@@ -24,10 +24,11 @@ const PROGRAM: &str = "fleet-tools";
 const LIST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The variables that servers need to find the browser, the desktop and trusted certificates.
-const VARIABLES: [&str; 7] = [
+const VARIABLES: [&str; 8] = [
     "DBUS_SESSION_BUS_ADDRESS",
     "DISPLAY",
     "FLEET_BROWSER",
+    "FLEET_BROWSER_SANDBOX",
     "SSL_CERT_FILE",
     "WAYLAND_DISPLAY",
     "XAUTHORITY",

@@ -65,3 +65,13 @@ export function isReachable(element) {
   const boxes = lineage.filter((own) => !aroundCover.includes(own) && getComputedStyle(own).position !== "static");
   return [element, ...ownLabelsOf(element), ...boxes].some(isOnTop);
 }
+
+/**
+ * Whether the element is in a dialog that calls itself modal, and has the focus or the middle of the viewport.
+ * @type {(element: Element) => boolean}
+ */
+export function isInDeclaredDialog(element) {
+  const dialog = lineageOf(element).find((own) => is(own, "[aria-modal=true]"));
+  if (!dialog) return false;
+  return is(dialog, ":focus-within") || lineageOf(elementAt(innerWidth / 2, innerHeight / 2)).includes(dialog);
+}

@@ -43,6 +43,9 @@ export const cellsIn = (row) =>
  */
 export const isNotice = (cells) => cells.length === 1 && cells[0].columns > 1;
 
+/** @param {{cells: {text: string}[]}} row */
+export const contentOf = (row) => JSON.stringify(row.cells.map((cell) => cell.text));
+
 /** @param {Element} cell */
 export const isColumnHeader = (cell) => is(cell, HEADER);
 
@@ -57,11 +60,36 @@ export function readCell(element, isHead) {
   const text = isHead ? `${groupsOf(element)} ${textWithFields(element, () => "")}` : valueOfCell(element);
   return {
     text: normalized(text),
-    rows: Math.max(numberIn(element, "aria-rowspan") ?? native?.rowSpan ?? 1, 0),
+    rows: Math.max(numberIn(element, "aria-rowspan") ?? (native ? rowsSpannedBy(native) : 1), 0),
     columns: Math.max(numberIn(element, "aria-colspan") ?? native?.colSpan ?? 1, 1),
     isHeader,
     place: numberIn(element, "aria-colindex"),
   };
+}
+
+/**
+ * The number of rows with visible cells that a cell spans. A span ends with its group of rows.
+ *
+ * The browser does not count rows with `display: none`, but a page that hides rows may leave `rowspan` as it was. The
+ * span then ends before the first further row that has no room for it.
+ * @param {HTMLTableCellElement} cell
+ */
+function rowsSpannedBy(cell) {
+  const [own, span] = [cell.parentElement, cell.rowSpan || Infinity];
+  if (span === 1 || !own) return 1;
+  const widthOf = (/** @type {Element} */ row) =>
+    cellsIn(row).reduce((sum, one) => sum + (numberIn(one, "colspan") ?? 1), 0);
+  let [declared, laidOut, shown] = [1, 1, 1];
+  for (let row = own.nextElementSibling; row && laidOut < span; row = row.nextElementSibling) {
+    if (!is(row, "tr")) continue;
+    declared++;
+    const { display, visibility } = getComputedStyle(row);
+    if (display === "none") continue;
+    if (declared > span && widthOf(row) >= widthOf(own)) break;
+    laidOut++;
+    if (visibility !== "collapse" && cellsIn(row).length) shown++;
+  }
+  return shown;
 }
 
 /**

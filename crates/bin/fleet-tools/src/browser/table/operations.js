@@ -27,12 +27,12 @@ Object.assign(OPERATIONS, {
 
   /**
    * The table, or null while the scan runs.
-   * @param {{isPageLoading: boolean}} news
+   * @param {import("./watch.js").Activity} activity
    */
-  scanResult({ isPageLoading }) {
+  scanResult(activity) {
     const job = world.tableJob;
     if (!job) throw new Problem("waiting", "the page is still changing");
-    job.scan.watch.isPageLoading = isPageLoading;
+    job.scan.watch.note(activity);
     if (!job.outcome) return null;
     delete world.tableJob;
     if ("table" in job.outcome) return job.outcome.table;

@@ -3,7 +3,7 @@
 import { byCss, childrenOf, is, isVisible } from "../script/dom.js";
 import { cellsIn, isColumnHeader, isNotice, readCell } from "./cells.js";
 
-const GRID = "[role=table], [role=grid], [role=treegrid]";
+export const GRID = "[role=table], [role=grid], [role=treegrid]";
 export const TABLE = `table, ${GRID}`;
 export const ROW = "tr, [role=row]";
 /** The most pixels between a header and its body. A line of text does not fit in between. */

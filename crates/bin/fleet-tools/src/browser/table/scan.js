@@ -7,7 +7,7 @@
 // tests whether scrolling loads more.
 
 import { Problem } from "../find.js";
-import { isNotice } from "./cells.js";
+import { contentOf, isNotice } from "./cells.js";
 import { Columns } from "./columns.js";
 import { endsWithDots, lacksValues, loadingSignOf } from "./loading.js";
 import { pagerOf } from "./pager.js";
@@ -15,6 +15,7 @@ import { ROW, rowsIn } from "./parts.js";
 import { isBlankRow, stitch } from "./stitch.js";
 import { overflows, rememberPositions } from "./viewport.js";
 import { LOADING_DOUBT, Watch } from "./watch.js";
+import { followsWheel } from "./wheel.js";
 
 /** @typedef {import("./columns.js").Band} Band */
 /** @typedef {import("./stitch.js").Row} Row */
@@ -27,6 +28,7 @@ import { LOADING_DOUBT, Watch } from "./watch.js";
  * @property {number | null} rowsMax The scan may end when it has more rows.
  * @property {number} limitMs The whole time limit.
  * @property {number} remainingMs The part of it that is left.
+ * @property {import("./watch.js").Activity} activity
  */
 
 /** How long to wait for rows, depending on how likely they are. */
@@ -93,6 +95,8 @@ export class Scan {
         hasSign && (isEmpty ? LOADING_DOUBT : { ...LOADING_DOUBT, patienceMs: PATIENCE_MS.likely }),
         this.#isFilling && { state: "the number of rows is still changing", patienceMs: PATIENCE_MS.likely },
         isEmpty && { state: "the table has no rows", patienceMs: PATIENCE_MS[isLikely ? "likely" : "possible"] },
+        isAfterTyping() && { state: "the page may still apply the typed text", patienceMs: PATIENCE_MS.possible },
+        this.watch.requestDoubt,
       ];
     });
   }
@@ -116,9 +120,10 @@ export class Scan {
       })),
       shown: data.length,
       announced: Math.max((last.rowCount ?? 0) - first.head.length - last.foot.length, 0),
-      isPart: isCut || mayLackValues || mayLackRows,
       hasPrevious,
       hasNext: pagerOf(last).hasNext,
+      isUnanswered: this.watch.isUnanswered,
+      isPart: isCut || mayLackValues || mayLackRows || (await followsWheel(this.watch)),
     };
   }
 
@@ -178,7 +183,7 @@ export class Scan {
    */
   async #loadMore(view) {
     this.#scrollOn(view);
-    const next = await this.#look((one) => [!rowsAdded(view, one) && this.#doubtAtEnd(one)]);
+    const next = await this.#look((one) => (rowsAdded(view, one) ? [] : this.#doubtsAtEnd(one)));
     const added = rowsAdded(view, next);
     if (!added || (added < BATCH_MIN && (await this.#growsUnscrolled(next, view.vertical.position)))) return null;
     this.#hasGrown = true;
@@ -229,7 +234,7 @@ export class Scan {
       const isLater = (line.index ?? 0) > (last.index ?? 0) || next.offsetOf(line) > last.offset + line.height / 2;
       return isLater || next.body.length > count;
     };
-    const next = await this.#look((one) => (hasNew(one) ? [gapIn(one)] : [gapIn(one), this.#doubtAtEnd(one)]));
+    const next = await this.#look((one) => [gapIn(one), ...(hasNew(one) ? [] : this.#doubtsAtEnd(one))]);
     if (!hasNew(next)) return null;
     if (!hasProgressed && next.vertical.position === vertical.position) {
       throw new Problem("waiting", "the table does not draw all of its rows");
@@ -240,23 +245,24 @@ export class Scan {
   }
 
   /**
-   * The reason to wait for more rows when the last known one is the last one drawn.
+   * The reasons to wait for more rows when the last known one is the last one drawn.
    * @param {View} view
-   * @returns {Doubt | false}
+   * @returns {(Doubt | false)[]}
    */
-  #doubtAtEnd(view) {
+  #doubtsAtEnd(view) {
     const state = `the table has room for more than its ${this.#rows.length} rows`;
     const line = view.body.at(-1);
-    if (!line) return { state };
+    if (!line) return [{ state }];
     const pinned = [...view.bottom, ...view.foot].reduce((sum, one) => sum + one.height, 0);
     const room = view.end - line.bottom - pinned;
     const shown = view.head.length + view.top.length + this.#rows.length + view.bottom.length + view.foot.length;
-    if (room > view.vertical.size && shown !== view.rowCount) return { state };
-    if (room < line.height && this.watch.options.hasPages) return false;
+    if (room > view.vertical.size && shown !== view.rowCount) return [{ state }];
+    if (room < line.height && this.watch.options.hasPages) return [];
     // Even a matching `aria-rowcount` is no proof: an endless grid may count the rows that it has loaded.
     const isLikely = this.#hasGrown || mayBeLoading(view) || (this.#isVirtual && room > 2 * line.height);
     const patienceMs = PATIENCE_MS[isLikely ? "likely" : "possible"];
-    return { state: `the table may have more than the ${this.#rows.length} rows that were read`, patienceMs };
+    const mayGrow = `the table may have more than the ${this.#rows.length} rows that were read`;
+    return [{ state: mayGrow, patienceMs }, this.watch.requestDoubt];
   }
 
   /**
@@ -286,9 +292,6 @@ function rowsAdded(earlier, later) {
   const position = later.body.findLastIndex((line) => contentOf(line) === last);
   return position < 0 ? 0 : later.body.length - 1 - position;
 }
-
-/** @param {{cells: {text: string}[]}} row */
-const contentOf = (row) => JSON.stringify(row.cells.map((cell) => cell.text));
 
 /**
  * An endless table that fits into the window loads its rows when the page around it is scrolled.
@@ -321,6 +324,12 @@ function gapIn({ body, isPlain }) {
 function withoutUnloaded(rows, { vertical }) {
   const end = rows.findIndex((row) => row.offset >= vertical.position + vertical.size && lacksValues(row.cells));
   return end > 0 ? rows.slice(0, end) : rows;
+}
+
+/** A search field usually waits for further keys before it filters a table. */
+function isAfterTyping() {
+  const { actedOn, actedAt } = /** @type {{actedOn?: Element, actedAt?: number}} */ (globalThis);
+  return actedOn instanceof HTMLInputElement && performance.now() - Number(actedAt) < PATIENCE_MS.possible;
 }
 
 /** @param {View} view */

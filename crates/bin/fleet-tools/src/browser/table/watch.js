@@ -11,9 +11,17 @@ import { View } from "./view.js";
  * @property {string} state Describes the table, for the error at the time limit.
  * @property {number} [patienceMs] After this time, the state counts as final. Without it, the state must end.
  */
+/**
+ * @typedef {object} Activity What the browser knows about the document.
+ * @property {boolean} isLoading Whether it still has its first requests open.
+ * @property {boolean} hasRequests Whether its scripts wait for data.
+ */
 
 export const LOADING_DOUBT = { state: "the table is still loading" };
+const REQUEST_DOUBT = { state: "the page is still waiting for data", patienceMs: 10_000 };
 
+/** The time in which a page draws a response, or sends its next request. */
+const RESPONSE_MS = 150;
 const PAUSE_MS = 25;
 /** The browser draws no frames for a document of another site while it is outside of the window. */
 const FRAME_MS_MAX = 300;
@@ -30,6 +38,11 @@ const pause = (delay) => Reflect.get(globalThis, "scheduler").postTask(() => {},
 
 export class Watch {
   #changedAt = 0;
+  /** When the last request ended; `Infinity` while one is open. */
+  #answeredAt = -Infinity;
+  isPageLoading = false;
+  /** Whether requests have outlasted a wait. */
+  isUnanswered = false;
   /** @type {Animation[]} */
   #overrides = [];
   /** @type {(() => Element | undefined) | undefined} */
@@ -44,8 +57,20 @@ export class Watch {
     this.table = table;
     this.options = options;
     this.deadline = performance.now() + options.remainingMs;
-    /** Whether the document still has its first requests open. */
-    this.isPageLoading = false;
+    this.note(options.activity);
+  }
+
+  /** @param {Activity} activity */
+  note({ isLoading, hasRequests }) {
+    this.isPageLoading = isLoading;
+    this.#answeredAt = hasRequests ? Infinity : Math.min(this.#answeredAt, performance.now());
+  }
+
+  /** A request may have nothing to do with the table, so this doubt never makes a scan fail. */
+  get requestDoubt() {
+    const now = performance.now();
+    if (this.isUnanswered || now > this.#answeredAt + RESPONSE_MS) return false;
+    return now > this.deadline ? { ...REQUEST_DOUBT, patienceMs: 0 } : REQUEST_DOUBT;
   }
 
   close() {
@@ -113,7 +138,10 @@ export class Watch {
       const doubts = [...usualDoubts(view, isChanging), ...doubtsOf(view)].filter((doubt) => doubt !== false);
       for (const { state } of doubts) appeared.set(state, appeared.get(state) ?? now);
       const open = doubts.find(({ state, patienceMs }) => now - Number(appeared.get(state)) < this.#fit(patienceMs));
-      if (!open) return view;
+      if (!open) {
+        this.isUnanswered ||= doubts.some(({ state }) => state === REQUEST_DOUBT.state);
+        return view;
+      }
       // The rows that follow a sign of loading deserve the whole patience.
       if (open.patienceMs === undefined) appeared.clear();
       this.checkTime(open);

@@ -1,0 +1,64 @@
+//! The requests for data that the scripts of one document have open. It does no I/O.
+//!
+//! An open request may bring the rows of a table. But a page may also keep one open for news, and only time tells the
+//! two apart. So a request that has outlasted one wait is overdue, and is not awaited again.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::model::text;
+
+const REQUESTS_MAX: usize = 1_000;
+
+#[derive(Clone, Copy, PartialEq)]
+enum State {
+    Awaited,
+    /// The response has begun. If no script reads it, the browser may never report its end.
+    Unread,
+    Overdue,
+}
+
+#[derive(Default)]
+pub(super) struct Requests {
+    open: BTreeMap<String, State>,
+}
+
+impl Requests {
+    /// Applies an event of the domain `Network`. Only the start of a request names its frame.
+    pub(super) fn apply(&mut self, frame: &str, method: &str, event: &Value) {
+        let id = text(&event["requestId"]);
+        let is_for_data = event["type"] == "XHR" || event["type"] == "Fetch";
+        let is_stream = event["response"]["mimeType"] == "text/event-stream";
+        match (method, self.open.get_mut(&id)) {
+            ("Network.requestWillBeSent", None) if is_for_data && event["frameId"] == frame => self.add(id),
+            ("Network.responseReceived", Some(state)) if !is_stream => *state = State::Unread,
+            ("Network.dataReceived", Some(state @ State::Unread)) => *state = State::Awaited,
+            ("Network.responseReceived" | "Network.loadingFinished" | "Network.loadingFailed", _) => {
+                self.open.remove(&id);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn has_awaited(&self) -> bool {
+        self.open.values().any(|state| *state == State::Awaited)
+    }
+
+    pub(super) fn has_overdue(&self) -> bool {
+        self.open.values().any(|state| *state == State::Overdue)
+    }
+
+    pub(super) fn mark_overdue(&mut self) {
+        self.open.values_mut().filter(|state| **state == State::Awaited).for_each(|state| *state = State::Overdue);
+    }
+
+    fn add(&mut self, id: String) {
+        if self.open.len() == REQUESTS_MAX {
+            self.open.retain(|_, state| *state != State::Unread);
+        }
+        if self.open.len() < REQUESTS_MAX {
+            self.open.insert(id, State::Awaited);
+        }
+    }
+}
