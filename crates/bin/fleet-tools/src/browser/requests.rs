@@ -14,8 +14,8 @@ const REQUESTS_MAX: usize = 1_000;
 #[derive(Clone, Copy, PartialEq)]
 enum State {
     Awaited,
-    /// The response has begun. If no script reads it, the browser may never report its end.
-    Unread,
+    /// The number of received parts of the response to a `fetch`. If no script reads it, it may never end.
+    Answered(usize),
     Overdue,
 }
 
@@ -32,11 +32,10 @@ impl Requests {
         let is_stream = event["response"]["mimeType"] == "text/event-stream";
         match (method, self.open.get_mut(&id)) {
             ("Network.requestWillBeSent", None) if is_for_data && event["frameId"] == frame => self.add(id),
-            ("Network.responseReceived", Some(state)) if !is_stream => *state = State::Unread,
-            ("Network.dataReceived", Some(state @ State::Unread)) => *state = State::Awaited,
-            ("Network.responseReceived" | "Network.loadingFinished" | "Network.loadingFailed", _) => {
-                self.open.remove(&id);
-            }
+            ("Network.responseReceived", _) if is_stream => drop(self.open.remove(&id)),
+            ("Network.responseReceived", Some(state)) if event["type"] == "Fetch" => *state = State::Answered(1),
+            ("Network.dataReceived", Some(State::Answered(parts))) => *parts += 1,
+            ("Network.loadingFinished" | "Network.loadingFailed", _) => drop(self.open.remove(&id)),
             _ => {}
         }
     }
@@ -45,20 +44,30 @@ impl Requests {
         self.open.values().any(|state| *state == State::Awaited)
     }
 
+    /// A number that grows while an unfinished response arrives.
+    pub(super) fn progress(&self) -> usize {
+        self.open.values().map(|state| if let State::Answered(parts) = state { *parts } else { 0 }).sum()
+    }
+
     pub(super) fn has_overdue(&self) -> bool {
         self.open.values().any(|state| *state == State::Overdue)
     }
 
     pub(super) fn mark_overdue(&mut self) {
-        self.open.values_mut().filter(|state| **state == State::Awaited).for_each(|state| *state = State::Overdue);
+        self.forget_answered();
+        self.open.values_mut().for_each(|state| *state = State::Overdue);
     }
 
     fn add(&mut self, id: String) {
         if self.open.len() == REQUESTS_MAX {
-            self.open.retain(|_, state| *state != State::Unread);
+            self.forget_answered();
         }
         if self.open.len() < REQUESTS_MAX {
             self.open.insert(id, State::Awaited);
         }
+    }
+
+    fn forget_answered(&mut self) {
+        self.open.retain(|_, state| !matches!(state, State::Answered(_)));
     }
 }

@@ -17,6 +17,7 @@ use super::grid::{Grid, Row};
 use super::input::click_on;
 use super::output::check_size;
 use super::page::{Page, Scope};
+use super::requests::Requests;
 use super::selector::{Locator, Selector};
 
 const PAGES_DEFAULT: u32 = 100;
@@ -198,9 +199,11 @@ impl Source {
     fn activity(&self, page: &Page, scope: &Scope) -> Value {
         page.connection.model(|model| {
             let frame = model.frames.get(&scope.frame);
+            let requests = frame.map(|frame| &frame.requests).filter(|_| !self.is_unanswered.get());
             json!({
                 "isLoading": frame.is_some_and(|frame| frame.stage < Readiness::NetworkIdle),
-                "hasRequests": !self.is_unanswered.get() && frame.is_some_and(|frame| frame.requests.has_awaited()),
+                "hasRequests": requests.is_some_and(Requests::has_awaited),
+                "progress": requests.map_or(0, Requests::progress),
             })
         })
     }

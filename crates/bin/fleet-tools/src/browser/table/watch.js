@@ -15,6 +15,7 @@ import { View } from "./view.js";
  * @typedef {object} Activity What the browser knows about the document.
  * @property {boolean} isLoading Whether it still has its first requests open.
  * @property {boolean} hasRequests Whether its scripts wait for data.
+ * @property {number} progress Grows while an unfinished response arrives.
  */
 
 export const LOADING_DOUBT = { state: "the table is still loading" };
@@ -22,6 +23,8 @@ const REQUEST_DOUBT = { state: "the page is still waiting for data", patienceMs:
 
 /** The time in which a page draws a response, or sends its next request. */
 const RESPONSE_MS = 150;
+/** The longest pause within a response. */
+const PART_MS = 500;
 const PAUSE_MS = 25;
 /** The browser draws no frames for a document of another site while it is outside of the window. */
 const FRAME_MS_MAX = 300;
@@ -40,6 +43,8 @@ export class Watch {
   #changedAt = 0;
   /** When the last request ended; `Infinity` while one is open. */
   #answeredAt = -Infinity;
+  #progressedAt = -Infinity;
+  #progress = Infinity;
   isPageLoading = false;
   /** Whether requests have outlasted a wait. */
   isUnanswered = false;
@@ -61,15 +66,17 @@ export class Watch {
   }
 
   /** @param {Activity} activity */
-  note({ isLoading, hasRequests }) {
+  note({ isLoading, hasRequests, progress }) {
     this.isPageLoading = isLoading;
     this.#answeredAt = hasRequests ? Infinity : Math.min(this.#answeredAt, performance.now());
+    if (progress > this.#progress) this.#progressedAt = performance.now();
+    this.#progress = progress;
   }
 
   /** A request may have nothing to do with the table, so this doubt never makes a scan fail. */
   get requestDoubt() {
     const now = performance.now();
-    if (this.isUnanswered || now > this.#answeredAt + RESPONSE_MS) return false;
+    if (this.isUnanswered || now > Math.max(this.#answeredAt + RESPONSE_MS, this.#progressedAt + PART_MS)) return false;
     return now > this.deadline ? { ...REQUEST_DOUBT, patienceMs: 0 } : REQUEST_DOUBT;
   }
 
