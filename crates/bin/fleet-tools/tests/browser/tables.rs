@@ -39,7 +39,7 @@ fn spans_and_headers_become_named_columns() {
 }
 
 #[test]
-#[ignore = "needs chromium"]
+#[ignore = "slow: needs chromium"]
 fn rowspan_covers_only_the_rows_of_its_record() {
     let mut browser = Browser::start();
     let cases = [

@@ -19,7 +19,7 @@ fn field_that_loses_the_text_fails_before_the_last_key() {
     let cases = [
         ("#phone", "+49 30 123", "it is empty"),
         ("#amount", "12.5", "it has another text"),
-        ("#amount", "12,5", "it has another text"),
+        ("#amount", "7,5", "it has another text"),
         ("#fixed", "new", "it has its earlier text"),
         ("#fixed", "ol", "it has its earlier text"),
         ("#fixed", "", "it has its earlier text"),
