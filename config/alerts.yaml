@@ -138,5 +138,5 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The receiver {{ $labels.receiver }} accepts no notifications"
-          description: "Run `fleetctl alert test {{ $labels.receiver }}`."
+          summary: "The receiver {{ $labels.receiver }} fails to take notifications"
+          description: "`fleetctl alert list` shows the cause."

@@ -12,8 +12,9 @@ const EDGES: &[(&str, &[&str])] = &[
     ("workflow", &["core", "journal"]),
     ("effect-api", &["core", "journal"]),
     ("tables", &[]),
+    ("smtp", &[]),
     ("tool-server", &["tables"]),
-    ("fleet-tools", &["tables", "tool-server"]),
+    ("fleet-tools", &["smtp", "tables", "tool-server"]),
     ("import", &["core", "workflow", "schedule"]),
     ("batch", &["core", "tables", "workflow", "import"]),
     ("effects", &["core", "workflow", "effect-api", "tool-server"]),
@@ -113,6 +114,7 @@ const OPERATIONS_USE: &[&str] = &[
     "http-server",
     "site-access",
     "checks",
+    "smtp",
 ];
 
 /// A backup also has the files of jobs, and its verification runs a workflow.

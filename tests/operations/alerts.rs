@@ -1,6 +1,7 @@
 //! Alerts, notifications, announcements and incidents on real nodes.
 
 mod receivers;
+mod refusals;
 
 use std::process::Command;
 use std::sync::atomic::Ordering;

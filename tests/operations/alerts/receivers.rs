@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex};
 
 use axum::extract::{Path as Segments, State};
 use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
 use serde_json::Value;
@@ -64,18 +65,22 @@ async fn receive(
     Segments((name, _)): Segments<(String, String)>,
     headers: HeaderMap,
     Json(message): Json<Value>,
-) -> StatusCode {
+) -> Response {
     let has_token = headers.get("authorization").is_some_and(|value| *value == format!("Bearer {SECRET}"));
     let (name, status) = match name.as_str() {
         "silent" => std::future::pending().await,
         "webhook" if receivers.is_failing.load(Ordering::SeqCst) => ("refused", StatusCode::SERVICE_UNAVAILABLE),
+        "webhook" if message["title"] == "Unwanted" => return StatusCode::UNPROCESSABLE_ENTITY.into_response(),
         "webhook" if has_token => ("webhook", StatusCode::NO_CONTENT),
         "slack" if message["text"].as_str().is_some_and(|text| !text.is_empty()) => ("slack", StatusCode::OK),
         "pagerduty" if is_pagerduty_event(&message) => ("pagerduty", StatusCode::ACCEPTED),
-        _ => return StatusCode::BAD_REQUEST,
+        "pagerduty" if message["routing_key"] != SECRET => {
+            return (StatusCode::BAD_REQUEST, "Invalid routing key").into_response();
+        }
+        _ => return StatusCode::BAD_REQUEST.into_response(),
     };
     receivers.messages.lock().expect("no panic").push((name.to_owned(), message));
-    status
+    status.into_response()
 }
 
 /// The required members of the Events API v2.

@@ -23,10 +23,6 @@ impl Deadline {
         Self { start: Instant::now(), limit }
     }
 
-    pub(crate) fn limit(self) -> Duration {
-        self.limit
-    }
-
     pub(crate) fn remaining(self) -> Duration {
         self.limit.saturating_sub(self.start.elapsed())
     }

@@ -3,6 +3,7 @@
 mod approvals;
 mod batch;
 mod leading;
+mod receiver_error;
 mod sending;
 mod watching;
 
@@ -23,6 +24,7 @@ use tokio::sync::watch;
 
 pub(crate) use self::batch::waiting_for;
 use crate::alert::Alert;
+use crate::delivery::Network;
 use crate::evaluator::Evaluator;
 use crate::local::{ClockWatch, LeaderWatch};
 use crate::notice::Notice;
@@ -33,18 +35,13 @@ use crate::settings::AlertSettings;
 const NODE_PATIENCE: Duration = Duration::from_secs(5);
 
 /// The process around the alerts.
-pub trait Host: Send + Sync + 'static {
+pub trait Host: Network + 'static {
     /// The metrics of this node in the text format of Prometheus.
     fn metrics(&self) -> String;
     /// Whether this node's store and group work.
     fn is_healthy(&self) -> bool;
     /// Whether gossip reports `node` as alive.
     fn is_alive(&self, node: NodeId) -> bool;
-    /// The client for requests to receivers.
-    ///
-    /// # Errors
-    /// If it cannot be created.
-    fn http_client(&self) -> Result<reqwest::Client, Error>;
 }
 
 /// The alerts of one node.
@@ -67,8 +64,8 @@ pub(crate) struct Memory {
     pub(crate) evaluator: Option<(u64, Evaluator)>,
     /// The alert about a missing leader, while it fires.
     pub(crate) no_leader: Option<Alert>,
-    /// Why the last attempt has failed, by receiver.
-    pub(crate) errors: BTreeMap<String, String>,
+    /// The result of the last attempt by receiver, until it is in the log: why it has failed, or `None`.
+    errors: BTreeMap<String, Option<String>>,
     /// Whether this node has notified about the missing leader.
     reports_no_leader: bool,
     /// Notifications that are sent without the log, by receiver.

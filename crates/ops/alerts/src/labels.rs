@@ -68,6 +68,16 @@ impl Matcher {
         }
     }
 
+    /// The name of its label.
+    pub(crate) fn label(&self) -> &str {
+        &self.label
+    }
+
+    /// The only value that it accepts, if its operator is `=`.
+    pub(crate) fn exact_value(&self) -> Option<&str> {
+        (self.pattern.is_none() && !self.is_negated).then_some(&self.value)
+    }
+
     /// Whether `labels` meet the condition.
     pub fn matches(&self, labels: &Labels) -> bool {
         let found = value_of(labels, &self.label);

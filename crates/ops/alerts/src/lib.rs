@@ -1,6 +1,7 @@
 //! Alerts, notifications, announcements and incidents.
 //!
-//! The public modules are pure decisions. [`Alerting`] drives them on a node, and [`service`] serves them to clients.
+//! The public modules are pure decisions, except [`delivery`], which talks to receivers.
+//! [`Alerting`] drives them on a node, and [`service`] serves them to clients.
 //!
 //! Invariant: an alert, its event and its notifications change in one command of the log. So an alert fires once, whichever
 //! nodes lead.
@@ -8,13 +9,14 @@
 pub mod alert;
 mod alerting;
 mod announcement;
-mod delivery;
+pub mod delivery;
 pub mod evaluator;
 pub mod incident;
 pub mod labels;
 mod limits;
 pub mod local;
 pub mod notice;
+pub mod outbox;
 pub mod query;
 pub mod rule;
 pub mod series;

@@ -121,6 +121,9 @@ pub struct Notice {
     pub page: String,
     /// When it was created.
     pub at: Timestamp,
+    /// The email addresses that have it, while the mail server postpones it for others.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reached: Vec<String>,
 }
 
 impl Document for Notice {
@@ -148,6 +151,7 @@ impl Notice {
             labels: Labels::new(),
             page: "/".to_owned(),
             at,
+            reached: Vec::new(),
         }
     }
 }

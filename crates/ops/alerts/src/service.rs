@@ -87,6 +87,11 @@ impl Alerts for Alerting {
         &self,
         request: Request<v1::TestAlertReceiversRequest>,
     ) -> Reply<v1::TestAlertReceiversResponse> {
+        // Only the leader can repeat the attempt that has failed, and end its error.
+        if self.site.other_leader().is_some() && self.memory().no_leader.is_none() && self.has_stored_errors() {
+            let test = |request| messages::test(self, request);
+            return answer(&self.site, request, test, AlertsClient::test_alert_receivers).await;
+        }
         reply(messages::test(self, request.into_inner()).await)
     }
 

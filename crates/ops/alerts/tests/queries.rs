@@ -57,6 +57,10 @@ fn expressions_have_the_results_of_prometheus() {
         ("gone", ""),
         ("absent(gone) + vector(1)", "=2"),
         ("absent(busy)", ""),
+        (r#"absent(busy{node="z"})"#, "z=1"),
+        (r#"absent((used{node="z", disk=~"x", rack!="r", site=""}))"#, "z=1"),
+        (r#"absent(used{node="y", node="z", disk="x"})"#, "x=1"),
+        (r#"absent(sum(busy{node="z"}))"#, "=1"),
         ("abs(odd)", r#"a "b", {c}\=25"#),
     ] {
         assert_eq!(result(text), expected, "{text}");

@@ -1,9 +1,11 @@
-//! Tests of the pure decisions about alerts and incidents.
+//! Tests of the decisions about alerts and incidents, and of deliveries.
 #![cfg(test)]
 
 mod day;
+mod deliveries;
 mod evaluations;
 mod incidents;
+mod outbox;
 mod queries;
 mod rules;
 

@@ -41,6 +41,7 @@ pub use http::certificates::{ClientFiles, TlsFiles};
 pub use http::json_client::{JsonClient, node_client};
 pub use http::proxy::{Proxies, Proxy};
 pub use http::public_client::PublicClient;
+pub use http::tls::node_tls_settings;
 pub use platform::Account;
 pub use process::{OutputReceiver, ProcessRun, engine_variables};
 pub use secret_guard::SecretGuard;

@@ -61,6 +61,7 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         @if !found.current {
             (notice::warning(html! { "No leader has responded" }, html! { "This is the last state that this node knows." }, html! {}))
         }
+        (failing_receivers(&visit, &found.receivers))
         section.sheet { (alerts(&visit, &found.alerts)) }
         @if !found.silences.is_empty() { (parts::sheet("Silences", silences(&visit, &found.silences))) }
         (parts::sheet("Receivers", receivers(&visit, &found.receivers)))
@@ -118,6 +119,18 @@ fn receivers(visit: &Visit, receivers: &[Receiver]) -> Markup {
     }
 }
 
+/// A warning for each receiver with an error. It cannot wait for an alert, which that receiver might not get.
+fn failing_receivers(visit: &Visit, receivers: &[Receiver]) -> Markup {
+    html! {
+        @for receiver in receivers {
+            @if let Some(error) = &receiver.error {
+                @let title = html! { "Notifications to " a href=(visit.to("/alerts")) { (receiver.name) } " fail" };
+                (notice::warning(title, text::message(error), html! {}))
+            }
+        }
+    }
+}
+
 fn tested(_: &Visit, tested: &TestedReceivers, _: &Filled) -> Markup {
     let result = |one: &Receiver| html! { (one.error.as_deref().unwrap_or("accepted the test")) };
     parts::facts(tested.receivers.iter().map(|one| (one.name.as_str(), result(one))))
@@ -137,7 +150,7 @@ fn rule_table(visit: &Visit, rules: &[AlertRule]) -> Markup {
     Table::new(visit, "rules", columns).render(rules)
 }
 
-/// The most severe alerts that fire, for the overview.
+/// The most severe alerts that fire and the receivers that fail, for the overview.
 pub(crate) async fn firing(visit: &Visit) -> Markup {
     let found = visit.glance(alerts::LIST, alerts::Listing { local: true }).await;
     let firing: Vec<&Alert> =
@@ -149,6 +162,7 @@ pub(crate) async fn firing(visit: &Visit) -> Markup {
             (show(title, text::message(alert.description.as_deref().unwrap_or_default()), html! {}))
         }
         @if firing.len() > SHOWN_MAX { p { a href=(visit.to("/alerts")) { "All " (firing.len()) " alerts" } } }
+        @if let Some(found) = &found { (failing_receivers(visit, &found.receivers)) }
     }
 }
 

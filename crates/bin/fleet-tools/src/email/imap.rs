@@ -18,6 +18,8 @@ use crate::isolate::timed_out;
 
 const SCHEMES: [(&str, u16); 2] = [("imap", 143), ("imaps", 993)];
 const CLOSED: &str = "the server has closed the connection";
+/// The domains of Microsoft 365 and Outlook.com, which accept no passwords for IMAP.
+const MICROSOFT_DOMAINS: [&str; 3] = [".office365.com", ".office.com", ".outlook.com"];
 
 trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Debug {}
 
@@ -74,18 +76,18 @@ impl Imap {
             stream = encrypt(&endpoint, stream).await?;
         }
         let mut client = Client::new(stream);
-        client
+        let greeting = client
             .read_response()
             .await
             .map_err(broken)?
             .ok_or_else(|| endpoint.failure(FailureKind::Unreachable, CLOSED))?;
+        let advice = login_advice(&endpoint.host, greeting.parsed());
         if !is_wrapped && endpoint.uses_tls {
             client.run_command_and_check_ok("STARTTLS", None).await.map_err(|error| rejected(error, NO_TLS))?;
             client = Client::new(encrypt(&endpoint, client.into_inner()).await?);
         }
         let session = client.login(user, password).await;
-        let session =
-            session.map_err(|(error, _)| rejected(error, "the login failed; check `user`, `password` and `tls`"))?;
+        let session = session.map_err(|(error, _)| rejected(error, advice))?;
         Ok(Self { endpoint, session })
     }
 
@@ -165,6 +167,23 @@ impl Fetched {
             AttributeValue::BodySection { data, .. } => self.bytes = data.as_deref().map(<[u8]>::to_vec),
             _ => {}
         }
+    }
+}
+
+/// The reason for a rejected login. Microsoft's reply is the same as for a wrong password, and its servers greet like an
+/// Exchange server of a company, which may accept passwords.
+fn login_advice(host: &str, greeting: &Response<'_>) -> &'static str {
+    let text = match greeting {
+        Response::Data { outcome, .. } => outcome.information.as_deref().unwrap_or_default(),
+        _ => "",
+    };
+    if MICROSOFT_DOMAINS.iter().any(|domain| host.to_lowercase().ends_with(domain)) {
+        "the login failed: this mailbox needs OAuth, which the tool lacks; Microsoft accepts no password or app password"
+    } else if text.contains("Microsoft Exchange") {
+        "the login failed: a mailbox at Microsoft 365 needs OAuth, which the tool lacks; for another Exchange server, \
+         check `user`, `password` and `tls`"
+    } else {
+        "the login failed; check `user`, `password` and `tls`"
     }
 }
 

@@ -73,6 +73,8 @@ fn messages_reach_a_real_smtp_server() {
     email.call("send", with(&base, json!({"server": format!("smtp://127.1:{plain}"), "tls": false})));
 
     email.fails("send", with(&base, json!({"password": "other"})), DENIED, "535");
+    email.fails("send", with(&base, json!({"user": "microsoft@example.com"})), DENIED, "OAuth");
+    email.fails("send", with(&base, json!({"cc": "unknown@example.com"})), INVALID, "unknown@example.com");
     email.fails("send", with(&base, json!({"cc": "unknown@example.com"})), INVALID, "no such user");
     email.fails("send", with(&base, json!({"to": []})), INVALID, "no recipient");
     for argument in ["subject", "to", "from", "inReplyTo"] {
@@ -204,6 +206,22 @@ fn check_sorting(email: &mut Client, base: &Value) {
         assert_eq!(email.call("delete", with(base, json!({"uid": 3})))["count"], count);
     }
     assert_eq!([uids(email, json!({})), uids(email, json!({"folder": "Geprüft & gut"}))], [json!([2]), json!([1])]);
+}
+
+#[test]
+fn refused_login_at_microsoft_names_oauth() {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let server = format!("imap://{}", listener.local_addr().expect("an address"));
+    let exchange = std::thread::spawn(move || {
+        let (mut stream, mut login) = (listener.accept().expect("a connection").0, String::new());
+        stream.write_all(b"* OK The Microsoft Exchange IMAP4 service is ready. [QgBMAA==]\r\n").expect("it is sent");
+        BufReader::new(&stream).read_line(&mut login).expect("a command");
+        let tag = login.split(' ').next().expect("a tag");
+        stream.write_all(format!("{tag} NO LOGIN failed.\r\n").as_bytes()).expect("it is sent");
+    });
+    let arguments = json!({"server": server, "user": "a@example.com", "password": "sesame"});
+    Client::start("email").fails("read", arguments, DENIED, "needs OAuth");
+    exchange.join().expect("the server does not panic");
 }
 
 #[test]

@@ -11,6 +11,13 @@ numbers = itertools.count(1)
 
 
 class Handler:
+    async def handle_EHLO(self, server, session, envelope, name, responses):
+        # As Google's relay does.
+        if name in ("localhost", "[127.0.0.1]"):
+            return ["421 4.7.0 Try again later, closing connection. (EHLO)"]
+        session.host_name = name
+        return responses
+
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("unknown@"):
             return "550 no such user"
@@ -26,6 +33,8 @@ class Handler:
 def authenticate(server, session, envelope, mechanism, login):
     with open("logins", "a") as file:
         print("tls" if server.transport.get_extra_info("ssl_object") else "plain", file=file)
+    if login.login == b"microsoft@example.com":
+        return AuthResult(success=False, handled=False, message="550 5.7.30 Basic authentication is not supported")
     return AuthResult(success=login.password == b"sesame", handled=False)
 
 

@@ -8,6 +8,7 @@ use fleet_site_access::{documents, nodes};
 use fleet_store::record::NodeRecord;
 use metrics::gauge;
 
+use super::receiver_error::ReceiverError;
 use super::{Alerting, all};
 use crate::alert::{Alert, Transition};
 use crate::evaluator::{Evaluator, Input};
@@ -119,12 +120,15 @@ impl Alerting {
         Ok(())
     }
 
-    /// Deletes some notifications for receivers that no longer exist. Returns whether none is left.
+    /// Deletes the errors and some notifications of receivers that no longer exist. Returns whether none is left.
     async fn forget_removed_receivers(&self, settings: &AlertSettings) -> Result<bool, Error> {
         let mut batch = self.batch().await?;
         let mut orphans = documents::list::<Notice>(&batch.state, None, DOCUMENTS_MAX as usize)?;
         orphans.retain(|notice| settings.receivers.iter().all(|one| notice.name.split('/').next() != Some(&one.name)));
         orphans.iter().take(DELETIONS_MAX).for_each(|notice| batch.changes.delete(notice));
+        let mut errors = documents::list::<ReceiverError>(&batch.state, None, DELETIONS_MAX)?;
+        errors.retain(|error| settings.receivers.iter().all(|one| one.name != error.name));
+        errors.iter().for_each(|error| batch.changes.delete(error));
         batch.commit("delete notifications").await?;
         Ok(orphans.len() <= DELETIONS_MAX)
     }

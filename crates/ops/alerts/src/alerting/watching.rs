@@ -17,6 +17,8 @@ impl Alerting {
         loop {
             let jump = self.memory().clock.observe(SystemClock.boot_now(), SystemClock.now());
             gauge!("fleet_clock_jump_seconds").set(jump);
+            // A sender that pauses does not see what another leader has stored since.
+            settings.receivers.iter().for_each(|receiver| self.export_error(&receiver.name));
             tokio::time::sleep(settings.interval).await;
             Box::pin(self.watch_leader(settings)).await;
         }

@@ -1,53 +1,99 @@
-//! Sends a notification over SMTP.
+//! Sends a notification over SMTP, to those recipients that the server accepts and that do not have it yet.
+
+use std::time::Duration;
 
 use fleet_core::Digest;
-use lettre::message::SinglePart;
-use lettre::transport::smtp::Error;
-use lettre::transport::smtp::authentication::Credentials;
-use lettre::{Message, SmtpTransport, Transport};
-use tokio::sync::oneshot;
+use fleet_smtp::{Encryption, Error, Reply, Server, Step, Submission};
+use lettre::message::{MessageBuilder, SinglePart};
+use lettre::{Address, Message};
 
-use super::{Failure, Letter, TIMEOUT};
+use super::{Failure, Fault, Letter, Network, TIMED_OUT};
+use crate::limits::TITLE_BYTES_MAX;
 use crate::settings::Email;
+use crate::text::line;
 
-/// The replies that reject the content of a message.
-const ABOUT_MESSAGE: [u16; 2] = [552, 554];
+/// The time limit of a whole submission. Servers may delay their greeting and each refusal on purpose.
+const TIMEOUT: Duration = Duration::from_secs(40);
 
-pub(super) async fn send(email: &Email, letter: &Letter<'_>) -> Result<(), Failure> {
+/// The recipients that a server has refused, with its replies.
+type Refusals<'a> = Vec<(&'a Address, Reply)>;
+
+pub(super) async fn send(network: &dyn Network, email: &Email, letter: &Letter<'_>) -> Result<(), Failure> {
+    let (server, message) = (server(network, email)?, compose(email, letter)?);
+    let (all, earlier) = (email.to.iter().map(|mailbox| &mailbox.email), &letter.notice.reached);
+    let pending: Vec<&Address> = all.clone().filter(|address| !earlier.contains(&address.to_string())).collect();
+    if pending.is_empty() {
+        return Ok(());
+    }
+    let submitted = tokio::time::timeout(TIMEOUT, submit(&server, &message, &pending)).await;
+    let refusals = submitted.map_err(|_| Failure::new(TIMED_OUT))?.map_err(|error| explain(&error))?;
+    if refusals.is_empty() {
+        return Ok(());
+    }
+    let named: Vec<_> = refusals.iter().map(|(address, reply)| format!("{address} ({})", reply.codes())).collect();
+    let reason = line(&format!("it refused {}", named.join(", ")), TITLE_BYTES_MAX);
+    let is_reached = |address: &&Address| refusals.iter().all(|(refused, _)| refused != address);
+    let reached: Vec<String> = all.filter(is_reached).map(Address::to_string).collect();
+    // A server that relays nothing for this client refuses every recipient.
+    if reached.is_empty() {
+        return Err(Failure::new(reason));
+    }
+    let is_final = refusals.iter().all(|(_, reply)| reply.is_permanent());
+    Err(Failure { reason, fault: Fault::Recipients { reached, is_final } })
+}
+
+fn server<'a>(network: &dyn Network, email: &'a Email) -> Result<Server<'a>, Failure> {
+    let settings = || network.tls_settings().map_err(|_| Failure::of_tls_files());
+    let (encryption, default_port) = match (email.url.scheme(), email.uses_tls) {
+        ("smtps", _) => (Encryption::Implicit(settings()?), 465),
+        (_, true) => (Encryption::StartTls(settings()?), 587),
+        (_, false) => (Encryption::None, 25),
+    };
+    Ok(Server {
+        host: email.url.host_str().unwrap_or_default().trim_matches(['[', ']']),
+        port: email.url.port().unwrap_or(default_port),
+        encryption,
+        login: email.login.as_ref().map(|(user, password)| (user.as_str(), password.as_str())),
+    })
+}
+
+fn compose(email: &Email, letter: &Letter<'_>) -> Result<Message, Failure> {
     // The same in each attempt, so that mail programs can drop a repeat.
     let id = format!("<{}@fleet>", Digest::of(letter.id().as_bytes()).to_string().replace(':', "."));
     let builder = Message::builder().message_id(Some(id)).from(email.from.clone()).subject(letter.subject());
-    let builder = email.to.iter().cloned().fold(builder, lettre::message::MessageBuilder::to);
-    let message = builder.singlepart(SinglePart::plain(letter.email()));
-    let message = message.map_err(|_| Failure::new("the message cannot be written"))?;
-    let (email, (done, result)) = (email.clone(), oneshot::channel());
-    // The client blocks. Unlike a blocking task, a thread does not delay the end of the process.
-    let thread = std::thread::Builder::new().name("email".to_owned());
-    drop(thread.spawn(move || done.send(transmit(&email, &message).map_err(|error| explain(&error)))));
-    result.await.unwrap_or_else(|_| Err(Failure::new("the node cannot start a thread")))
+    let builder = email.to.iter().cloned().fold(builder, MessageBuilder::to);
+    builder.singlepart(SinglePart::plain(letter.email())).map_err(|_| Failure::new("the message cannot be written"))
 }
 
-fn transmit(email: &Email, message: &Message) -> Result<(), Error> {
-    let host = email.url.host_str().unwrap_or_default().trim_matches(['[', ']']);
-    let mut builder = match (email.url.scheme(), email.uses_tls) {
-        ("smtps", _) => SmtpTransport::relay(host)?,
-        (_, true) => SmtpTransport::starttls_relay(host)?,
-        (_, false) => SmtpTransport::builder_dangerous(host),
-    };
-    if let Some(port) = email.url.port() {
-        builder = builder.port(port);
+async fn submit<'a>(server: &Server<'_>, message: &Message, to: &[&'a Address]) -> Result<Refusals<'a>, Error> {
+    let (mut submission, mut refusals) = (Submission::begin(server, message).await?, Vec::new());
+    for address in to {
+        match submission.add_recipient(address).await {
+            Err(Error::Refused(_, reply)) => refusals.push((*address, reply)),
+            other => other?,
+        }
     }
-    if let Some((user, password)) = email.login.clone() {
-        builder = builder.credentials(Credentials::new(user, password));
+    if refusals.len() < to.len() {
+        submission.finish().await?;
     }
-    builder.timeout(Some(TIMEOUT)).build().send(message).map(drop)
+    Ok(refusals)
 }
 
 fn explain(error: &Error) -> Failure {
-    match error.status().map(u16::from) {
-        Some(code) => {
-            Failure { is_final: ABOUT_MESSAGE.contains(&code), ..Failure::new(format!("it responded with {code}")) }
+    match error {
+        Error::Connection(error) => Failure::of_connection(error),
+        Error::NoTls => Failure::new("it does not offer STARTTLS; `tls: false` allows that"),
+        Error::NotSmtp | Error::NoPasswordLogin | Error::Lacks(_) => Failure::new(error.to_string()),
+        Error::Refused(step, reply) => {
+            let usual = (*step == Step::Login && reply.is_permanent()).then_some("check `user` and `password`");
+            let advice = reply.advice().or(usual).map(|advice| format!("; {advice}")).unwrap_or_default();
+            let reason = format!("it refused {step} ({}){advice}", reply.codes());
+            // The replies with advice are known to be about the settings.
+            if *step == Step::Content && reply.is_permanent() && advice.is_empty() {
+                Failure { reason, fault: Fault::Message }
+            } else {
+                Failure::new(reason)
+            }
         }
-        None => Failure::of_connection(error, error.is_timeout()),
     }
 }

@@ -9,11 +9,13 @@ use crate::notice::{Kind, Notice, Severity, Status};
 const PAGERDUTY_SUMMARY_BYTES_MAX: usize = 1_024;
 
 /// A notification with its origin.
-pub(crate) struct Letter<'a> {
-    pub(crate) notice: &'a Notice,
-    pub(crate) site: &'a str,
+pub struct Letter<'a> {
+    /// The notification.
+    pub notice: &'a Notice,
+    /// The name of its site.
+    pub site: &'a str,
     /// The address of the web UI.
-    pub(crate) base: Option<&'a str>,
+    pub base: Option<&'a str>,
 }
 
 impl Letter<'_> {

@@ -1,6 +1,6 @@
 //! Computes an expression from the recent values of series.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Aggregation, Expression, Function, Grouping, Operator, Selector, Vector};
 use crate::labels::Labels;
@@ -20,7 +20,7 @@ pub(super) fn vector(expression: &Expression, history: &History) -> Vector {
                 (labels.clone(), if *is_per_second { growth / time.as_secs_f64() } else { growth })
             })
             .collect(),
-        Expression::Call(function, inner) => function.apply(vector(inner, history)),
+        Expression::Call(function, inner) => function.apply(inner, history),
         Expression::Aggregate(aggregation, grouping, inner) => {
             let mut groups = BTreeMap::<Labels, Vec<f64>>::new();
             for (labels, value) in vector(inner, history) {
@@ -69,6 +69,20 @@ impl Selector {
     fn matches(&self, labels: &Labels) -> bool {
         self.matchers.iter().all(|matcher| matcher.matches(labels))
     }
+
+    /// The labels that `=` requires. As in Prometheus, a further matcher for such a label removes it.
+    fn exact_labels(&self) -> Labels {
+        let (mut labels, mut seen) = (Labels::new(), BTreeSet::new());
+        for matcher in &self.matchers {
+            match matcher.exact_value() {
+                Some(value) if seen.insert(matcher.label()) && !value.is_empty() => {
+                    labels.insert(matcher.label().to_owned(), value.to_owned())
+                }
+                _ => labels.remove(matcher.label()),
+            };
+        }
+        labels
+    }
 }
 
 impl Grouping {
@@ -83,11 +97,15 @@ impl Grouping {
 }
 
 impl Function {
-    fn apply(self, series: Vector) -> Vector {
+    fn apply(self, argument: &Expression, history: &History) -> Vector {
+        let series = vector(argument, history);
         match self {
             Self::Abs => map(series, |value| Some(value.abs())),
-            Self::Absent if series.is_empty() => vec![(Labels::new(), 1.0)],
-            Self::Absent => Vec::new(),
+            Self::Absent => match argument {
+                _ if !series.is_empty() => Vec::new(),
+                Expression::Select(selector) => vec![(selector.exact_labels(), 1.0)],
+                _ => vec![(Labels::new(), 1.0)],
+            },
             Self::Vector => series,
         }
     }

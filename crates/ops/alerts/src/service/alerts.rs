@@ -29,7 +29,7 @@ pub(super) fn list(alerting: &Alerting) -> Result<v1::ListAlertsResponse, Error>
             name: receiver.name.clone(),
             r#type: receiver.target.type_name().to_owned(),
             waiting: u32::try_from(waiting_for(&state, &receiver.name, OUTBOX_MAX)?.len()).unwrap_or(u32::MAX),
-            error: alerting.memory().errors.get(&receiver.name).cloned().unwrap_or_default(),
+            error: alerting.error_of(&state, &receiver.name)?.unwrap_or_default(),
         });
     }
     let memory = alerting.memory();

@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 
 use crate::Alerting;
 use crate::announcement::{Announcement, CURRENT};
-use crate::delivery::Failure;
+use crate::delivery::{Failure, TIMED_OUT};
 use crate::limits::{NAME_BYTES_MAX, TEXT_BYTES_MAX, TITLE_BYTES_MAX};
 use crate::notice::{Kind, Notice, Severity, Status};
 use crate::settings::{AlertSettings, Receiver, Target};
@@ -86,7 +86,11 @@ pub(super) async fn test(
         let error = not_found("receiver", &line(&request.receiver, NAME_BYTES_MAX));
         return Err(error.with_next_step("`fleetctl alert list` shows the receivers."));
     }
-    Ok(v1::TestAlertReceiversResponse { receivers: join_all(tests).await })
+    let receivers = join_all(tests).await;
+    for accepting in receivers.iter().filter(|receiver| receiver.error.is_empty()) {
+        alerting.note_accepted_test(&accepting.name);
+    }
+    Ok(v1::TestAlertReceiversResponse { receivers })
 }
 
 async fn test_one(alerting: &Alerting, settings: &AlertSettings, receiver: &Receiver) -> v1::AlertReceiver {
@@ -101,7 +105,7 @@ async fn test_one(alerting: &Alerting, settings: &AlertSettings, receiver: &Rece
         Ok(())
     };
     let sent = tokio::time::timeout(TEST_TIMEOUT, Box::pin(sending)).await;
-    let failure = sent.unwrap_or_else(|_| Err(Failure::new("it did not respond in time"))).err();
+    let failure = sent.unwrap_or_else(|_| Err(Failure::new(TIMED_OUT))).err();
     v1::AlertReceiver {
         name: receiver.name.clone(),
         r#type: receiver.target.type_name().to_owned(),

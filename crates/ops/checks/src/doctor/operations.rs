@@ -63,7 +63,7 @@ pub fn backups(metrics: &str) -> Option<Check> {
 pub fn alerts(metrics: &str) -> Check {
     let firing: f64 = samples(metrics, "fleet_alerts_firing").map(|(_, count)| count).sum();
     let finding = match failing(metrics, "fleet_notification_failing") {
-        Some(receivers) => Some((format!("notifications fail: {receivers}"), "Run `fleetctl alert test`.")),
+        Some(receivers) => Some((format!("notifications fail: {receivers}"), "`fleetctl alert list` shows the cause.")),
         None => (firing > 0.0).then(|| (format!("firing alerts: {firing}"), "Run `fleetctl alert list`.")),
     };
     check("alerts", "no alert fires", finding)

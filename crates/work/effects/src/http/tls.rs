@@ -8,6 +8,14 @@ use tonic::transport::{ClientTlsConfig, Endpoint};
 use super::certificates::{Certificates, TlsFiles};
 use crate::error::Error;
 
+/// The settings for connections of the node itself that do not speak HTTP.
+///
+/// # Errors
+/// If the certificates cannot be read.
+pub fn node_tls_settings(files: TlsFiles) -> Result<ClientConfig, Error> {
+    Ok(TlsClient::with_files(&[], files)?.config(&[]))
+}
+
 /// The settings for connections to servers outside of the fleet. All clients of effects use them. Cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct TlsClient {

@@ -1,9 +1,10 @@
 //! Connects `fleet-alerts` to the node.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use fleet_alerts::delivery::{Network, TlsSettings};
 use fleet_alerts::{Alerting, Host};
-use fleet_core::{Error, NodeId};
+use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_http_server::FactsSource;
 use fleet_membership::Membership;
 
@@ -14,7 +15,7 @@ use crate::daemon::start::process::Process;
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
     let mut settings = around.process.settings.subscribe();
     let (process, standing) = (around.process.clone(), parts.standing.clone());
-    let host = Box::new(ThisNode { process, standing, membership: parts.membership.clone() });
+    let host = Box::new(ThisNode { process, standing, membership: parts.membership.clone(), tls: OnceLock::new() });
     let alerting =
         Alerting::new(parts.site.clone(), parts.node.clone(), host, settings.borrow_and_update().alerts.clone());
     operations.services.add_service(fleet_alerts::service(Arc::clone(&alerting)));
@@ -31,6 +32,8 @@ struct ThisNode {
     process: Process,
     standing: ProcessStatus,
     membership: Membership,
+    /// They need the trust store, so they are created on first use.
+    tls: OnceLock<Arc<TlsSettings>>,
 }
 
 impl Host for ThisNode {
@@ -47,8 +50,20 @@ impl Host for ThisNode {
     fn is_alive(&self, node: NodeId) -> bool {
         self.membership.current_view().is_active(node)
     }
+}
 
+impl Network for ThisNode {
     fn http_client(&self) -> Result<reqwest::Client, Error> {
         self.process.http_client()
+    }
+
+    fn tls_settings(&self) -> Result<Arc<TlsSettings>, Error> {
+        if let Some(settings) = self.tls.get() {
+            return Ok(Arc::clone(settings));
+        }
+        let files = self.process.settings.borrow().tls.clone();
+        let settings = fleet_effects::node_tls_settings(files)
+            .map_err(|source| Error::new(ErrorKind::InvalidInput, "set up TLS").with_source(source))?;
+        Ok(Arc::clone(self.tls.get_or_init(|| Arc::new(settings))))
     }
 }
