@@ -6,6 +6,7 @@ message to the file `mails`.
 
 import asyncio
 import email
+import logging
 import ssl
 import sys
 from pathlib import Path
@@ -53,6 +54,8 @@ def authenticate(server, session, envelope, mechanism, login):
 
 
 async def main():
+    # aiosmtpd warns at each login about its own use of an old attribute.
+    logging.disable(logging.WARNING)
     port, mode = sys.argv[1:]
     tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     tls.load_cert_chain("cert.pem", "key.pem")
