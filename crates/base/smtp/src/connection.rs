@@ -51,7 +51,7 @@ impl Connection {
         self.command(Step::Content, "\r\n.\r\n").await
     }
 
-    /// Reads a reply. A negative one is an error.
+    /// Reads a reply. A negative one is an error, and ends the connection unless it is about one recipient.
     pub(crate) async fn reply(&mut self, step: Step) -> Result<Response, Error> {
         let (mut input, mut bytes) = ((&mut self.0).take(REPLY_BYTES_MAX), Vec::new());
         loop {
@@ -68,12 +68,15 @@ impl Connection {
         if response.is_positive() {
             return Ok(response);
         }
+        if step != Step::Recipient {
+            self.quit().await;
+        }
         let text = response.message().collect::<Vec<_>>().join(" ");
         Err(Error::Refused(step, Reply { code: response.code().into(), text }))
     }
 
     /// Says goodbye. The result of the submission is known, so a slow or missing reply must not change it.
-    pub(crate) async fn quit(mut self) {
+    pub(crate) async fn quit(&mut self) {
         if self.0.write_all(Quit.to_string().as_bytes()).await.is_ok() {
             drop(self.0.shutdown().await);
         }

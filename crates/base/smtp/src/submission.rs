@@ -90,6 +90,11 @@ impl Submission {
         self.connection.quit().await;
         Ok(())
     }
+
+    /// Ends the submission without sending the message.
+    pub async fn cancel(mut self) {
+        self.connection.quit().await;
+    }
 }
 
 /// A connection after the greeting and the start of TLS, with the features of the server.

@@ -94,8 +94,10 @@ async fn deliver(endpoint: &Endpoint, message: &Message) -> Result<(), Failure> 
     let failed = |error: Error| failure(endpoint, &error, &error.to_string());
     let mut submission = Submission::begin(&server, message).await.map_err(failed)?;
     for address in message.envelope().to() {
-        let added = submission.add_recipient(address).await;
-        added.map_err(|error| failure(endpoint, &error, &format!("{address}: {error}")))?;
+        if let Err(error) = submission.add_recipient(address).await {
+            submission.cancel().await;
+            return Err(failure(endpoint, &error, &format!("{address}: {error}")));
+        }
     }
     submission.finish().await.map_err(failed)
 }

@@ -75,6 +75,8 @@ async fn submit<'a>(server: &Server<'_>, message: &Message, to: &[&'a Address]) 
     }
     if refusals.len() < to.len() {
         submission.finish().await?;
+    } else {
+        submission.cancel().await;
     }
     Ok(refusals)
 }
