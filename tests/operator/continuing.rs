@@ -190,6 +190,10 @@ async fn corrected_item_is_added_after_its_reference_is_freed() {
         until_state(&operator, &text(&add(id, &format!("right-{id}")).await["jobId"]), &["completed"]).await;
     }
     assert_eq!(add("c", "right-c").await["existing"], true, "its work was done by hand");
+    operator.must(&words("queue set freed --retries 0")).await;
+    until_state(&operator, &text(&add("d", "wrong").await["jobId"]), &["failed"]).await;
+    assert_eq!(operator.json(&words("deadletter discard --queue freed --free-reference --yes")).await["changed"], 1);
+    assert_eq!(add("d", "wrong").await["existing"], false);
     assert_eq!(service.ledger().keys.keys().collect::<Vec<_>>(), ["right-a", "right-b"]);
 }
 

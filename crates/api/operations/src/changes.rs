@@ -137,3 +137,17 @@ fn of_old_node(action: v1::JobsAction, error: Error) -> Error {
     Error::new(ErrorKind::FailedPrecondition, "change jobs: the program of this node cannot free references")
         .with_next_step("Upgrade fleetd on all nodes.")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refusal_of_a_release_asks_for_the_upgrade() {
+        // The answer of release 0.3.0 to an action that it does not know.
+        let kind =
+            |action| of_old_node(action, Error::new(ErrorKind::InvalidInput, "change jobs: no action given")).kind;
+        assert_eq!(kind(v1::JobsAction::DiscardAndFree), ErrorKind::FailedPrecondition);
+        assert_eq!(kind(v1::JobsAction::Unspecified), ErrorKind::InvalidInput);
+    }
+}

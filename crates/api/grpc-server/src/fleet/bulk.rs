@@ -230,8 +230,10 @@ impl FleetService {
             }
             v1::JobsAction::DiscardAndFree => {
                 let resolution = Resolution::of_operator(ResolutionKind::Discarded, SystemClock.now(), order.note);
-                let action = Action::Queue(Box::new(QueueCommand::ResolveAndFree { job: id, resolution }));
-                return Ok(Change::Made(self.site.propose(action).await? != Outcome::Unchanged));
+                return self
+                    .record_resolution(QueueCommand::ResolveAndFree { job: id, resolution })
+                    .await
+                    .map(Change::Made);
             }
             v1::JobsAction::Count | v1::JobsAction::Unspecified => return Ok(Change::Made(false)),
         };
@@ -242,7 +244,11 @@ impl FleetService {
     /// Records the decision about a job that failed for good. Returns whether it is new.
     pub(super) async fn resolve(&self, job: JobId, kind: ResolutionKind, note: String) -> Result<bool, Error> {
         let resolution = Resolution::of_operator(kind, SystemClock.now(), note);
-        let action = Action::Queue(Box::new(QueueCommand::Resolve { job, resolution }));
+        self.record_resolution(QueueCommand::Resolve { job, resolution }).await
+    }
+
+    async fn record_resolution(&self, command: QueueCommand) -> Result<bool, Error> {
+        let action = Action::Queue(Box::new(command));
         check_gate(&self.site.reader()?, action.version(), "can resolve jobs", "resolve a job")?;
         Ok(self.site.propose(action).await? != Outcome::Unchanged)
     }

@@ -138,7 +138,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             Box::pin(apply(session, &which, change, per_second)).await
         }
         Command::Discard { which, note, free_reference } => {
-            let change = Change { free_reference, ..which.change(Action::Discard, note)? };
+            let mut change = Change { free_reference, ..which.change(Action::Discard, note)? };
+            // A queue without retries has no dead letters, but its failed items need the same correction.
+            if let Some(filter) = change.filter.as_mut().filter(|filter| free_reference && !filter.queue.0.is_empty()) {
+                filter.state.extend(["failed", "timed_out"].map(str::to_owned));
+            }
             Box::pin(apply(session, &which, change, None)).await
         }
         Command::Resolve { which, note } => {
