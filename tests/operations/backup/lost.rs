@@ -129,6 +129,39 @@ async fn restore_recovers_every_acknowledged_job() {
     Box::pin(old_nodes_change_nothing(&mut cluster, first)).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restored_site_repeats_no_reported_file() {
+    let mut cluster = Cluster::start("backup-files", 1, 4).await;
+    let [inbox, folder] = ["in", "backups"].map(|name| path(&cluster, name));
+    let file = passphrase(&cluster, "passphrase");
+    fs::create_dir(&inbox).expect("it is created");
+    let write = |name: &str| fs::write(format!("{inbox}/{name}"), "1").expect("it is written");
+    // A robot reports the files of one look together, so it has compared the older ones when it reports a new one.
+    let names = async |operator: &Operator, last: &str| {
+        until(&format!("the event for {last}"), JOB_BOUND, || async {
+            let events = operator.json(&["event", "list", "--type", "io.fleet.trigger.inbox"]).await.to_string();
+            let counts = ["a.csv", last].map(|name| events.matches(&format!("\"name\":\"{name}\"")).count());
+            if counts[1] > 0 { Ok(counts) } else { Err(events) }
+        })
+        .await
+    };
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    write("a.csv");
+    operator.until_accepted(&["trigger", "create", "inbox", "--files", &inbox, "--stable", "1s"]).await;
+    names(&operator, "a.csv").await;
+    operator.must(&["backup", "create", "--to", &folder, "--passphrase-file", &file]).await;
+    cluster.nodes[0].kill();
+
+    let (node, _) = restore(&mut cluster, &[&folder, "--passphrase-file", &file], &["--dev"]).await;
+    cluster.wait_until_serving(node).await;
+    let operator = Operator::at(cluster.nodes[node].endpoint());
+    write("b.csv");
+    operator.until_accepted(&["backup", "release"]).await;
+    names(&operator, "b.csv").await;
+    write("c.csv");
+    assert_eq!(names(&operator, "c.csv").await, [1, 1]);
+}
+
 /// Two old nodes return and form their own majority.
 async fn old_nodes_change_nothing(cluster: &mut Cluster, restored: usize) {
     [1, 2].iter().for_each(|node| cluster.start_node_with_seeds(*node, &[restored]));

@@ -47,6 +47,7 @@ impl Unpacked {
             if is_new_fleet {
                 remove_principals(state)?;
             }
+            triggers::bequeath_files(state)?;
             // The node writes new gossip keys at its first start, which old nodes do not have.
             state.remove(&KEYRING, &())?;
             let site = fleet_store::record::Site { founding: Some(founding), ..jobs::site(state)? };

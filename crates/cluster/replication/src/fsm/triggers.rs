@@ -15,7 +15,7 @@ use fleet_store::{Error, StateRead};
 
 use super::scope::{Halt, Scope};
 use super::{Event, events, schedules};
-use crate::command::{ManagedObject, Outcome, Publication, Refusal, ScheduleCommand, TriggerCommand};
+use crate::command::{ManagedObject, Outcome, Publication, Refusal, ScheduleCommand, TEAMS_VERSION, TriggerCommand};
 
 /// Applies a command about triggers.
 pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &TriggerCommand) -> Result<Outcome, Halt> {
@@ -159,6 +159,14 @@ fn fire(
         && scope.transaction.get(&SEEN_FILES, row)?.as_ref() == Some(file)
     {
         return Ok(Outcome::Unchanged);
+    }
+    // The first node with the same file takes the place of the one that reported it before a restore.
+    if let Some((row @ (id, _, path), file)) = &file
+        && scope.site.gate >= TEAMS_VERSION
+        && scope.transaction.remove(&SEEN_FILES, &triggers::restored_row(*id, *path, *file))?
+    {
+        scope.transaction.put(&SEEN_FILES, row, file)?;
+        return Ok(Outcome::Done);
     }
     if let Some(place) = scope.transaction.get(&EVENT_KEYS, key)? {
         return Ok(Outcome::Published { place });

@@ -4,6 +4,7 @@
 
 mod listing;
 mod memory;
+mod pattern;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -128,18 +129,19 @@ impl Watcher {
         // After a change of the tags, this robot forgets its files.
         let listed = if is_meant { directory.list(watch, &self.reserved).await } else { Ok(Listing::default()) };
         let error = match listed {
-            Ok(Listing { files, problem }) => {
+            Ok(listing) => {
                 let now = (SystemClock.now(), SystemClock.boot_now());
-                let (new, removed) = directory.memory.compare(watch, &files, &reported, now);
+                let (new, removed) = directory.memory.compare(watch, &listing, &reported, now);
                 let about = v1::FireTriggerRequest { node_id: id_of(node), ..report_about(name, trigger) };
-                self.report(&about, trigger, &new, &removed).await.err().or(problem)
+                self.report(&about, trigger, &new, &removed).await.err().or(listing.problem)
             }
             Err(error) => Some(error),
         };
         let prefix = format!("{}: ", self.node_name);
         let error = error.map(|error| format!("{prefix}{error}"));
         let is_recorded = match &error {
-            Some(_) => directory.error == error,
+            // Each event clears the error, also if another file still has its problem.
+            Some(_) => directory.error == error && !trigger.stats.error.is_empty(),
             None => !trigger.stats.error.starts_with(&prefix),
         };
         if !is_recorded {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
@@ -10,12 +11,10 @@ use fleet_core::limits::TRIGGER_FILES_MAX;
 use fleet_effects::{Extent, ReservedFolders};
 use fleet_store::record::{FileWatch, SeenFile};
 
+use super::pattern::is_selected;
+
 /// Files by path.
 pub(super) type Files = BTreeMap<String, SeenFile>;
-
-/// Beginnings and ends of the names of hidden and temporary files.
-const HIDDEN: [&str; 2] = [".", "~$"];
-const TEMPORARY: [&str; 5] = [".part", ".partial", ".crdownload", ".tmp", "~"];
 
 /// The files of a directory.
 #[derive(Debug, Default)]
@@ -24,25 +23,34 @@ pub(super) struct Listing {
     pub(super) files: Files,
     /// Why others cannot be used.
     pub(super) problem: Option<String>,
+    /// The files and folders that cannot be read now. They may still exist.
+    pub(super) unreadable: Vec<PathBuf>,
+    /// The file system of the directory. It changes when a mount is lost.
+    pub(super) device: Option<u64>,
 }
 
 /// The files that `watch` selects, outside the `reserved` folders.
 ///
 /// # Errors
-/// The path that cannot be read, and the reason.
+/// The reason why the directory cannot be read. A folder below it is only a problem of the listing.
 pub(super) fn list(watch: &FileWatch, reserved: &ReservedFolders) -> Result<Listing, String> {
     let root = PathBuf::from(&watch.directory);
     reserved.check(&root, Extent::Entry).map_err(|error| format!("cannot read {}: {error}", root.display()))?;
     let is_all_open = reserved.check(&root, Extent::Tree).is_ok();
     let is_open = |folder: &Path| is_all_open || reserved.check(folder, Extent::Entry).is_ok();
     let (mut files, mut folders, mut count) = (Files::new(), vec![root.clone()], 0);
-    let mut problem = None;
+    let (mut problem, mut unreadable) = (None, Vec::new());
     while let Some(folder) = folders.pop() {
         let failed = |error: &std::io::Error| format!("cannot read {}: {error}", folder.display());
         let entries = match fs::read_dir(&folder) {
             Ok(entries) => entries,
             // The folder was removed after it was listed.
             Err(error) if error.kind() == ErrorKind::NotFound && folder != root => continue,
+            Err(error) if folder != root => {
+                problem = Some(format!("{}; its files are skipped", failed(&error)));
+                unreadable.push(folder);
+                continue;
+            }
             Err(error) => return Err(failed(&error)),
         };
         for entry in entries {
@@ -66,6 +74,7 @@ pub(super) fn list(watch: &FileWatch, reserved: &ReservedFolders) -> Result<List
                     Err(error) if error.kind() == ErrorKind::NotFound => None,
                     Err(error) => {
                         problem = Some(format!("cannot read {}: {error}", entry.path().display()));
+                        unreadable.push(entry.path());
                         None
                     }
                 };
@@ -78,7 +87,8 @@ pub(super) fn list(watch: &FileWatch, reserved: &ReservedFolders) -> Result<List
             }
         }
     }
-    Ok(Listing { files, problem })
+    let device = fs::metadata(&root).map_err(|error| format!("cannot read {}: {error}", root.display()))?.dev();
+    Ok(Listing { files, problem, unreadable, device: Some(device) })
 }
 
 fn seen(metadata: &fs::Metadata) -> SeenFile {
@@ -86,77 +96,9 @@ fn seen(metadata: &fs::Metadata) -> SeenFile {
     SeenFile { bytes: metadata.len(), modified_ms: u64::try_from(modified.as_millis()).unwrap_or(u64::MAX) }
 }
 
-/// Whether a pattern matches `name`. Hidden and temporary files need a pattern that begins or ends like them.
-fn is_selected(patterns: &[String], name: &str) -> bool {
-    let is_meant = |pattern: &str| {
-        HIDDEN.iter().all(|mark| !name.starts_with(mark) || pattern.starts_with(mark))
-            && TEMPORARY.iter().all(|mark| !name.ends_with(mark) || pattern.ends_with(mark))
-    };
-    patterns.iter().any(|pattern| is_meant(pattern) && matches(pattern, name))
-}
-
-/// Whether `name` matches `pattern`: `*` matches any text, and `?` one character.
-fn matches(pattern: &str, name: &str) -> bool {
-    let (pattern, name): (Vec<char>, Vec<char>) = (pattern.chars().collect(), name.chars().collect());
-    let (mut at, mut position) = (0, 0);
-    // The last `*`, and the part of the name that follows its text.
-    let mut star = None;
-    while position < name.len() {
-        match pattern.get(at) {
-            Some('*') => {
-                star = Some((at, position));
-                at += 1;
-            }
-            Some(letter) if *letter == '?' || *letter == name[position] => {
-                at += 1;
-                position += 1;
-            }
-            _ => match &mut star {
-                Some((star_at, rest)) => {
-                    *rest += 1;
-                    (at, position) = (*star_at + 1, *rest);
-                }
-                None => return false,
-            },
-        }
-    }
-    pattern[at..].iter().all(|letter| *letter == '*')
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn selects(patterns: &[&str], name: &str) -> bool {
-        is_selected(&patterns.iter().map(|pattern| (*pattern).to_owned()).collect::<Vec<_>>(), name)
-    }
-
-    #[test]
-    fn patterns_select_names() {
-        for (pattern, name, expected) in [
-            ("*", "a", true),
-            ("*.csv", "a.b.csv", true),
-            ("*.csv", "a.csv.gz", false),
-            ("report-??.xlsx", "report-07.xlsx", true),
-            ("report-??.xlsx", "report-7.xlsx", false),
-            ("a*b*c", "a-bb-b-c", true),
-            ("a*b*c", "a-c-b", false),
-            ("?", "é", true),
-            ("*.CSV", "a.csv", false),
-            ("a", "ab", false),
-        ] {
-            assert_eq!(selects(&[pattern], name), expected, "{pattern} {name}");
-        }
-        assert!(selects(&["*.csv", "*.xml"], "a.xml") && !selects(&[], "a"));
-    }
-
-    #[test]
-    fn hidden_and_temporary_files_must_be_meant() {
-        for name in [".a", "~$a.xlsx", "a.csv.part", "a.tmp", "a~", ".a.csv.swp"] {
-            assert!(!selects(&["*", "a*", "*a*"], name), "{name}");
-        }
-        assert!(selects(&[".a*"], ".a") && selects(&["*.tmp"], "a.tmp"));
-    }
 
     /// Selects the CSV files in `directory`.
     fn tables_in(directory: &std::path::Path) -> FileWatch {
@@ -181,7 +123,7 @@ mod tests {
         }
         let mut watch = tables_in(root.path());
         let names = |watch: &FileWatch| -> Vec<String> {
-            let Listing { files, problem } = list(watch, &ReservedFolders::default()).expect("it can be read");
+            let Listing { files, problem, .. } = list(watch, &ReservedFolders::default()).expect("it can be read");
             assert_eq!(problem, None);
             assert!(files.values().all(|file| file.bytes == 4 && file.modified_ms > 0), "{files:?}");
             files.into_keys().map(|path| path.replace(&watch.directory, "")).collect()
@@ -191,6 +133,25 @@ mod tests {
         assert_eq!(names(&watch), ["/a.csv", "/below/b.csv"]);
         watch.directory.push_str("/missing");
         assert!(list(&watch, &ReservedFolders::default()).expect_err("it is missing").starts_with("cannot read /"));
+    }
+
+    #[test]
+    fn unreadable_folder_hides_no_other_file() {
+        let root = tempfile::tempdir().expect("a directory");
+        fs::write(root.path().join("a.csv"), "1").expect("it is written");
+        // Permissions do not stop root, but a path beyond the longest one does.
+        let (name, deep) = ("d".repeat(250), root.path().join("deep"));
+        fs::create_dir(&deep).expect("it is created");
+        for _ in 0..20 {
+            let outer = root.path().join("outer");
+            fs::create_dir(&outer).and_then(|()| fs::rename(&deep, outer.join(&name))).expect("it is moved");
+            fs::rename(outer, &deep).expect("it is moved");
+        }
+        let watch = FileWatch { is_recursive: true, ..tables_in(root.path()) };
+        let Listing { files, problem, unreadable, .. } =
+            list(&watch, &ReservedFolders::default()).expect("it can be read");
+        assert_eq!((files.len(), unreadable.len()), (1, 1));
+        assert!(problem.is_some_and(|problem| problem.ends_with("its files are skipped")));
     }
 
     #[test]
@@ -213,7 +174,7 @@ mod tests {
 
         let root = tempfile::tempdir().expect("a directory");
         fs::write(root.path().join(std::ffi::OsStr::from_bytes(b"M\xfcller.csv")), "1").expect("it is written");
-        let Listing { files, problem } =
+        let Listing { files, problem, .. } =
             list(&tables_in(root.path()), &ReservedFolders::default()).expect("it can be read");
         assert!(files.is_empty() && problem.is_some_and(|problem| problem.contains("ller.csv is not UTF-8")));
     }

@@ -1,24 +1,30 @@
 //! Decides which files of a directory are new, and which were removed. Pure.
 //!
-//! The state has the reported files, so that a restart does not repeat them. The memory of a robot has only the files that
-//! still change.
+//! The state has the reported files, so that a restart does not repeat them. The memory of a robot has the files that
+//! still change, and those that it saw last.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 
 use fleet_core::{BootInstant, Digest, Timestamp};
 use fleet_store::record::{FileWatch, SeenFile};
 
-use super::listing::Files;
+use super::listing::Listing;
 
-/// The time after which a missing file of a shared directory counts as removed. Some robots see new files later.
-const MISSING_IN_SHARED: Duration = Duration::from_secs(120);
+/// The time after which a missing file counts as removed. A mount can be missing briefly, and some robots see the new files of a
+/// shared directory later.
+const MISSING_MAX: Duration = Duration::from_secs(120);
 
 /// The files that are not reported yet, and the reported ones that are missing.
 #[derive(Debug, Default)]
 pub(super) struct FileMemory {
     waiting: BTreeMap<String, Waiting>,
     missing: BTreeMap<Digest, BootInstant>,
+    /// The paths that were there at the last look, or could not be seen then.
+    present: BTreeMap<Digest, String>,
+    /// The file system on which files were last seen.
+    device: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -40,19 +46,27 @@ pub(super) struct NewFile {
 }
 
 impl FileMemory {
-    /// Compares the `listed` files with the `reported` ones. Returns the files to report and those to forget.
+    /// Compares the files of `listing` with the `reported` ones. Returns the files to report and those to forget.
     pub(super) fn compare(
         &mut self,
         watch: &FileWatch,
-        listed: &Files,
+        listing: &Listing,
         reported: &BTreeMap<Digest, SeenFile>,
         (wall, now): (Timestamp, BootInstant),
     ) -> (Vec<NewFile>, Vec<Digest>) {
-        let (mut new, mut present) = (Vec::new(), BTreeSet::new());
+        let (mut new, listed) = (Vec::new(), &listing.files);
+        if !listed.is_empty() {
+            self.device = listing.device;
+        }
+        // An empty directory on another file system is the place of a lost mount.
+        let is_unmounted = self.device.zip(listing.device).is_some_and(|(before, now)| before != now);
+        self.present.retain(|_, path| {
+            is_unmounted || listing.unreadable.iter().any(|place| Path::new(path).starts_with(place))
+        });
         self.waiting.retain(|path, _| listed.contains_key(path));
         for (path, file) in listed {
             let digest = Digest::of(path.as_bytes());
-            present.insert(digest);
+            self.present.insert(digest, path.clone());
             // In a shared directory, another robot may have reported a later state of the file.
             let is_known = |known: &SeenFile| known == file || watch.is_shared && file.modified_ms <= known.modified_ms;
             if reported.get(&digest).is_some_and(is_known) {
@@ -68,10 +82,9 @@ impl FileMemory {
                 new.push(NewFile { path: path.clone(), file: *file, found_at: waiting.found_at });
             }
         }
-        let patience = if watch.is_shared { MISSING_IN_SHARED } else { Duration::ZERO };
-        let gone = reported.keys().filter(|digest| !present.contains(*digest));
+        let gone = reported.keys().filter(|digest| !self.present.contains_key(*digest));
         self.missing = gone.map(|digest| (*digest, self.missing.get(digest).copied().unwrap_or(now))).collect();
-        let removed = self.missing.iter().filter(|(_, since)| now.saturating_since(**since) >= patience);
+        let removed = self.missing.iter().filter(|(_, since)| now.saturating_since(**since) >= MISSING_MAX);
         (new, removed.map(|(digest, _)| *digest).collect())
     }
 }
@@ -91,23 +104,35 @@ mod tests {
         }
     }
 
+    fn mounted() -> Listing {
+        Listing { device: Some(1), ..Listing::default() }
+    }
+
     /// A directory with at most the file `/in/a`, and the reported files.
     struct Directory {
         watch: FileWatch,
         memory: FileMemory,
         reported: BTreeMap<Digest, SeenFile>,
+        /// The next listing, without its files.
+        listing: Listing,
     }
 
     impl Directory {
         fn new(is_shared: bool) -> Self {
-            Self { watch: watch(is_shared), memory: FileMemory::default(), reported: BTreeMap::new() }
+            Self {
+                watch: watch(is_shared),
+                memory: FileMemory::default(),
+                reported: BTreeMap::new(),
+                listing: mounted(),
+            }
         }
 
         /// Looks at this second, when the file has this size and time. Returns the numbers of new and removed files.
         fn look(&mut self, second: u64, file: Option<(u64, u64)>) -> (usize, usize) {
             let file = file.map(|(bytes, modified_ms)| ("/in/a".to_owned(), SeenFile { bytes, modified_ms }));
             let now = (Timestamp(second * 1_000), BootInstant(Duration::from_secs(second)));
-            let (new, removed) = self.memory.compare(&self.watch, &file.into_iter().collect(), &self.reported, now);
+            self.listing.files = file.into_iter().collect();
+            let (new, removed) = self.memory.compare(&self.watch, &self.listing, &self.reported, now);
             self.reported.extend(new.iter().map(|new| (Digest::of(new.path.as_bytes()), new.file)));
             self.reported.retain(|path, _| !removed.contains(path));
             (new.len(), removed.len())
@@ -130,13 +155,29 @@ mod tests {
     }
 
     #[test]
-    fn file_that_returns_is_reported_again() {
+    fn file_that_returns_late_is_reported_again() {
         let mut directory = Directory::new(false);
         directory.look(0, Some((1, 1)));
         assert_eq!(directory.look(2, Some((1, 1))), (1, 0));
-        assert_eq!(directory.look(3, None), (0, 1));
-        assert_eq!(directory.look(4, Some((1, 1))), (0, 0));
-        assert_eq!(directory.look(6, Some((1, 1))), (1, 0));
+        let briefly = [(3, None), (6, Some((1, 1))), (9, Some((1, 1))), (10, None)];
+        assert_eq!(briefly.map(|(second, file)| directory.look(second, file)), [(0, 0); 4]);
+        assert_eq!(directory.look(130, None), (0, 1));
+        assert_eq!(directory.look(131, Some((1, 1))), (0, 0));
+        assert_eq!(directory.look(133, Some((1, 1))), (1, 0));
+    }
+
+    #[test]
+    fn file_that_cannot_be_seen_is_not_removed() {
+        let lost_mount = Listing { device: Some(7), ..Listing::default() };
+        for hiding in [lost_mount, Listing { unreadable: vec!["/in".into()], ..mounted() }] {
+            let mut directory = Directory::new(false);
+            directory.look(0, Some((1, 1)));
+            assert_eq!(directory.look(2, Some((1, 1))), (1, 0));
+            directory.listing = hiding;
+            assert_eq!([directory.look(3, None), directory.look(9_000, None)], [(0, 0); 2]);
+            directory.listing = mounted();
+            assert_eq!([directory.look(9_001, None), directory.look(9_121, None)], [(0, 0), (0, 1)]);
+        }
     }
 
     #[test]

@@ -1,0 +1,92 @@
+//! Which names of files the patterns of a trigger select. Pure.
+
+/// Beginnings and ends of the names of hidden and temporary files.
+const HIDDEN: [&str; 2] = [".", "~$"];
+const TEMPORARY: [&str; 6] = [".part", ".partial", ".filepart", ".crdownload", ".tmp", "~"];
+
+/// Whether a pattern matches `name`. Hidden and temporary files need a pattern that begins or ends like them.
+pub(super) fn is_selected(patterns: &[String], name: &str) -> bool {
+    let ends_with = |text: &str, mark: &str| text.to_ascii_lowercase().ends_with(mark);
+    let is_meant = |pattern: &str| {
+        HIDDEN.iter().all(|mark| !name.starts_with(mark) || pattern.starts_with(mark))
+            && TEMPORARY.iter().all(|mark| !ends_with(name, mark) || ends_with(pattern, mark))
+    };
+    patterns.iter().any(|pattern| is_meant(pattern) && matches(pattern, name))
+}
+
+/// Whether `name` matches `pattern`: `*` matches any text, `?` one character, and `[0-9a-f]` one in these ranges. Brackets also match
+/// themselves, because many names have them.
+fn matches(pattern: &str, name: &str) -> bool {
+    let (pattern, name): (Vec<char>, Vec<char>) = (pattern.chars().collect(), name.chars().collect());
+    // For each length of the pattern, whether that part matches the letters so far.
+    let mut reached = vec![false; pattern.len() + 1];
+    reached[0] = true;
+    let pass_stars =
+        |reached: &mut [bool]| (0..pattern.len()).for_each(|at| reached[at + 1] |= reached[at] && pattern[at] == '*');
+    pass_stars(&mut reached);
+    for letter in name {
+        let mut next = vec![false; reached.len()];
+        for (at, wanted) in pattern.iter().enumerate().filter(|(at, _)| reached[*at]) {
+            next[at] |= *wanted == '*';
+            next[at + 1] |= *wanted == '?' || *wanted == letter;
+            if let Some(set) = set_at(&pattern[at..]).filter(|set| is_in(set, letter)) {
+                next[at + set.len() + 2] = true;
+            }
+        }
+        pass_stars(&mut next);
+        reached = next;
+    }
+    reached[pattern.len()]
+}
+
+/// The ranges between the brackets with which `pattern` begins. Other text in brackets, as in `[done]`, is no set.
+fn set_at(pattern: &[char]) -> Option<&[char]> {
+    let rest = pattern.strip_prefix(&['['])?;
+    let set = &rest[..rest.iter().position(|letter| *letter == ']')?];
+    (!set.is_empty() && set.chunks(3).all(|range| matches!(range, [first, '-', last] if first < last))).then_some(set)
+}
+
+fn is_in(set: &[char], letter: char) -> bool {
+    set.chunks(3).any(|range| (range[0]..=range[2]).contains(&letter))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn selects(patterns: &[&str], name: &str) -> bool {
+        is_selected(&patterns.iter().map(|pattern| (*pattern).to_owned()).collect::<Vec<_>>(), name)
+    }
+
+    #[test]
+    fn patterns_select_names() {
+        for (pattern, name, expected) in [
+            ("*", "a", true),
+            ("*.csv", "a.b.csv", true),
+            ("*.csv", "a.csv.gz", false),
+            ("report-??.xlsx", "report-07.xlsx", true),
+            ("report-??.xlsx", "report-7.xlsx", false),
+            ("a*b*c", "a-bb-b-c", true),
+            ("a*b*c", "a-c-b", false),
+            ("?", "é", true),
+            ("*.CSV", "a.csv", false),
+            ("a", "ab", false),
+            ("a[0-9a-f].csv", "a7.csv", true),
+            ("a[0-9a-f].csv", "ac.csv", true),
+            ("a[0-9a-f].csv", "a-.csv", false),
+            ("[done]*", "data.csv", false),
+            ("copy [1]*", "copy [1].csv", true),
+        ] {
+            assert_eq!(selects(&[pattern], name), expected, "{pattern} {name}");
+        }
+        assert!(selects(&["*.csv", "*.xml"], "a.xml") && !selects(&[], "a"));
+    }
+
+    #[test]
+    fn hidden_and_temporary_files_must_be_meant() {
+        for name in [".a", "~$a.xlsx", "a.csv.part", "a.csv.filepart", "a.TMP", "a.tmp", "a~", ".a.csv.swp"] {
+            assert!(!selects(&["*", "a*", "*a*"], name), "{name}");
+        }
+        assert!(selects(&[".a*"], ".a") && selects(&["*.tmp"], "a.tmp"));
+    }
+}
