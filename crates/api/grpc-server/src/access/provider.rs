@@ -27,10 +27,14 @@ pub struct ProviderSettings {
     pub client_id: String,
     /// Its secret. A public client has none.
     pub client_secret: Option<String>,
+    /// Whether the provider expects the secret in the form, and not as basic authentication.
+    pub posts_secret: bool,
     /// The scopes to request besides `openid`.
     pub scopes: Vec<String>,
     /// The claim with the groups of a person.
     pub groups_claim: String,
+    /// The claim with the name of a person, in place of the verified email address.
+    pub name_claim: Option<String>,
     /// The first entry with a group of the person applies.
     pub roles: Vec<GroupRole>,
 }
@@ -87,10 +91,10 @@ impl Provider {
     /// # Errors
     /// `Unauthenticated` if the provider does not confirm a person, `PermissionDenied` if no group has a role.
     pub(crate) async fn person(&self, code: &v1::ProviderCode) -> Result<Person, Error> {
-        let ProviderSettings { client_id, client_secret, .. } = &self.settings;
+        let ProviderSettings { client_id, client_secret, posts_secret, .. } = &self.settings;
         let encoded = |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
         let pair = client_secret.as_ref().map(|secret| format!("{}:{}", encoded(client_id), encoded(secret)));
-        let basic = pair.map(|pair| format!("Basic {}", STANDARD.encode(pair)));
+        let basic = pair.filter(|_| !posts_secret).map(|pair| format!("Basic {}", STANDARD.encode(pair)));
         let mut fields = vec![
             ("grant_type", "authorization_code"),
             ("code", &code.code),
@@ -98,6 +102,7 @@ impl Provider {
             ("code_verifier", &code.verifier),
         ];
         fields.extend(basic.is_none().then_some(("client_id", client_id.as_str())));
+        fields.extend(client_secret.as_deref().filter(|_| *posts_secret).map(|secret| ("client_secret", secret)));
         let tokens = self.client.call(self.endpoint("token_endpoint").await?, basic, Some(form(&fields))).await;
         let tokens = tokens.map_err(failed)?;
         let (token, nonce) =

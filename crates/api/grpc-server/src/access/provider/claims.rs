@@ -1,6 +1,7 @@
 //! What an OpenID provider says about a person, and the role that follows from it. Pure.
 
 use fleet_core::limits::OBJECT_NAME_BYTES_MAX;
+use fleet_core::text::cut;
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_protocol::scope::Scope;
 use jsonwebtoken::dangerous::insecure_decode_claims;
@@ -10,6 +11,8 @@ use super::ProviderSettings;
 
 /// How far the provider's clock may be behind, seconds.
 const SKEW_SECONDS: u64 = 60;
+/// The longest list of groups in a message, bytes.
+const SHOWN_BYTES_MAX: usize = 1_000;
 
 /// A person whom the provider has confirmed.
 #[derive(Debug)]
@@ -40,9 +43,11 @@ pub(super) fn of_token(settings: &ProviderSettings, token: &str, nonce: &str, no
     }
 }
 
-/// Whether `claims` have the address and the groups. Many providers send them only on request.
+/// Whether `claims` have the name and the groups. Many providers send them only on request.
 pub(super) fn are_complete(settings: &ProviderSettings, claims: &Value) -> bool {
-    !claims["email"].is_null() && !groups(settings, claims).is_null()
+    let name = settings.name_claim.as_deref().unwrap_or("email");
+    !claim(claims, name).is_null()
+        && (!claim(claims, &settings.groups_claim).is_null() || has_too_many_groups(settings, claims))
 }
 
 /// Adds further claims about the same person.
@@ -59,26 +64,73 @@ pub(super) fn add(claims: &mut Value, more: Value) {
 /// The person in checked `claims`.
 pub(super) fn person(settings: &ProviderSettings, claims: &Value) -> Result<Person, Error> {
     let subject = claims["sub"].as_str().unwrap_or_default().to_owned();
-    // At some providers, people can enter any address.
-    let email = claims["email"].as_str().filter(|email| claims["email_verified"] == true && email.contains('@'));
-    let name = email.map_or_else(|| format!("{subject}@oidc"), str::to_ascii_lowercase);
+    let name = name(settings, claims, &subject)?;
     if name.len() > OBJECT_NAME_BYTES_MAX || name.contains(char::is_control) {
-        return Err(Error::new(
-            ErrorKind::PermissionDenied,
-            "the provider's name for you is too long or not printable",
-        ));
+        return Err(denied("the provider's name for you is too long or not printable"));
     }
-    let Some(found) = settings.roles.iter().find(|entry| has(groups(settings, claims), &entry.group)) else {
-        let message = format!("no group of {name} in the claim `{}` has a role", settings.groups_claim);
-        return Err(Error::new(ErrorKind::PermissionDenied, message)
-            .with_next_step("Ask an administrator to add one of your groups to `oidc.roles`."));
+    let uses_email = settings.groups_claim == "email" || settings.name_claim.as_deref() == Some("email");
+    // Entra ID omits this claim, and Cognito sends it as text.
+    let verified = &claims["email_verified"];
+    if uses_email && !(verified.is_null() || verified == true || verified == "true") {
+        return Err(denied("the provider has not verified your email address"));
+    }
+    let groups = claim(claims, &settings.groups_claim);
+    let Some(found) = settings.roles.iter().find(|entry| has(groups, &entry.group)) else {
+        return Err(without_role(settings, claims, &name));
     };
     Ok(Person { name, subject, role: found.role.clone(), scope: found.scope.clone() })
 }
 
-/// The claim with the groups. Its name can be a path, such as `realm_access.roles`.
-fn groups<'a>(settings: &ProviderSettings, claims: &'a Value) -> &'a Value {
-    let name = &settings.groups_claim;
+fn denied(message: impl Into<String>) -> Error {
+    Error::new(ErrorKind::PermissionDenied, message)
+}
+
+fn name(settings: &ProviderSettings, claims: &Value, subject: &str) -> Result<String, Error> {
+    let Some(wanted) = &settings.name_claim else {
+        // At some providers, people can enter any address.
+        let email = claims["email"].as_str().filter(|email| claims["email_verified"] == true && email.contains('@'));
+        return Ok(email.map_or_else(|| format!("{subject}@oidc"), str::to_ascii_lowercase));
+    };
+    let name = claim(claims, wanted).as_str().filter(|name| !name.is_empty()).ok_or_else(|| {
+        denied(format!("the provider sent no claim `{wanted}`, but {}", names(claims)))
+            .with_next_step("Ask an administrator to check `oidc.name-claim` and `oidc.scopes`.")
+    })?;
+    Ok(if name.contains('@') { name.to_ascii_lowercase() } else { format!("{}@oidc", name.to_ascii_lowercase()) })
+}
+
+/// The refusal of the person `name`, with what the provider has sent.
+fn without_role(settings: &ProviderSettings, claims: &Value, name: &str) -> Error {
+    let wanted = &settings.groups_claim;
+    match claim(claims, wanted) {
+        Value::Null if has_too_many_groups(settings, claims) => {
+            denied(format!("{name} is in too many groups, so the provider sent none of them")).with_next_step(
+                "Ask an administrator to assign roles of the application at the provider, and to set `oidc.groups-claim: roles`.",
+            )
+        }
+        Value::Null => denied(format!("the provider sent no claim `{wanted}` for {name}, but {}", names(claims)))
+            .with_next_step("Ask an administrator to check `oidc.groups-claim` and `oidc.scopes`."),
+        groups => {
+            let groups = groups.to_string();
+            let end = if groups.len() > SHOWN_BYTES_MAX { "…" } else { "" };
+            denied(format!("no group of {name} in the claim `{wanted}` has a role: {}{end}", cut(&groups, SHOWN_BYTES_MAX)))
+                .with_next_step("Ask an administrator to add one of your groups to `oidc.roles`.")
+        }
+    }
+}
+
+/// Entra ID then sends a link to the groups, which only its own API can follow.
+fn has_too_many_groups(settings: &ProviderSettings, claims: &Value) -> bool {
+    !claims["_claim_names"][&settings.groups_claim].is_null()
+        || settings.groups_claim == "groups" && claims["hasgroups"] == true
+}
+
+/// The names of all claims, for a message.
+fn names(claims: &Value) -> String {
+    claims.as_object().into_iter().flatten().map(|(name, _)| format!("`{name}`")).collect::<Vec<_>>().join(", ")
+}
+
+/// The claim `name`, which can be a path such as `realm_access.roles`.
+fn claim<'a>(claims: &'a Value, name: &str) -> &'a Value {
     claims.get(name).unwrap_or_else(|| name.split('.').fold(claims, |value, part| &value[part]))
 }
 
@@ -139,5 +191,33 @@ mod tests {
         assert_eq!((found.name.as_str(), found.role.as_str()), ("7@oidc", "operator"));
         claims["email_verified"] = json!(true);
         assert_eq!(person(&settings(), &claims).unwrap().name, "ann@example.com");
+    }
+
+    #[test]
+    fn refusal_shows_what_the_provider_has_sent() {
+        let settings = ProviderSettings { groups_claim: "groups".into(), ..settings() };
+        for (claims, part) in [
+            (json!({ "sub": "7", "hd": "example.com" }), "no claim `groups` for 7@oidc, but"),
+            (json!({ "sub": "7", "groups": ["/ops"] }), r#"has a role: ["/ops"]"#),
+            (json!({ "sub": "7", "_claim_names": { "groups": "src1" } }), "`oidc.groups-claim: roles`"),
+        ] {
+            let error = person(&settings, &claims).unwrap_err();
+            assert!(format!("{} {:?}", error.message, error.next_step).contains(part), "{part}: {error:?}");
+        }
+    }
+
+    #[test]
+    fn chosen_claim_gives_the_name() {
+        let named = |claim: &str, mut claims: Value| {
+            (claims["sub"], claims["realm"]) = (json!("x9"), json!({ "groups": ["ops"] }));
+            let settings = ProviderSettings { name_claim: Some(claim.into()), ..settings() };
+            person(&settings, &claims).map(|person| person.name).map_err(|error| error.message)
+        };
+        assert_eq!(named("upn", json!({ "upn": "Ann@example.com" })).unwrap(), "ann@example.com");
+        assert_eq!(named("upn", json!({ "upn": "admin" })).unwrap(), "admin@oidc", "never that of a role");
+        assert!(named("upn", json!({})).unwrap_err().contains("no claim `upn`"));
+        assert!(
+            named("email", json!({ "email": "a@b", "email_verified": "false" })).unwrap_err().contains("not verified")
+        );
     }
 }

@@ -21,6 +21,8 @@ pub(super) fn read(mut oidc: Section<'_>) -> Option<ProviderSettings> {
         client_secret: oidc.string("client-secret"),
         scopes: oidc.list("scopes").unwrap_or_else(|| vec!["email".to_owned(), "profile".to_owned()]),
         groups_claim: oidc.string("groups-claim").unwrap_or_else(|| "groups".to_owned()),
+        name_claim: oidc.string("name-claim"),
+        posts_secret: oidc.boolean("post-secret").unwrap_or(false),
     };
     let missing = [settings.issuer.is_empty(), settings.client_id.is_empty(), settings.roles.is_empty()];
     let is_used = missing.contains(&false);
