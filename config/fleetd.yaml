@@ -34,9 +34,13 @@ node:
   http-tls:
     certificate: null
     key: null
-  # Addresses of proxies that encrypt the requests of their clients. Their plain HTTP requests count as encrypted. They must add the client's
-  # address to `X-Forwarded-For`, and keep `Host`. With 127.0.0.1, programs on this machine need an API key too.
+  # Addresses or networks of proxies that encrypt the requests of their clients, such as [10.0.0.5, 10.42.0.0/16]. Their plain HTTP requests
+  # count as encrypted. They must send the client's address in `X-Forwarded-For` or `X-Real-IP`. With 127.0.0.1, programs on this machine
+  # need an API key too.
   http-plain-from: []
+  # The address under which other machines reach this site, such as https://example.com/fleet. Webhooks show it, and requests of proxies
+  # count as sent to it. Use the same value on all nodes of a site.
+  public-url: null
   # Requests to the HTTP API per minute for each API key or certificate. A fifth of them may arrive at once.
   http-rate: 60000
   # Let clients of other sites change jobs, queues, schedules, triggers and nodes here (`--site`) on the word of their site. With false, they
@@ -75,10 +79,14 @@ oidc:
   # The client that the provider has for this site. Its redirect address is `/auth/callback` at the address that browsers use.
   client-id: null
   client-secret: null
+  # Send the secret in the form, if the client is registered for `client_secret_post`.
+  post-secret: false
   # Scopes to request besides `openid`. Some providers send groups only with the scope `groups`.
   scopes: [email, profile]
   # The claim with the groups of a person, or a path such as `realm_access.roles`.
   groups-claim: groups
+  # The claim with the name of a person, such as `preferred_username`. Default: the verified email address, or else the subject.
+  name-claim: null
   # The first entry with a group of the person applies, such as {group: shop-team, role: developer, namespaces: [shop]}.
   roles: []
 

@@ -8,12 +8,13 @@ use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::cluster::{Cluster, START_BOUND, free_port};
 use crate::harness::node::{TestNode, binary};
 use crate::harness::seed::sized;
-use crate::harness::tool::until_api;
+use crate::harness::tool::{admin, until_api, words};
 use crate::harness::wait::until;
 use crate::operator::needs::{folder_with, require};
+use crate::operator::proxies;
 
 /// Time limit for a script. Its own limit is shorter, and reports what it waited for.
 const SCRIPT_BOUND: Duration = Duration::from_secs(175);
@@ -152,6 +153,23 @@ async fn password_and_link_lead_to_working_forms() {
     let (endpoint, credential) = (cluster.nodes[0].endpoint(), cluster.credential_file());
     let fleetctl = json!([binary("fleetctl"), "--endpoint", endpoint, "--credential", credential]);
     run("sign-in", &cluster.nodes, json!({ "fleetctl": fleetctl })).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: visits all sections; needs nginx, chromium, node and playwright-core"]
+async fn pages_stay_in_the_sub_path_of_a_proxy() {
+    require_browser();
+    let (cluster, port) = (proxies::start_node("browser-sub-path", json!({})).await, free_port());
+    // As in the settings of CasareRPA, `Host` has no port, and only `X-Real-IP` names the client.
+    let server = format!(
+        "server {{ listen 127.0.0.1:{port}; location / {{ return 404; }} location /fleet/ {{ proxy_pass http://{}/; \
+         proxy_set_header Host $host; proxy_set_header X-Real-IP $remote_addr; proxy_set_header X-Forwarded-Prefix /fleet; }} }}",
+        cluster.nodes[0].http_address()
+    );
+    let _nginx = proxies::start_nginx(&cluster, &server, port).await;
+    let user = admin(&cluster, 0).json(&words("user create ann --role admin")).await;
+    run("sub-path", &cluster.nodes, json!({ "url": format!("http://127.0.0.1:{port}"), "password": user["password"] }))
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -15,7 +15,7 @@ use crate::harness::wait::until;
 use crate::operator::needs::require;
 
 /// Writes a new certificate for `localhost` and its key.
-fn certify(cluster: &Cluster) {
+pub(super) fn certify(cluster: &Cluster) {
     let key = KeyPair::generate().expect("a key");
     let params = CertificateParams::new(vec!["localhost".to_owned()]).expect("a name");
     let certificate = params.self_signed(&key).expect("a certificate");
@@ -61,6 +61,13 @@ async fn other_machines_use_the_api_over_tls_and_through_a_trusted_proxy() {
     assert_eq!(anonymous.0, 401, "{anonymous:?}");
     let hidden = through_proxy(port, "/api/v1/status", &format!("X-API-Key: {key}\r\n")).await;
     assert!(hidden.0 == 400 && hidden.1.contains("X-Forwarded-For"), "{hidden:?}");
+    for client in ["X-Real-IP: 192.0.2.7", "X-Forwarded-For: 192.0.2.7:51234"] {
+        assert_eq!(
+            through_proxy(port, "/api/v1/status", &format!("X-API-Key: {key}\r\n{client}\r\n")).await.0,
+            200,
+            "{client}"
+        );
+    }
     assert_eq!(through_proxy(port, "/ready", "").await.0, 200, "the proxy itself checks the node");
 
     require("curl");

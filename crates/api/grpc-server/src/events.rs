@@ -49,7 +49,7 @@ impl Events {
         Self { site, node, reserve_bytes }
     }
 
-    /// The receiver of webhooks and of reports about files, for the same site.
+    /// The receiver of reports about triggers, for the same site.
     pub fn hooks(&self) -> Hooks {
         Hooks::new(self.site.clone(), self.node.clone(), self.reserve_bytes)
     }

@@ -19,7 +19,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock};
-use fleet_http_server::{FactsSource, HealthStatus};
+use fleet_http_server::{Base, FactsSource, HealthStatus};
 use fleet_job_runtime::{Intake, InterpreterPort, JobFiles, JobLogs};
 use fleet_membership::Membership;
 use fleet_node::Node;
@@ -92,6 +92,7 @@ pub(crate) struct Shared {
     restart: tokio_watch::Sender<bool>,
     log_ins: LogIns,
     provider: Option<Arc<Provider>>,
+    public_url: Option<Base>,
     doctor: RunDoctor,
 }
 
@@ -127,6 +128,8 @@ pub struct FleetServiceParts {
     pub restart: tokio_watch::Sender<bool>,
     /// The OpenID provider, if the settings name one.
     pub provider: Option<Arc<Provider>>,
+    /// The address under which other machines reach the site, if the settings name one.
+    pub public_url: Option<Base>,
     /// The checks of `doctor`.
     pub doctor: RunDoctor,
 }
@@ -150,6 +153,7 @@ impl FleetService {
             catalogs,
             restart,
             provider,
+            public_url,
             doctor,
         } = parts;
         let jobs = Jobs::new(site.clone(), interpreter.clone());
@@ -178,6 +182,7 @@ impl FleetService {
             restart,
             log_ins: LogIns::default(),
             provider,
+            public_url,
             doctor,
         };
         Self { shared: Arc::new(shared), requester: Requester::Unknown, sender: Sender::default() }

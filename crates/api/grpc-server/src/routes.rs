@@ -37,7 +37,7 @@ use crate::feed;
 use crate::files::LocalFiles;
 use crate::fleet::{FleetService, FleetServiceParts};
 use crate::functions::BuiltInFunctions;
-use crate::hooks::Hooks;
+use crate::hooks::{Hooks, Webhooks};
 use crate::outbox::OutboxService;
 use crate::output::ProcessOutput;
 use crate::peer::PeerService;
@@ -74,7 +74,7 @@ pub struct ServiceRoutes {
     /// The changes of the site, for live clients.
     pub feed: Feed,
     /// Handles calls of webhooks.
-    pub hooks: Arc<Hooks>,
+    pub webhooks: Arc<Webhooks>,
     /// For nodes.
     pub peer: Routes,
     /// Receives notes about changes by clients.
@@ -110,7 +110,7 @@ impl ServiceParts {
             CatalogService::new(catalog, site.clone(), membership, interpreter, reserve_bytes, service.clone())?;
         let catalog_sync = CatalogSyncServer::new(catalog.clone()).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
         let catalog = CatalogServer::new(catalog).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
-        let hooks = Arc::new(Hooks::new(site.clone(), node.clone(), reserve_bytes));
+        let webhooks = Arc::new(Webhooks::new(Hooks::new(site.clone(), node.clone(), reserve_bytes)));
         let peer = PeerServer::new(PeerService::new(site.clone(), node, gossip_keys, trust, output, files))
             .messages_up_to(GRPC_MESSAGE_BYTES_MAX);
         let fleet = FleetServer::new(service.clone()).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
@@ -130,7 +130,7 @@ impl ServiceParts {
         let functions = BuiltInFunctions { site, keys, caller: Arc::clone(&caller) };
         let sites = SitesService::new(links, home).server();
         let peer = common.add_service(peer).add_service(catalog_sync).add_service(sites);
-        Ok(ServiceRoutes { client, caller, feed, hooks, peer, audit, functions })
+        Ok(ServiceRoutes { client, caller, feed, webhooks, peer, audit, functions })
     }
 }
 

@@ -1,13 +1,15 @@
 //! `/hooks/NAME`: programs start jobs over HTTP.
 //!
-//! This module checks the caller's location, the size of the request and the number of requests in progress, and writes
-//! the response. A [`HookDoor`] checks the caller's secret and creates the event.
+//! This module checks the caller's location and the number of requests in progress, and writes the response. A [`HookDoor`]
+//! decides whether the caller needs a credential, checks the trigger's secret, and creates the event.
+
+mod permits;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use axum::body::Bytes;
+use axum::body::{Body, Bytes};
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -16,20 +18,40 @@ use fleet_core::limits::{WEBHOOK_BODY_BYTES_MAX, WEBHOOK_WAIT_MAX, WEBHOOKS_IN_P
 use fleet_core::{Error, ErrorKind};
 use futures_util::future::BoxFuture;
 use serde_json::json;
-use tokio::sync::Semaphore;
 
+use self::permits::{Holder, Permits};
+use super::base::Base;
 use super::body::read_at_most;
 use super::cloud_events::Refusal;
 use super::nearby::{has_proxy, is_from_job, is_loopback};
-use super::response::{body_of, failed, json};
-use super::routes::PlainRoutes;
+use super::response::{body_of, failed, json, status};
+use super::routes::{Client, PlainRoutes};
 
 /// The path of webhooks.
-pub const PATH: &str = "/hooks/{name}";
+const PATH: &str = "/hooks/{name}";
+
 /// Receives the requests of webhooks.
 pub trait HookDoor: Send + Sync + 'static {
     /// Checks the caller, creates the event, and waits for the job if the trigger demands it.
-    fn call(&self, call: HookCall) -> BoxFuture<'_, Result<HookResponse, HookRefusal>>;
+    fn call(&self, call: HookCall, body: HookBody) -> BoxFuture<'_, Result<HookResponse, HookRefusal>>;
+}
+
+/// Marks a request without a credential for webhooks, and has the refusal for it. Only a public webhook accepts it.
+#[derive(Clone, Debug)]
+pub struct Stranger(pub Arc<Error>);
+
+/// The body of a request. A caller that is refused anyway cannot make the node wait for it.
+pub struct HookBody(Body);
+
+impl HookBody {
+    /// Receives the bytes.
+    ///
+    /// # Errors
+    /// If they are too many, too slow or incomplete.
+    pub async fn read(self) -> Result<Bytes, HookRefusal> {
+        let refused = |Refusal { status, message }| HookRefusal::Content { status, message };
+        read_at_most(self.0, WEBHOOK_BODY_BYTES_MAX).await.map_err(refused)
+    }
 }
 
 /// A request to a webhook. It has no `Debug`, which would print secrets.
@@ -42,12 +64,14 @@ pub struct HookCall {
     pub headers: HeaderMap,
     /// The part of the address after `?`; may be empty.
     pub query: String,
-    /// The body.
-    pub body: Bytes,
+    /// The address before `?`, as the caller knows it.
+    pub url: String,
     /// The longest time that the caller waits for the end of the job.
     pub wait: Duration,
     /// Whether the caller is a job without a credential. Only the secret of the trigger gives it a right.
     pub needs_secret: bool,
+    /// Set if the caller has no credential for webhooks.
+    pub stranger: Option<Stranger>,
 }
 
 /// The response to an accepted request.
@@ -77,6 +101,15 @@ pub enum HookResponse {
         /// The job.
         job: String,
     },
+    /// A response that the workflow has chosen, or that the sender expects.
+    Custom {
+        /// The HTTP status.
+        status: StatusCode,
+        /// Its headers.
+        headers: HeaderMap,
+        /// Its body.
+        body: Vec<u8>,
+    },
 }
 
 /// The reason to refuse a request.
@@ -105,6 +138,28 @@ pub enum HookRefusal {
     Failed(Error),
 }
 
+impl HookRefusal {
+    /// The HTTP status.
+    pub fn status(&self) -> StatusCode {
+        match self {
+            Self::Method { .. } => StatusCode::METHOD_NOT_ALLOWED,
+            Self::Caller { .. } => StatusCode::UNAUTHORIZED,
+            Self::Content { status, .. } => *status,
+            Self::Failed(error) => status(error),
+        }
+    }
+
+    /// The reason, without any secret.
+    pub fn message(&self) -> String {
+        match self {
+            Self::Method { allowed } => format!("this webhook accepts only {allowed}"),
+            Self::Caller { message, .. } | Self::Content { message, .. } | Self::Failed(Error { message, .. }) => {
+                message.clone()
+            }
+        }
+    }
+}
+
 impl From<Error> for HookRefusal {
     fn from(error: Error) -> Self {
         Self::Failed(error)
@@ -114,16 +169,16 @@ impl From<Error> for HookRefusal {
 #[derive(Clone)]
 struct Shared {
     door: Arc<dyn HookDoor>,
-    permits: Arc<Semaphore>,
+    permits: Arc<Permits>,
 }
 
 impl Shared {
     fn new(door: Arc<dyn HookDoor>) -> Self {
-        Self { door, permits: Arc::new(Semaphore::new(WEBHOOKS_IN_PROGRESS_MAX)) }
+        Self { door, permits: Arc::default() }
     }
 }
 
-/// The route on the TLS port, for operators.
+/// The route for secure connections.
 pub fn routes(door: Arc<dyn HookDoor>) -> Router {
     Router::new().route(PATH, any(receive)).with_state(Shared::new(door))
 }
@@ -139,7 +194,8 @@ pub fn plain_routes(door: Arc<dyn HookDoor>) -> PlainRoutes {
 
 fn refuse_stranger(reason: &str) -> Response {
     let message = format!("this port accepts webhooks only from programs on this machine; {reason}");
-    let next_step = "Send the request to the node's TLS port (`node.listen`), with an operator's certificate.";
+    let next_step =
+        "Use https: set `node.http-tls`, or name the proxy that encrypts the requests in `node.http-plain-from`.";
     json(StatusCode::FORBIDDEN, &body_of(&message, Some(next_step)))
 }
 
@@ -173,9 +229,11 @@ fn foreign_origin(headers: &HeaderMap) -> Option<&'static str> {
 }
 
 async fn receive(State(shared): State<Shared>, Path(name): Path<String>, request: Request) -> Response {
-    let result = match shared.permits.try_acquire() {
-        Ok(_permit) => call(&*shared.door, name, request).await,
-        Err(_) => Err(busy().into()),
+    let client = request.extensions().get().map(|Client(address)| *address);
+    let holder = request.extensions().get::<Stranger>().map_or(Holder::Known, |_| Holder::Stranger(client));
+    let result = match shared.permits.take(holder) {
+        Some(_permit) => call(&*shared.door, name, request).await,
+        None => Err(busy().into()),
     };
     let response = respond(result);
     let status = response.status().as_str().to_owned();
@@ -184,17 +242,23 @@ async fn receive(State(shared): State<Shared>, Path(name): Path<String>, request
 }
 
 fn busy() -> Error {
-    let message = format!("start a job: this node already processes {WEBHOOKS_IN_PROGRESS_MAX} webhooks");
+    let message = format!("start a job: this node already processes {WEBHOOKS_IN_PROGRESS_MAX} or more webhooks");
     Error::new(ErrorKind::ResourceExhausted, message).with_retry_after(Duration::from_secs(1))
 }
 
 async fn call(door: &dyn HookDoor, name: String, request: Request) -> Result<HookResponse, HookRefusal> {
-    let (head, body) = request.into_parts();
-    let refused = |Refusal { status, message }| HookRefusal::Content { status, message };
-    let body = read_at_most(body, WEBHOOK_BODY_BYTES_MAX).await.map_err(refused)?;
-    let (wait, query) = (longest_wait(&head.headers), head.uri.query().unwrap_or_default().to_owned());
-    let needs_secret = head.extensions.get::<NeedsSecret>().is_some();
-    door.call(HookCall { name, method: head.method, headers: head.headers, query, body, wait, needs_secret }).await
+    let (mut head, body) = request.into_parts();
+    let call = HookCall {
+        name,
+        url: format!("{}{}", Base::of(&head), head.uri.path()),
+        query: head.uri.query().unwrap_or_default().to_owned(),
+        wait: longest_wait(&head.headers),
+        needs_secret: head.extensions.get::<NeedsSecret>().is_some(),
+        stranger: head.extensions.remove(),
+        method: head.method,
+        headers: head.headers,
+    };
+    door.call(call, HookBody(body)).await
 }
 
 /// The time in `Prefer: wait=SECONDS` (RFC 7240), or the longest possible one.
@@ -225,16 +289,20 @@ fn respond(result: Result<HookResponse, HookRefusal>) -> Response {
             let message = format!("job {job} has not ended yet; it continues");
             json(StatusCode::GATEWAY_TIMEOUT, &json!({ "error": message, "nextStep": null, "jobId": job }))
         }
-        Err(HookRefusal::Method { allowed }) => {
-            let message = format!("this webhook accepts only {allowed}");
-            with_header(json(StatusCode::METHOD_NOT_ALLOWED, &body_of(&message, None)), header::ALLOW, &allowed)
+        Ok(HookResponse::Custom { status, headers, body }) => {
+            // The web UI has the same origin. So a page that a workflow has written gets no scripts and no session.
+            let guards = [(header::CONTENT_SECURITY_POLICY, "sandbox"), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
+            (status, headers, guards, Body::from(body)).into_response()
         }
-        Err(HookRefusal::Caller { message, scheme }) => {
-            let response = json(StatusCode::UNAUTHORIZED, &body_of(&message, None));
-            with_header(response, header::WWW_AUTHENTICATE, scheme)
+        Err(refusal) => {
+            let response = json(refusal.status(), &body_of(&refusal.message(), None));
+            match refusal {
+                HookRefusal::Method { allowed } => with_header(response, header::ALLOW, &allowed),
+                HookRefusal::Caller { scheme, .. } => with_header(response, header::WWW_AUTHENTICATE, scheme),
+                HookRefusal::Content { .. } => response,
+                HookRefusal::Failed(error) => failed(&error),
+            }
         }
-        Err(HookRefusal::Content { status, message }) => json(status, &body_of(&message, None)),
-        Err(HookRefusal::Failed(error)) => failed(&error),
     }
 }
 
@@ -247,7 +315,7 @@ fn with_header(mut response: Response, name: header::HeaderName, value: &str) ->
 
 #[cfg(test)]
 mod tests {
-    use axum::body::{Body, to_bytes};
+    use axum::body::to_bytes;
 
     use super::*;
 
@@ -255,9 +323,10 @@ mod tests {
     struct Door;
 
     impl HookDoor for Door {
-        fn call(&self, call: HookCall) -> BoxFuture<'_, Result<HookResponse, HookRefusal>> {
-            let place = call.body.len() as u64;
-            Box::pin(async move { Ok(HookResponse::Accepted { job: Some(call.name), place }) })
+        fn call(&self, call: HookCall, body: HookBody) -> BoxFuture<'_, Result<HookResponse, HookRefusal>> {
+            Box::pin(async move {
+                Ok(HookResponse::Accepted { job: Some(call.name), place: body.read().await?.len() as u64 })
+            })
         }
     }
 
@@ -314,7 +383,10 @@ mod tests {
         let job = || "j".to_owned();
         let full = Error::new(ErrorKind::ResourceExhausted, "full").with_retry_after(Duration::from_secs(7));
         type Case = (Result<HookResponse, HookRefusal>, u16, Option<(&'static str, &'static str)>, &'static str);
-        let cases: [Case; 9] = [
+        let page =
+            HookResponse::Custom { status: StatusCode::CREATED, headers: HeaderMap::new(), body: b"<p>".to_vec() };
+        let cases: [Case; 10] = [
+            (Ok(page), 201, Some(("content-security-policy", "sandbox")), "<p>"),
             (Ok(HookResponse::Accepted { job: Some(job()), place: 3 }), 202, None, r#"{"jobId":"j","place":3}"#),
             (Ok(HookResponse::Accepted { job: None, place: 3 }), 202, None, r#"{"jobId":null,"place":3}"#),
             (Ok(HookResponse::Completed { output: b"[1]".to_vec() }), 200, None, "[1]"),
@@ -355,8 +427,7 @@ mod tests {
         };
         assert_eq!(text(post(WEBHOOK_BODY_BYTES_MAX).await).await, r#"{"jobId":"a","place":1048576}"#);
         assert_eq!(post(WEBHOOK_BODY_BYTES_MAX + 1).await.status(), StatusCode::PAYLOAD_TOO_LARGE);
-        let permits = u32::try_from(WEBHOOKS_IN_PROGRESS_MAX).expect("a small number");
-        let all = shared.permits.try_acquire_many(permits).expect("no request is in progress");
+        let all: Vec<_> = std::iter::from_fn(|| shared.permits.take(Holder::Known)).collect();
         let refused = post(1).await;
         assert_eq!(
             (refused.status().as_u16(), &refused.headers()["retry-after"]),

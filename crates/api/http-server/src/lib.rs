@@ -1,23 +1,28 @@
 //! HTTP: `/health` for people and probes, `/ready` for load balancers, `/metrics` for Prometheus, `/events` and `/hooks` for
 //! programs that publish events or start jobs, and the routes that crates above this one register.
 
+mod base;
 mod body;
 mod certificate;
 mod cloud_events;
+mod connection;
 pub mod events;
 pub mod feed;
 mod health;
 pub mod hooks;
 mod nearby;
 mod problem;
+mod proxy;
 pub mod rate;
 mod response;
 mod routes;
 mod server;
 pub mod session;
 
+pub use base::Base;
 pub use body::read_body;
 pub use certificate::ServerFiles;
+pub use connection::{Bounds, connection};
 pub use events::EventDoor;
 pub use health::{DatabaseState, HealthCheck, HealthDocument, HealthFacts, HealthStatus, QueueState};
 pub use hooks::HookDoor;
@@ -25,4 +30,4 @@ pub use nearby::{has_proxy, is_loopback};
 pub use problem::{PROBLEM_JSON, problem, with_status};
 pub use response::{failed, json};
 pub use routes::{Client, PlainRoutes, refusing, report_route, service};
-pub use server::{Bounds, FactsSource, Security, Server, ServerParts, connection, metrics_text};
+pub use server::{FactsSource, Security, Server, ServerParts, metrics_text};

@@ -8,16 +8,16 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{MatchedPath, Request};
-use axum::http::StatusCode;
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::Response;
 use axum::routing::any;
 use fleet_core::Error;
 use fleet_protocol::status::copy;
 
+use super::events;
 use super::problem::problem;
 use super::response::{body_of, json, status};
-use super::{events, hooks};
 
 /// The methods that are labels. A caller can invent others.
 const METHODS: [&str; 8] = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS", "TRACE"];
@@ -46,7 +46,16 @@ impl PlainRoutes {
 pub fn service(routes: impl IntoIterator<Item = Router>) -> Router {
     let unknown = || async { json(StatusCode::NOT_FOUND, &body_of("this path does not exist", None)) };
     let all: Router = routes.into_iter().fold(Router::new(), |all, one| all.merge(one));
-    all.fallback(unknown).layer(middleware::from_fn(count))
+    all.fallback(unknown).layer(middleware::map_response(unbuffered)).layer(middleware::from_fn(count))
+}
+
+/// Tells nginx to pass each event of a stream on at once.
+async fn unbuffered(mut response: Response) -> Response {
+    let content_type = response.headers().get(header::CONTENT_TYPE);
+    if content_type.is_some_and(|value| value.as_bytes().starts_with(b"text/event-stream")) {
+        response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
+    }
+    response
 }
 
 /// The service for callers on the TLS port who may not use its routes: `refusal` for every path.
@@ -59,10 +68,7 @@ pub fn refusing(refusal: &Error) -> Router {
     let refused = Arc::new(copy(refusal));
     let refuse_api = move || async move { problem(&refused) };
     // Refused requests are counted under their routes.
-    let routes = Router::new()
-        .route(events::PATH, any(refuse.clone()))
-        .route(hooks::PATH, any(refuse.clone()))
-        .route("/api/{*path}", any(refuse_api));
+    let routes = Router::new().route(events::PATH, any(refuse.clone())).route("/api/{*path}", any(refuse_api));
     routes.fallback(refuse).layer(middleware::from_fn(count))
 }
 

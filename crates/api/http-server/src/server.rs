@@ -1,36 +1,32 @@
-//! The server of the HTTP port, and how HTTP is served. Health and metrics are public. Other routes need a caller on this machine, TLS,
-//! or a proxy that the settings trust.
+//! The server of the HTTP port. Health and metrics are public. Other routes need a caller on this machine, TLS, or a proxy that
+//! the settings trust.
 
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::{Request, State};
+use axum::extract::State;
 use axum::http::{StatusCode, header};
-use axum::middleware::{self, Next};
+use axum::middleware;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
-use fleet_core::{Error, ErrorKind, limits};
-use hyper::server::conn::http1;
-use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::service::TowerToHyperService;
+use ipnet::IpNet;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 
+use super::base::Base;
 use super::certificate::ServerFiles;
+use super::connection::{Bounds, connection};
 use super::health::{HealthFacts, HealthStatus};
-use super::problem::problem;
+use super::proxy::behind_proxy;
 use super::response::json;
 use super::routes::{Client, PlainRoutes, service};
 
 /// The first byte of a TLS handshake. No HTTP request begins with it.
 const TLS_HANDSHAKE: u8 = 0x16;
-/// The header with the addresses of clients.
-const FORWARDED_FOR: &str = "x-forwarded-for";
 /// Pause after a connection could not be accepted.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// The time for open responses to end after the server stops.
@@ -82,29 +78,10 @@ pub struct ServerParts {
 pub struct Security {
     /// The certificate of the server. Without it, the port has no TLS.
     pub files: Option<ServerFiles>,
-    /// Addresses of proxies that encrypt the requests of their clients.
-    pub proxies: Vec<IpAddr>,
-}
-
-/// Bounds on the resources that callers can use.
-#[derive(Clone, Copy, Debug)]
-pub struct Bounds {
-    /// Open connections. Further ones wait.
-    pub connections_max: usize,
-    /// The time until a request's headers are complete, from the end of the previous request.
-    pub header_timeout: Duration,
-    /// The longest life of a connection.
-    pub life_max: Duration,
-}
-
-impl Default for Bounds {
-    fn default() -> Self {
-        Self {
-            connections_max: limits::HTTP_CONNECTIONS_MAX,
-            header_timeout: limits::HTTP_HEADER_TIMEOUT,
-            life_max: limits::HTTP_CONNECTION_LIFE_MAX,
-        }
-    }
+    /// Networks of proxies that encrypt the requests of their clients.
+    pub proxies: Vec<IpNet>,
+    /// The address under which these clients know the server.
+    pub public_url: Option<Base>,
 }
 
 impl Server {
@@ -113,8 +90,10 @@ impl Server {
         let (stop, stopped) = watch::channel(false);
         let shared = Shared { facts: parts.facts, metrics: parts.metrics };
         let own = own_routes(shared);
-        let proxied = own.clone().fallback_service(parts.secure.clone().layer(middleware::from_fn(behind_proxy)));
         let secure = own.clone().fallback_service(parts.secure);
+        // The layer changes the path, so it must come before the routes. The proxy's own checks name no client.
+        let unwrapping = middleware::from_fn_with_state(parts.security.public_url.clone(), behind_proxy);
+        let proxied = own.clone().fallback_service(Router::new().fallback_service(secure.clone()).layer(unwrapping));
         let own = PlainRoutes::open(own);
         let all = std::iter::once(own).chain(parts.routes).map(|routes| (routes.local, routes.remote));
         let (local, remote): (Vec<_>, Vec<_>) = all.unzip();
@@ -161,37 +140,20 @@ impl Door {
             _ => return,
         }
         let files = self.security.files.as_ref().filter(|_| first[0] == TLS_HANDSHAKE);
+        let is_proxy = self.security.proxies.iter().any(|proxies| proxies.contains(&remote));
         if let Some(files) = files {
             let accepted = async { files.acceptor().await.ok()?.accept(stream).await.ok() };
             // An unusable certificate was logged. A failed handshake is the client's concern.
             if let Ok(Some(stream)) = tokio::time::timeout(self.bounds.header_timeout, accepted).await {
-                let routes = self.secure.clone().layer(Extension(Client(remote)));
-                connection(stream, routes, self.bounds, stop).await;
+                // Without a public address, a proxy that encrypts again is a client like any other.
+                let routes = if is_proxy && self.security.public_url.is_some() { &self.proxied } else { &self.secure };
+                connection(stream, routes.clone().layer(Extension(Client(remote))), self.bounds, stop).await;
             }
-        } else if self.security.proxies.contains(&remote) {
-            connection(stream, self.proxied.clone(), self.bounds, stop).await;
+        } else if is_proxy {
+            connection(stream, self.proxied.clone().layer(Extension(Client(remote))), self.bounds, stop).await;
         } else {
             let routes = if remote.is_loopback() { &self.routes.local } else { &self.routes.remote };
             connection(stream, routes.clone(), self.bounds, stop).await;
-        }
-    }
-}
-
-/// Adds the address of the client that the trusted proxy has received the request from.
-async fn behind_proxy(mut request: Request, next: Next) -> Response {
-    let client = request.headers().get_all(FORWARDED_FOR).iter().next_back().and_then(|value| {
-        // The proxy adds its own client at the end. Earlier addresses come from the client itself.
-        value.to_str().ok()?.rsplit(',').next()?.trim().parse().ok()
-    });
-    match client {
-        Some(client) => {
-            request.extensions_mut().insert(Client(client));
-            next.run(request).await
-        }
-        None => {
-            let error =
-                Error::new(ErrorKind::InvalidInput, "the proxy sends no `X-Forwarded-For` with the client's address");
-            problem(&error.with_next_step("Add the header in the settings of the proxy."))
         }
     }
 }
@@ -227,32 +189,6 @@ async fn accept(listener: TcpListener, door: Arc<Door>, mut stop: watch::Receive
 /// Completes when `stop` turns true or its sender is dropped.
 async fn told(stop: &mut watch::Receiver<bool>) {
     let _gone = stop.wait_for(|stop| *stop).await;
-}
-
-/// Serves one connection until it ends, or until `stop` completes and the open response has ended.
-pub async fn connection(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    routes: Router,
-    bounds: Bounds,
-    stop: impl Future<Output = ()>,
-) {
-    let serving = http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(bounds.header_timeout)
-        .serve_connection(TokioIo::new(stream), TowerToHyperService::new(routes))
-        .with_upgrades();
-    let mut serving = std::pin::pin!(serving);
-    let ended = async {
-        tokio::select! {
-            ended = &mut serving => return ended,
-            () = stop => serving.as_mut().graceful_shutdown(),
-        }
-        serving.await
-    };
-    match tokio::time::timeout(bounds.life_max, ended).await {
-        Ok(Ok(())) | Err(_) => {}
-        Ok(Err(error)) => tracing::debug!(%error, "HTTP connection failed"),
-    }
 }
 
 async fn health(State(shared): State<Shared>) -> Response {

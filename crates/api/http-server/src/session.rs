@@ -12,6 +12,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use fleet_core::{Digest, Error, ErrorKind};
 use fleet_protocol::ui::{HOME, is_own_address, is_page};
 
+use crate::base::host;
 use crate::{problem, read_body};
 
 /// The cookie with the session.
@@ -30,11 +31,6 @@ pub fn challenge(verifier: &str) -> String {
 pub fn cookie_name(kind: &str, headers: &HeaderMap) -> String {
     let port = host(headers).rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok());
     port.map_or_else(|| kind.to_owned(), |port| format!("{kind}-{port}"))
-}
-
-/// The name and port of the server, as the client knows them.
-pub fn host(headers: &HeaderMap) -> &str {
-    headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default()
 }
 
 /// The value of a cookie.

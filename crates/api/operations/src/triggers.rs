@@ -1,5 +1,6 @@
 //! Webhooks and file triggers.
 
+use crate::views::trigger::Delivery;
 use crate::views::{Trigger, Triggers};
 use fleet_core::limits::WEBHOOK_BODY_BYTES_MAX;
 use fleet_core::{Error, ErrorKind};
@@ -20,7 +21,7 @@ operations! {
     LIST: Nothing => Triggers = "trigger list", FleetListTriggers, Get "/triggers", list;
     /// Create a webhook, or a trigger for new files
     CREATE: New => Trigger = "trigger create", FleetPutTrigger, Post "/triggers", create;
-    /// Show the settings, the number of events and the last error of a trigger
+    /// Show the settings, the last error and the latest deliveries of a trigger
     GET: Which => Trigger = "trigger get", FleetListTriggers, Get "/triggers/{trigger}", get;
     /// Change settings of a trigger; all others stay as they are
     SET: Change => Trigger = "trigger set", FleetPutTrigger, Patch "/triggers/{trigger}", set;
@@ -47,7 +48,7 @@ pub struct Settings {
     pub event_type: Option<String>,
     /// Least time between two events, milliseconds.
     pub cooldown_ms: Option<u64>,
-    /// Webhook: how callers identify themselves: `none`, `basic`, `header`, `hmac` or `jwt`. Required for a new one.
+    /// Webhook: how callers identify themselves: `none`, `basic`, `header`, `hmac` or `jwt`. A new one needs this or `sender`.
     pub auth: Option<String>,
     /// Webhook: secret of the callers; `USER:PASSWORD` for `basic`.
     pub secret: Option<String>,
@@ -55,7 +56,7 @@ pub struct Settings {
     pub header: Option<String>,
     /// Webhook: required audience of a JSON Web Token.
     pub audience: Option<String>,
-    /// Webhook: allowed HTTP methods. The default is `POST`.
+    /// Webhook: allowed HTTP methods. The default is `POST`. `HEAD` and `OPTIONS` start no job.
     pub methods: Option<Vec<String>>,
     /// Webhook: largest body, bytes.
     pub max_body_bytes: Option<u64>,
@@ -63,6 +64,17 @@ pub struct Settings {
     pub wait: Option<bool>,
     /// Webhook: header with the id of a delivery.
     pub delivery_header: Option<String>,
+    /// Webhook: callers need no API key.
+    pub public: Option<bool>,
+    /// Webhook: the service that calls it: `github`, `gitlab`, `bitbucket`, `stripe`, `slack`, `shopify`, `twilio`, `standard` or
+    /// `none`. A sender sets the authentication, and makes the webhook public.
+    pub sender: Option<String>,
+    /// Webhook: the input of the job: `events`, a list with the event, or `body`. The default is `events`.
+    pub input: Option<String>,
+    /// Webhook: wait for the job, and take `status`, `contentType` and `body` of the response from its output.
+    pub custom_response: Option<bool>,
+    /// Webhook: further headers that the event contains.
+    pub keep_headers: Option<Vec<String>>,
     /// Files: the directory on the robots. Without it, a new trigger is a webhook.
     pub directory: Option<String>,
     /// Files: patterns of file names, such as `*.csv`.
@@ -83,19 +95,38 @@ impl Settings {
     pub const DELIVERY_HEADER: &str = "X-Delivery-Id";
     pub const PATTERN: &str = "*";
     pub const STABLE_MS: u64 = 2_000;
+    pub const EVENTS: &str = "events";
+    pub const BODY: &str = "body";
+    pub const SENDERS: [&str; 8] =
+        ["github", "gitlab", "bitbucket", "stripe", "slack", "shopify", "twilio", "standard"];
 
     /// The input that gives each setting its default again. `event_type` is that of the trigger's name.
     pub fn defaults(event_type: &str) -> Value {
         json!({
             "methods": [Self::METHOD], "maxBodyBytes": WEBHOOK_BODY_BYTES_MAX, "deliveryHeader": Self::DELIVERY_HEADER,
             "patterns": [Self::PATTERN], "tags": [], "stableMs": Self::STABLE_MS, "cooldownMs": 0, "eventType": event_type,
+            "input": Self::EVENTS, "keepHeaders": [],
         })
     }
 
-    /// A new secret for a webhook with `auth`, if that needs one.
-    pub fn random_secret(auth: &str) -> Option<String> {
-        let user = if auth == "basic" { "webhook:" } else { "" };
-        (auth != "none").then(|| format!("{user}{}", Uuid::new_v4().simple()))
+    /// A new secret for a webhook with this kind of authentication or this sender. `None` if it needs none, or if the sender
+    /// chooses it.
+    pub fn random_secret(kind: &str) -> Option<String> {
+        let user = match kind {
+            "basic" => "webhook:",
+            "header" | "hmac" | "jwt" | "github" | "gitlab" | "bitbucket" => "",
+            _ => return None,
+        };
+        Some(format!("{user}{}", Uuid::new_v4().simple()))
+    }
+
+    /// Whether a node of a release would ignore one of them.
+    fn are_unknown_to_releases(&self) -> bool {
+        self.public == Some(true)
+            || self.custom_response == Some(true)
+            || self.sender.as_ref().is_some_and(|sender| sender != "none")
+            || self.input.as_ref().is_some_and(|input| input != Self::EVENTS)
+            || self.keep_headers.as_ref().is_some_and(|headers| !headers.is_empty())
     }
 }
 
@@ -120,6 +151,11 @@ impl From<Settings> for v1::TriggerSettings {
             tags: list(settings.tags),
             stable_ms: settings.stable_ms,
             shared: settings.shared,
+            public: settings.public,
+            sender: settings.sender,
+            input: settings.input,
+            custom_response: settings.custom_response,
+            keep_headers: list(settings.keep_headers),
         }
     }
 }
@@ -132,7 +168,14 @@ async fn get(calls: Calls, which: Which) -> Result<Trigger, Error> {
     let missing = || Error::new(ErrorKind::NotFound, format!("trigger `{}` does not exist", which.trigger));
     let request = v1::ListTriggersRequest { name: which.trigger.clone() };
     let response = calls.fleet(FleetClient::list_triggers, request).await?;
-    response.triggers.iter().find(|trigger| trigger.name == which.trigger).map(Trigger::from).ok_or_else(missing)
+    let trigger = response.triggers.iter().find(|trigger| trigger.name == which.trigger).ok_or_else(missing)?;
+    let deliveries = has_all_settings(trigger).then(|| trigger.deliveries.iter().map(Delivery::from).collect());
+    Ok(Trigger { deliveries, ..trigger.into() })
+}
+
+/// Whether `trigger` is a webhook, and no node of a release has dropped the fields that it does not know.
+fn has_all_settings(trigger: &v1::Trigger) -> bool {
+    trigger.settings.as_ref().is_some_and(|settings| settings.public.is_some())
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -146,9 +189,8 @@ pub struct New {
 }
 
 async fn create(calls: Calls, new: New) -> Result<Trigger, Error> {
-    let source = if new.settings.directory.is_some() { "files" } else { "webhook" };
-    let settings = v1::TriggerSettings { source: Some(source.to_owned()), ..new.settings.into() };
-    put(&calls, new.name, settings, new.source, true).await
+    let kind = if new.settings.directory.is_some() { "files" } else { "webhook" };
+    put(&calls, new.name, new.settings, new.source, Some(kind)).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -162,19 +204,32 @@ pub struct Change {
 }
 
 async fn set(calls: Calls, change: Change) -> Result<Trigger, Error> {
-    put(&calls, change.trigger, change.settings.into(), change.source, false).await
+    put(&calls, change.trigger, change.settings, change.source, None).await
 }
 
+/// Changes a trigger, or creates one of the `kind`.
 async fn put(
     calls: &Calls,
     name: String,
-    settings: v1::TriggerSettings,
+    settings: Settings,
     source: Source,
-    create: bool,
+    kind: Option<&str>,
 ) -> Result<Trigger, Error> {
-    let workflow = source.optional(calls).await?;
-    let request = v1::PutTriggerRequest { name, settings: Some(settings), create, workflow };
-    Ok(Trigger::from(&calls.fleet(FleetClient::put_trigger, request).await?))
+    let (workflow, needs_upgrade) = (source.optional(calls).await?, settings.are_unknown_to_releases());
+    let settings = Some(v1::TriggerSettings { source: kind.map(str::to_owned), ..settings.into() });
+    let request = v1::PutTriggerRequest { name, settings, create: kind.is_some(), workflow };
+    let trigger = calls.fleet(FleetClient::put_trigger, request).await?;
+    if needs_upgrade && !has_all_settings(&trigger) {
+        let message = format!(
+            "trigger `{}` is stored without some of its settings, because a node has an older program",
+            trigger.name
+        );
+        let error = Error::new(ErrorKind::FailedPrecondition, message);
+        return Err(
+            error.with_next_step("Upgrade fleetd on all nodes, and repeat the settings with `fleetctl trigger set`.")
+        );
+    }
+    Ok(Trigger::from(&trigger))
 }
 
 async fn delete(calls: Calls, which: Which) -> Result<Trigger, Error> {

@@ -16,7 +16,9 @@ pub(crate) fn other_page(method: &Method, headers: &HeaderMap) -> Option<&'stati
     let host = text(header::HOST.as_str()).unwrap_or_default();
     let is_own = |origin: &str| {
         let address = origin.strip_prefix("http://").or_else(|| origin.strip_prefix("https://"));
-        address.is_some_and(|address| address.eq_ignore_ascii_case(host))
+        // Many proxies omit the port in `Host`. Browsers name a page at another port in `Sec-Fetch-Site`.
+        let name = address.and_then(|address| address.rsplit_once(':')).filter(|_| has_proxy(headers));
+        address.into_iter().chain(name.map(|(name, _)| name)).any(|address| address.eq_ignore_ascii_case(host))
     };
     let is_foreign = text(header::ORIGIN.as_str()).is_some_and(|origin| !is_own(origin));
     is_foreign.then_some("`Origin` is not the address of this server")
@@ -58,6 +60,16 @@ mod tests {
             let refusal = other_page(&method, &headers(&[&[host], more].concat()));
             assert_eq!(refusal.is_none(), is_allowed, "{method} {more:?}: {refusal:?}");
         }
+    }
+
+    #[test]
+    fn only_a_proxy_may_omit_the_port() {
+        let (host, proxy) = (("host", "fleet.example"), ("x-real-ip", "192.0.2.7"));
+        let own = ("origin", "https://fleet.example:8443");
+        assert_eq!(other_page(&Method::POST, &headers(&[host, proxy, own])), None);
+        assert!(other_page(&Method::POST, &headers(&[host, own])).is_some());
+        assert!(other_page(&Method::POST, &headers(&[host, proxy, ("origin", "https://evil.example:8443")])).is_some());
+        assert!(other_page(&Method::POST, &headers(&[("host", "fleet.example:8000"), proxy, own])).is_some());
     }
 
     #[test]

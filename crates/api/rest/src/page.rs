@@ -44,7 +44,7 @@ impl IntoResponse for Page {
 /// The page about `operations`.
 pub(crate) fn page(operations: &[AnyOperation]) -> Page {
     let mut html = format!(
-        "<p><a href=/>Web UI</a> · <a href=\"{PREFIX}/auth/me\">Your role</a> · <a href=\"{PREFIX}/status\">Status</a> · \
+        "<p><a href=\"/\">Web UI</a> · <a href=\"{PREFIX}/auth/me\">Your role</a> · <a href=\"{PREFIX}/status\">Status</a> · \
          <a href=\"{PREFIX}/jobs\">Jobs</a> · For programs: <a href=\"{PREFIX}/openapi.json\">openapi.json</a>"
     );
     for operation in operations {

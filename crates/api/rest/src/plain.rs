@@ -48,4 +48,4 @@ fn refused(reason: &str) -> Response {
 
 /// What callers of the plain port can do instead.
 const NEXT_STEP: &str = "Use https and the node's TLS port (`node.listen`), with an API key, or set `node.http-tls`. \
-    For the web UI, run `fleetctl open`.";
+    Name a proxy that encrypts the requests in `node.http-plain-from`. For the web UI, run `fleetctl open`.";

@@ -10,8 +10,8 @@ use axum::http::request::Parts;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use fleet_core::{Error, ErrorKind};
-use fleet_http_server::session::{SESSION, challenge, cookie, cookie_name, host, is_same, wanted_page};
-use fleet_http_server::{Client, is_loopback, problem, read_body};
+use fleet_http_server::session::{SESSION, challenge, cookie, cookie_name, is_same, wanted_page};
+use fleet_http_server::{Base, problem, read_body};
 use fleet_operations::Caller;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -23,7 +23,7 @@ const CALLBACK: &str = "/auth/callback";
 /// The cookie with the secret of a sign-in at the provider.
 const VERIFIER: &str = "fleet-sign-in";
 const TITLE: &str = "Sign in to Fleet";
-const FORM: &str = "<form method=post action=/auth/login>\
+const FORM: &str = "<form method=post action=\"/auth/login\">\
     <label>Name<input name=username autocomplete=username autocapitalize=none required autofocus></label>\
     <label>Password<input name=password type=password autocomplete=current-password required></label>\
     <button>Sign in</button></form>";
@@ -48,7 +48,7 @@ pub(crate) fn field(form: &[u8], name: &str) -> String {
 
 /// Sets a cookie, and sends the browser `to` another address.
 pub(crate) fn redirect(head: &Parts, (kind, value): (&str, &str), to: &str) -> Response {
-    let secure = if is_encrypted(head) { "; Secure" } else { "" };
+    let secure = if Base::of(head).is_encrypted() { "; Secure" } else { "" };
     let cookie = format!("{}={value}; Path=/; HttpOnly; SameSite=Lax{secure}", cookie_name(kind, &head.headers));
     ([(header::SET_COOKIE, cookie.as_str()), (header::CACHE_CONTROL, "no-store")], Redirect::to(to)).into_response()
 }
@@ -60,13 +60,8 @@ pub(crate) fn error_page(error: &Error, rest: &str) -> Response {
     (problem(error).status(), page).into_response()
 }
 
-/// Only this machine can send requests without TLS.
-fn is_encrypted(head: &Parts) -> bool {
-    head.extensions.get::<Client>().is_some() || !is_loopback(host(&head.headers))
-}
-
 fn callback(head: &Parts) -> String {
-    format!("{}://{}{CALLBACK}", if is_encrypted(head) { "https" } else { "http" }, host(&head.headers))
+    format!("{}{CALLBACK}", Base::of(head))
 }
 
 async fn provider(caller: &Caller, head: &Parts) -> Result<String, Error> {
@@ -77,7 +72,7 @@ async fn provider(caller: &Caller, head: &Parts) -> Result<String, Error> {
 async fn choices(caller: &Caller, head: &Parts) -> String {
     match provider(caller, head).await {
         Ok(address) if address.is_empty() => FORM.to_owned(),
-        _ => format!("<p><a href=/auth/oidc>Sign in with the account of your organization</a></p>{FORM}"),
+        _ => format!("<p><a href=\"/auth/oidc\">Sign in with the account of your organization</a></p>{FORM}"),
     }
 }
 

@@ -53,7 +53,7 @@ function morph(old, fresh) {
 async function fetchPage(address) {
   const response = await fetch(address, { signal: AbortSignal.timeout(20000) });
   // The session has ended.
-  if (new URL(response.url).pathname.startsWith('/auth/')) location.reload();
+  if (response.redirected && new URL(response.url).pathname.endsWith('/auth/login')) location.reload();
   const page = new DOMParser().parseFromString(await response.text(), 'text/html');
   if (!$('#content', page)) throw new Error(`status ${response.status}`);
   // A failure that will pass, such as the election of a leader.

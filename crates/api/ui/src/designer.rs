@@ -89,7 +89,7 @@ async fn update(visit: Visit, body: Body) -> Response {
     match view.await {
         Ok(view) => {
             let headers = [(header::CONTENT_TYPE, "application/json"), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
-            (headers, json!(view).to_string()).into_response()
+            (headers, json!(view.at(visit.base())).to_string()).into_response()
         }
         Err(error) => fleet_http_server::problem(&error),
     }

@@ -7,6 +7,7 @@ use axum::extract::{FromRequestParts, RawPathParams};
 use axum::http::request::Parts;
 use axum::response::Response;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
+use fleet_http_server::Base;
 use fleet_http_server::session::CSRF;
 use fleet_operations::AnyOperation;
 use fleet_operations::Caller;
@@ -35,6 +36,7 @@ pub(crate) struct Visit(Arc<Inner>);
 
 struct Inner {
     calls: Calls,
+    base: Base,
     address: Address,
     done: String,
     segments: Vec<(String, String)>,
@@ -72,6 +74,7 @@ impl FromRequestParts<Caller> for Visit {
         let address = Address::new(head.uri.path_and_query().map_or("/", |address| address.as_str()));
         Ok(Self(Arc::new(Inner {
             calls,
+            base: Base::of(head),
             done: address.get(DONE).to_owned(),
             address: address.without(DONE),
             segments,
@@ -190,6 +193,11 @@ impl Visit {
             _ => return None,
         };
         Some(Error::new(ErrorKind::Unavailable, message).with_next_step(next_step))
+    }
+
+    /// The address of this server, as the visitor knows it.
+    pub(crate) fn base(&self) -> &Base {
+        &self.0.base
     }
 
     /// The address of this page.

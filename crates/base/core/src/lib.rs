@@ -11,6 +11,7 @@ pub mod fence;
 pub mod id;
 pub mod invariant;
 pub mod limits;
+pub mod media;
 pub mod names;
 mod platform;
 pub mod session;

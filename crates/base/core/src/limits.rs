@@ -197,7 +197,8 @@ pub const TRIGGERS_MAX: u64 = 1_000;
 pub const TRIGGER_FILES_MAX: usize = 10_000;
 /// Largest body of a request to a webhook, bytes.
 pub const WEBHOOK_BODY_BYTES_MAX: usize = MIB;
-/// Most requests to webhooks that each HTTP port of a node processes at the same time; further ones are refused.
+/// Most requests to webhooks that each HTTP port of a node processes at the same time; further ones are refused. Callers with and
+/// without a credential are counted separately.
 pub const WEBHOOKS_IN_PROGRESS_MAX: usize = 64;
 /// Longest time that a webhook waits for the end of its job.
 pub const WEBHOOK_WAIT_MAX: Duration = Duration::from_secs(60);

@@ -18,7 +18,8 @@ pub const PARAMETERS: &[(&str, &str)] = &[
     ("audience", "audience"), ("auth", "auth"), ("delivery-header", "deliveryHeader"), ("files", "directory"),
     ("header", "header"), ("max-body", "maxBodyBytes"), ("method", "methods"), ("pattern", "patterns"),
     ("recursive", "recursive"), ("secret", "secret"), ("shared", "shared"), ("stable", "stableMs"), ("tag", "tags"),
-    ("wait", "wait"),
+    ("wait", "wait"), ("public", "public"), ("sender", "sender"), ("custom-response", "customResponse"),
+    ("keep-header", "keepHeaders"),
 ];
 
 /// Phrases about flags without a parameter, and their replacements.

@@ -2,14 +2,16 @@
 
 use std::future::Future;
 use std::io;
+use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::Request;
-use fleet_http_server::Bounds;
+use fleet_http_server::hooks::Stranger;
+use fleet_http_server::{Base, Bounds};
 use fleet_protocol::connect::{KEEPALIVE_INTERVAL, SILENCE_MAX};
 use fleet_trust::access::{self, AccessLayer, Protocol};
 use fleet_trust::api_key::KeyVerifier;
-use fleet_trust::caller::Remote;
+use fleet_trust::caller::{PeerIdentity, Remote};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio_stream::wrappers::ReceiverStream;
@@ -96,8 +98,18 @@ pub fn for_caller(routes: Router, remote: Remote, keys: KeyVerifier) -> Router {
         let checked = keys
             .caller(&remote.identity, request.headers())
             .and_then(|identity| access::check_http(path, reads, &identity).map(|()| identity));
+        // Only the webhook knows whether it is public. Its own secret can look like a wrong API key.
+        let checked = match checked {
+            Err(refusal) if access::is_webhook(path) => {
+                request.extensions_mut().insert(Stranger(Arc::new(refusal)));
+                Ok(PeerIdentity::Anonymous)
+            }
+            checked => checked,
+        };
         let mut allowed = match checked {
             Ok(identity) => {
+                let direct = Base::direct(request.headers(), true);
+                request.extensions_mut().get_or_insert(direct);
                 remote.latest_key.note(&identity);
                 request.extensions_mut().insert(identity);
                 request.extensions_mut().insert(remote.origin);

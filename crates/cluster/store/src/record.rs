@@ -58,5 +58,7 @@ pub use reason::{EXTERNAL_TAG, Reason, WorkerLease};
 pub use schedule::{CatchUp, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, Schedule, SchedulePlan, Timing};
 pub use site::{Counters, Founding, Hold, Leadership, Site};
 pub use token::{Redemption, TokenId, TokenRecord};
-pub use trigger::{FileWatch, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth};
+pub use trigger::{
+    FileWatch, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth, WebhookOptions, WebhookSender,
+};
 pub use trust::{GossipKey, Keyring, TrustKind, TrustRow};

@@ -95,7 +95,7 @@ pub fn check_http(path: &str, reads: bool, identity: &PeerIdentity) -> Result<()
     match identity {
         PeerIdentity::Key(holder) if !is_api(path) => {
             // The method with the same meaning.
-            let method = match path.starts_with("/hooks/") {
+            let method = match is_webhook(path) {
                 true => Method::FleetFireTrigger,
                 false if reads => Method::FleetListEvents,
                 false => Method::FleetPublishEvent,
@@ -104,6 +104,11 @@ pub fn check_http(path: &str, reads: bool, identity: &PeerIdentity) -> Result<()
         }
         _ => check(Protocol::Http, path, identity),
     }
+}
+
+/// Whether `path` belongs to a webhook.
+pub fn is_webhook(path: &str) -> bool {
+    path.starts_with("/hooks/")
 }
 
 /// Whether `path` belongs to the API or the web UI, which check their callers themselves.

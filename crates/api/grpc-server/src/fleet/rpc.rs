@@ -281,8 +281,8 @@ impl Fleet for FleetService {
         &self,
         request: Request<v1::FireTriggerRequest>,
     ) -> Result<Response<v1::FireTriggerResponse>, Status> {
-        // Only a node that has checked the secret of a webhook waits for its job.
-        if !request.get_ref().job_id.is_empty() {
+        // Only a node that has checked the secret of a webhook waits for its job, and knows its deliveries.
+        if !request.get_ref().job_id.is_empty() || !request.get_ref().deliveries.is_empty() {
             PeerIdentity::of_request(request.extensions()).require_node().map_err(|error| status_of(&error))?;
         }
         let here = self.clone();

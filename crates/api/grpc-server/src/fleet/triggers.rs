@@ -4,19 +4,21 @@
 //! starts a job. If the trigger itself is then refused, the schedule stays, and a repeated command uses it.
 
 mod settings;
+mod webhook;
 
+use fleet_core::error::chain;
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::{Action, TriggerCommand};
 use fleet_site_access::{check_gate, not_found, read_failed};
 use fleet_store::StateReader;
-use fleet_store::record::{Trigger, TriggerSource};
+use fleet_store::record::Trigger;
 use fleet_store::state::{schedules, triggers};
 use uuid::Uuid;
 
 use super::FleetService;
 use super::schedules::WorkflowSchedule;
-use crate::hooks::{own_schedule, own_strategy};
+use crate::hooks::{deliveries, own_schedule, own_strategy};
 
 impl FleetService {
     pub(super) async fn put_trigger_here(self, request: v1::PutTriggerRequest) -> Result<v1::Trigger, Error> {
@@ -46,18 +48,21 @@ impl FleetService {
             Some(known) => self.changed_schedule(&reader, &name, known)?,
             None => None,
         };
-        let waits = matches!(&wanted.source, TriggerSource::Webhook(webhook) if webhook.waits);
-        if waits && schedule.is_none() && workflow.is_empty() {
-            return Err(Error::new(ErrorKind::InvalidInput, "only a trigger with a workflow can wait for its job"));
+        let needs_job = wanted.webhook().is_some_and(|webhook| webhook.waits || webhook.options.passes_body);
+        if needs_job && schedule.is_none() && workflow.is_empty() {
+            let message = "only a trigger with a workflow can wait for its job, or pass it the body";
+            return Err(Error::new(ErrorKind::InvalidInput, message));
         }
+        // A refusal must come before the schedule gets another workflow.
+        let put = |trigger| TriggerCommand::Put { name: name.clone(), trigger, is_new: create };
+        check_supported(&reader, &Action::Trigger(Box::new(put(wanted.clone()))))?;
         let is_renamed = known.is_some_and(|known| known.event_type != wanted.event_type);
         let schedule = match schedule {
             Some(id) if workflow.is_empty() && !is_renamed => Some(id),
             None if workflow.is_empty() => None,
             known => Some(self.put_own_schedule(&name, workflow, &wanted.event_type, known.is_none()).await?),
         };
-        let trigger = Trigger { schedule, ..wanted };
-        self.propose_trigger(&reader, TriggerCommand::Put { name: name.clone(), trigger, is_new: create }).await?;
+        self.propose_trigger(&reader, put(Trigger { schedule, ..wanted })).await?;
         self.trigger_now(&name)
     }
 
@@ -118,7 +123,7 @@ impl FleetService {
 
     async fn propose_trigger(&self, reader: &StateReader, command: TriggerCommand) -> Result<(), Error> {
         let action = Action::Trigger(Box::new(command));
-        check_gate(reader, action.version(), "can run triggers", "change a trigger")?;
+        check_supported(reader, &action)?;
         self.site.propose(action).await.map(drop)
     }
 
@@ -143,6 +148,12 @@ impl FleetService {
             principal: schedule.as_ref().map(|schedule| schedule.plan.spec.principal_name()).unwrap_or_default(),
             workflow: schedule.map(|schedule| schedule.plan.spec.workflow.to_string()).unwrap_or_default(),
             site: self.site.name().to_owned(),
+            url: trigger
+                .webhook()
+                .and(self.public_url.as_ref())
+                .map(|base| format!("{base}/hooks/{name}"))
+                .unwrap_or_default(),
+            deliveries: Vec::new(),
         })
     }
 
@@ -151,13 +162,14 @@ impl FleetService {
         request: v1::ListTriggersRequest,
     ) -> Result<v1::ListTriggersResponse, Error> {
         let reader = self.site.current_reader().await?;
-        let mut rows = triggers::all(&reader).map_err(read_failed)?;
-        if !request.name.is_empty() {
-            rows.retain(|(name, _)| *name == request.name);
-            if rows.is_empty() {
-                return Err(unknown(&request.name));
-            }
+        let name = request.name;
+        if !name.is_empty() {
+            let trigger = triggers::trigger(&reader, &name).map_err(read_failed)?.ok_or_else(|| unknown(&name))?;
+            let deliveries = deliveries::latest(&reader, &name, &trigger)?;
+            let trigger = v1::Trigger { deliveries, ..self.trigger_message(&reader, &name, &trigger)? };
+            return Ok(v1::ListTriggersResponse { triggers: vec![trigger] });
         }
+        let rows = triggers::all(&reader).map_err(read_failed)?;
         let triggers = rows.iter().map(|(name, trigger)| self.trigger_message(&reader, name, trigger));
         Ok(v1::ListTriggersResponse { triggers: triggers.collect::<Result<_, Error>>()? })
     }
@@ -173,7 +185,10 @@ impl FleetService {
             v1::TriggerAction::Disable => TriggerCommand::Enable { name: name.clone(), is_enabled: false },
             v1::TriggerAction::Delete => {
                 let deleted = self.trigger_message(&reader, &name, &known)?;
-                self.propose_trigger(&reader, TriggerCommand::Delete { name }).await?;
+                self.propose_trigger(&reader, TriggerCommand::Delete { name: name.clone() }).await?;
+                if let Err(error) = deliveries::delete(&self.site, &name).await {
+                    tracing::warn!(trigger = name, error = %chain(&error), "the deliveries of a deleted trigger remain stored");
+                }
                 return Ok(deleted);
             }
             v1::TriggerAction::Unspecified => {
@@ -190,6 +205,10 @@ impl FleetService {
     ) -> Result<v1::FireTriggerResponse, Error> {
         self.events.hooks().fire_here(request).await
     }
+}
+
+fn check_supported(reader: &StateReader, action: &Action) -> Result<(), Error> {
+    check_gate(reader, action.version(), "supports these settings", "change a trigger")
 }
 
 fn unknown(name: &str) -> Error {

@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use aws_lc_rs::constant_time::verify_slices_are_equal;
-use aws_lc_rs::hmac;
 use axum::http::{HeaderMap, header};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use fleet_core::{Digest, Timestamp};
-use fleet_store::record::WebhookAuth;
+use fleet_http_server::hooks::HookCall;
+use fleet_store::record::{Webhook, WebhookAuth};
 use jsonwebtoken::{Algorithm, DecodingKey, crypto, dangerous};
 use serde_json::Value;
 
+use super::signature;
+
 /// How much the clocks of the caller and of this node may differ, seconds.
 const CLOCK_DIFFERENCE: f64 = 60.0;
-/// Prefix of signatures by GitHub and others.
-const SIGNATURE_PREFIX: &str = "sha256=";
 const MALFORMED: &str = "the token is not a JSON Web Token";
 
 /// The name of the method for `WWW-Authenticate`.
@@ -27,12 +27,13 @@ pub(super) fn scheme(auth: &WebhookAuth) -> &'static str {
     }
 }
 
-/// Checks a request with these headers and this body.
+/// Checks a request with this body.
 ///
 /// # Errors
 /// The reason, without any secret.
-pub(super) fn check(auth: &WebhookAuth, headers: &HeaderMap, body: &[u8], now: Timestamp) -> Result<(), String> {
-    match auth {
+pub(super) fn check(webhook: &Webhook, call: &HookCall, body: &[u8], now: Timestamp) -> Result<(), String> {
+    let headers = &call.headers;
+    match &webhook.auth {
         WebhookAuth::None => Ok(()),
         WebhookAuth::Basic { user, password } => {
             let sent = credentials(headers, "basic").ok_or("the request has no basic authentication")?;
@@ -49,11 +50,7 @@ pub(super) fn check(auth: &WebhookAuth, headers: &HeaderMap, body: &[u8], now: T
             if is_right { Ok(()) } else { Err(format!("the value of `{name}` is wrong")) }
         }
         WebhookAuth::Hmac { header, key } => {
-            let sent = headers.get(header.as_str()).ok_or_else(|| format!("the request has no header `{header}`"))?;
-            let signature = sent.to_str().ok().and_then(signature);
-            let signature = signature.ok_or_else(|| format!("`{header}` is not an HMAC-SHA-256 in hex or Base64"))?;
-            let is_right = hmac::verify(&hmac_key(key.as_slice()), body, &signature).is_ok();
-            if is_right { Ok(()) } else { Err(format!("the signature in `{header}` does not match the body")) }
+            signature::check(webhook.options.sender, (header, key.as_slice()), (call, body), now)
         }
         WebhookAuth::Jwt { key, audience } => {
             let token = credentials(headers, "bearer").ok_or("the request has no bearer token")?;
@@ -66,24 +63,10 @@ fn is_equal(one: &[u8], other: &[u8]) -> bool {
     verify_slices_are_equal(one, other).is_ok()
 }
 
-fn hmac_key(key: &[u8]) -> hmac::Key {
-    hmac::Key::new(hmac::HMAC_SHA256, key)
-}
-
 /// The credentials in `Authorization` for `scheme`, which is in lower case.
 fn credentials<'a>(headers: &'a HeaderMap, scheme: &str) -> Option<&'a str> {
     let (sent, credentials) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     sent.eq_ignore_ascii_case(scheme).then(|| credentials.trim())
-}
-
-/// A signature in hex or Base64, with or without its prefix.
-fn signature(text: &str) -> Option<Vec<u8>> {
-    let text = text.trim();
-    let text = text.strip_prefix(SIGNATURE_PREFIX).unwrap_or(text);
-    if text.len() != 64 {
-        return STANDARD.decode(text).ok();
-    }
-    Digest::from_hex(text).map(|digest| digest.0.to_vec())
 }
 
 /// Checks a JSON Web Token with HS256 (RFC 7519).
@@ -121,11 +104,13 @@ fn check_token(token: &str, key: &[u8], audience: Option<&str>, now: Timestamp) 
 
 #[cfg(test)]
 mod tests {
+    use aws_lc_rs::hmac;
     use axum::http::HeaderValue;
     use fleet_store::record::Payload;
     use serde_json::json;
 
     use super::*;
+    use crate::hooks::request::tests::{call, webhook};
 
     const BODY: &[u8] = br#"{"order":7}"#;
     const NOW: Timestamp = Timestamp(1_800_000_000_000);
@@ -135,7 +120,7 @@ mod tests {
     }
 
     fn sign(key: &str, data: &[u8]) -> Vec<u8> {
-        hmac::sign(&hmac_key(key.as_bytes()), data).as_ref().to_vec()
+        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key.as_bytes()), data).as_ref().to_vec()
     }
 
     fn hex(bytes: &[u8]) -> String {
@@ -145,7 +130,8 @@ mod tests {
     /// Checks a request with one header. Returns the reason of a refusal.
     fn refusal(auth: &WebhookAuth, name: &'static str, value: &str) -> Option<String> {
         let value = HeaderValue::from_str(value).expect("a value");
-        check(auth, &HeaderMap::from_iter([(name.parse().expect("a name"), value)]), BODY, NOW).err()
+        let call = HookCall { headers: HeaderMap::from_iter([(name.parse().expect("a name"), value)]), ..call(&[]) };
+        check(&Webhook { auth: auth.clone(), ..webhook() }, &call, BODY, NOW).err()
     }
 
     /// Checks `cases` (header value, part of the reason or `None`) for the header `name`.
@@ -159,7 +145,7 @@ mod tests {
             };
             assert!(is_expected, "{name}: {value}: {refusal:?}");
         }
-        let missing = check(auth, &HeaderMap::new(), BODY, NOW).expect_err("nothing identifies the caller");
+        let missing = refusal(auth, "accept", "*/*").expect("nothing identifies the caller");
         assert!(missing.contains("has no"), "{missing}");
     }
 
@@ -194,6 +180,7 @@ mod tests {
         let auth = WebhookAuth::Hmac { header: "x-hub-signature-256".to_owned(), key: Payload::from("key") };
         let good = sign("key", BODY);
         let other = hex(&sign("key", b"{}"));
+        let sha1 = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, b"key"), BODY);
         check_all(
             &auth,
             "x-hub-signature-256",
@@ -203,7 +190,10 @@ mod tests {
                 (format!("sha256={}", hex(&good)).as_str(), None),
                 (STANDARD.encode(&good).as_str(), None),
                 (format!("sha256={}", STANDARD.encode(&good)).as_str(), None),
+                (format!("v1={other},v1={}", hex(&good)).as_str(), None),
+                (format!("sha1={}", hex(sha1.as_ref())).as_str(), None),
                 (other.as_str(), Some("does not match")),
+                (hex(&good).get(..40).expect("it has 64"), Some("does not match")),
                 (hex(&sign("other", BODY)).as_str(), Some("does not match")),
                 (hex(&good).get(..60).expect("it has 64"), Some("does not match")),
                 ("?", Some("hex or Base64")),

@@ -18,7 +18,8 @@ use fleet_workflow::cloud_event::CloudEvent;
 use serde_json::{Map, Value, json};
 use tokio::time::Instant;
 
-use super::Hooks;
+use super::request::plain_input;
+use super::{Hooks, deliveries};
 use crate::contents::Contents;
 use crate::fleet::check_reserve;
 
@@ -96,6 +97,7 @@ impl Hooks {
         check_reserve(&self.site, self.reserve_bytes)?;
         check(name, trigger, schedule)?;
         let is_direct = schedule.is_some_and(|schedule| starts_directly(schedule, trigger));
+        let input = job_input(request, trigger, &event, is_direct)?;
         let event = published(name, event, request.event.len(), is_direct)?;
         let contents = Contents::new(self.site.clone());
         let namespace = schedule.map(|schedule| schedule.plan.spec.workflow.namespace.clone()).unwrap_or_default();
@@ -103,9 +105,9 @@ impl Hooks {
         let content = contents
             .store(json!(Envelope { cloud_event: event, site: None, origin }).to_string().into_bytes().into())
             .await?;
-        let input = match is_direct {
-            true => Some(contents.store([b"[".as_slice(), &request.event, b"]"].concat().into()).await?),
-            false => None,
+        let input = match input {
+            Some(input) => Some(contents.store(input.into()).await?),
+            None => None,
         };
         let node = NodeId::from_slice(&request.node_id).unwrap_or_default();
         let file = request.file.as_ref().and_then(|file| {
@@ -174,7 +176,7 @@ impl Hooks {
         }
     }
 
-    /// Forgets removed files, and records an error.
+    /// Forgets removed files, and records deliveries and an error.
     async fn note_here(&self, request: v1::FireTriggerRequest, trigger: &Trigger) -> Result<(), Error> {
         let (name, id) = (request.name, trigger.id);
         if request.removed.len() > PURGED_ROWS_PER_ENTRY_MAX {
@@ -186,6 +188,9 @@ impl Hooks {
             let files = request.removed.iter().filter_map(|path| Digest::from_slice(path)).collect();
             let command = TriggerCommand::ForgetFiles { name: name.clone(), id, node, files };
             self.site.propose(Action::Trigger(Box::new(command))).await?;
+        }
+        if !request.deliveries.is_empty() {
+            deliveries::store(&self.site, &name, id, request.deliveries).await?;
         }
         if let Some(error) = request.error.filter(|error| *error != trigger.stats.error) {
             let error = error.chars().take(ERROR_CHARACTERS_MAX).collect();
@@ -201,6 +206,27 @@ impl Hooks {
 fn starts_directly(schedule: &Schedule, trigger: &Trigger) -> bool {
     let strategy = own_strategy(&trigger.event_type);
     schedule.plan.timing == Timing::On { types: vec![trigger.event_type.clone()], strategy }
+}
+
+/// The input of the job that `event` starts directly, JSON. `None` if schedules read the event later.
+fn job_input(
+    request: &v1::FireTriggerRequest,
+    trigger: &Trigger,
+    event: &Map<String, Value>,
+    is_direct: bool,
+) -> Result<Option<Vec<u8>>, Error> {
+    if !trigger.webhook().is_some_and(|webhook| webhook.options.passes_body) {
+        return Ok(is_direct.then(|| [b"[".as_slice(), &request.event, b"]"].concat()));
+    }
+    if !is_direct {
+        let error = refused(
+            ErrorKind::FailedPrecondition,
+            &request.name,
+            "its schedule was deleted or waits for other events, so no job can get the body",
+        );
+        return Err(error.with_next_step(format!("Run `fleetctl trigger set {} --workflow WORKFLOW`.", request.name)));
+    }
+    Ok(Some(plain_input(event.get("data").unwrap_or(&Value::Null)).to_string().into_bytes()))
 }
 
 /// Refuses an event that would be lost, or comes too early.

@@ -1,9 +1,12 @@
 //! Triggers.
 
+mod curl;
+
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{all, text, time};
+use crate::triggers::Settings;
 use fleet_protocol::pb::v1;
 
 /// A trigger, without its secret.
@@ -28,6 +31,42 @@ pub struct Trigger {
     pub changed_at: Option<String>,
     /// The caller that gave it its workflow; `null` if that was before the upgrade, or without a workflow.
     pub principal: Option<String>,
+    /// The latest requests to a webhook, newest first. Only `trigger get` has them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deliveries: Option<Vec<Delivery>>,
+}
+
+/// A request to a webhook.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "WebhookDelivery")]
+pub struct Delivery {
+    pub at: Option<String>,
+    /// `accepted`, `answered` for a handshake or a test of the address, or `refused`.
+    pub result: String,
+    /// The HTTP status of a refusal.
+    pub status: Option<u32>,
+    /// The reason for a refusal.
+    pub reason: Option<String>,
+    pub job_id: Option<String>,
+    /// The id of its event.
+    pub id: Option<String>,
+    /// The sender's name for the kind of event.
+    pub event: Option<String>,
+}
+
+impl From<&v1::WebhookDelivery> for Delivery {
+    fn from(delivery: &v1::WebhookDelivery) -> Self {
+        Self {
+            at: time(delivery.at_ms),
+            result: delivery.result.clone(),
+            status: Some(delivery.status).filter(|status| *status > 0),
+            reason: text(&delivery.reason),
+            job_id: text(&delivery.job_id),
+            id: text(&delivery.id),
+            event: text(&delivery.event),
+        }
+    }
 }
 
 /// The settings of a webhook.
@@ -42,6 +81,15 @@ pub struct Webhook {
     pub max_body_bytes: Option<u64>,
     pub wait: bool,
     pub delivery_header: Option<String>,
+    /// Its address for other machines; `null` unless `node.public-url` is set.
+    pub url: Option<String>,
+    /// Whether callers need no API key.
+    pub public: bool,
+    pub sender: Option<String>,
+    /// The input of its jobs: `events` or `body`.
+    pub input: String,
+    pub custom_response: bool,
+    pub keep_headers: Vec<String>,
 }
 
 /// The settings of a file trigger.
@@ -74,6 +122,12 @@ impl From<&v1::Trigger> for Trigger {
             max_body_bytes: settings.body_bytes_max,
             wait: settings.wait.unwrap_or_default(),
             delivery_header: settings.delivery_header.clone(),
+            url: text(&trigger.url),
+            public: settings.public.unwrap_or_default(),
+            sender: settings.sender.clone(),
+            input: settings.input.clone().unwrap_or_else(|| Settings::EVENTS.to_owned()),
+            custom_response: settings.custom_response.unwrap_or_default(),
+            keep_headers: items(settings.keep_headers.as_deref()),
         });
         let files = (source == "files").then(|| Files {
             directory: settings.directory.clone(),
@@ -98,6 +152,7 @@ impl From<&v1::Trigger> for Trigger {
             error: text(&trigger.error),
             created_at: time(trigger.created_ms),
             changed_at: time(trigger.changed_ms),
+            deliveries: None,
         }
     }
 }
@@ -133,6 +188,8 @@ mod tests {
             workflow: "shop/import:1.0.0".to_owned(),
             site: "plant-07".to_owned(),
             principal: "user ann".to_owned(),
+            url: "https://a/hooks/orders".to_owned(),
+            deliveries: Vec::new(),
         };
         serde_json::to_value(Triggers::from(&v1::ListTriggersResponse { triggers: vec![trigger] })).unwrap()
     }
@@ -182,6 +239,12 @@ mod tests {
             "maxBodyBytes": 9,
             "wait": true,
             "deliveryHeader": "x-id",
+            "url": "https://a/hooks/orders",
+            "public": false,
+            "sender": null,
+            "input": "events",
+            "customResponse": false,
+            "keepHeaders": [],
         });
         assert_eq!(json_of(webhook), expected(view, Value::Null));
         let files = v1::TriggerSettings {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use fleet_core::Error;
 use fleet_editor::dry_run;
+use fleet_http_server::Base;
 use fleet_operations::views::{Job, Workflow};
 use fleet_workflow::{Problem, Severity};
 use maud::{Markup, PreEscaped, html};
@@ -53,6 +54,12 @@ pub(super) struct View {
 }
 
 impl View {
+    /// The view for a script, with the sub-path of `base` in its links. The server adds that only to whole pages.
+    pub(super) fn at(self, base: &Base) -> Self {
+        let parts = self.parts.into_iter().map(|(id, html)| (id, base.with_links(html))).collect();
+        Self { parts, deployed: self.deployed.map(|path| format!("{}{path}", base.prefix())), ..self }
+    }
+
     pub(super) fn new(visit: &Visit, draft: &Draft, facts: Facts) -> Self {
         let request = &draft.request;
         let errors = draft.problems.iter().filter(|problem| problem.severity == Severity::Error);

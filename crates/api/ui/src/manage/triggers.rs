@@ -3,10 +3,10 @@
 mod actions;
 
 use fleet_core::Error;
-use fleet_operations::triggers::{self, Which};
-use fleet_operations::views::trigger::{Files, Webhook};
+use fleet_operations::Nothing;
+use fleet_operations::triggers::{self, Settings, Which};
+use fleet_operations::views::trigger::{Delivery, Files, Webhook};
 use fleet_operations::views::{Trigger, time_ms};
-use fleet_operations::{Nothing, nodes};
 use maud::{Markup, html};
 use serde_json::json;
 
@@ -70,7 +70,8 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
         (DELETE.button(&visit, &fixed, Look::Plain))
     };
     let source = html! {
-        @if let Some(own) = &trigger.webhook { (parts::sheet("Webhook", webhook(&visit, name, own).await)) }
+        @if let Some(own) = &trigger.webhook { (parts::sheet("Webhook", webhook(&visit, name, own))) }
+        @if let Some(own) = &trigger.deliveries { (parts::sheet("Latest deliveries", deliveries(&visit, own))) }
         @if let Some(own) = &trigger.files { (parts::sheet("Files", files(own))) }
     };
     let content = html! {
@@ -102,34 +103,74 @@ fn events(visit: &Visit, trigger: &Trigger) -> Markup {
     ])
 }
 
-async fn webhook(visit: &Visit, name: &str, webhook: &Webhook) -> Markup {
-    let nodes = visit.glance(nodes::LIST, Nothing {}).await.map(|found| found.nodes).unwrap_or_default();
-    let address = nodes.into_iter().filter(|node| node.state == "alive").find_map(|node| node.http_address);
-    let (member, auth) = (
-        |value: &Option<String>| text::name(value.as_deref().unwrap_or_default()),
-        webhook.auth.as_deref().unwrap_or_default(),
-    );
+/// The address of `webhook` and a command that calls it.
+fn how_to_call(visit: &Visit, webhook: &Webhook) -> Markup {
+    // Another site, and the relay of `fleetctl open`, do not serve it at the address of this page.
+    let own =
+        (!visit.base().may_be_relayed() && !visit.is_elsewhere()).then(|| format!("{}{}", visit.base(), webhook.path));
+    let url = webhook.url.clone().or(own);
     html! {
-        (parts::copyable(&webhook.path))
+        (parts::copyable(url.as_ref().unwrap_or(&webhook.path)))
         p.quiet {
-            "Every node of the site accepts this path at its HTTP address"
-            @if let Some(address) = &address { ", such as " code { (text::name(address)) } }
-            ". Callers on other machines need HTTPS and an API key."
+            @if webhook.public { "Callers need no API key. " } @else { "Callers on other machines need an API key. " }
+            @if webhook.url.is_none() {
+                "Every node of the site accepts this path, from other machines over HTTPS. Set "
+                code { "node.public-url" } " to see the address for them here."
+            }
         }
+        details {
+            summary { "Call it with curl" }
+            p.quiet { "The command reads the secret from the variable " code { "SECRET" } "." }
+            (parts::copyable(&webhook.curl(&url.unwrap_or_else(|| format!("https://NODE{}", webhook.path)))))
+        }
+    }
+}
+
+fn webhook(visit: &Visit, name: &str, webhook: &Webhook) -> Markup {
+    let member = |value: &Option<String>| text::name(value.as_deref().unwrap_or_default());
+    let auth = webhook.sender.as_deref().or(webhook.auth.as_deref()).unwrap_or_default();
+    let input = if webhook.input == Settings::BODY { "the body of the request" } else { "a list with the event" };
+    let response = match webhook.wait {
+        true if webhook.custom_response => "as the job's output describes it",
+        true => "the job's output",
+        false => "the job's id",
+    };
+    html! {
+        (how_to_call(visit, webhook))
         (parts::facts([
+            ("Sender", member(&webhook.sender)),
             ("Methods", text::name(&webhook.methods.join(", "))),
             ("Authentication", member(&webhook.auth)),
             ("Header", member(&webhook.header)),
             ("Audience", member(&webhook.audience)),
             ("Largest body", html! { @if let Some(bytes) = webhook.max_body_bytes { (text::count(bytes, "byte")) } }),
-            ("Response", html! { @if webhook.wait { "the job's output" } @else { "the job's id" } }),
+            ("Input of the job", html! { (input) }),
+            ("Response", html! { (response) }),
             ("Delivery header", member(&webhook.delivery_header)),
+            ("Further headers", text::name(&webhook.keep_headers.join(", "))),
         ]))
         div.buttons.below {
             @if auth != "none" { (SECRET.labelled(visit, "New secret", &[("trigger", name), ("auth", auth)], Look::Small)) }
             (SECRET.button(visit, &[("trigger", name)], Look::Small))
         }
     }
+}
+
+fn deliveries(visit: &Visit, rows: &[Delivery]) -> Markup {
+    let outcome = |row: &Delivery| json!(row.reason.as_ref().or(row.job_id.as_ref()));
+    let columns = vec![
+        Column::time("When", "at", visit, |row: &Delivery| json!(row.at)),
+        Column::state("Result", "result", |row: &Delivery| json!(row.result)),
+        Column::new("Event", "event", |row: &Delivery| json!(row.event)).wide(),
+        Column::new("Job or reason", "outcome", outcome).cell(|row| {
+            html! {
+                @if let Some(job) = &row.job_id { a href=(visit.to("/jobs").below(job)) { (text::short_id(job)) } }
+                @if let Some((status, reason)) = row.status.zip(row.reason.as_ref()) { (status) ": " (text::message(reason)) }
+            }
+        }),
+    ];
+    let none = html! { p.quiet { "No request has arrived." } };
+    Table::new(visit, "deliveries", columns).brief().empty(none).render(rows)
 }
 
 fn files(files: &Files) -> Markup {

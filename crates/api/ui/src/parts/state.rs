@@ -10,9 +10,9 @@ pub(crate) fn tone(state: &str) -> &'static str {
         "waiting" | "awaiting_approval" | "suspended" | "paused" | "open" | "draining" | "isolated" | "suspect"
         | "silent" | "unheard" | "degraded" | "warn" | "held" | "skipped" | "missed" | "late" => "waiting",
         "completed" | "granted" | "alive" | "healthy" | "ok" | "pass" | "active" | "started" | "valid" | "resolved"
-        | "reviewed" => "completed",
+        | "reviewed" | "accepted" | "answered" => "completed",
         "failed" | "faulted" | "timed_out" | "dead_lettered" | "denied" | "expired" | "down" | "leaderless"
-        | "unhealthy" | "fail" | "firing" => "faulted",
+        | "unhealthy" | "fail" | "firing" | "refused" => "faulted",
         _ => "pending",
     }
 }

@@ -6,14 +6,14 @@ use clap::{Args, Subcommand};
 use fleet_core::Error;
 use fleet_operations::triggers::{self, Change, New, Settings};
 use fleet_operations::views::Trigger;
-use fleet_operations::views::trigger::Webhook;
+use fleet_operations::views::trigger::{Delivery, Webhook};
 use fleet_operations::{Nothing, Operation, nodes};
 
 use self::settings::SettingFlags;
 use crate::commands::confirm;
 use crate::commands::workflow::source_of;
 use crate::error::{Failure, invalid};
-use crate::render;
+use crate::render::{self, Format};
 use crate::session::Session;
 use crate::table::Column;
 
@@ -30,6 +30,9 @@ const COLUMNS: [Column; 7] = [
     Column::name("WORKFLOW").hidden(3),
     Column::text("ERROR").hidden(1),
 ];
+
+/// Columns of the latest deliveries.
+const DELIVERY_COLUMNS: [&str; 4] = ["DELIVERY UTC", "RESULT", "EVENT", "JOB OR REASON"];
 
 /// Commands of `trigger`.
 #[derive(Debug, Subcommand)]
@@ -59,7 +62,7 @@ pub(crate) enum Command {
         #[arg(long)]
         site: Option<String>,
     },
-    /// Show the settings, the number of events and the last error of a trigger
+    /// Show the settings, the last error and the latest deliveries of a trigger
     Get(Which),
     /// Change settings of a trigger; all others stay as they are
     Set {
@@ -111,10 +114,10 @@ impl Which {
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     let trigger = match command {
         Command::Create { name, webhook, files, settings, site } => {
-            if webhook && settings.auth.is_none() {
+            if webhook && settings.auth.is_none() && settings.sender.is_none() {
                 let error = invalid("a webhook needs `--auth`: how its callers identify themselves");
-                let next_step =
-                    "Add `--auth header`, `basic`, `hmac` or `jwt`, or `--auth none` to accept every caller.";
+                let next_step = "Add `--auth header`, `basic`, `hmac` or `jwt`, or `--auth none` to accept every caller. \
+                     For GitHub, Stripe and other services, add `--sender`.";
                 return Err(error.with_next_step(next_step).into());
             }
             let (workflow, settings) = (&settings.workflow, settings.read(files)?);
@@ -125,7 +128,18 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let all = session.run(triggers::LIST, site.as_deref(), Nothing {}).await?;
             return Ok(render::data(session.format, &all, || render::columns(&COLUMNS, all.triggers.iter().map(row)))?);
         }
-        Command::Get(which) => which.run(session, triggers::GET).await?,
+        Command::Get(which) => {
+            let trigger = which.run(session, triggers::GET).await?;
+            let mut text = details(&trigger);
+            if let Some(webhook) = trigger.webhook.as_ref().filter(|_| session.format == Format::Table) {
+                let url = url(session, which.site.as_deref(), webhook).await;
+                text = format!("{text}\n\nTo call it, with its secret in SECRET:\n  {}", webhook.curl(&url));
+            }
+            if let Some(deliveries) = trigger.deliveries.as_ref().filter(|deliveries| !deliveries.is_empty()) {
+                text = format!("{text}\n\n{}", render::wrapped(&DELIVERY_COLUMNS, deliveries.iter().map(delivery_row)));
+            }
+            return Ok(render::data(session.format, &trigger, || text)?);
+        }
         Command::Set { which, files, settings } => {
             let (workflow, settings) = (&settings.workflow, settings.read(files)?);
             if workflow.is_none() && settings == Settings::default() {
@@ -151,7 +165,8 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
 
 async fn create(session: &Session, site: Option<&str>, mut new: New) -> Result<(), Failure> {
     let has_secret = new.settings.secret.is_some();
-    let generated = new.settings.auth.as_deref().filter(|_| !has_secret).and_then(Settings::random_secret);
+    let kind = new.settings.sender.as_deref().filter(|sender| *sender != "none").or(new.settings.auth.as_deref());
+    let generated = kind.filter(|_| !has_secret).and_then(Settings::random_secret);
     new.settings.secret = new.settings.secret.or_else(|| generated.clone());
     let trigger = session.run(triggers::CREATE, site, new).await?;
     let url = match &trigger.webhook {
@@ -161,56 +176,77 @@ async fn create(session: &Session, site: Option<&str>, mut new: New) -> Result<(
     render::data(session.format, &trigger, || url.clone())?;
     render::say(&format!("Created trigger {}.", trigger.name));
     if let Some(webhook) = &trigger.webhook {
-        render::say("Call it on the machine of a node:");
+        render::say(if webhook.url.is_some() { "Call it:" } else { "Call it on the machine of a node:" });
         match generated {
             Some(secret) => render::say(&format!("  SECRET='{secret}'  # shown only now")),
             None if has_secret => render::say("  SECRET='…'  # the given secret"),
             None => {}
         }
-        render::say(&format!("  {}", curl(webhook, &url)));
+        render::say(&format!("  {}", webhook.curl(&url)));
+        if let Some(advice) = advice(&trigger.name, webhook) {
+            render::say(&advice);
+        }
     }
     Ok(())
 }
 
-/// The address of a webhook for programs on the machine of a node.
+/// What the creator of the webhook `name` should know about callers on other machines.
+fn advice(name: &str, webhook: &Webhook) -> Option<String> {
+    if !webhook.public {
+        return Some(format!(
+            "Over https, and at an address in `node.http-plain-from`, callers also need an API key. \
+             To make the secret enough, run `fleetctl trigger set {name} --public`."
+        ));
+    }
+    if webhook.auth.as_deref() == Some("none") {
+        return Some("It is public and has no secret, so anybody who knows its address can start jobs.".to_owned());
+    }
+    let path = &webhook.path;
+    webhook
+        .url
+        .is_none()
+        .then(|| format!("Other machines call {path} over https. Set `node.public-url` to see the whole address."))
+}
+
+/// The public address of a webhook, or else that for programs on the machine of a node.
 async fn url(session: &Session, site: Option<&str>, webhook: &Webhook) -> String {
+    if let Some(url) = &webhook.url {
+        return url.clone();
+    }
     let nodes = match site {
         None => session.run(nodes::LIST, None, Nothing {}).await.map(|found| found.nodes).unwrap_or_default(),
         Some(_) => Vec::new(),
     };
     let is_called = |address: &String| session.client().endpoints().contains(address);
     let called = nodes.iter().find(|node| node.address.as_ref().is_some_and(is_called)).or(nodes.first());
-    let port = called.and_then(|node| node.http_address.as_ref()?.rsplit_once(':')).map_or(HTTP_PORT, |(_, port)| port);
+    let port = called.and_then(|node| node.http_address.as_ref()?.rsplit_once(':')).map(|(_, port)| port);
+    let port = port.unwrap_or_else(|| {
+        render::say(&format!("The HTTP port of the node is not known here; the address has the default, {HTTP_PORT}."));
+        HTTP_PORT
+    });
     format!("http://127.0.0.1:{port}{}", webhook.path)
 }
 
-/// A command that calls the webhook. The secret is in the variable `SECRET`.
-fn curl(webhook: &Webhook, url: &str) -> String {
-    let method = webhook.methods.first().map_or("", String::as_str);
-    let method = if method == "POST" { String::new() } else { format!(" -X {method}") };
-    let header = webhook.header.as_deref().unwrap_or_default();
-    let body = r#"{"order": 7}"#;
-    let auth = match webhook.auth.as_deref().unwrap_or_default() {
-        "basic" => r#" -u "$SECRET""#.to_owned(),
-        "header" => format!(r#" -H "{header}: $SECRET""#),
-        "hmac" => {
-            let sign = format!(r#"printf %s '{body}' | openssl dgst -sha256 -hmac "$SECRET" -r | cut -c 1-64"#);
-            format!(r#" -H "{header}: $({sign})""#)
-        }
-        "jwt" => r#" -H "Authorization: Bearer $TOKEN""#.to_owned(),
-        _ => String::new(),
-    };
-    format!("curl{method}{auth} -H 'Content-Type: application/json' -d '{body}' {url}")
+fn delivery_row(delivery: &Delivery) -> Vec<String> {
+    let status = delivery.status.map(|status| format!(" {status}")).unwrap_or_default();
+    vec![
+        render::minute(delivery.at.as_deref()),
+        format!("{}{status}", delivery.result),
+        delivery.event.clone().unwrap_or_default(),
+        delivery.reason.clone().or_else(|| delivery.job_id.clone()).unwrap_or_default(),
+    ]
 }
 
 /// The source of the events in a few words.
 fn source(trigger: &Trigger) -> String {
-    let auth = trigger.webhook.as_ref().and_then(|webhook| webhook.auth.as_deref()).unwrap_or_default();
-    match &trigger.files {
-        Some(files) => {
-            format!("files {} in {}", files.patterns.join(","), files.directory.as_deref().unwrap_or_default())
-        }
-        None => format!("webhook, auth {auth}"),
+    if let Some(files) = &trigger.files {
+        return format!("files {} in {}", files.patterns.join(","), files.directory.as_deref().unwrap_or_default());
+    }
+    let Some(webhook) = &trigger.webhook else { return String::new() };
+    let public = if webhook.public { "public " } else { "" };
+    match &webhook.sender {
+        Some(sender) => format!("{public}webhook for {sender}"),
+        None => format!("{public}webhook, auth {}", webhook.auth.as_deref().unwrap_or_default()),
     }
 }
 
@@ -242,11 +278,15 @@ fn details(trigger: &Trigger) -> String {
     if let Some(webhook) = trigger.webhook.clone() {
         rows.extend([
             ("path", Some(webhook.path)),
+            ("address", webhook.url),
             ("methods", Some(webhook.methods.join(","))),
             ("header", webhook.header),
             ("audience", webhook.audience),
             ("largest body", webhook.max_body_bytes.map(|bytes| format!("{bytes} bytes"))),
+            ("input of the job", Some(webhook.input)),
             ("waits for the job", flag(webhook.wait)),
+            ("custom response", flag(webhook.custom_response)),
+            ("further headers", Some(webhook.keep_headers.join(","))),
             ("delivery header", webhook.delivery_header),
         ]);
     }
@@ -321,7 +361,7 @@ mod tests {
                 header: text("x-api-key"),
                 ..v1::TriggerSettings::default()
             };
-            curl(&trigger(settings).webhook.expect("it is a webhook"), "http://a")
+            trigger(settings).webhook.expect("it is a webhook").curl("http://a")
         };
         let end = r#"-H 'Content-Type: application/json' -d '{"order": 7}' http://a"#;
         assert_eq!(curl("none", "POST,PUT"), format!("curl {end}"));

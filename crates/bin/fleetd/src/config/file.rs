@@ -47,6 +47,8 @@ pub struct FileConfig {
     pub http_tls: Option<(PathBuf, PathBuf)>,
     /// `node.http-plain-from`
     pub http_plain_from: Vec<String>,
+    /// `node.public-url`
+    pub public_url: Option<String>,
     /// `node.http-rate`
     pub http_rate: Option<u32>,
     /// `node.trust-sites`
@@ -134,6 +136,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     config.http_events = node.boolean("http-events");
     config.http_tls = read_http_tls(node.section("http-tls"));
     config.http_plain_from = node.strings("http-plain-from");
+    config.public_url = node.string("public-url");
     config.http_rate = node.number("http-rate", 1, u64::from(u32::MAX)).and_then(|rate| u32::try_from(rate).ok());
     config.trusts_sites = node.boolean("trust-sites");
     node.finish();

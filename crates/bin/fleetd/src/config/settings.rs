@@ -8,11 +8,13 @@ use clap::Args;
 use fleet_core::{Error, ErrorKind, SiteName, limits};
 use fleet_effects::{InstalledTools, Proxy, SPEAKS_KAFKA, TlsFiles};
 use fleet_grpc_server::ProviderSettings;
+use fleet_http_server::Base;
 use fleet_job_runtime::job_files::FileLimits;
 use fleet_node::decisions::placement::HOST_CAPABILITY;
 use fleet_node::decisions::site_rules::SiteSet;
 use fleet_trust::identity::{is_host_port, is_plain};
 use fleet_workflow::SECRET_WORD;
+use ipnet::IpNet;
 
 use super::file::FileConfig;
 use super::file::health::HealthSettings;
@@ -232,7 +234,9 @@ pub struct Settings {
     /// Certificate and key of the HTTP port.
     pub http_tls: Option<(PathBuf, PathBuf)>,
     /// Proxies that encrypt the requests of their clients to the HTTP port.
-    pub http_plain_from: Vec<IpAddr>,
+    pub http_plain_from: Vec<IpNet>,
+    /// The address under which senders of webhooks, and the clients of proxies, know the site.
+    pub public_url: Option<Base>,
     /// Requests to the HTTP API per minute for each caller with a credential.
     pub http_rate: u32,
     /// Whether clients of other sites may make changes here without an API key.
@@ -334,6 +338,7 @@ impl Settings {
             http_events: flags.dev || file.http_events.unwrap_or(false),
             http_tls: file.http_tls,
             http_plain_from: parse_proxies(&file.http_plain_from, &mut problems),
+            public_url: parse_public_url(file.public_url.as_deref(), &mut problems),
             http_rate: file.http_rate.unwrap_or(limits::HTTP_REQUESTS_PER_MINUTE),
             trusts_sites: file.trusts_sites.unwrap_or(true),
             trusted_sites: parse_sites("sites.trusted", file.trusted_sites, &mut problems),
@@ -440,16 +445,23 @@ fn parse_sites(key: &str, names: Option<Vec<String>>, problems: &mut Vec<String>
     SiteSet::parse(&names).map_err(|problem| problems.push(format!("{key}: {problem}; or write only `*` for all"))).ok()
 }
 
-fn parse_proxies(texts: &[String], problems: &mut Vec<String>) -> Vec<IpAddr> {
+/// Any program at these addresses could pretend to be a proxy. It gains no rights by that.
+fn parse_proxies(texts: &[String], problems: &mut Vec<String>) -> Vec<IpNet> {
     let mut proxies = Vec::with_capacity(texts.len());
     for text in texts {
-        match text.parse::<IpAddr>() {
-            // Any program on this machine could pretend to be a proxy, and callers without a credential are refused anyway.
-            Ok(address) => proxies.push(address.to_canonical()),
-            Err(_) => problems.push(format!("node.http-plain-from: `{}` is no address such as 10.0.0.5", shown(text))),
+        match text.parse::<IpAddr>().map(|address| IpNet::from(address.to_canonical())).or_else(|_| text.parse()) {
+            Ok(network) => proxies.push(network),
+            Err(_) => problems.push(format!(
+                "node.http-plain-from: `{}` is no address such as 10.0.0.5, and no network such as 10.0.0.0/24",
+                shown(text)
+            )),
         }
     }
     proxies
+}
+
+fn parse_public_url(url: Option<&str>, problems: &mut Vec<String>) -> Option<Base> {
+    url?.parse().map_err(|problem| problems.push(format!("node.public-url: {problem}"))).ok()
 }
 
 /// The text of a flag, unless it is empty, as from an empty variable.

@@ -1,7 +1,9 @@
 //! Commands about queues, schedules, triggers and approvals.
 
 use fleet_core::{Digest, JobId, NodeId, Timestamp};
-use fleet_store::record::{Content, EventPlace, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger};
+use fleet_store::record::{
+    Content, EventPlace, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger, WebhookOptions,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{Publication, Submission};
@@ -200,6 +202,14 @@ pub enum TriggerCommand {
         /// The error.
         error: String,
     },
+}
+
+impl TriggerCommand {
+    /// Whether it stores settings that releases cannot read.
+    pub(super) fn has_webhook_options(&self) -> bool {
+        let Self::Put { trigger, .. } = self else { return false };
+        trigger.webhook().is_some_and(|webhook| webhook.options != WebhookOptions::default())
+    }
 }
 
 /// A command about approvals.

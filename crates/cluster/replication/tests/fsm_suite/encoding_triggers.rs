@@ -1,9 +1,10 @@
 //! The bytes of commands and records about triggers; see `encoding`.
 
 use fleet_core::{Digest, Timestamp};
-use fleet_replication::command::{Action, Publication, TriggerCommand};
+use fleet_replication::command::{Action, CONTINUE_VERSION, Publication, TEAMS_VERSION, TriggerCommand};
 use fleet_store::record::{
-    Content, FileWatch, Payload, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth,
+    Content, FileWatch, Payload, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth, WebhookOptions,
+    WebhookSender,
 };
 
 use crate::fsm_suite::encoding::{check_commands, check_in};
@@ -15,12 +16,29 @@ const RECORDS: &str = include_str!("fixtures/records-triggers.txt");
 const ID: u128 = 1 << 100;
 
 fn webhook(auth: WebhookAuth) -> TriggerSource {
+    webhook_with(auth, WebhookOptions::default())
+}
+
+fn webhook_with_options() -> TriggerSource {
+    let options = WebhookOptions {
+        is_public: true,
+        sender: Some(WebhookSender::Standard),
+        passes_body: false,
+        has_custom_response: true,
+        kept_headers: vec!["a".to_owned()],
+        probes: vec!["HEAD".to_owned()],
+    };
+    webhook_with(WebhookAuth::None, options)
+}
+
+fn webhook_with(auth: WebhookAuth, options: WebhookOptions) -> TriggerSource {
     TriggerSource::Webhook(Webhook {
         methods: vec!["POST".to_owned()],
         auth,
         body_bytes_max: 300,
         waits: true,
         delivery_header: "x-delivery-id".to_owned(),
+        options,
     })
 }
 
@@ -73,6 +91,7 @@ fn trigger_records_keep_their_bytes() {
     let (name, secret) = (|| "ann".to_owned(), || Payload::from("key"));
     let records = [
         ("files", files()),
+        ("options", webhook_with_options()),
         ("none", webhook(WebhookAuth::None)),
         ("basic", webhook(WebhookAuth::Basic { user: name(), password: secret() })),
         ("header", webhook(WebhookAuth::Header { name: name(), value: secret() })),
@@ -84,4 +103,12 @@ fn trigger_records_keep_their_bytes() {
         check_in(RECORDS, name, &trigger(source));
     }
     check_in(RECORDS, "seen-file", &SeenFile { bytes: 300, modified_ms: 400 });
+}
+
+#[test]
+fn options_of_a_webhook_wait_for_the_upgrade_of_all_nodes() {
+    let put = |source| TriggerCommand::Put { name: "t".to_owned(), trigger: trigger(source), is_new: true };
+    let versions =
+        [webhook(WebhookAuth::None), webhook_with_options()].map(|one| Action::Trigger(Box::new(put(one))).version());
+    assert_eq!(versions, [CONTINUE_VERSION, TEAMS_VERSION]);
 }

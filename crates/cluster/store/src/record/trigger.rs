@@ -29,6 +29,14 @@ pub struct Trigger {
 }
 
 impl Trigger {
+    /// Its settings as a webhook; `None` for a file trigger.
+    pub fn webhook(&self) -> Option<&Webhook> {
+        match &self.source {
+            TriggerSource::Webhook(webhook) => Some(webhook),
+            TriggerSource::Files(_) => None,
+        }
+    }
+
     /// The rest of the cooldown at `now`, milliseconds. A clock that was set back ends the cooldown.
     pub fn cooldown_left_ms(&self, now: Timestamp) -> u64 {
         let Some(last) = self.stats.last_at.filter(|last| *last <= now) else { return 0 };
@@ -38,11 +46,40 @@ impl Trigger {
 
 /// The source of a trigger's events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "StoredSource", into = "StoredSource")]
 pub enum TriggerSource {
     /// HTTP requests to `/hooks/NAME`.
     Webhook(Webhook),
     /// New files on robots.
     Files(FileWatch),
+}
+
+/// The encoding of a [`TriggerSource`]. A webhook without options keeps the bytes that releases can read.
+#[derive(Serialize, Deserialize)]
+enum StoredSource {
+    Webhook(Webhook),
+    Files(FileWatch),
+    WebhookWithOptions(Webhook, WebhookOptions),
+}
+
+impl From<StoredSource> for TriggerSource {
+    fn from(stored: StoredSource) -> Self {
+        match stored {
+            StoredSource::Webhook(webhook) => Self::Webhook(webhook),
+            StoredSource::Files(files) => Self::Files(files),
+            StoredSource::WebhookWithOptions(webhook, options) => Self::Webhook(Webhook { options, ..webhook }),
+        }
+    }
+}
+
+impl From<TriggerSource> for StoredSource {
+    fn from(source: TriggerSource) -> Self {
+        match source {
+            TriggerSource::Webhook(webhook) if webhook.options == WebhookOptions::default() => Self::Webhook(webhook),
+            TriggerSource::Webhook(webhook) => Self::WebhookWithOptions(webhook.clone(), webhook.options),
+            TriggerSource::Files(files) => Self::Files(files),
+        }
+    }
 }
 
 /// The settings of a webhook.
@@ -58,6 +95,47 @@ pub struct Webhook {
     pub waits: bool,
     /// The header with the id by which repeated deliveries are recognized, lower case.
     pub delivery_header: String,
+    /// Further settings. Its [`TriggerSource`] stores them.
+    #[serde(skip)]
+    pub options: WebhookOptions,
+}
+
+/// The settings of a webhook that need gate 18, unless all have their defaults.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WebhookOptions {
+    /// Whether callers need no credential of the fleet.
+    pub is_public: bool,
+    /// The service that calls it, if Fleet knows its rules.
+    pub sender: Option<WebhookSender>,
+    /// Whether the input of the job is the body, and not a list with the event.
+    pub passes_body: bool,
+    /// Whether the output of the job describes status, type and body of the response.
+    pub has_custom_response: bool,
+    /// Further headers for the event, lower case.
+    pub kept_headers: Vec<String>,
+    /// Allowed methods that only test the address, upper case.
+    pub probes: Vec<String>,
+}
+
+/// A service that calls webhooks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum WebhookSender {
+    /// GitHub.
+    GitHub,
+    /// GitLab, with a secret token.
+    GitLab,
+    /// Bitbucket Cloud and Data Center.
+    Bitbucket,
+    /// Stripe.
+    Stripe,
+    /// Slack.
+    Slack,
+    /// Shopify.
+    Shopify,
+    /// Twilio.
+    Twilio,
+    /// Any service that follows Standard Webhooks.
+    Standard,
 }
 
 /// How the callers of a webhook authenticate. Only secrets that compute a signature are stored; of others, only
@@ -80,7 +158,7 @@ pub enum WebhookAuth {
         /// SHA-256 of the value.
         value: Payload,
     },
-    /// A header with an HMAC-SHA-256 of the body.
+    /// A header with an HMAC of the body, or of what its sender signs.
     Hmac {
         /// Its name, lower case.
         header: String,

@@ -22,7 +22,7 @@ pub const RELOADABLE: &[&str] = &[
 ];
 
 /// The keys that all nodes of a site need with the same value: the behavior would depend on the leader or the called node.
-const EQUAL_IN_SITE: &[&str] = &["alerts", "backup", "jobs", "node.trust-sites", "oidc", "sites"];
+const EQUAL_IN_SITE: &[&str] = &["alerts", "backup", "jobs", "node.public-url", "node.trust-sites", "oidc", "sites"];
 
 /// The keys that name a node or its places. A comparison of nodes omits them.
 const PER_NODE: &[&str] = &[

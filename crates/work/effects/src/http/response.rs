@@ -8,6 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use fleet_core::Timestamp;
+use fleet_core::media::{charset, essence};
 use fleet_workflow::http_date;
 use fleet_workflow::machine::effect::HttpOutput;
 use fleet_workflow::machine::event::{ErrorObject, ErrorResponse};
@@ -34,8 +35,6 @@ const ERROR_HEADERS: [&str; 8] = [
 ];
 /// Beginnings of the headers that describe rate limits.
 const ERROR_HEADER_PREFIXES: [&str; 2] = ["ratelimit", "x-ratelimit-"];
-/// How far to look for the encoding in an XML declaration, bytes.
-const XML_DECLARATION_BYTES_MAX: usize = 128;
 
 /// A complete response.
 #[derive(Clone, Debug)]
@@ -72,7 +71,7 @@ impl HttpResponse {
     /// declaration. Without any of them, text is UTF-8 or, if that is not valid, Windows-1252.
     pub(crate) fn text(&self) -> Cow<'_, str> {
         let content_type = self.headers.get(CONTENT_TYPE).map(header_text).unwrap_or_default();
-        let label = charset(&content_type).map(str::to_owned).or_else(|| xml_encoding(&self.body));
+        let label = charset(&content_type, &self.body);
         let named = label.and_then(|label| Encoding::for_label_no_replacement(label.as_bytes()));
         let default = if is_text(&essence(&content_type)) && std::str::from_utf8(&self.body).is_err() {
             WINDOWS_1252
@@ -201,33 +200,9 @@ pub(super) fn header_text(value: &HeaderValue) -> Cow<'_, str> {
     }
 }
 
-/// The parameter `charset` of a content type.
-fn charset(content_type: &str) -> Option<&str> {
-    content_type.split(';').skip(1).find_map(|parameter| {
-        let (name, value) = parameter.split_once('=')?;
-        name.trim().eq_ignore_ascii_case("charset").then(|| value.trim().trim_matches(['"', '\'']))
-    })
-}
-
-/// The encoding that the declaration of an XML document names.
-fn xml_encoding(body: &[u8]) -> Option<String> {
-    let start = &body[..body.len().min(XML_DECLARATION_BYTES_MAX)];
-    let start = encoding_rs::mem::decode_latin1(start);
-    let (declaration, _) = start.strip_prefix("<?xml")?.split_once("?>")?;
-    let (_, value) = declaration.split_once("encoding")?;
-    let value = value.trim_start().strip_prefix('=')?.trim_start();
-    let quote = value.chars().next().filter(|quote| matches!(quote, '"' | '\''))?;
-    value[1..].split_once(quote).map(|(name, _)| name.to_owned())
-}
-
 /// Whether a body with this media type, or without one, is text in some encoding.
 fn is_text(media_type: &str) -> bool {
     media_type.is_empty() || media_type.starts_with("text/") || media_type.ends_with("xml") || is_json(media_type)
-}
-
-/// A media type without its parameters, lower case.
-fn essence(content_type: &str) -> String {
-    content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase()
 }
 
 fn is_json(media_type: &str) -> bool {

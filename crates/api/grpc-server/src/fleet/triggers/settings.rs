@@ -1,23 +1,21 @@
 //! The settings of triggers, as messages and as stored. Pure.
 
-use axum::http::HeaderName;
-use fleet_core::limits::WEBHOOK_BODY_BYTES_MAX;
-use fleet_core::{Digest, Error, ErrorKind, Timestamp};
+use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_operations::triggers::Settings;
 use fleet_protocol::pb::v1;
-use fleet_store::record::{FileWatch, Payload, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth};
+use fleet_store::record::{FileWatch, Trigger, TriggerSource, TriggerStats};
 use fleet_workflow::cloud_event::{ALERT_TYPES, APPROVAL_TYPES, EVENT_TYPE_BYTES_MAX, TRIGGER_TYPES};
 
+use super::webhook;
 use crate::fleet::{NAME_BYTES_MAX, is_name};
 
 /// Longest text of another setting, bytes.
 const TEXT_BYTES_MAX: usize = 4_096;
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
-const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 /// The types of the site's own events begin with these.
 const RESERVED_TYPES: [&str; 3] = ["io.serverlessworkflow.", APPROVAL_TYPES, ALERT_TYPES];
 
-fn refused(message: impl Into<String>) -> Error {
+pub(super) fn refused(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidInput, message)
 }
 
@@ -49,15 +47,11 @@ pub(super) fn stored(
     known: Option<&Trigger>,
     changes: &v1::TriggerSettings,
 ) -> Result<Trigger, Error> {
-    let (base, auth) = match known {
-        Some(known) => (message(known), auth_of(known)),
-        None => (v1::TriggerSettings::default(), None),
-    };
+    let base = known.map(message).unwrap_or_default();
     if known.is_some() && changes.source.is_some() && changes.source != base.source {
         return Err(refused("a webhook cannot become a file trigger, or the reverse; create another trigger"));
     }
-    let settings = merged(base, changes.clone());
-    let is_webhook = match settings.source.as_deref() {
+    let is_webhook = match changes.source.as_deref().or(base.source.as_deref()) {
         Some("webhook") => true,
         Some("files") => false,
         _ => return Err(refused("name its source: a webhook or files")),
@@ -67,8 +61,9 @@ pub(super) fn stored(
         return Err(refused(format!("{flag} is a setting of {kind}")));
     }
     check_limits(changes)?;
+    let settings = merged(webhook::with_implied(changes.clone(), &base)?, base);
     let source = if is_webhook {
-        TriggerSource::Webhook(webhook(&settings, auth)?)
+        TriggerSource::Webhook(webhook::stored(&settings, known.and_then(Trigger::webhook))?)
     } else {
         TriggerSource::Files(files(&settings)?)
     };
@@ -85,15 +80,8 @@ pub(super) fn stored(
     })
 }
 
-fn auth_of(trigger: &Trigger) -> Option<&WebhookAuth> {
-    match &trigger.source {
-        TriggerSource::Webhook(webhook) => Some(&webhook.auth),
-        TriggerSource::Files(_) => None,
-    }
-}
-
 /// `base` with the settings that `changes` has.
-fn merged(base: v1::TriggerSettings, changes: v1::TriggerSettings) -> v1::TriggerSettings {
+fn merged(changes: v1::TriggerSettings, base: v1::TriggerSettings) -> v1::TriggerSettings {
     // Another kind of authentication has another header.
     let header = if changes.auth.is_some() && changes.auth != base.auth { None } else { base.header };
     v1::TriggerSettings {
@@ -114,6 +102,11 @@ fn merged(base: v1::TriggerSettings, changes: v1::TriggerSettings) -> v1::Trigge
         tags: changes.tags.or(base.tags),
         stable_ms: changes.stable_ms.or(base.stable_ms),
         shared: changes.shared.or(base.shared),
+        public: changes.public.or(base.public),
+        sender: changes.sender.or(base.sender),
+        input: changes.input.or(base.input),
+        custom_response: changes.custom_response.or(base.custom_response),
+        keep_headers: changes.keep_headers.or(base.keep_headers),
     }
 }
 
@@ -128,6 +121,11 @@ fn misplaced(changes: &v1::TriggerSettings, is_webhook: bool) -> Option<&'static
         ("`--max-body`", changes.body_bytes_max.is_some()),
         ("`--wait`", changes.wait.is_some()),
         ("`--delivery-header`", changes.delivery_header.is_some()),
+        ("`--public`", changes.public.is_some()),
+        ("`--sender`", changes.sender.is_some()),
+        ("`--input`", changes.input.is_some()),
+        ("`--custom-response`", changes.custom_response.is_some()),
+        ("`--keep-header`", changes.keep_headers.is_some()),
     ];
     let of_files = [
         ("`--files`", changes.directory.is_some()),
@@ -149,6 +147,7 @@ fn check_limits(changes: &v1::TriggerSettings) -> Result<(), Error> {
         ("`--header`", &changes.header),
         ("`--audience`", &changes.audience),
         ("`--delivery-header`", &changes.delivery_header),
+        ("`--keep-header`", &changes.keep_headers),
         ("`--files`", &changes.directory),
         ("`--pattern`", &changes.patterns),
         ("`--tag`", &changes.tags),
@@ -181,74 +180,40 @@ fn event_type(name: &str, given: Option<String>) -> Result<String, Error> {
 }
 
 /// The items of a list with commas.
-fn items(list: Option<&str>) -> Vec<String> {
+pub(super) fn items(list: Option<&str>) -> Vec<String> {
     let items = list.unwrap_or_default().split(',').map(str::trim).filter(|item| !item.is_empty());
     items.map(str::to_owned).collect()
 }
 
-fn header_name(name: &str) -> Result<String, Error> {
-    let parsed = name.trim().parse::<HeaderName>();
-    parsed.map(|name| name.to_string()).map_err(|_| refused(format!("`{name}` is not a name of a header")))
-}
-
-fn webhook(settings: &v1::TriggerSettings, known: Option<&WebhookAuth>) -> Result<Webhook, Error> {
-    let mut methods: Vec<String> =
-        items(settings.methods.as_deref()).iter().map(|method| method.to_ascii_uppercase()).collect();
-    if methods.is_empty() {
-        methods.push(Settings::METHOD.to_owned());
+/// The patterns in a list with commas. `*.{csv,xml}` stands for two. Braces without a comma are part of the name.
+fn patterns(list: &str) -> Result<Vec<String>, Error> {
+    let (mut patterns, mut open, mut rest) = (Vec::new(), vec![String::new()], list);
+    while let Some(letter) = rest.chars().next() {
+        let group =
+            rest.strip_prefix('{').and_then(|rest| rest.split_once('}')).filter(|(group, _)| group.contains(','));
+        let (first, after) = rest.split_at(letter.len_utf8());
+        let (choices, after) = group.unwrap_or((first, after));
+        let bytes = |patterns: &[String]| patterns.iter().map(|pattern| pattern.len() + 1).sum::<usize>();
+        if group.is_some()
+            && (choices.contains('{') || bytes(&patterns) + bytes(&open) * choices.split(',').count() > TEXT_BYTES_MAX)
+        {
+            return Err(refused("`--pattern` has nested braces, or too many alternatives in braces"));
+        }
+        if letter == ',' {
+            patterns.extend(std::mem::replace(&mut open, vec![String::new()]));
+        } else {
+            open = open
+                .iter()
+                .flat_map(|start| choices.split(',').map(move |choice| format!("{start}{choice}")))
+                .collect();
+        }
+        rest = after;
     }
-    if let Some(method) = methods.iter().find(|method| !METHODS.contains(&method.as_str())) {
-        return Err(refused(format!("`{method}` is not one of {}", METHODS.join(", "))));
+    let all = [patterns, open].concat().join(",");
+    if all.len() > TEXT_BYTES_MAX {
+        return Err(refused(format!("`--pattern` has more than {TEXT_BYTES_MAX} bytes with all its alternatives")));
     }
-    let largest = WEBHOOK_BODY_BYTES_MAX as u64;
-    let body_bytes_max = settings.body_bytes_max.unwrap_or(largest);
-    if !(1..=largest).contains(&body_bytes_max) {
-        return Err(refused(format!("the largest body must be 1 to {largest} bytes, not {body_bytes_max}")));
-    }
-    Ok(Webhook {
-        methods,
-        auth: auth(settings, known)?,
-        body_bytes_max,
-        waits: settings.wait.unwrap_or_default(),
-        delivery_header: header_name(settings.delivery_header.as_deref().unwrap_or(Settings::DELIVERY_HEADER))?,
-    })
-}
-
-/// The authentication in `settings`. Without a new secret, the `known` one stays. An empty one is an error, for example of a
-/// script whose variable is not set.
-fn auth(settings: &v1::TriggerSettings, known: Option<&WebhookAuth>) -> Result<WebhookAuth, Error> {
-    let known = known.filter(|_| settings.secret.is_none());
-    let header = |default| header_name(settings.header.as_deref().unwrap_or(default));
-    let audience = || settings.audience.clone().filter(|audience| !audience.is_empty());
-    let digest = |secret: &str| Payload::from(Digest::of(secret.as_bytes()).0.to_vec());
-    let key = |secret: &str| Payload::from(secret.as_bytes().to_vec());
-    let secret = settings.secret.as_deref().filter(|secret| !secret.is_empty());
-    Ok(match (settings.auth.as_deref().unwrap_or_default(), secret, known) {
-        ("none", None, _) => WebhookAuth::None,
-        ("none", Some(_), _) => return Err(refused("`none` has no secret")),
-        ("basic", Some(secret), _) => {
-            let parts = secret.split_once(':').filter(|(user, password)| !user.is_empty() && !password.is_empty());
-            let (user, password) = parts.ok_or_else(|| refused("the secret for `basic` is USER:PASSWORD"))?;
-            WebhookAuth::Basic { user: user.to_owned(), password: digest(password) }
-        }
-        ("basic", None, Some(known @ WebhookAuth::Basic { .. })) => known.clone(),
-        ("header", Some(value), _) => WebhookAuth::Header { name: header("x-api-key")?, value: digest(value) },
-        ("header", None, Some(WebhookAuth::Header { value, .. })) => {
-            WebhookAuth::Header { name: header("x-api-key")?, value: value.clone() }
-        }
-        ("hmac", Some(secret), _) => WebhookAuth::Hmac { header: header("x-hub-signature-256")?, key: key(secret) },
-        ("hmac", None, Some(WebhookAuth::Hmac { key, .. })) => {
-            WebhookAuth::Hmac { header: header("x-hub-signature-256")?, key: key.clone() }
-        }
-        ("jwt", Some(secret), _) => WebhookAuth::Jwt { key: key(secret), audience: audience() },
-        ("jwt", None, Some(WebhookAuth::Jwt { key, .. })) => {
-            WebhookAuth::Jwt { key: key.clone(), audience: audience() }
-        }
-        (kind @ ("basic" | "header" | "hmac" | "jwt"), None, _) => {
-            return Err(refused(format!("`{kind}` needs a secret")));
-        }
-        _ => return Err(refused("callers must identify themselves by `basic`, `header`, `hmac` or `jwt`, or `none`")),
-    })
+    Ok(items(Some(&all)))
 }
 
 fn files(settings: &v1::TriggerSettings) -> Result<FileWatch, Error> {
@@ -256,7 +221,7 @@ fn files(settings: &v1::TriggerSettings) -> Result<FileWatch, Error> {
     if !directory.starts_with('/') || directory.contains(char::is_control) {
         return Err(refused(format!("`{directory}` is not the absolute path of a directory, such as /data/in")));
     }
-    let mut patterns = items(settings.patterns.as_deref());
+    let mut patterns = patterns(settings.patterns.as_deref().unwrap_or_default())?;
     if patterns.is_empty() {
         patterns.push(Settings::PATTERN.to_owned());
     }
@@ -285,26 +250,7 @@ pub(super) fn message(trigger: &Trigger) -> v1::TriggerSettings {
         ..v1::TriggerSettings::default()
     };
     match &trigger.source {
-        TriggerSource::Webhook(webhook) => {
-            let (auth, header, audience) = match &webhook.auth {
-                WebhookAuth::None => ("none", None, None),
-                WebhookAuth::Basic { .. } => ("basic", None, None),
-                WebhookAuth::Header { name, .. } => ("header", Some(name.clone()), None),
-                WebhookAuth::Hmac { header, .. } => ("hmac", Some(header.clone()), None),
-                WebhookAuth::Jwt { audience, .. } => ("jwt", None, audience.clone()),
-            };
-            v1::TriggerSettings {
-                source: Some("webhook".to_owned()),
-                methods: Some(webhook.methods.join(",")),
-                auth: Some(auth.to_owned()),
-                header,
-                audience,
-                body_bytes_max: Some(webhook.body_bytes_max),
-                wait: Some(webhook.waits),
-                delivery_header: Some(webhook.delivery_header.clone()),
-                ..common
-            }
-        }
+        TriggerSource::Webhook(own) => webhook::message(own, common),
         TriggerSource::Files(files) => v1::TriggerSettings {
             source: Some("files".to_owned()),
             directory: Some(files.directory.clone()),
@@ -403,6 +349,48 @@ mod tests {
             let error = stored(1, "a", None, &settings).expect_err(part);
             assert!(error.kind == ErrorKind::InvalidInput && error.message.contains(part), "{part}: {error}");
         }
+    }
+
+    #[test]
+    fn sender_sets_the_authentication_and_makes_it_public() {
+        let sender = |name: &str| v1::TriggerSettings { auth: None, sender: text(name), ..webhook("", "whsec_YQ") };
+        let facts = |trigger: &Trigger| {
+            let shown = message(trigger);
+            (shown.sender.unwrap_or_default(), shown.header.unwrap_or_default(), shown.public.unwrap_or_default())
+        };
+        let stripe = stored(1, "a", None, &sender("stripe")).unwrap();
+        assert_eq!(facts(&stripe), ("stripe".to_owned(), "stripe-signature".to_owned(), true));
+        let change = |known: &Trigger, changes| stored(1, "a", Some(known), &changes);
+        let closed = change(&stripe, v1::TriggerSettings { public: Some(false), ..Default::default() }).unwrap();
+        assert!(are_same(&closed, &change(&closed, sender("stripe")).unwrap()), "a new secret does not open it");
+        let plain = change(&stripe, webhook("header", "s")).unwrap();
+        assert_eq!(facts(&plain), (String::new(), "x-api-key".to_owned(), true));
+        let open = v1::TriggerSettings { secret: None, ..webhook("none", "") };
+        assert!(change(&stripe, open.clone()).unwrap_err().message.contains("anybody"));
+        assert!(change(&stripe, v1::TriggerSettings { public: Some(true), ..open }).is_ok());
+        for (settings, part) in [
+            (v1::TriggerSettings { delivery_header: text("x-id"), ..sender("stripe") }, "signs the id"),
+            (sender("paypal"), "github, gitlab"),
+            (v1::TriggerSettings { auth: text("basic"), ..sender("github") }, "sets `--auth` and `--header` itself"),
+            (v1::TriggerSettings { secret: None, ..sender("slack") }, "secret that slack shows"),
+            (v1::TriggerSettings { secret: text("whsec_!"), ..sender("standard") }, "Base64"),
+            (v1::TriggerSettings { keep_headers: text("Cookie"), ..sender("github") }, "credential"),
+            (v1::TriggerSettings { input: text("all"), ..sender("github") }, "`events` or `body`"),
+            (
+                v1::TriggerSettings { custom_response: Some(true), wait: Some(false), ..sender("github") },
+                "needs `--wait`",
+            ),
+        ] {
+            let error = stored(1, "a", None, &settings).expect_err(part);
+            assert!(error.message.contains(part), "{part}: {error}");
+        }
+    }
+
+    #[test]
+    fn braces_in_patterns_are_alternatives() {
+        let all = patterns("{a,b}-*.{csv,xml}, {id}.txt").unwrap();
+        assert_eq!(all, ["a-*.csv", "a-*.xml", "b-*.csv", "b-*.xml", "{id}.txt"]);
+        assert!(patterns("{a,{b,c}}").is_err() && patterns(&"{,}".repeat(40)).is_err());
     }
 
     #[test]

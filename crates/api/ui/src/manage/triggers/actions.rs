@@ -9,16 +9,17 @@ use serde_json::{Map, Value, json};
 use crate::action::{Action, Current, Open, Reversal, Show};
 use crate::manage::{restore_defaults, shown_once, workflow_field};
 use crate::parts::form::Filled;
-use crate::parts::{self, text};
 use crate::visit::Visit;
 
 const MORE_OF_FILES: &[&str] = &["recursive", "shared", "tags", "stableMs", "cooldownMs", "eventType"];
 
 pub(super) const CREATE_WEBHOOK: Action = Action {
-    fields: &["name", "workflow", "auth", "secret"],
+    fields: &["name", "workflow", "input", "auth", "secret", "public"],
     more_fields: &[
         "methods",
         "wait",
+        "customResponse",
+        "keepHeaders",
         "header",
         "audience",
         "maxBodyBytes",
@@ -27,7 +28,7 @@ pub(super) const CREATE_WEBHOOK: Action = Action {
         "eventType",
     ],
     keywords,
-    prepare: complete_secret,
+    prepare: complete_webhook,
     ..Action::new(
         "webhook_create",
         &Show(triggers::CREATE, how_to_call),
@@ -45,8 +46,8 @@ pub(super) const CREATE_FILES: Action = Action {
     )
 };
 pub(super) const CHANGE_WEBHOOK: Action = Action {
-    fields: &["workflow", "methods", "wait"],
-    more_fields: &["maxBodyBytes", "deliveryHeader", "cooldownMs", "eventType"],
+    fields: &["workflow", "input", "public", "methods", "wait"],
+    more_fields: &["customResponse", "keepHeaders", "maxBodyBytes", "deliveryHeader", "cooldownMs", "eventType"],
     keywords,
     current: Some(&Current(triggers::GET, |trigger, _| settings(&trigger))),
     prepare: reset_emptied_settings,
@@ -64,7 +65,7 @@ pub(super) const SECRET: Action = Action {
     more_fields: &["header", "audience"],
     keywords,
     reversal: Reversal::Final("The current secret stops working at once."),
-    prepare: complete_secret,
+    prepare: replace_secret,
     ..Action::new(
         "webhook_secret",
         &Show(triggers::SET, how_to_call),
@@ -91,15 +92,28 @@ pub(in crate::manage) const ACTIONS: &[Action] =
     &[CREATE_WEBHOOK, CREATE_FILES, CHANGE_WEBHOOK, CHANGE_FILES, SECRET, DISABLE, ENABLE, DELETE];
 
 fn keywords() -> Value {
+    let kinds = [["header", "hmac", "basic", "jwt", "none"].as_slice(), &Settings::SENDERS].concat();
     json!({
         "required": ["auth", "directory"],
         "workflow": workflow_field("The workflow that runs for each event"),
         "auth": {
             "title": "Authentication",
-            "enum": ["header", "hmac", "basic", "jwt", "none"],
-            "description": "How callers identify themselves. With `header`, they send the secret in `X-API-Key`.",
+            "enum": kinds,
+            "description": "How callers identify themselves. With `header`, they send the secret in `X-API-Key`. \
+                            A service such as `github` has its own way, and makes the webhook public.",
         },
-        "secret": { "description": "Leave it empty to get a random one. `USER:PASSWORD` for `basic`." },
+        "secret": {
+            "description": "Leave it empty to get a random one, unless the service gives you one. `USER:PASSWORD` for `basic`.",
+        },
+        "input": {
+            "title": "Input of the job",
+            "enum": [Settings::BODY, Settings::EVENTS],
+            "description": "`body`, the default, suits an ordinary workflow. `events` is a list with one event, whose `data` has \
+                            the headers, the query and the body.",
+        },
+        "public": { "description": "Callers on other machines need no API key, only the secret." },
+        "customResponse": { "description": "The job's output has `status`, `contentType` and `body` of the response." },
+        "keepHeaders": { "title": "Further headers", "description": "The event contains these headers too." },
         "wait": { "title": "Respond with the job's output", "description": "Otherwise the response has the job's id." },
         "directory": { "title": "Folder", "description": "The absolute path on the robots." },
         "patterns": { "description": "Names of files, such as `*.csv`. The default is all files." },
@@ -118,19 +132,40 @@ fn reset_emptied_settings(input: &mut Map<String, Value>) {
     restore_defaults(input, &defaults);
 }
 
-/// Adds a random secret if the webhook needs one and the visitor has entered none.
-fn complete_secret(input: &mut Map<String, Value>) {
-    if let Some(secret) = input.get("auth").and_then(Value::as_str).and_then(Settings::random_secret) {
-        input.entry("secret").or_insert(secret.into());
+/// Gives a new webhook the input that most workflows expect, and a secret.
+fn complete_webhook(input: &mut Map<String, Value>) {
+    if input.contains_key("workflow") {
+        input.entry("input").or_insert(Settings::BODY.into());
+    }
+    complete_secret(input);
+}
+
+/// Refuses to keep the old secret where only the sender can give a new one.
+fn replace_secret(input: &mut Map<String, Value>) {
+    complete_secret(input);
+    if input.get("sender").is_some_and(|sender| sender != "none") {
+        input.entry("secret").or_insert(Value::Null);
     }
 }
 
+/// Adds a random secret if the webhook needs one and the visitor has entered none. The form offers senders as kinds of
+/// authentication.
+fn complete_secret(input: &mut Map<String, Value>) {
+    let Some(kind) = input.get("auth").and_then(Value::as_str).map(str::to_owned) else { return };
+    let is_sender = Settings::SENDERS.contains(&kind.as_str());
+    if let Some(secret) = Settings::random_secret(&kind) {
+        input.entry("secret").or_insert(secret.into());
+    }
+    if is_sender {
+        input.remove("auth");
+    }
+    input.insert("sender".to_owned(), if is_sender { kind.into() } else { "none".into() });
+}
+
 fn how_to_call(visit: &Visit, trigger: &Trigger, filled: &Filled) -> Markup {
-    let webhook = trigger.webhook.clone().map(|webhook| [Some(webhook.path), webhook.auth, webhook.header]);
-    let [path, auth, header] = webhook.unwrap_or_default().map(|value| text::name(&value.unwrap_or_default()));
     html! {
-        (parts::facts([("Path", path), ("Authentication", auth), ("Header", header)]))
-        @if let Some(secret) = filled.get("secret") { h2 { "Secret" } (shown_once(secret)) }
+        @if let Some(secret) = filled.get("secret").filter(|secret| !secret.is_empty()) { h2 { "Secret" } (shown_once(secret)) }
+        @if let Some(webhook) = &trigger.webhook { h2 { "Address" } (super::how_to_call(visit, webhook)) }
         p { a href=(visit.to("/triggers").below(&trigger.name)) { "Open the trigger" } }
     }
 }

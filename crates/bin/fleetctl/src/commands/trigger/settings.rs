@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::PossibleValuesParser;
 use fleet_core::{Error, text};
 use fleet_operations::triggers::Settings;
 
@@ -25,7 +26,23 @@ pub(crate) struct SettingFlags {
     #[arg(long, value_name = "TYPE")]
     event_type: Option<String>,
 
-    /// How callers identify themselves; required for a new webhook
+    /// The service that calls the webhook; sets its authentication, and makes it public
+    #[arg(long, value_parser = PossibleValuesParser::new(Settings::SENDERS.into_iter().chain(["none"])), help_heading = "Webhooks")]
+    pub(super) sender: Option<String>,
+    /// Callers on other machines need no API key, only the secret of the webhook
+    #[arg(
+        long,
+        value_name = "BOOL",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "true",
+        help_heading = "Webhooks"
+    )]
+    public: Option<bool>,
+    /// The input of the job: a list with the event, or only the body of the request [default: events]
+    #[arg(long, value_parser = [Settings::EVENTS, Settings::BODY], help_heading = "Webhooks")]
+    input: Option<String>,
+    /// How callers identify themselves; a new webhook needs this or a sender
     #[arg(long, value_parser = ["none", "basic", "header", "hmac", "jwt"], help_heading = "Webhooks")]
     pub(super) auth: Option<String>,
     /// Secret of the callers; USER:PASSWORD for `basic` [default: a generated one]
@@ -37,7 +54,7 @@ pub(crate) struct SettingFlags {
     /// Required audience of a JSON Web Token [default: any]
     #[arg(long, value_name = "AUDIENCE", help_heading = "Webhooks")]
     audience: Option<String>,
-    /// Allowed HTTP method; can be repeated [default: POST]
+    /// Allowed HTTP method; can be repeated; HEAD and OPTIONS start no job [default: POST]
     #[arg(long = "method", value_name = "METHOD", value_delimiter = ',', help_heading = "Webhooks")]
     methods: Vec<String>,
     /// Largest body, bytes [default: 1048576]
@@ -53,6 +70,19 @@ pub(crate) struct SettingFlags {
         help_heading = "Webhooks"
     )]
     wait: Option<bool>,
+    /// Wait for the job, and take `status`, `contentType` and `body` of the response from its output
+    #[arg(
+        long,
+        value_name = "BOOL",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "true",
+        help_heading = "Webhooks"
+    )]
+    custom_response: Option<bool>,
+    /// A further header that the event contains; can be repeated
+    #[arg(long = "keep-header", value_name = "NAME", value_delimiter = ',', help_heading = "Webhooks")]
+    keep_headers: Vec<String>,
     /// Header with the id of a delivery; those of GitHub and others are always recognized [default: X-Delivery-Id]
     #[arg(long, value_name = "NAME", help_heading = "Webhooks")]
     delivery_header: Option<String>,
@@ -103,6 +133,11 @@ impl SettingFlags {
             max_body_bytes: self.max_body,
             wait: self.wait,
             delivery_header: self.delivery_header.clone(),
+            public: self.public,
+            sender: self.sender.clone(),
+            input: self.input.clone(),
+            custom_response: self.custom_response,
+            keep_headers: list(&self.keep_headers),
             patterns: list(&self.patterns),
             recursive: self.recursive,
             tags: list(&self.tags),

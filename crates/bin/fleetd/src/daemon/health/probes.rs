@@ -46,7 +46,7 @@ impl Probes {
             metrics: process.metrics.clone(),
             routes: Vec::new(),
             bounds: Bounds::default(),
-            security: Security { files, proxies: Vec::new() },
+            security: Security { files, ..Security::default() },
             secure: Router::new(),
         });
         Ok(Self { server: Some(server), _measuring: measuring })

@@ -7,9 +7,9 @@ use axum::extract::Request;
 use axum::response::IntoResponse;
 use axum::{Extension, Router};
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
-use fleet_grpc_server::Events;
+use fleet_grpc_server::{Events, Webhooks};
 use fleet_http_server::events::Publisher;
-use fleet_http_server::hooks::{HookCall, HookRefusal, HookResponse};
+use fleet_http_server::hooks::{HookBody, HookCall, HookRefusal, HookResponse};
 use fleet_http_server::{Client, EventDoor, FactsSource, HealthFacts, HookDoor, problem};
 use fleet_listener::for_caller;
 use fleet_monitor::machine::Machine;
@@ -48,6 +48,8 @@ pub(crate) struct HttpRoutes {
     pub(crate) secure: Router,
     /// Verifies the API keys of these callers.
     pub(crate) keys: KeyVerifier,
+    /// Receives the webhooks of callers on this machine.
+    pub(crate) webhooks: Arc<Webhooks>,
 }
 
 impl ProcessStatus {
@@ -155,8 +157,8 @@ impl EventDoor for ProcessStatus {
 }
 
 impl HookDoor for ProcessStatus {
-    fn call(&self, call: HookCall) -> BoxFuture<'_, Result<HookResponse, HookRefusal>> {
-        let door = self.door("start a job");
-        async move { door?.hooks().call(call).await }.boxed()
+    fn call(&self, call: HookCall, body: HookBody) -> BoxFuture<'_, Result<HookResponse, HookRefusal>> {
+        let routes = self.routes();
+        async move { routes?.webhooks.call(call, body).await }.boxed()
     }
 }

@@ -25,7 +25,7 @@ pub(super) fn api(services: &ServiceRoutes, pages: Router, per_minute: Arc<dyn F
 
 /// All routes for operators' programs. To add one that is no part of the `api`, add its router to this list.
 pub(super) fn all(services: &ServiceRoutes, api: Router, events: Arc<dyn EventDoor>) -> Router {
-    let (hooks, audit) = (Arc::clone(&services.hooks), &services.audit);
+    let (hooks, audit) = (Arc::clone(&services.webhooks), &services.audit);
     let events = counted(named(fleet_http_server::events::routes(events)), Method::FleetPublishEvent, audit);
     let hooks = counted(fleet_http_server::hooks::routes(hooks), Method::FleetFireTrigger, audit);
     fleet_http_server::service([api, events, hooks])

@@ -134,6 +134,7 @@ impl Parts {
                 catalogs: self.catalogs.clone(),
                 restart: self.restart.clone(),
                 provider: provider(settings)?,
+                public_url: settings.public_url.clone(),
                 doctor: crate::daemon::operations::diagnostics::doctor(around, self),
             },
             trust: self.trust.clone(),
@@ -150,7 +151,8 @@ impl Parts {
         let pages = fleet_ui::routes(Arc::clone(&services.caller), documents);
         let api = super::http_routes::api(&services, pages, Arc::new(move || current.borrow().http_rate));
         let http = super::http_routes::all(&services, api.clone(), Arc::new(self.standing.clone()));
-        let ServiceRoutes { client, peer, audit, functions, .. } = services;
+        let ServiceRoutes { client, peer, audit, functions, webhooks, .. } = services;
+        tasks.spawn(Arc::clone(&webhooks).record_deliveries());
         let call = move |job, name, arguments| functions.clone().call(job, name, arguments).boxed();
         tasks.spawn(self.functions.clone().serve(call));
         let (actors, links) = mpsc::channel(ACTOR_LINKS_WAITING_MAX);
@@ -166,6 +168,7 @@ impl Parts {
             local: fleet_http_server::session::with_cookies(local),
             secure: http.clone(),
             keys: keys.clone(),
+            webhooks,
         };
         Ok((Services { client, http, peer, actors, keys, audit: Some(audit) }, routes))
     }

@@ -56,7 +56,8 @@ pub async fn keep(
     let routes = vec![events::plain_routes(door), hooks::plain_routes(Arc::new(standing.clone())), api];
     let (metrics_handle, bounds) = (metrics.clone(), Bounds::default());
     let files = settings.http_tls.clone().map(|(certificate, key)| ServerFiles::new(certificate, key));
-    let security = Security { files, proxies: settings.http_plain_from.clone() };
+    let security =
+        Security { files, proxies: settings.http_plain_from.clone(), public_url: settings.public_url.clone() };
     let secure = standing.secure();
     let http =
         Server::start(ServerParts { listener, facts, metrics: metrics_handle, routes, bounds, security, secure });
