@@ -85,6 +85,6 @@ pub(crate) fn server() -> Box<dyn Server> {
         )
         .tool("mark", "Marks messages as read, unread, flagged or unflagged. Returns `count`.", stateless(sort::mark))
         .tool("move", "Moves messages to another folder. Returns `count`.", stateless(sort::relocate))
-        .tool("delete", "Deletes messages permanently. Returns `count`.", stateless(sort::delete));
+        .tool("delete", "Deletes messages; Gmail only archives them. Returns `count`.", stateless(sort::delete));
     Box::new(tools)
 }
