@@ -49,6 +49,8 @@ pub struct Outbox {
     /// The ids of the rejected notifications that get a last attempt, because the receiver has accepted a later one.
     overtaken: BTreeSet<String>,
     round: Round,
+    /// The number of ended rounds.
+    rounds: usize,
     /// The last delay; zero after a delivery.
     delay: Duration,
     /// The least pause that the last attempt requires.
@@ -58,7 +60,8 @@ pub struct Outbox {
 /// The refusals of one round. The sender skips the notifications that would get the same reply.
 #[derive(Debug, Default)]
 struct Round {
-    has_rejection: bool,
+    /// The ids of the notifications that were rejected in it.
+    rejected: BTreeSet<String>,
     /// The reached recipients of each notification whose other recipients were postponed.
     postponed: BTreeSet<Vec<String>>,
 }
@@ -76,8 +79,15 @@ impl Outbox {
         if let Some(least) = self.pause.take() {
             return Next::Pause(self.end_round().max(least.min(RETRY_DELAY_MAX)));
         }
+        // The oldest one may never pass, so the other rejected ones take turns at a second attempt in each round.
+        let others: Vec<&String> = self.rejected.difference(&self.round.rejected).collect();
+        let has_turn = |id: &String| match self.round.rejected.len() {
+            0 => true,
+            1 => self.rounds.checked_rem(others.len()).is_some_and(|turn| others[turn] == id),
+            _ => false,
+        };
         let is_skipped = |notice: &Notice| {
-            (self.round.has_rejection && self.rejected.contains(&notice.id))
+            (self.rejected.contains(&notice.id) && !has_turn(&notice.id))
                 || self.round.postponed.contains(&notice.reached)
         };
         waiting.iter().position(|notice| !is_skipped(notice)).map_or_else(|| Next::Wait(self.end_round()), Next::Send)
@@ -95,7 +105,7 @@ impl Outbox {
             Some(Fault::Message) if self.overtaken.contains(&notice.id) => (false, Change::Drop),
             Some(Fault::Message) => {
                 self.rejected.insert(notice.id.clone());
-                self.round.has_rejection = true;
+                self.round.rejected.insert(notice.id.clone());
                 return Vec::new();
             }
             Some(Fault::Recipients { reached, is_final: true }) => (*reached != notice.reached, Change::Finish),
@@ -107,17 +117,24 @@ impl Outbox {
                 (true, Change::Reach(reached.clone()))
             }
         };
-        let mut changes = if is_accepted { self.overtake(earlier, notice) } else { Vec::new() };
+        let mut changes =
+            if is_accepted { self.overtake(earlier, notice, change == Change::Finish) } else { Vec::new() };
         changes.push((position, change));
         changes
     }
 
     /// The receiver works, because it has `accepted` a notification. Returns the `earlier` ones that this makes obsolete.
-    fn overtake(&mut self, earlier: &[Notice], accepted: &Notice) -> Vec<(usize, Change)> {
+    /// `is_finished` says that no recipient still waits for it.
+    fn overtake(&mut self, earlier: &[Notice], accepted: &Notice, is_finished: bool) -> Vec<(usize, Change)> {
         self.delay = Duration::ZERO;
         let mut obsolete = Vec::new();
         for (position, notice) in earlier.iter().enumerate() {
             if !self.rejected.remove(&notice.id) {
+                // A postponed recipient has received the later state.
+                obsolete.extend(
+                    (is_finished && notice.key == accepted.key && !notice.reached.is_empty())
+                        .then_some((position, Change::Finish)),
+                );
                 continue;
             }
             // Otherwise an alert could fire at the receiver after its resolution.
@@ -132,7 +149,7 @@ impl Outbox {
 
     /// Returns the delay before the next round.
     fn end_round(&mut self) -> Duration {
-        self.round = Round::default();
+        (self.round, self.rounds) = (Round::default(), self.rounds.wrapping_add(1));
         self.delay = (self.delay * 2).clamp(RETRY_DELAY_MIN, RETRY_DELAY_MAX);
         self.delay
     }

@@ -79,9 +79,10 @@ fn outage_keeps_the_order_and_delays_grow() {
 fn receiver_that_rejects_everything_loses_nothing() {
     let mut queue = Queue::of("a b");
     assert_eq!(queue.round(|_| Some(Fault::Message)), ("a b".to_owned(), Next::Wait(Duration::from_secs(1))));
-    assert_eq!(queue.round(|_| Some(Fault::Message)).0, "a");
+    assert_eq!(queue.round(|_| Some(Fault::Message)).0, "a b");
     queue.add("c");
-    assert_eq!(queue.round(|_| Some(Fault::Message)).0, "a c");
+    assert_eq!(queue.round(|_| Some(Fault::Message)).0, "a b c");
+    assert_eq!([(); 2].map(|()| queue.round(|_| Some(Fault::Message)).0), ["a c", "a b"]);
     assert_eq!(queue.round(|_| None), ("a b c".to_owned(), Next::Idle));
     assert_eq!(queue.dropped, [""; 0]);
 }
@@ -114,4 +115,19 @@ fn postponed_message_does_not_hide_a_rejected_one() {
     let mut queue = Queue::of("a b");
     let both = |notice: &Notice| rejects("b")(notice).or_else(|| postpones(notice));
     assert_eq!([queue.round(both).0, queue.round(both).0], ["a b", "a b"]);
+}
+
+#[test]
+fn message_that_never_passes_blocks_no_other_rejected_one() {
+    let mut queue = Queue::of("a b");
+    queue.round(|_| Some(Fault::Message));
+    assert_eq!(queue.round(rejects("a")), ("a b a".to_owned(), Next::Idle));
+    assert_eq!(queue.dropped, ["a"]);
+}
+
+#[test]
+fn postponed_recipient_gets_no_alert_after_its_resolution() {
+    let mut queue = Queue::of("a-firing a-resolved");
+    let recovers = |notice: &Notice| postpones(notice).filter(|_| notice.id == "a-firing");
+    assert_eq!(queue.round(recovers), ("a-firing a-resolved".to_owned(), Next::Idle));
 }

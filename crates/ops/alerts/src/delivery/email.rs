@@ -12,7 +12,7 @@ use crate::limits::TITLE_BYTES_MAX;
 use crate::settings::Email;
 use crate::text::line;
 
-/// The time limit of a whole submission. Servers may delay their greeting and each refusal on purpose.
+/// The time limit of each step of a submission. Servers may delay their greeting and each refusal on purpose.
 const TIMEOUT: Duration = Duration::from_secs(40);
 
 /// The recipients that a server has refused, with its replies.
@@ -25,8 +25,7 @@ pub(super) async fn send(network: &dyn Network, email: &Email, letter: &Letter<'
     if pending.is_empty() {
         return Ok(());
     }
-    let submitted = tokio::time::timeout(TIMEOUT, submit(&server, &message, &pending)).await;
-    let refusals = submitted.map_err(|_| Failure::new(TIMED_OUT))?.map_err(|error| explain(&error))?;
+    let refusals = submit(&server, &message, &pending).await?;
     if refusals.is_empty() {
         return Ok(());
     }
@@ -65,20 +64,26 @@ fn compose(email: &Email, letter: &Letter<'_>) -> Result<Message, Failure> {
     builder.singlepart(SinglePart::plain(letter.email())).map_err(|_| Failure::new("the message cannot be written"))
 }
 
-async fn submit<'a>(server: &Server<'_>, message: &Message, to: &[&'a Address]) -> Result<Refusals<'a>, Error> {
-    let (mut submission, mut refusals) = (Submission::begin(server, message).await?, Vec::new());
+async fn submit<'a>(server: &Server<'_>, message: &Message, to: &[&'a Address]) -> Result<Refusals<'a>, Failure> {
+    let failed = |error: Error| explain(&error);
+    let mut submission = in_time(Submission::begin(server, message)).await?.map_err(failed)?;
+    let mut refusals = Vec::new();
     for address in to {
-        match submission.add_recipient(address).await {
+        match in_time(submission.add_recipient(address)).await? {
             Err(Error::Refused(_, reply)) => refusals.push((*address, reply)),
-            other => other?,
+            other => other.map_err(failed)?,
         }
     }
     if refusals.len() < to.len() {
-        submission.finish().await?;
+        in_time(submission.finish()).await?.map_err(failed)?;
     } else {
-        submission.cancel().await;
+        in_time(submission.cancel()).await?;
     }
     Ok(refusals)
+}
+
+async fn in_time<T>(step: impl Future<Output = T>) -> Result<T, Failure> {
+    tokio::time::timeout(TIMEOUT, step).await.map_err(|_| Failure::new(TIMED_OUT))
 }
 
 fn explain(error: &Error) -> Failure {
