@@ -62,6 +62,11 @@ impl Server {
         if login.verify.is_some() || channel_binding == ChannelBinding::Require {
             endpoint.uses_tls = login.endpoint.tls.unwrap_or(!mode.starts_with("disable"));
         }
+        if login.verify.is_some() && !endpoint.uses_tls {
+            return Err(Failure::invalid(
+                "`verify` needs TLS; remove it, or remove `tls: false` and `sslmode=disable`",
+            ));
+        }
         Ok(Self { endpoint, check, channel_binding })
     }
 

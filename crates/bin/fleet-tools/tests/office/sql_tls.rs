@@ -47,6 +47,7 @@ impl Probe {
             }
         }
         self.fails("", json!({"verify": true}), DENIED, "`caFile`");
+        self.fails("sslmode=disable", json!({"verify": true}), INVALID, "needs TLS");
         self.fails("sslmode=verify-full", json!({"verify": false}), INVALID, "contradicts");
         self.fails("", json!({"verify": false, "caFile": "ca.pem"}), INVALID, "contradicts");
         self.fails("", json!({"verify": false, "password": "wrong"}), DENIED, "robot");
