@@ -135,7 +135,7 @@ fn chart_is_valid_and_names_this_version() {
             Command::new(servers.join("helm"))
                 .args(verb)
                 .arg(source("deploy/helm/fleet"))
-                .args(["--namespace=shop", "--set=nodes=2,config.robot.slots=3"]),
+                .args(["--namespace=shop", "--set=nodes=2,config.robot.slots=3,seccompProfile.type=RuntimeDefault"]),
         )
     };
     helm(&["lint", "--strict"]);

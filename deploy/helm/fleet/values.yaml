@@ -13,8 +13,9 @@ createToken: false
 # The number of the user and the group. With `assigned`, the cluster chooses them, as OpenShift requires.
 user: 7000
 
-# The pod security level `restricted` requires a profile. This one denies the sandbox of a browser: see docs/operations/install.md.
-seccompProfile: {type: RuntimeDefault}
+# The pod security level `restricted` requires a profile, such as {type: RuntimeDefault}. That one denies the sandbox of a browser:
+# see docs/operations/install.md.
+seccompProfile: {}
 
 # The volume of each node. It must be fast at durable writes; a network file system is not.
 storage:
