@@ -1,6 +1,8 @@
 //! Functions that depend on the operating system (Unix).
 
+use std::fs::Metadata;
 use std::io;
+use std::os::unix::fs::MetadataExt;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -22,6 +24,16 @@ pub(crate) type ReloadRequests = Signal;
 /// The requests to reload (SIGHUP). While they are watched, they do not end this process.
 pub(crate) fn reload_requests() -> io::Result<ReloadRequests> {
     signal(SignalKind::hangup())
+}
+
+/// The number of the file system of a file.
+pub(crate) fn device(file: &Metadata) -> u64 {
+    file.dev()
+}
+
+/// The number of a file in its file system.
+pub(crate) fn inode(file: &Metadata) -> u64 {
+    file.ino()
 }
 
 /// The host's name; empty if it has none.

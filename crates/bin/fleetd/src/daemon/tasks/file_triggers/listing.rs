@@ -3,24 +3,29 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::time::UNIX_EPOCH;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use fleet_core::limits::TRIGGER_FILES_MAX;
 use fleet_effects::{Extent, ReservedFolders};
 use fleet_store::record::{FileWatch, SeenFile};
 
 use super::pattern::is_selected;
+use crate::platform;
 
 /// Files by path.
 pub(super) type Files = BTreeMap<String, SeenFile>;
+
+/// Tells a file that has returned from a new one with the same size and time: its inode and its time of creation.
+pub(super) type Identity = (u64, Option<SystemTime>);
 
 /// The files of a directory.
 #[derive(Debug, Default)]
 pub(super) struct Listing {
     /// Those that `watch` selects.
     pub(super) files: Files,
+    /// The same files.
+    pub(super) identities: BTreeMap<String, Identity>,
     /// Why others cannot be used.
     pub(super) problem: Option<String>,
     /// The files and folders that cannot be read now. They may still exist.
@@ -39,7 +44,7 @@ pub(super) fn list(watch: &FileWatch, reserved: &ReservedFolders) -> Result<List
     let is_all_open = reserved.check(&root, Extent::Tree).is_ok();
     let is_open = |folder: &Path| is_all_open || reserved.check(folder, Extent::Entry).is_ok();
     let (mut files, mut folders, mut count) = (Files::new(), vec![root.clone()], 0);
-    let (mut problem, mut unreadable) = (None, Vec::new());
+    let (mut problem, mut unreadable, mut identities) = (None, Vec::new(), BTreeMap::new());
     while let Some(folder) = folders.pop() {
         let failed = |error: &std::io::Error| format!("cannot read {}: {error}", folder.display());
         let entries = match fs::read_dir(&folder) {
@@ -83,12 +88,15 @@ pub(super) fn list(watch: &FileWatch, reserved: &ReservedFolders) -> Result<List
                     // An event has no such text.
                     problem = Some(format!("the name of {} is not UTF-8: rename the file", entry.path().display()));
                 }
-                files.extend(path.zip(file.map(|file| seen(&file))));
+                if let Some((path, file)) = path.zip(file) {
+                    identities.insert(path.clone(), (platform::inode(&file), file.created().ok()));
+                    files.insert(path, seen(&file));
+                }
             }
         }
     }
-    let device = fs::metadata(&root).map_err(|error| format!("cannot read {}: {error}", root.display()))?.dev();
-    Ok(Listing { files, problem, unreadable, device: Some(device) })
+    let root = fs::metadata(&root).map_err(|error| format!("cannot read {}: {error}", root.display()))?;
+    Ok(Listing { files, identities, problem, unreadable, device: Some(platform::device(&root)) })
 }
 
 fn seen(metadata: &fs::Metadata) -> SeenFile {

@@ -3,14 +3,14 @@
 //! The state has the reported files, so that a restart does not repeat them. The memory of a robot has the files that
 //! still change, and those that it saw last.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
 use fleet_core::{BootInstant, Digest, Timestamp};
 use fleet_store::record::{FileWatch, SeenFile};
 
-use super::listing::Listing;
+use super::listing::{Identity, Listing};
 
 /// The time after which a missing file counts as removed. A mount can be missing briefly, and some robots see the new files of a
 /// shared directory later.
@@ -23,6 +23,8 @@ pub(super) struct FileMemory {
     missing: BTreeMap<Digest, BootInstant>,
     /// The paths that were there at the last look, or could not be seen then.
     present: BTreeMap<Digest, String>,
+    /// Those of the reported files, as they were last seen.
+    identities: BTreeMap<Digest, Identity>,
     /// The file system on which files were last seen.
     device: Option<u64>,
 }
@@ -54,7 +56,8 @@ impl FileMemory {
         reported: &BTreeMap<Digest, SeenFile>,
         (wall, now): (Timestamp, BootInstant),
     ) -> (Vec<NewFile>, Vec<Digest>) {
-        let (mut new, listed) = (Vec::new(), &listing.files);
+        let (mut new, mut replaced, listed) = (Vec::new(), BTreeSet::new(), &listing.files);
+        self.identities.retain(|digest, _| reported.contains_key(digest));
         if !listed.is_empty() {
             self.device = listing.device;
         }
@@ -66,6 +69,14 @@ impl FileMemory {
         self.waiting.retain(|path, _| listed.contains_key(path));
         for (path, file) in listed {
             let digest = Digest::of(path.as_bytes());
+            let identity = listing.identities.get(path);
+            let is_other = self.identities.get(&digest).is_some_and(|known| Some(known) != identity);
+            if is_other && !watch.is_shared && self.missing.contains_key(&digest) {
+                // It is reported after the removed one is forgotten.
+                replaced.insert(digest);
+                continue;
+            }
+            self.identities.extend(identity.map(|identity| (digest, *identity)));
             self.present.insert(digest, path.clone());
             // In a shared directory, another robot may have reported a later state of the file.
             let is_known = |known: &SeenFile| known == file || watch.is_shared && file.modified_ms <= known.modified_ms;
@@ -84,7 +95,10 @@ impl FileMemory {
         }
         let gone = reported.keys().filter(|digest| !self.present.contains_key(*digest));
         self.missing = gone.map(|digest| (*digest, self.missing.get(digest).copied().unwrap_or(now))).collect();
-        let removed = self.missing.iter().filter(|(_, since)| now.saturating_since(**since) >= MISSING_MAX);
+        let removed = self
+            .missing
+            .iter()
+            .filter(|(digest, since)| replaced.contains(*digest) || now.saturating_since(**since) >= MISSING_MAX);
         (new, removed.map(|(digest, _)| *digest).collect())
     }
 }
@@ -164,6 +178,16 @@ mod tests {
         assert_eq!(directory.look(130, None), (0, 1));
         assert_eq!(directory.look(131, Some((1, 1))), (0, 0));
         assert_eq!(directory.look(133, Some((1, 1))), (1, 0));
+    }
+
+    #[test]
+    fn other_file_with_the_same_size_and_time_is_reported() {
+        let (mut directory, file) = (Directory::new(false), Some((1, 1)));
+        directory.listing.identities.insert("/in/a".to_owned(), (7, None));
+        let looks = [(0, file), (2, file), (3, None), (4, file), (9, file), (10, None)];
+        assert_eq!(looks.map(|(second, file)| directory.look(second, file)).map(|(new, _)| new), [0, 1, 0, 0, 0, 0]);
+        directory.listing.identities.insert("/in/a".to_owned(), (8, None));
+        assert_eq!([11, 12, 14, 20].map(|second| directory.look(second, file)), [(0, 1), (0, 0), (1, 0), (0, 0)]);
     }
 
     #[test]
