@@ -197,7 +197,7 @@ const TECHNOLOGIES: &[(&str, &[&str])] = &[
     ("foca", &["membership"]),
     ("openraft", &["replication"]),
     ("miniz_oxide", &["node"]),
-    ("flate2", &["fleetctl", "operations", "tool-server", "logs", "backup", "fleet-tools"]),
+    ("flate2", &["fleetctl", "operations", "grpc-server", "tool-server", "logs", "backup", "fleet-tools"]),
     ("reqwest", &["effects", "archives", "logs", "alerts", "secrets", "backup", "fleetd"]),
     ("rumqttc", &["effects"]),
     ("tokio-tungstenite", &["effects", "rest", "fleet-tools"]),

@@ -102,14 +102,14 @@ fn json_value(what: &str, bytes: &[u8], label: Option<&str>) -> Result<Value, Ho
 fn text(what: &str, bytes: &[u8], label: Option<&str>) -> Result<String, HookRefusal> {
     let named = label.and_then(|label| Encoding::for_label_no_replacement(label.as_bytes()));
     // Many libraries declare ISO-8859-1 or UTF-16 by default. Text in those is hardly ever UTF-8 without zeros by chance.
-    let may_be_default = |named: &Encoding| named.is_single_byte() || [UTF_16LE, UTF_16BE].contains(&named);
+    let may_be_default = |named: &'static Encoding| named.is_single_byte() || [UTF_16LE, UTF_16BE].contains(&named);
     let named =
         named.filter(|named| !may_be_default(named) || bytes.contains(&0) || std::str::from_utf8(bytes).is_err());
     let (encoding, start) = Encoding::for_bom(bytes).unwrap_or((named.unwrap_or(UTF_8), 0));
     let text = encoding.decode_without_bom_handling_and_without_replacement(&bytes[start..]);
     text.map(Cow::into_owned).ok_or_else(|| {
         let advice =
-            if named.is_none() { "; send binary data as a file of a form, or name a known `charset`" } else { "" };
+            if named.is_none() { "; name its `charset`, or send it as a file of a multipart form" } else { "" };
         refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, format!("{what} is not text in {}{advice}", encoding.name()))
     })
 }
@@ -130,7 +130,9 @@ pub(super) fn pairs(encoded: &[u8]) -> Vec<Pair> {
 /// The fields of a form or a query, in the encoding `label`.
 pub(super) fn fields(what: &str, encoded: &[u8], label: Option<String>) -> Result<Map<String, Value>, HookRefusal> {
     let (pairs, mut fields) = (pairs(encoded), Map::new());
-    let own = pairs.iter().find(|(name, _)| CHARSET_FIELDS.contains(&name.as_slice()));
+    // An ordinary field can have such a name, so it counts only where UTF-8 does not fit.
+    let is_utf_8 = pairs.iter().flat_map(|(name, value)| [name, value]).all(|part| std::str::from_utf8(part).is_ok());
+    let own = pairs.iter().find(|(name, _)| !is_utf_8 && CHARSET_FIELDS.contains(&name.as_slice()));
     let label = label.or_else(|| own.map(|(_, label)| String::from_utf8_lossy(label).into_owned()));
     // Names and values are ASCII with escapes, so browsers use UTF-8 in place of UTF-16.
     let label =
@@ -149,7 +151,7 @@ async fn parts(content_type: &str, body: Bytes) -> Result<Map<String, Value>, Ho
     let mut fields = Map::new();
     while let Some(part) = form.next_field().await.map_err(damaged)? {
         let name = part.name().ok_or_else(|| invalid("a part of the multipart body has no name in UTF-8"))?.to_owned();
-        let (file, headers) = (part.file_name().map(str::to_owned), part.headers().clone());
+        let (file, headers) = (part.file_name().map(unescaped), part.headers().clone());
         let (mut bytes, content_type) =
             (part.bytes().await.map_err(damaged)?, header_text(&headers, header::CONTENT_TYPE));
         match header_text(&headers, "content-transfer-encoding").to_ascii_lowercase().as_str() {
@@ -161,21 +163,38 @@ async fn parts(content_type: &str, body: Bytes) -> Result<Map<String, Value>, Ho
             _ => return Err(invalid("a part of the form has a `Content-Transfer-Encoding` other than base64")),
         }
         let (label, what) = (charset(content_type, &bytes), "a field of the form");
-        // The library returns no name of a file that is not in UTF-8.
         let disposition =
             headers.get(header::CONTENT_DISPOSITION).map(|value| String::from_utf8_lossy(value.as_bytes()));
-        let is_file = file.is_some() || disposition.is_some_and(|text| text.contains("; filename"));
+        let disposition = disposition.unwrap_or_default();
         let value = match essence(content_type).as_str() {
-            _ if is_file => {
-                let content_type = Some(content_type).filter(|text| !text.is_empty());
-                json!({ "filename": file, "contentType": content_type, "bytes": bytes.len(), "base64": STANDARD.encode(&bytes) })
-            }
+            // A browser sends this for a field without a chosen file.
+            _ if file.as_deref() == Some("") && bytes.is_empty() => Value::Null,
+            // The library returns no name of a file that is not in UTF-8.
+            _ if file.is_some() || disposition.contains("; filename") => json!({
+                "filename": extended_name(&disposition).or(file),
+                "contentType": Some(content_type).filter(|text| !text.is_empty()),
+                "bytes": bytes.len(),
+                "base64": STANDARD.encode(&bytes),
+            }),
             kind if is_json(kind) => json_value(what, &bytes, label.as_deref())?,
             _ => text(what, &bytes, label.as_deref())?.into(),
         };
-        add(&mut fields, name, value);
+        add(&mut fields, unescaped(&name), value);
     }
     Ok(finished(fields))
+}
+
+/// A name in a multipart form. The HTML standard escapes only these characters.
+fn unescaped(name: &str) -> String {
+    name.replace("%22", "\"").replace("%0D", "\r").replace("%0A", "\n")
+}
+
+/// The name of a file in the parameter `filename*`, which .NET sends beside a garbled `filename`.
+fn extended_name(disposition: &str) -> Option<String> {
+    let value = disposition.split_once("; filename*=")?.1.split(';').next()?;
+    let (label, rest) = value.split_once('\'')?;
+    let bytes: Vec<u8> = percent_decode(rest.split_once('\'')?.1.as_bytes()).collect();
+    text("the name", &bytes, Some(label)).ok()
 }
 
 /// Adds a value to the list of its field.
@@ -242,6 +261,7 @@ mod tests {
             (latin.as_str(), b"city=K%F6ln".as_slice(), Ok(city.clone())),
             (&latin, b"city=K%C3%B6ln", Ok(city.clone())),
             (FORM, b"charset=windows-1252&a=%80", Ok(json!({ "charset": "windows-1252", "a": "€" }))),
+            (FORM, b"charset=gbk&a=%C3%B6", Ok(json!({ "charset": "gbk", "a": "ö" }))),
             (FORM, b"city=K%F6ln", Err(415)),
             ("application/json", "\u{feff}{\"city\":\"Köln\"}".as_bytes(), Ok(city.clone())),
             ("application/json; charset=latin1", b"{\"city\":\"K\xf6ln\"}", Ok(city)),
@@ -285,5 +305,12 @@ mod tests {
         let whole = [cut.as_slice(), b"--b--\r\n"].concat();
         assert_eq!(body(content_type, "", &whole), Ok(json!({ "n": [[1], "ö"], "scan": scan })));
         assert_eq!(body(content_type, "", &cut), Err(400));
+        let file = |head: &str, content: &[u8]| {
+            let whole = [part(&format!("name=\"f\"; {head}"), content), b"--b--\r\n".to_vec()].concat();
+            body(content_type, "", &whole).unwrap()["f"].take()
+        };
+        assert_eq!(file("filename=\"%22a%22 5%\"", b"1")["filename"], "\"a\" 5%");
+        assert_eq!(file("filename=\"=?utf-8?B?w7Y=?=\"; filename*=utf-8''%C3%B6", b"1")["filename"], "ö");
+        assert_eq!(file("filename=\"\"", b""), Value::Null);
     }
 }

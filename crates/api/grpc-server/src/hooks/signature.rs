@@ -69,7 +69,7 @@ fn mismatch(sender: Option<WebhookSender>, name: &str, call: &HookCall) -> Strin
     let advice = match (sender, senders::signing_more_than_the_body(name)) {
         (Some(WebhookSender::Twilio), _) => format!(" and the address {}; check `node.public-url` too", call.url),
         (None, Some(likely)) => {
-            format!("; this sender signs more, so run `fleetctl trigger set NAME --sender {likely}`")
+            format!("; this sender signs more, so run `fleetctl trigger set {} --sender {likely}`", call.name)
         }
         _ => String::new(),
     };

@@ -120,7 +120,9 @@ fn how_to_call(visit: &Visit, webhook: &Webhook) -> Markup {
         }
         details {
             summary { "Call it with curl" }
-            p.quiet { "The command reads the secret from the variable " code { "SECRET" } "." }
+            @if webhook.auth.as_deref() != Some("none") {
+                p.quiet { "The command reads the secret from the variable " code { "SECRET" } "." }
+            }
             (parts::copyable(&webhook.curl(&url.unwrap_or_else(|| format!("https://NODE{}", webhook.path)))))
         }
     }
@@ -133,6 +135,7 @@ fn webhook(visit: &Visit, name: &str, webhook: &Webhook) -> Markup {
     let response = match webhook.wait {
         true if webhook.custom_response => "as the job's output describes it",
         true => "the job's output",
+        false if matches!(auth, "slack" | "twilio") => "as the sender expects it",
         false => "the job's id",
     };
     html! {
@@ -146,7 +149,7 @@ fn webhook(visit: &Visit, name: &str, webhook: &Webhook) -> Markup {
             ("Largest body", html! { @if let Some(bytes) = webhook.max_body_bytes { (text::count(bytes, "byte")) } }),
             ("Input of the job", html! { (input) }),
             ("Response", html! { (response) }),
-            ("Delivery header", member(&webhook.delivery_header)),
+            ("Delivery header", html! { @if webhook.sender.is_none() { (member(&webhook.delivery_header)) } }),
             ("Further headers", text::name(&webhook.keep_headers.join(", "))),
         ]))
         div.buttons.below {

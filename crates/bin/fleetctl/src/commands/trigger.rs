@@ -194,7 +194,7 @@ async fn create(session: &Session, site: Option<&str>, mut new: New) -> Result<(
 fn advice(name: &str, webhook: &Webhook) -> Option<String> {
     if !webhook.public {
         return Some(format!(
-            "Over https, and at an address in `node.http-plain-from`, callers also need an API key. \
+            "Over https, and at an address in `node.http-plain-from`, callers also need `Authorization: Bearer API_KEY`. \
              To make the secret enough, run `fleetctl trigger set {name} --public`."
         ));
     }

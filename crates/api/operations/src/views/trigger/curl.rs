@@ -12,7 +12,7 @@ impl Webhook {
     /// The command for the address `url`. The secret is in the variable `SECRET`. Callers on other machines also need the key
     /// in `FLEET_API_KEY`, unless the webhook is public.
     pub fn curl(&self, url: &str) -> String {
-        let method = self.methods.first().filter(|method| *method != "POST");
+        let method = self.methods.first().filter(|_| self.methods.iter().all(|method| method != "POST"));
         let method = method.map(|method| format!(" -X {method}")).unwrap_or_default();
         // The name of a header may have characters that a shell interprets.
         let header = self.header.as_deref().unwrap_or_default().replace('$', "\\$").replace('`', "\\`");

@@ -62,7 +62,7 @@ pub(super) const CHANGE_FILES: Action = Action {
 pub(super) const SECRET: Action = Action {
     fixable: &["auth"],
     fields: &["auth", "secret"],
-    more_fields: &["header", "audience"],
+    more_fields: &["header", "audience", "public"],
     keywords,
     reversal: Reversal::Final("The current secret stops working at once."),
     prepare: replace_secret,
