@@ -8,7 +8,8 @@ use tokio::process::{Child, Command};
 
 use super::needs::{folder_with, require};
 use crate::harness::cluster::{Cluster, START_BOUND};
-use crate::harness::tool::{Operator, text, until_api};
+use crate::harness::tool::{Operator, admin, text, until_api};
+use crate::harness::wait::until;
 
 /// `curl` with a file of cookies.
 struct Browser(PathBuf);
@@ -95,35 +96,82 @@ async fn password_and_link_give_a_browser_its_session() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs node, curl and the npm package oidc-provider"]
-async fn groups_at_a_real_provider_give_roles() {
+/// A node that trusts a real provider, with further `settings` in its section `oidc`.
+async fn start_with_provider(name: &str, settings: &str) -> (Cluster, Child) {
     let folder = folder_with("oidc-provider", "FLEET_OIDC_PROVIDER_DIR");
     require("node");
     require("curl");
-    let mut cluster = Cluster::new_secured("op-oidc", 4);
+    let mut cluster = Cluster::new_secured(name, 4);
     cluster.prepare_node(None);
-    let base = format!("http://{}", cluster.nodes[0].http_address());
     let mut node = Command::new("node");
     node.args(["--input-type=module", "-e", include_str!("provider.mjs")]).current_dir(folder);
-    let (_provider, issuer) = start(node.env("CALLBACK", format!("{base}/auth/callback"))).await;
+    node.envs(settings.contains("post-secret").then_some(("POST_SECRET", "1")));
+    let (provider, issuer) = start(node.env("CALLBACK", at(&cluster, "/auth/callback"))).await;
     let roles = "[{group: shop, role: developer, namespaces: [shop]}]";
-    let config = cluster.write_config(&format!(
-        "oidc: {{issuer: '{issuer}', client-id: fleet, client-secret: 'a+b/c d%', roles: {roles}}}"
-    ));
+    let config =
+        cluster.write_config(&format!("oidc: {{issuer: '{issuer}', client-id: fleet, roles: {roles}, {settings}}}"));
     cluster.nodes[0].extra_arguments = vec!["--config".to_owned(), config];
     cluster.start_node(0);
     cluster.wait_until_serving(0).await;
     until_api(cluster.nodes[0].http_port).await;
+    (cluster, provider)
+}
 
-    let (begin, me) = (format!("{base}/auth/oidc"), format!("{base}/api/v1/auth/me"));
-    let sign_in = async |name: &str| {
-        let browser = Browser(cluster.root().join(name));
-        let form = browser.open(&begin, &[]).await;
-        let consent = browser.open(&form.address, &["-d", &format!("prompt=login&login={name}&password=x")]).await;
-        (browser.open(&consent.address, &["-d", "prompt=consent"]).await, browser)
-    };
-    let (shown, browser) = sign_in("shop").await;
+fn at(cluster: &Cluster, path: &str) -> String {
+    format!("http://{}{path}", cluster.nodes[0].http_address())
+}
+
+/// The last page of a sign-in at the provider as `name`, and the browser.
+async fn sign_in(cluster: &Cluster, name: &str) -> (Shown, Browser) {
+    let browser = Browser(cluster.root().join(name));
+    let form = browser.open(&at(cluster, "/auth/oidc"), &[]).await;
+    let consent = browser.open(&form.address, &["-d", &format!("prompt=login&login={name}&password=x")]).await;
+    (browser.open(&consent.address, &["-d", "prompt=consent"]).await, browser)
+}
+
+/// Waits until the log of the node has a line with `text`.
+async fn until_logged(cluster: &Cluster, text: &str) {
+    until(text, START_BOUND, || async {
+        let lines = admin(cluster, 0).must(&["logs", "--level", "warn"]).await;
+        if lines.contains(text) { Ok(()) } else { Err(lines) }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs node, curl and oidc-provider"]
+async fn wrong_secret_for_the_provider_is_shown_and_logged() {
+    let (cluster, _provider) = start_with_provider("op-oidc-secret", "client-secret: wrong").await;
+    let (refused, _) = sign_in(&cluster, "shop").await;
+    assert!(refused.status == 401 && refused.text.contains("invalid_client"), "{refused:?}");
+    until_logged(&cluster, "invalid_client").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs node, curl and oidc-provider"]
+async fn session_of_a_named_person_outlasts_its_provider() {
+    let settings = "client-secret: 'a+b/c d%', post-secret: true, name-claim: preferred_username";
+    let (cluster, mut provider) = start_with_provider("op-oidc-outage", settings).await;
+    let (shown, browser) = sign_in(&cluster, "shop").await;
+    assert_eq!(shown.status, 200, "{shown:?}");
+    // A second person is at the provider when it stops.
+    let late = Browser(cluster.root().join("late"));
+    let begun = late.open(&at(&cluster, "/auth/oidc"), &[]).await.text;
+    let state =
+        begun.split("&state=").nth(1).and_then(|rest| rest.split('&').next()).expect("the redirect has a state");
+    provider.kill().await.expect("it runs");
+    let refused = late.open(&at(&cluster, &format!("/auth/callback?code=1&state={state}")), &[]).await;
+    assert!(refused.status == 401 && refused.text.contains("OpenID provider"), "{refused:?}");
+    until_logged(&cluster, "the OpenID provider").await;
+    assert!(browser.open(&at(&cluster, "/api/v1/auth/me"), &[]).await.text.contains("shop.lead@oidc"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs node, curl and oidc-provider"]
+async fn groups_at_a_real_provider_give_roles() {
+    let (cluster, _provider) = start_with_provider("op-oidc", "client-secret: 'a+b/c d%'").await;
+    let (begin, me) = (at(&cluster, "/auth/oidc"), at(&cluster, "/api/v1/auth/me"));
+    let (shown, browser) = sign_in(&cluster, "shop").await;
     assert_eq!(shown.status, 200, "{shown:?}");
     let caller = browser.open(&me, &[]).await.text;
     assert!(
@@ -131,7 +179,7 @@ async fn groups_at_a_real_provider_give_roles() {
         "{caller}"
     );
 
-    let (refused, guest) = sign_in("guest").await;
+    let (refused, guest) = sign_in(&cluster, "guest").await;
     assert!(refused.status == 403 && refused.text.contains("no group of guest@example.com"), "{refused:?}");
     assert!(guest.open(&refused.address, &[]).await.text.contains("invalid_grant"), "a code works once");
     assert!(browser.open(&refused.address, &[]).await.text.contains("has not begun this sign-in"));

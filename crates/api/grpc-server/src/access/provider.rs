@@ -122,7 +122,9 @@ fn form(fields: &[(&str, &str)]) -> String {
     form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish()
 }
 
+/// Only the person who signs in sees the error, so the operator gets it in the log.
 fn failed(reason: String) -> Error {
+    tracing::warn!(reason, "cannot sign in with the OpenID provider");
     Error::new(ErrorKind::Unauthenticated, format!("sign in with the OpenID provider: {reason}"))
         .with_next_step("Try again. If it fails again, check the section `oidc` in the settings of the site's leader.")
 }
