@@ -22,6 +22,7 @@ mod queues;
 mod recovery;
 mod removal;
 mod rolling;
+mod scheduled_times;
 mod schedules;
 mod site_removal;
 mod sites;

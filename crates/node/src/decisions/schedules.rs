@@ -6,9 +6,10 @@
 
 use std::time::Duration;
 
+use fleet_core::limits::SCHEDULED_JOBS_MAX;
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_schedule::Recurrence;
-use fleet_store::record::{CatchUp, Schedule, SchedulePlan, Timing};
+use fleet_store::record::{CatchUp, Overlap, Schedule, SchedulePlan, Timing};
 use fleet_workflow::consumption::Consumption;
 
 /// How late a tick may be before it counts as missed.
@@ -66,6 +67,18 @@ pub fn due_tick(schedule: &Schedule, now: Timestamp) -> Result<Option<DueTick>, 
     let before = first.map_or(now, |first| Timestamp(first.0.saturating_sub(1)).min(now));
     let missed = 1 + recurrence.count_between(tick, before, MISSED_COUNTED_MAX);
     Ok(Some(DueTick { tick, starts: false, missed, next: first }))
+}
+
+/// Whether the due tick of `schedule` must stay due, because the state machine would skip it while `running` jobs of the
+/// schedule have not ended. So the ticks of a schedule that catches up on all of them need no list, and a new leader
+/// continues with the same one.
+pub fn must_wait(schedule: &Schedule, running: usize) -> bool {
+    schedule.plan.catch_up == CatchUp::All
+        && match schedule.plan.overlap {
+            Overlap::Queue => schedule.pending.is_some(),
+            Overlap::Allow => running as u64 >= SCHEDULED_JOBS_MAX,
+            Overlap::Skip | Overlap::CancelPrevious => false,
+        }
 }
 
 /// The first tick from the due one on that starts a job; it may be in the future.
@@ -135,7 +148,7 @@ fn within_limits(recurrence: Recurrence, plan: &SchedulePlan) -> Result<Recurren
 
 #[cfg(test)]
 mod tests {
-    use fleet_store::record::{Content, DEFAULT_QUEUE, EventPlace, OccurrenceCounts, Overlap};
+    use fleet_store::record::{Content, DEFAULT_QUEUE, EventPlace, OccurrenceCounts};
 
     use super::*;
     use crate::test_spec::job_spec;
@@ -223,6 +236,22 @@ mod tests {
         let often = SchedulePlan { catch_up: CatchUp::All, catch_up_within_ms: 2 * HOUR, ..plan(Timing::Every(HOUR)) };
         let expected = (vec![8 * HOUR, 9 * HOUR, 10 * HOUR], 7, Some(11 * HOUR));
         assert_eq!(run(schedule(often, HOUR), 10 * HOUR), expected);
+    }
+
+    #[test]
+    fn tick_waits_where_it_would_be_skipped() {
+        for (catch_up, overlap, pending, running, expected) in [
+            (CatchUp::All, Overlap::Queue, None, 1, false),
+            (CatchUp::All, Overlap::Queue, Some(HOUR), 1, true),
+            (CatchUp::Last, Overlap::Queue, Some(HOUR), 1, false),
+            (CatchUp::All, Overlap::Allow, None, 99, false),
+            (CatchUp::All, Overlap::Allow, None, 100, true),
+            (CatchUp::All, Overlap::Skip, None, 1, false),
+        ] {
+            let plan = SchedulePlan { catch_up, overlap, ..plan(Timing::Every(HOUR)) };
+            let schedule = Schedule { pending, ..schedule(plan, 2 * HOUR) };
+            assert_eq!(must_wait(&schedule, running), expected, "{catch_up:?}, {overlap:?}, {running} jobs");
+        }
     }
 
     #[test]

@@ -19,6 +19,10 @@ const ID: u128 = 7;
 
 /// Creates a schedule whose jobs end at once. Its first tick, if it has any, is in ten seconds.
 async fn create(fleet: &Fleet, timing: Timing) -> Timestamp {
+    create_with(fleet, timing, Overlap::Allow, CatchUp::Last).await
+}
+
+async fn create_with(fleet: &Fleet, timing: Timing, overlap: Overlap, catch_up: CatchUp) -> Timestamp {
     let (definition, spec) = definition_of("");
     let first = fleet.clock.now().saturating_add(Duration::from_secs(10));
     let next = matches!(timing, Timing::Every(_)).then_some(first);
@@ -28,8 +32,8 @@ async fn create(fleet: &Fleet, timing: Timing) -> Timestamp {
         priority: 10,
         input: Content::inline("{}"),
         queue: DEFAULT_QUEUE.to_owned(),
-        overlap: Overlap::Allow,
-        catch_up: CatchUp::Last,
+        overlap,
+        catch_up,
         catch_up_within_ms: 86_400_000,
         jitter_ms: 0,
         starts_at: next,
@@ -100,6 +104,23 @@ async fn outage_starts_only_the_last_missed_tick() {
     fleet.log.elect(id(1));
     let after = reaches(&fleet, |schedule| schedule.counts.started == 2).await;
     assert_eq!((after.counts.missed, submitted(&fleet)), (9, 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn all_missed_ticks_start_across_leader_changes() {
+    let fleet = Fleet::start(3, &[3]).await;
+    let first = create_with(&fleet, Timing::Every(60_000), Overlap::Queue, CatchUp::All).await;
+    reaches(&fleet, |schedule| schedule.counts.started == 1).await;
+    fleet.clock.set_ahead(30 * 60_000);
+    for turn in 0..5_u8 {
+        reaches(&fleet, |schedule| schedule.counts.started > 5 * u64::from(turn) + 1).await;
+        assert!(schedules::running(&fleet.log.reader(), NAME, 2).unwrap().len() <= 1, "one job after the other");
+        fleet.log.elect(id(1 + turn % 3));
+    }
+    let last = reaches(&fleet, |schedule| schedule.counts.started >= 31 && schedule.pending.is_none()).await;
+    assert_eq!((last.counts.missed, last.counts.skipped), (0, 0));
+    assert_eq!(last.next, Some(Timestamp(first.0 + 60_000 * last.counts.started)), "no tick is left out");
+    assert_eq!(submitted(&fleet), last.counts.started, "no tick starts two jobs");
 }
 
 #[tokio::test(start_paused = true)]

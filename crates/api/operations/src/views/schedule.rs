@@ -31,6 +31,21 @@ pub struct Schedule {
     pub principal: Option<String>,
 }
 
+impl Schedule {
+    /// Its settings that may not mean what their author expects.
+    pub fn notes(&self) -> Vec<String> {
+        let mut notes = notes(self.plan.cron.as_deref());
+        let losing = self.plan.overlap.as_deref().filter(|overlap| matches!(*overlap, "skip" | "cancel-previous"));
+        if let Some(overlap) = losing.filter(|_| self.plan.catch_up.as_deref() == Some("all")) {
+            notes.push(format!(
+                "missed times are due at once, so the overlap `{overlap}` lets only one of their jobs finish; \
+                 the overlap `queue` runs all of them"
+            ));
+        }
+        notes
+    }
+}
+
 /// The settings of a schedule.
 #[derive(Clone, Debug, Default, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -158,7 +173,7 @@ pub fn notes(cron: Option<&str>) -> Vec<String> {
 impl From<&v1::PutScheduleResponse> for PutSchedule {
     fn from(response: &v1::PutScheduleResponse) -> Self {
         let schedule = response.schedule.as_ref().map(Schedule::from);
-        let notes = notes(schedule.as_ref().and_then(|schedule| schedule.plan.cron.as_deref()));
+        let notes = schedule.as_ref().map(Schedule::notes).unwrap_or_default();
         Self { result: response.result.clone(), schedule, notes }
     }
 }
@@ -354,5 +369,15 @@ mod tests {
         for notes in [PutSchedule::from(&put).notes, Ticks::new(&v1::ListTicksResponse::default(), Some(cron)).notes] {
             assert!(notes.concat().contains("Tuesday to Saturday in Fleet, but Monday to Friday"), "{notes:?}");
         }
+    }
+
+    #[test]
+    fn overlap_that_loses_missed_times_gets_a_note() {
+        let count = |overlap: &str, catch_up: &str| {
+            let plan = Plan { overlap: text(overlap), catch_up: text(catch_up), ..Plan::default() };
+            Schedule { plan, ..Schedule::default() }.notes().len()
+        };
+        assert_eq!([count("skip", "all"), count("cancel-previous", "all")], [1, 1]);
+        assert_eq!([count("queue", "all"), count("allow", "all"), count("skip", "last")], [0, 0, 0]);
     }
 }

@@ -5,7 +5,6 @@ mod words;
 
 use fleet_core::Error;
 use fleet_operations::schedules::{self, Preview, Which};
-use fleet_operations::views::schedule::notes;
 use fleet_operations::views::{Schedule, Ticks, time_ms};
 use maud::{Markup, html};
 use serde_json::{Value, json};
@@ -58,7 +57,8 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
         .link(|schedule| visit.to("/schedules").below(&schedule.name))
         .next(found.next.as_deref())
         .empty(notice::empty("No job is scheduled", next_step, CREATE.button(&visit, &[], Look::Plain)));
-    let notable = ["paused", "late"].map(|state| (rows.iter().filter(|row| state_of(row) == state).count(), state));
+    let notable =
+        ["paused", "late", "behind"].map(|state| (rows.iter().filter(|row| state_of(row) == state).count(), state));
     let title = answer(rows.len(), "schedule", &notable);
     let is_partial = found.next.is_some() || !visit.query("page").is_empty();
     let details = html! { @if is_partial { span.quiet { "in this part of the list" } } };
@@ -88,8 +88,8 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&format!("Schedule {name}"), details, buttons))
         (problem(&visit, &schedule, state))
-        @for note in notes(schedule.plan.cron.as_deref()) {
-            (notice::warning(html! { "Check the days of this schedule" }, text::message(&note), html! {}))
+        @for note in schedule.notes() {
+            (notice::warning(html! { "Check the settings of this schedule" }, text::message(&note), html! {}))
         }
         div.columns {
             div.stack { (parts::sheet("Latest times", recent(&visit, &schedule))) (latest) }
@@ -107,6 +107,10 @@ fn problem(visit: &Visit, schedule: &Schedule, state: &str) -> Markup {
         "paused" => {
             (html! { "The schedule starts no jobs until it is resumed" }, "Times during the pause are skipped.")
         }
+        "behind" => (
+            html! { "The schedule catches up on times since " (next_time(visit, schedule)) },
+            "Each time starts its job after the earlier ones. Pause and resume the schedule to skip them.",
+        ),
         "late" => (
             html! { "A job was due " (next_time(visit, schedule)) " and has not started" },
             "The site's leader starts scheduled jobs. Check the site with `fleetctl doctor`.",

@@ -8,7 +8,7 @@ pub(crate) fn tone(state: &str) -> &'static str {
     match state {
         "running" | "assigned" | "stopping" | "transferring" | "acknowledged" | "mitigated" => "running",
         "waiting" | "awaiting_approval" | "suspended" | "paused" | "open" | "draining" | "isolated" | "suspect"
-        | "silent" | "unheard" | "degraded" | "warn" | "held" | "skipped" | "missed" | "late" => "waiting",
+        | "silent" | "unheard" | "degraded" | "warn" | "held" | "skipped" | "missed" | "late" | "behind" => "waiting",
         "completed" | "granted" | "alive" | "healthy" | "ok" | "pass" | "active" | "started" | "valid" | "resolved"
         | "reviewed" => "completed",
         "failed" | "faulted" | "timed_out" | "dead_lettered" | "denied" | "expired" | "down" | "leaderless"

@@ -13,7 +13,7 @@ use metrics::{counter, histogram};
 use tokio::sync::Notify;
 use tokio::task::{AbortHandle, JoinSet};
 
-use fleet_core::limits::{LISTENED_TYPES_MAX, SCHEDULES_MAX};
+use fleet_core::limits::{LISTENED_TYPES_MAX, SCHEDULED_JOBS_MAX, SCHEDULES_MAX};
 use fleet_core::{Clock, Timestamp};
 use fleet_replication::command::{Action, Refusal, ScheduleCommand};
 use fleet_store::StateReader;
@@ -23,7 +23,7 @@ use fleet_store::state::{events, schedules};
 
 use super::actor::SchedulerState;
 use crate::Error;
-use crate::decisions::schedules::{DueTick, due_tick};
+use crate::decisions::schedules::{DueTick, due_tick, must_wait};
 use crate::ports::Group;
 
 /// Most ticks proposed at once.
@@ -32,6 +32,8 @@ const TICKS_PER_TURN_MAX: usize = 2_048;
 const EVENTS_PER_TURN_MAX: usize = 256;
 /// Pause of a schedule after an error.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// The interval at which a tick that waits for earlier jobs looks whether they have ended.
+const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// The tasks of the schedules during one leadership. Dropping it cancels them.
 #[derive(Debug, Default)]
@@ -173,7 +175,13 @@ async fn fire(group: Arc<dyn Group>, clock: Arc<dyn Clock>, name: String) {
 }
 
 async fn try_fire(group: &dyn Group, clock: &dyn Clock, name: &str) -> Result<(), Error> {
-    let Some((id, due)) = find_due(group, clock.now(), name)? else { return Ok(()) };
+    let (id, due) = loop {
+        match find_due(group, clock.now(), name)? {
+            Found::Nothing => return Ok(()),
+            Found::Waiting => tokio::time::sleep(LOOK_EVERY).await,
+            Found::Due(id, due) => break (id, due),
+        }
+    };
     let DueTick { tick, starts, missed, next } = due;
     let command = ScheduleCommand::Tick { name: name.to_owned(), id, tick, starts, missed, next };
     let outcome = group.propose(Action::Schedule(Box::new(command))).await?;
@@ -192,10 +200,25 @@ async fn try_fire(group: &dyn Group, clock: &dyn Clock, name: &str) -> Result<()
     Ok(())
 }
 
-fn find_due(group: &dyn Group, now: Timestamp, name: &str) -> Result<Option<(u128, DueTick)>, Error> {
-    let schedule = schedules::schedule(&group.reader()?, name).map_err(Error::store("read a schedule"))?;
-    let Some(schedule) = schedule else { return Ok(None) };
-    Ok(due_tick(&schedule, now)?.map(|due| (schedule.id, due)))
+/// The next tick of a schedule.
+enum Found {
+    /// It is not due.
+    Nothing,
+    /// It waits for the end of earlier jobs.
+    Waiting,
+    /// The id of the schedule, and the decision.
+    Due(u128, DueTick),
+}
+
+fn find_due(group: &dyn Group, now: Timestamp, name: &str) -> Result<Found, Error> {
+    let reader = group.reader()?;
+    let schedule = schedules::schedule(&reader, name).map_err(Error::store("read a schedule"))?;
+    let Some(schedule) = schedule else { return Ok(Found::Nothing) };
+    let Some(due) = due_tick(&schedule, now)? else { return Ok(Found::Nothing) };
+    let max = usize::try_from(SCHEDULED_JOBS_MAX).unwrap_or(usize::MAX);
+    let running = schedules::running(&reader, name, max).map_err(Error::store("read the jobs of a schedule"))?;
+    // Missed ticks wait too, so that they are counted at once and not one by one.
+    Ok(if must_wait(&schedule, running.len()) { Found::Waiting } else { Found::Due(schedule.id, due) })
 }
 
 /// The recorded result of a tick, as a label.

@@ -10,13 +10,14 @@ use crate::parts::{text, time};
 const LATE_MS: u64 = 5_000;
 const WEEKDAYS: [&str; 8] = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
 
-/// `active`, `paused`, `late` or `finished`.
+/// `active`, `paused`, `behind`, `late` or `finished`.
 pub(super) fn state(schedule: &Schedule, now_ms: u64) -> &'static str {
     let waits_for_job = schedule.plan.after_ms.is_some() && !schedule.running.is_empty();
     match time_ms(&schedule.next_at) {
         _ if schedule.paused => "paused",
         Some(next_ms) if now_ms.saturating_sub(next_ms) > LATE_MS + schedule.plan.jitter_ms.unwrap_or_default() => {
-            "late"
+            let catches_up = schedule.plan.catch_up.as_deref() == Some("all") && !schedule.running.is_empty();
+            if catches_up { "behind" } else { "late" }
         }
         None if schedule.plan.on.is_null() && !waits_for_job => "finished",
         _ => "active",
@@ -162,6 +163,8 @@ mod tests {
         let next_at = Some("1970-01-01T00:00:00Z".to_owned());
         let due = Schedule { next_at, ..with(Plan { jitter_ms: Some(60_000), ..Plan::default() }) };
         assert_eq!([state(&due, 65_000), state(&due, 65_001)], ["active", "late"]);
+        let plan = Plan { catch_up: Some("all".to_owned()), ..Plan::default() };
+        assert_eq!(state(&Schedule { plan, running: vec!["a".to_owned()], ..due }, 65_001), "behind");
         assert_eq!(state(&with(Plan { every_ms: Some(1), ..Plan::default() }), 0), "finished");
         let after = with(Plan { after_ms: Some(1), ..Plan::default() });
         assert_eq!(state(&Schedule { running: vec!["a".to_owned()], ..after }, 0), "active");

@@ -1,0 +1,57 @@
+//! Times in the past: each starts exactly one job, one after the other.
+
+use fleet_core::{Clock, SystemClock};
+use serde_json::Value;
+
+use crate::harness::cluster::Cluster;
+use crate::harness::jobs::JOB_BOUND;
+use crate::harness::tool::{Operator, text, words};
+use crate::harness::wait::until;
+
+/// A job takes a moment, and returns the time for which it was scheduled.
+const WORKFLOW: &str = "document: {dsl: 1.0.3, namespace: shop, name: when, version: 1.0.0}
+do: [{pause: {wait: {milliseconds: 200}}}, {show: {set: {at: '${ $workflow.scheduledAt.iso8601 }'}}}]";
+
+/// Starts a site with the schedule `s`.
+async fn start(name: &str, nodes: usize, settings: &str) -> (Cluster, Operator) {
+    let cluster = Cluster::start(name, nodes, 2).await;
+    let operator = Operator::at(cluster.nodes.iter().map(|node| node.endpoint()).collect::<Vec<_>>().join(","));
+    let file = cluster.root().join("when.yaml");
+    std::fs::write(&file, WORKFLOW).expect("the file can be written");
+    let create = format!("schedule create s {} {settings}", file.display());
+    operator.until_accepted(&words(&create)).await;
+    (cluster, operator)
+}
+
+/// Waits until `count` jobs of the schedule have completed. Returns all completed ones, the oldest first.
+async fn completed(operator: &Operator, count: usize) -> Vec<Value> {
+    until(&format!("{count} jobs to complete"), JOB_BOUND, || async {
+        let listed = operator.json(&words("job list --schedule s --state completed")).await;
+        let jobs: Vec<Value> = listed["jobs"].as_array().into_iter().flatten().rev().cloned().collect();
+        if jobs.len() >= count { Ok(jobs) } else { Err(listed.to_string()) }
+    })
+    .await
+}
+
+fn assert_one_after_the_other(jobs: &[Value]) {
+    for pair in jobs.windows(2) {
+        assert!(text(&pair[0]["endedAt"]) <= text(&pair[1]["startedAt"]), "{pair:#?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_missed_times_run_one_after_the_other() {
+    let (mut cluster, operator) = start("catch-up", 1, "--every 1s --catch-up all --max-runs 7").await;
+    cluster.nodes[0].kill();
+    let back_ms = SystemClock.now().0 + 5_000;
+    until("five times to pass", JOB_BOUND, || async {
+        if SystemClock.now().0 >= back_ms { Ok(()) } else { Err("the outage lasts".to_owned()) }
+    })
+    .await;
+    cluster.start_node(0);
+    cluster.wait_until_serving(0).await;
+    let jobs = completed(&operator, 7).await;
+    assert_one_after_the_other(&jobs);
+    let schedule = operator.json(&words("schedule get s")).await;
+    assert_eq!(["started", "skipped", "missed"].map(|count| schedule[count].as_u64()), [7, 0, 0].map(Some));
+}
