@@ -135,7 +135,7 @@ fn deterministic_tasks(options: &Options, report: &Report) {
         let input = json!({"n": 0, "items": vec![0; LOOP_ROUNDS]});
         let time = median(options, || {
             let mut machine = machine(&workflow, &input);
-            machine.apply(&Event::Started { at_ms: START_MS });
+            machine.apply(&Event::started(START_MS));
             assert!(matches!(machine.ended(), Some(Command::Complete { .. })), "the loop ends");
         });
         report.print(&format!("tasks, {name}"), tasks_entered as f64 / time.as_secs_f64(), "1/s", 0);
@@ -148,7 +148,7 @@ fn replay(options: &Options, report: &Report) {
             .to_owned(),
     ]);
     let input = json!({"items": vec![0; JOURNAL_EVENTS]});
-    let mut journal = vec![Event::Started { at_ms: START_MS }];
+    let mut journal = vec![Event::started(START_MS)];
     let mut running = machine(&workflow, &input);
     let mut commands = running.apply(&journal[0]);
     while journal.len() < JOURNAL_EVENTS {
@@ -172,7 +172,7 @@ fn waiting(report: &Report) {
     let machines: Vec<Machine> = (0..MACHINES)
         .map(|_| {
             let mut machine = machine(&workflow, &input);
-            machine.apply(&Event::Started { at_ms: START_MS });
+            machine.apply(&Event::started(START_MS));
             machine
         })
         .collect();

@@ -4,7 +4,7 @@ use fleet_core::{Clock, SystemClock};
 use serde_json::Value;
 
 use crate::harness::cluster::Cluster;
-use crate::harness::jobs::JOB_BOUND;
+use crate::harness::jobs::{JOB_BOUND, output_of};
 use crate::harness::tool::{Operator, text, words};
 use crate::harness::wait::until;
 
@@ -54,4 +54,17 @@ async fn all_missed_times_run_one_after_the_other() {
     assert_one_after_the_other(&jobs);
     let schedule = operator.json(&words("schedule get s")).await;
     assert_eq!(["started", "skipped", "missed"].map(|count| schedule[count].as_u64()), [7, 0, 0].map(Some));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn job_and_its_retries_read_the_scheduled_time() {
+    let (cluster, operator) = start("scheduled-at", 1, "--every 1s --max-runs 1").await;
+    let job = completed(&operator, 1).await.remove(0);
+    let (id, tick) = (text(&job["jobId"]), &operator.json(&words("schedule get s")).await["recent"][0]["tick"]);
+    assert!(tick.is_string() && job["scheduledAt"] == *tick, "{job}");
+    assert_eq!(output_of(&cluster.client(), &id).await["at"], *tick);
+    for from in ["--from-beginning", "--from show"] {
+        let retry = operator.json(&words(&format!("job retry {id} {from}"))).await;
+        assert_eq!(output_of(&cluster.client(), text(&retry["jobId"])).await["at"], *tick, "{from}");
+    }
 }

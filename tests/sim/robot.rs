@@ -128,6 +128,7 @@ impl Robot {
     pub(crate) fn down(&mut self, step: &mut Step<'_>, message: WorkCommand) {
         match message {
             WorkCommand::Assign(assignment) => self.assigned(step, *assignment, None),
+            WorkCommand::AssignScheduled { .. } => unreachable!("the simulated leaders send no scheduled times"),
             WorkCommand::AssignFinishing { assignment, finish_within_ms } => {
                 self.assigned(step, *assignment, Some(Duration::from_millis(finish_within_ms)));
             }
@@ -187,6 +188,7 @@ impl Robot {
             interpreter: assignment.interpreter,
             journal: assignment.journal,
             finish_within,
+            scheduled_at: None,
         };
         let begun = execution::replay(&self.interpreter, &job, self.node, step.wall, false, &StepProgress::default());
         let (machine, course) = match begun {

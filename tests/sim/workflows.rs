@@ -136,7 +136,7 @@ impl Interpreter {
 
     fn outcome(&self, number: usize) -> Option<Value> {
         let mut machine = self.machine(JobId::default(), &all()[number], &json!({}));
-        let mut commands = machine.apply(&Event::Started { at_ms: 0 });
+        let mut commands = machine.apply(&Event::started(0));
         while let Some(command) = (!commands.is_empty()).then(|| commands.remove(0)) {
             let event = match command {
                 Command::Start { path, effect, .. } => Event::EffectEnded {

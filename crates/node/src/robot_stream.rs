@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 
 use fleet_core::encoding::Format;
 use fleet_core::limits::SLOTS_MAX;
-use fleet_core::{Digest, SessionId};
+use fleet_core::{Digest, SessionId, Timestamp};
 use fleet_replication::command::Records;
 use fleet_store::record::{Payload, StopCause};
 
@@ -131,6 +131,15 @@ pub enum WorkCommand {
         /// The job and fence.
         held_job: HeldJob,
     },
+    /// Run a job that a schedule has started for a certain time. Such jobs exist from gate 18 on.
+    AssignScheduled {
+        /// The assignment.
+        assignment: Box<Assignment>,
+        /// As in [`Self::AssignFinishing`], if the job may continue while the robot is disconnected.
+        finish_within_ms: Option<u64>,
+        /// The time.
+        scheduled_at: Timestamp,
+    },
 }
 
 /// A message from the robot on the work stream.
@@ -225,7 +234,7 @@ mod tests {
     fn messages_round_trip_and_damaged_ones_are_rejected() {
         let session = SessionId { node: NodeId::from_bytes([1; 16]), boot: 3, number: 2 };
         let held_job = HeldJob { job: JobId::from_bytes([7; 16]), fence: Fence::mint(1, 5, 0) };
-        let event = Event::Started { at_ms: 5 };
+        let event = Event::started(5);
         let records = Records {
             job: held_job.job,
             fence: held_job.fence,

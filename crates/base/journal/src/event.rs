@@ -24,6 +24,9 @@ pub enum Event {
     Started {
         /// When, milliseconds since the epoch.
         at_ms: u64,
+        /// The time for which a schedule has started the job, milliseconds since the epoch.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        scheduled_ms: Option<u64>,
     },
     /// An effect with `onLost: fail` is about to start.
     EffectStarted {
@@ -170,6 +173,11 @@ pub enum Event {
 }
 
 impl Event {
+    /// The start of a job that no schedule has started.
+    pub const fn started(at_ms: u64) -> Self {
+        Self::Started { at_ms, scheduled_ms: None }
+    }
+
     /// The end of an effect that took no time and has only an outcome.
     pub fn effect_ended(path: EffectPath, at_ms: u64, outcome: Outcome) -> Self {
         let (stdout_tail, stderr_tail, session, files) = Default::default();
@@ -179,7 +187,7 @@ impl Event {
     /// The time of the event, milliseconds since the epoch.
     pub fn at_ms(&self) -> u64 {
         match self {
-            Self::Started { at_ms }
+            Self::Started { at_ms, .. }
             | Self::EffectStarted { at_ms, .. }
             | Self::EffectEnded { at_ms, .. }
             | Self::EffectLost { at_ms, .. }
@@ -296,6 +304,6 @@ mod tests {
         }
         let text = serde_json::to_string(&Event::Retried { failed: Some(7), at_ms: 5 }).unwrap();
         assert_eq!(text, r#"{"event":"retried","failed":7,"atMs":5}"#);
-        assert!(!is_retried(&serde_json::to_vec(&Event::Started { at_ms: 5 }).unwrap()));
+        assert!(!is_retried(&serde_json::to_vec(&Event::started(5)).unwrap()));
     }
 }

@@ -98,7 +98,7 @@ impl Runner {
     }
 
     async fn drive(&mut self) -> Result<Ended, Error> {
-        let mut event = Event::Started { at_ms: SystemClock.now().0 };
+        let mut event = Event::started(SystemClock.now().0);
         loop {
             if let Some(ended) = self.apply(&event)? {
                 return Ok(ended);

@@ -215,7 +215,7 @@ mod tests {
     }
 
     fn record(at_ms: u64) -> JournalRecord {
-        JournalRecord::of_event(None, &Event::Started { at_ms }).unwrap()
+        JournalRecord::of_event(None, &Event::started(at_ms)).unwrap()
     }
 
     #[test]

@@ -60,7 +60,7 @@ pub fn run(
 ) -> Result<DryRun, Error> {
     let context = JobContext { job_id: "dry-run".to_owned(), runtime_version: env!("CARGO_PKG_VERSION").to_owned() };
     let mut machine = Machine::start(Arc::new(compile(workflow)?), context, input);
-    machine.apply(&Event::Started { at_ms: now_ms });
+    machine.apply(&Event::started(now_ms));
     let names = workflow.all_tasks().into_iter().map(|task| (task.pointer.as_str(), task.name.as_str())).collect();
     let mut world = World { workflow, names, samples, now_ms, position: 0, offered: BTreeMap::new() };
     let mut steps = 0;

@@ -80,7 +80,7 @@ impl Consumption {
 fn listen(workflow: &Arc<CompiledWorkflow>) -> Machine {
     let context = JobContext { job_id: String::new(), runtime_version: String::new() };
     let mut machine = Machine::start(Arc::clone(workflow), context, &Value::Null);
-    machine.apply(&Event::Started { at_ms: 0 });
+    machine.apply(&Event::started(0));
     machine
 }
 

@@ -57,7 +57,7 @@ fn run(name: &str, input: &Value, answer: fn(&Effect) -> Value) -> Value {
     let context = JobContext { job_id: "job".to_owned(), runtime_version: "0".to_owned() };
     let mut machine = Machine::start(Arc::new(compiled), context, input);
     let mut at_ms = 1_700_000_000_000;
-    machine.apply(&Event::Started { at_ms });
+    machine.apply(&Event::started(at_ms));
     for _ in 0..100 {
         if let Some(ended) = machine.ended() {
             let Command::Complete { output } = ended else { panic!("{name}: {ended:?}") };

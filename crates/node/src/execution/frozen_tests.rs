@@ -143,6 +143,7 @@ async fn begun(stopped: StoppedWhile) -> (Vec<bool>, Option<EndKind>) {
         interpreter: 1,
         journal: Vec::new(),
         finish_within: None,
+        scheduled_at: None,
     };
     let lease = Lease::new(end, Arc::clone(&deps.clock));
     let mut running = std::pin::pin!(run(job, &deps, lease, control, &send));

@@ -94,7 +94,8 @@ pub fn replay(
         state.announce();
     }
     let is_new_attempt = job.journal.last().is_none_or(|last| is_retried(last.as_slice()));
-    let started = is_new_attempt.then_some(Event::Started { at_ms: now.0 });
+    let scheduled_ms = job.scheduled_at.map(|time| time.0);
+    let started = is_new_attempt.then_some(Event::Started { at_ms: now.0, scheduled_ms });
     let lost = lost.into_iter().map(|path| Event::EffectLost { path, at_ms: now.0 });
     for applied in apply_events(&mut *machine, node, lost.chain(started).collect(), progress)? {
         state.apply(applied)?;

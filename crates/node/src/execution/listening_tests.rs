@@ -175,7 +175,15 @@ async fn control_is_processed_during_a_long_backlog() {
     sender.try_send(Control::Abort).unwrap();
     let (_keeper, end) = watch::channel(BootInstant(Duration::MAX));
     let (definition, input) = (Payload::from("{}"), Payload::from("{}"));
-    let job = AssignedJob { held_job, definition, input, interpreter: 1, journal: Vec::new(), finish_within: None };
+    let job = AssignedJob {
+        held_job,
+        definition,
+        input,
+        interpreter: 1,
+        journal: Vec::new(),
+        finish_within: None,
+        scheduled_at: None,
+    };
     let how = run(job, &deps, Lease::new(end, Arc::clone(&deps.clock)), control, &|_| {}).await;
     assert_eq!(how, EndKind::Stopped);
     assert_eq!(machine.pages.load(Ordering::Relaxed), INPUTS_AT_ONCE_MAX);

@@ -75,6 +75,8 @@ pub struct AssignedJob {
     pub journal: Vec<Payload>,
     /// How long it may continue while the robot is disconnected, if allowed.
     pub finish_within: Option<Duration>,
+    /// The time for which a schedule has started it.
+    pub scheduled_at: Option<Timestamp>,
 }
 
 /// Control messages for an execution.

@@ -94,6 +94,7 @@ async fn continue_job(definition: &'static str, journal: Vec<Event>, deps: &Exec
         interpreter: INTERPRETER_VERSION,
         journal: records,
         finish_within: None,
+        scheduled_at: None,
     };
     let running = run(job, deps, Lease::new(end, Arc::clone(&deps.clock)), control, &send);
     let how = tokio::time::timeout(Duration::from_secs(30), running).await.expect("the job ends");
@@ -273,7 +274,15 @@ async fn aborted_execution_completes_its_write() {
     let held_job = HeldJob { job: JobId::generate(), fence: Fence::mint(1, 5, 0) };
     let finish_within = Some(Duration::from_secs(60));
     let (definition, input) = (Payload::from("quick"), Payload::from("{}"));
-    let job = AssignedJob { held_job, definition, input, interpreter: 1, journal: Vec::new(), finish_within };
+    let job = AssignedJob {
+        held_job,
+        definition,
+        input,
+        interpreter: 1,
+        journal: Vec::new(),
+        finish_within,
+        scheduled_at: None,
+    };
     let running = run(job, &deps, Lease::new(end, Arc::clone(&deps.clock)), control, &|_| {});
     let how = tokio::time::timeout(Duration::from_secs(30), running).await.expect("the job ends");
     assert_eq!((how, is_written.load(Ordering::SeqCst)), (EndKind::Stopped, true));

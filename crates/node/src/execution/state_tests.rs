@@ -65,7 +65,7 @@ fn split(commands: Vec<ExecutionCommand>) -> (Vec<String>, Option<Records>) {
 #[test]
 fn next_effect_waits_for_the_previous_commit() {
     let mut state = state(0);
-    state.append_event(&Event::Started { at_ms: NOW.0 }).unwrap();
+    state.append_event(&Event::started(NOW.0)).unwrap();
     state.add_commands(vec![start("a", OnLost::Retry)]).unwrap();
     assert_eq!(split(state.next(NOW).unwrap()), (vec!["a".to_owned()], None));
     assert_eq!(split(state.next(LATER).unwrap()).1.unwrap().records.len(), 1);
@@ -82,7 +82,7 @@ fn next_effect_waits_for_the_previous_commit() {
 #[test]
 fn one_batch_in_flight_at_a_time() {
     let mut state = state(0);
-    state.append_event(&Event::Started { at_ms: NOW.0 }).unwrap();
+    state.append_event(&Event::started(NOW.0)).unwrap();
     state.add_commands(vec![start("a", OnLost::Retry), start("b", OnLost::Retry)]).unwrap();
     split(state.next(NOW).unwrap());
     assert_eq!(split(state.next(LATER).unwrap()).1.unwrap().records.len(), 1);
@@ -100,7 +100,7 @@ fn one_batch_in_flight_at_a_time() {
 #[test]
 fn large_results_are_split_into_batches() {
     let mut state = state(0);
-    state.append_event(&Event::Started { at_ms: NOW.0 }).unwrap();
+    state.append_event(&Event::started(NOW.0)).unwrap();
     let names = ["a", "b", "c", "d", "e"];
     state.add_commands(names.map(|name| start(name, OnLost::Retry)).to_vec()).unwrap();
     split(state.next(NOW).unwrap());
@@ -185,7 +185,7 @@ fn resumed_job_is_announced_once() {
 fn first_batch_is_delayed_only_without_content() {
     let begun = || {
         let mut state = state(0);
-        state.append_event(&Event::Started { at_ms: NOW.0 }).unwrap();
+        state.append_event(&Event::started(NOW.0)).unwrap();
         state.add_commands(vec![start("a", OnLost::Retry)]).unwrap();
         assert_eq!(split(state.next(NOW).unwrap()), (vec!["a".to_owned()], None));
         assert_eq!(state.next_check(), Some(LATER));
@@ -212,7 +212,7 @@ fn first_batch_is_delayed_only_without_content() {
     assert_eq!((sent(&mut stopped, NOW.0), stopped.next_check()), (Some(1), None));
 
     let mut once = state(0);
-    once.append_event(&Event::Started { at_ms: NOW.0 }).unwrap();
+    once.append_event(&Event::started(NOW.0)).unwrap();
     once.add_commands(vec![start("a", OnLost::Fail)]).unwrap();
     assert_eq!((sent(&mut once, NOW.0), once.next_check()), (Some(2), None), "an effect depends on it");
 }

@@ -50,7 +50,7 @@ impl WordMachine {
 impl JobMachine for WordMachine {
     fn apply(&mut self, event: &Event) -> Vec<Command> {
         match event {
-            Event::Started { at_ms } if !std::mem::replace(&mut self.is_started, true) => self.ask(*at_ms),
+            Event::Started { at_ms, .. } if !std::mem::replace(&mut self.is_started, true) => self.ask(*at_ms),
             Event::EffectEnded { at_ms, outcome: EffectOutcome::Ok(_), .. } | Event::TimerFired { at_ms, .. } => {
                 self.done += 1;
                 self.ask(*at_ms)

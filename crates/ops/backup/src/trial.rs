@@ -101,7 +101,7 @@ impl Unpacked {
 /// Submits the job, interprets it as a robot would, and reads its output from the state.
 async fn run_job(group: &Group, request: JobRequest) -> Result<(), Error> {
     let JobRequest { job, spec, priority, input, definition, .. } = request;
-    let started = Event::Started { at_ms: SystemClock.now().0 };
+    let started = Event::started(SystemClock.now().0);
     let commands = InterpreterPort::default()
         .machine(job, definition.as_slice(), spec.interpreter, input.as_slice())
         .map(|mut machine| machine.apply(&started));

@@ -292,7 +292,7 @@ async fn run_workflow(text: &str, input: &Value, robot: &Effects) -> Value {
     let workflow = Arc::new(CompiledWorkflow::compile(Arc::new(workflow)).expect("compiles"));
     let job = JobContext { job_id: "job".to_owned(), runtime_version: "0".to_owned() };
     let mut machine = Machine::start(workflow, job, input);
-    let mut commands = VecDeque::from(machine.apply(&Event::Started { at_ms: 1 }));
+    let mut commands = VecDeque::from(machine.apply(&Event::started(1)));
     loop {
         match commands.pop_front().expect("it goes on") {
             Command::Start { path, effect, .. } => {

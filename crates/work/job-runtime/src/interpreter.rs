@@ -146,8 +146,21 @@ mod tests {
         let port = InterpreterPort::default();
         for (version, is_complete) in [(6, true), (1, false), (6, true)] {
             let mut machine = port.machine(JobId::default(), definition, version, b"{}").expect("it is valid");
-            machine.apply(&Event::Started { at_ms: 0 });
+            machine.apply(&Event::started(0));
             assert_eq!(matches!(machine.ended(), Some(Command::Complete { .. })), is_complete, "version {version}");
+        }
+    }
+
+    #[test]
+    fn only_scheduled_jobs_have_a_scheduled_time() {
+        let definition = br#"{"document": {"dsl": "1.0.3", "namespace": "a", "name": "b", "version": "1.0.0"},
+            "do": [{"a": {"set": {"at": "${ $workflow.scheduledAt.iso8601 }"}}}]}"#;
+        let port = InterpreterPort::default();
+        for (scheduled_ms, at) in [(Some(1_000), Some("1970-01-01T00:00:01.000Z")), (None, None)] {
+            let mut machine = port.machine(JobId::default(), definition, 9, b"{}").expect("it is valid");
+            machine.apply(&Event::Started { at_ms: 5_000, scheduled_ms });
+            let Some(Command::Complete { output }) = machine.ended() else { panic!("{:?}", machine.ended()) };
+            assert_eq!(*output, serde_json::json!({ "at": at }));
         }
     }
 }

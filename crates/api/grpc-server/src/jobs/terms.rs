@@ -5,7 +5,7 @@ use fleet_protocol::pb::v1;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::{DEFAULT_QUEUE, JobState, Resolution, ResolutionKind};
-use fleet_store::state::{approvals, queues};
+use fleet_store::state::{approvals, queues, schedules};
 
 use super::{Jobs, millis};
 
@@ -28,6 +28,7 @@ pub(super) fn add(
         view.not_before_ms = millis(terms.not_before);
         view.deadline_ms = millis(terms.end_by);
         view.schedule = terms.schedule.map(|by| by.schedule).unwrap_or_default();
+        view.scheduled_ms = millis(schedules::time_of(reader, id)?);
         view.failures = queues::terms_use(reader, id)?.failures;
     }
     if now.is_ended() {

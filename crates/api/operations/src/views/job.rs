@@ -30,6 +30,9 @@ pub struct Job {
     pub queue: Option<String>,
     pub reference: Option<String>,
     pub schedule: Option<String>,
+    /// The time for which a schedule has started it, or the job that it retries. Absent for other jobs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scheduled_at: Option<String>,
     pub not_before: Option<String>,
     pub deadline: Option<String>,
     pub failures: u32,
@@ -98,6 +101,7 @@ impl From<&v1::Job> for Job {
             queue: text(&job.queue),
             reference: text(&job.reference),
             schedule: text(&job.schedule),
+            scheduled_at: time(job.scheduled_ms),
             not_before: time(job.not_before_ms),
             deadline: time(job.deadline_ms),
             failures: job.failures,

@@ -204,6 +204,7 @@ fn details(shown: &Shown<'_>, approvals: &[Approval]) -> Markup {
         ("Parent", link("/jobs", job.parent.as_ref())),
         ("Repeats", link("/jobs", job.retry_of.as_ref())),
         ("Principal", text::name(job.principal.as_deref().unwrap_or_default())),
+        ("Scheduled for", time::exact(time_ms(&job.scheduled_at))),
         ("Submitted", time::exact(time_ms(&job.created_at))),
         ("Not before", time::exact(time_ms(&job.not_before))),
         ("Started", time::exact(time_ms(&job.started_at))),

@@ -173,6 +173,7 @@ pub(super) fn accept(
     }
     check_room(scope, submission)?;
     let submitted = create(scope, submission, Some(terms))?;
+    schedules::inherit_time(scope, submission)?;
     if let Some(length) = kept_records {
         continuation::copy_records(scope, submission, length)?;
     }

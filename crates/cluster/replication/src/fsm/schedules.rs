@@ -8,7 +8,7 @@
 
 mod starting;
 
-pub(super) use starting::{is_replaced, job_ended};
+pub(super) use starting::{inherit_time, is_replaced, job_ended};
 
 use fleet_core::limits::{QUEUE_JOBS_MAX, QUEUES_MAX, SCHEDULED_JOBS_MAX, SCHEDULES_MAX};
 use fleet_core::{JobId, Timestamp};

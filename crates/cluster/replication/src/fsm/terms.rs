@@ -10,7 +10,7 @@ use fleet_store::state::index::time_limit;
 use fleet_store::state::queues;
 use fleet_store::state::tables::{
     FAILED_ATTEMPTS, JOBS_BY_QUEUE, NAMESPACE_REFERENCES, QUEUE_COUNTERS, REFERENCES, RESOLUTIONS, SCHEDULED_JOBS,
-    TERMS, TERMS_USES, TIME_LIMITS,
+    SCHEDULED_TIMES, TERMS, TERMS_USES, TIME_LIMITS,
 };
 use fleet_store::{Error, StateRead};
 
@@ -171,6 +171,7 @@ pub(super) fn forget(scope: &mut Scope<'_, '_>, id: JobId, job: &Job) -> Result<
     let Some(terms) = scope.transaction.take(&TERMS, &id)? else { return Ok(0) };
     change_place(scope, &terms.queue, (id, job.number), Some(job.state), None)?;
     scope.transaction.remove(&TERMS_USES, &id)?;
+    scope.transaction.remove(&SCHEDULED_TIMES, &id)?;
     let attempts = scope.transaction.scan(&FAILED_ATTEMPTS, &id, None, RETRIES_MAX as usize)?;
     let count = attempts.len();
     for (key, attempt) in attempts {

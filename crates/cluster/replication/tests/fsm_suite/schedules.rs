@@ -2,12 +2,14 @@
 
 use fleet_core::limits::{OCCURRENCES_KEPT_MAX, QUEUE_JOBS_MAX, SCHEDULED_JOBS_MAX};
 use fleet_core::{Digest, JobId, Timestamp};
-use fleet_replication::command::{Action, ManagedObject, Outcome, Publication, QueueCommand, Refusal, ScheduleCommand};
+use fleet_replication::command::{
+    Action, ManagedObject, Outcome, Publication, QueueCommand, Refusal, ScheduleCommand, TEAMS_VERSION,
+};
 use fleet_store::StateRead;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{
     CatchUp, Content, DEFAULT_QUEUE, EventPlace, JobState, Milestone, Occurrence, OccurrenceResult, Overlap,
-    QueueRules, Schedule, SchedulePlan, StopCause, Timing,
+    QueueRules, Schedule, SchedulePlan, StopCause, Terms, Timing,
 };
 use fleet_store::state::tables::{DEFINITIONS, EVENT_SCHEDULES, EVENTS, QUEUES, SITE};
 use fleet_store::state::{jobs, queues, schedules};
@@ -130,6 +132,35 @@ fn tick_starts_one_job_even_if_it_is_repeated() {
     assert_eq!(schedules::next_due(&site.reader()).unwrap(), Some(Timestamp(3_000)));
     assert_eq!(site.row().counters.submitted, 1);
     check_consistency(&site.reader());
+}
+
+#[test]
+fn job_and_its_retry_have_the_time_of_the_tick() {
+    let mut site = site_with(every(Overlap::Allow));
+    let time = |site: &TestSite, job| schedules::time_of(&site.reader(), job).unwrap();
+    site.must(tick(2_000, Some(3_000)));
+    assert_eq!(time(&site, of_tick(2_000)), None, "older members would not write the row");
+    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(tick(3_000, Some(4_000)));
+    end(&mut site, of_tick(3_000));
+    let mut retry = submission(2);
+    retry.spec.retry_of = Some(of_tick(3_000));
+    let submit = QueueCommand::Submit { submission: retry, terms: Terms::default(), kept_records: None };
+    site.must(Action::Queue(Box::new(submit)));
+    assert_eq!([time(&site, of_tick(3_000)), time(&site, job_id(2))], [Some(Timestamp(3_000)); 2]);
+    site.must(Action::Forget { before: Timestamp(20_000) });
+    assert_eq!([time(&site, of_tick(3_000)), time(&site, job_id(2))], [None, Some(Timestamp(3_000))]);
+}
+
+#[test]
+fn event_is_no_scheduled_time() {
+    let mut site = TestSite::new();
+    site.must(Action::Gate { version: TEAMS_VERSION });
+    site.must(put(plan(on(&["paid"]), Overlap::Allow), None, true));
+    site.must(publish(1));
+    site.must(events(0, 1, &[1]));
+    assert_eq!(running(&site), [of_tick(1)]);
+    assert_eq!(schedules::time_of(&site.reader(), of_tick(1)).unwrap(), None);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use fleet_core::{JobId, Timestamp};
 
 use super::queue;
-use super::tables::{EVENT_SCHEDULES, SCHEDULED_JOBS, SCHEDULES, TICKS};
+use super::tables::{EVENT_SCHEDULES, SCHEDULED_JOBS, SCHEDULED_TIMES, SCHEDULES, TICKS};
 use crate::record::Schedule;
 use crate::{Error, StateRead};
 
@@ -22,6 +22,11 @@ pub fn list(state: &impl StateRead, after: Option<&str>, limit: usize) -> Result
 pub fn running(state: &impl StateRead, name: &str, limit: usize) -> Result<Vec<JobId>, Error> {
     let rows = state.scan(&SCHEDULED_JOBS, &name.to_owned(), None, limit)?;
     Ok(rows.into_iter().map(|((_, job), ())| job).collect())
+}
+
+/// The time for which a schedule has started `job`, or the job that it retries.
+pub fn time_of(state: &impl StateRead, job: JobId) -> Result<Option<Timestamp>, Error> {
+    state.get(&SCHEDULED_TIMES, &job)
 }
 
 /// At most `limit` ticks that are due at `now`, earliest first, with the names of their schedules.

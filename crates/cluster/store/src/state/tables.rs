@@ -121,6 +121,8 @@ pub const TICKS: StateTable<(Timestamp, String), ()> = StateTable::new(71, "tick
 pub const SCHEDULED_JOBS: StateTable<(String, JobId), ()> = StateTable::new(72, "scheduled_jobs");
 /// Schedules that wait for events, by (type, name). An empty type stands for all.
 pub const EVENT_SCHEDULES: StateTable<(String, String), ()> = StateTable::new(73, "event_schedules");
+/// The times for which schedules have started jobs. A retry has the time of the job that it retries.
+pub const SCHEDULED_TIMES: StateTable<JobId, Timestamp> = StateTable::new(74, "scheduled_times");
 /// Triggers, by name.
 pub const TRIGGERS: StateTable<String, Trigger> = StateTable::new(80, "triggers");
 /// Files that triggers have reported, by (id of the trigger, node or zeros, digest of the path).
@@ -321,6 +323,10 @@ impl Record for FailedAttempt {
 
 impl Record for Resolution {
     const NAME: &'static str = "resolution";
+}
+
+impl Record for Timestamp {
+    const NAME: &'static str = "time";
 }
 
 impl Record for Schedule {

@@ -89,7 +89,7 @@ pub(crate) fn run_with(
     let mut site =
         Site { now_ms: START_MS, due: BTreeMap::new(), events: events.to_vec(), effects: Vec::new(), script };
     let (mut journal, mut outstanding) = (Vec::new(), Vec::new());
-    let mut event = Event::Started { at_ms: START_MS };
+    let mut event = Event::started(START_MS);
     let result = loop {
         machine.apply(&event);
         journal.push(serde_json::to_string(&event).expect("a record"));

@@ -31,7 +31,7 @@ impl Machine {
                 self.renew_timeouts();
                 self.skip_time(*at_ms);
             }
-            Event::Started { at_ms } if self.state.is_retried => {
+            Event::Started { at_ms, .. } if self.state.is_retried => {
                 self.state.is_retried = false;
                 self.skip_time(*at_ms);
             }

@@ -35,11 +35,12 @@ pub(super) enum Step {
 
 impl Machine {
     /// Starts the workflow.
-    pub(super) fn begin(&mut self, at_ms: u64) {
+    pub(super) fn begin(&mut self, at_ms: u64, scheduled_ms: Option<u64>) {
         if self.state.started_ms.is_some() {
             return;
         }
         self.state.started_ms = Some(at_ms);
+        self.state.scheduled_ms = scheduled_ms;
         let begun = match self.workflow.schemas.is_empty() {
             true => self.enter_workflow(),
             // The workflow's timeout includes the time to read schemas.

@@ -131,12 +131,14 @@ impl Machine {
     }
 
     fn describe_workflow(&self) -> Val {
-        Val::from_members([
+        let members = [
             ("id", Val::text(self.state.origin.as_deref().unwrap_or(&self.context.job_id))),
             ("definition", self.workflow.definition()),
             ("input", self.state.raw_input.clone()),
             ("startedAt", self.state.started_ms.map(variables::date_time).unwrap_or_default()),
-        ])
+        ];
+        let scheduled = self.state.scheduled_ms.map(|at_ms| ("scheduledAt", variables::date_time(at_ms)));
+        Val::from_members(members.into_iter().chain(scheduled))
     }
 
     /// Evaluates a template in a task's body with the transformed input.

@@ -28,6 +28,9 @@ pub(super) struct State {
     /// `$context`.
     pub(super) context: Val,
     pub(super) started_ms: Option<u64>,
+    /// The time for which a schedule has started the job.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) scheduled_ms: Option<u64>,
     /// The id of the first job, if the job continues an ended one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) origin: Option<String>,

@@ -15,7 +15,7 @@ impl Machine {
     /// Dispatches an event to the task that is waiting for it.
     pub(super) fn dispatch(&mut self, event: &Event) {
         match event {
-            Event::Started { at_ms } => self.begin(*at_ms),
+            Event::Started { at_ms, scheduled_ms } => self.begin(*at_ms, *scheduled_ms),
             Event::EffectStarted { path, .. } => {
                 if let Some(waiting) = self.state.waiting.get_mut(path) {
                     waiting.started = true;

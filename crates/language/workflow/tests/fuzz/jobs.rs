@@ -90,7 +90,7 @@ fn judge(text: &str) -> Result<String, String> {
     let mut driver = Driver::new(START_MS);
     let (mut journal, mut told) = (Vec::new(), Vec::new());
     let mut choices = choices.iter().copied().cycle();
-    let mut event = Some(Event::Started { at_ms: START_MS });
+    let mut event = Some(Event::started(START_MS));
     while let Some(now) = event.filter(|_| journal.len() < EVENTS_MAX) {
         let commands = machine.apply(&now);
         driver.take(&commands);

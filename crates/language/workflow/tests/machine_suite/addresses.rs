@@ -100,7 +100,7 @@ fn every_kind_of_address_is_checked() {
     ] {
         let workflow = pinned(&format!("- a: {}", task.replace("URI", "'http://h/a/{id}/b'")), INTERPRETER_VERSION);
         let mut machine = Machine::start(workflow, context(), &json!({"id": ".."}));
-        let commands = machine.apply(&Event::Started { at_ms: START_MS });
+        let commands = machine.apply(&Event::started(START_MS));
         let [Command::Fail { error }] = commands.as_slice() else { panic!("{task}: {commands:?}") };
         assert!(error.detail.as_deref().is_some_and(|why| why.contains("another resource")), "{task}: {error:?}");
     }

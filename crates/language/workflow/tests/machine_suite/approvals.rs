@@ -31,7 +31,7 @@ fn input() -> Value {
 /// Starts a workflow whose first task asks for an approval. Returns the question too.
 fn asked(compiled: &Arc<CompiledWorkflow>, input: &Value) -> (Machine, ApprovalQuestion) {
     let mut machine = Machine::start(Arc::clone(compiled), context(), input);
-    let commands = machine.apply(&Event::Started { at_ms: START_MS });
+    let commands = machine.apply(&Event::started(START_MS));
     match commands.as_slice() {
         [Command::Start { effect: Effect::Approval(question), .. }] => {
             let question = ApprovalQuestion::clone(question);
@@ -92,7 +92,7 @@ fn own_function_called_approval_takes_precedence() {
     let tasks =
         with_components("- a: {call: approval, with: {n: 1}}", "{functions: {approval: {set: {own: '${ .n }'}}}}");
     let mut machine = Machine::start(tasks, context(), &json!({}));
-    let commands = machine.apply(&Event::Started { at_ms: START_MS });
+    let commands = machine.apply(&Event::started(START_MS));
     assert_eq!(commands, [Command::Complete { output: json!({"own": 1}) }]);
 }
 
@@ -125,7 +125,7 @@ fn approval_that_names_nobody_fails() {
         let workflow = pinned(&format!("- ask: {{call: approval, with: {{title: Pay, {with}}}}}"), INTERPRETER_VERSION);
         for managers in &nobody {
             let mut machine = Machine::start(Arc::clone(&workflow), context(), &json!({"managers": managers}));
-            let commands = machine.apply(&Event::Started { at_ms: START_MS });
+            let commands = machine.apply(&Event::started(START_MS));
             let [Command::Fail { error }] = commands.as_slice() else { panic!("{with}, {managers}: {commands:?}") };
             assert!(error.detail.as_deref().is_some_and(|why| why.contains("`by`")), "{error:?}");
         }

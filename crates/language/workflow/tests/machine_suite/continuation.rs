@@ -87,7 +87,7 @@ fn workflow_id_stays_that_of_the_first_job() {
             other => panic!("it must complete, not {other:?}"),
         }
     };
-    let started = Event::Started { at_ms: 5 };
+    let started = Event::started(5);
     assert_eq!(output(std::slice::from_ref(&started)), context().job_id);
     assert_eq!(output(&[continued("first", 0), started.clone()]), "first");
     assert_eq!(output(&[continued("second", 0), continued("first", 0), started]), "first", "a retry of a retry");

@@ -216,7 +216,7 @@ pub(crate) fn run_with(
     let mut machine = Machine::start(Arc::clone(workflow), context(), input);
     let mut run_journal = Vec::new();
     let mut all = Vec::new();
-    let mut next = Some(Event::Started { at_ms: START_MS });
+    let mut next = Some(Event::started(START_MS));
     while let Some(event) = next {
         assert!(run_journal.len() < 10_000, "the workflow does not end");
         let commands = machine.apply(&event);

@@ -162,7 +162,7 @@ fn no_events_are_consumed_while_event_tasks_run() {
     ]);
     let mut machine = Machine::start(compile(&workflow(&tasks)), context(), &json!({}));
     let mut driver = Driver::new(START_MS);
-    driver.take(&machine.apply(&Event::Started { at_ms: START_MS }));
+    driver.take(&machine.apply(&Event::started(START_MS)));
     assert_eq!((machine.listeners().len(), machine.tasks()[0].state), (1, TaskState::Waiting));
     let first = driver.next(&machine, web).expect("an event");
     driver.take(&machine.apply(&first));
@@ -194,7 +194,7 @@ fn listeners_report_their_event_types() {
     let types = |to: &str| {
         let compiled = compile(&workflow(&format!("- l: {{listen: {{to: {to}}}}}")));
         let mut machine = Machine::start(Arc::clone(&compiled), context(), &json!({}));
-        assert_eq!(machine.apply(&Event::Started { at_ms: START_MS }), Vec::<Command>::new());
+        assert_eq!(machine.apply(&Event::started(START_MS)), Vec::<Command>::new());
         machine.listeners().remove(0).types.map(|types| types.into_iter().collect::<Vec<_>>())
     };
     let listed = types("{any: [{with: {type: b}}, {with: {type: a, id: x}}], until: {one: {with: {type: c}}}}");

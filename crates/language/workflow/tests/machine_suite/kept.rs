@@ -60,7 +60,7 @@ struct Job {
 
 impl Job {
     fn start(tasks: &Value) -> Self {
-        Self { id: "first".to_owned(), workflow: workflow(tasks), journal: vec![Event::Started { at_ms: START_MS }] }
+        Self { id: "first".to_owned(), workflow: workflow(tasks), journal: vec![Event::started(START_MS)] }
     }
 
     fn replayed(&self) -> Machine {
@@ -169,7 +169,7 @@ fn latest_attempt_decides_what_is_kept() {
         let job = Job::start(&tasks).completes(&["a"]).ends("b", status(500));
         let job = job.with(Event::Retried { failed, at_ms: START_MS + 5_000 });
         assert_eq!(job.continued(&tasks, None, &[]).running(), ["/do/1/b"], "cancelled before the next attempt");
-        let job = job.with(Event::Started { at_ms: START_MS + 9_000 }).completes(again).ends("c", status(500));
+        let job = job.with(Event::started(START_MS + 9_000)).completes(again).ends("c", status(500));
         assert_eq!(job.continued(&tasks, None, &[]).running(), ["/do/2/c"], "{failed:?}");
         let length = |from| {
             job.plan(&tasks, from, &[])

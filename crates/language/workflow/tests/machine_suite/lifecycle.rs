@@ -99,7 +99,7 @@ fn jobs_that_listen_for_task_events_emit_none() {
         (&about_tasks, false),
     ] {
         let compiled = compile(&workflow(&format!("- s: {{set: {{a: 1}}}}\n- l: {{listen: {{to: {{{to}}}}}}}")));
-        let events = task_events(&compiled, &json!({}), &[Event::Started { at_ms: 1 }], 0);
+        let events = task_events(&compiled, &json!({}), &[Event::started(1)], 0);
         assert_eq!(!events[0].is_empty(), is_told, "{to}");
     }
 }

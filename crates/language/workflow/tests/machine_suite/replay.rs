@@ -187,7 +187,7 @@ fn run_in_order(fixture: &Fixture<'_>, choices: &[u8]) -> (Vec<Event>, Vec<Vec<C
     let mut machine = fresh(fixture);
     let mut driver = Driver::new(START_MS);
     let (mut journal, mut all) = (Vec::new(), Vec::new());
-    let mut next = Some(Event::Started { at_ms: START_MS });
+    let mut next = Some(Event::started(START_MS));
     let mut choices = choices.iter().copied().cycle();
     while let Some(event) = next {
         let commands = machine.apply(&event);

@@ -75,7 +75,7 @@ fn older_parent_ignores_the_response_in_the_error_of_its_child() {
     let tasks = "- t:\n    try:\n      - c: {run: {workflow: {namespace: test, name: child, version: '1.0.0'}}}\n    catch:\n      do:\n        - h: {set: {asked: '${ $error.response.retryAfterMs }'}}";
     for (version, asked) in [(PINNED_SINCE - 1, json!(null)), (PINNED_SINCE, json!(500))] {
         let mut machine = Machine::start(pinned(tasks, version), context(), &json!({}));
-        let begun = machine.apply(&Event::Started { at_ms: 1 });
+        let begun = machine.apply(&Event::started(1));
         let [Command::Start { path, .. }] = &begun[..] else { panic!("{begun:?}") };
         let (path, job, at_ms) = (path.clone(), "child".to_owned(), 2);
         machine.apply(&Event::ChildBegun { path: path.clone(), at_ms, job: job.clone(), version: "1.0.0".to_owned() });

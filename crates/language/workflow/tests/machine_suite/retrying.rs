@@ -19,7 +19,7 @@ const DELAY_MS: u64 = 3_600_000;
 /// Most failed attempts of a random job.
 const FAILURES_MAX: usize = 12;
 
-const STARTED: Event = Event::Started { at_ms: 1 };
+const STARTED: Event = Event::started(1);
 /// A task with one effect.
 const CALL: &str = "call: http, with: {method: get, endpoint: 'http://h/a'}";
 
@@ -243,11 +243,11 @@ fn next_attempt_has_the_whole_timeout() {
     let [a, b] = ["/do/0/f/fork/branches/0/a", "/do/0/f/fork/branches/1/b"].map(path);
     let timer = path("/do/0/f/fork/branches/0/a/timeout");
     let journal = [
-        Event::Started { at_ms: 0 },
+        Event::started(0),
         ended(&b, 59_000, Outcome::Ok(Value::Null)),
         Event::TimerFired { path: timer.clone(), at_ms: 60_000 },
         Event::Retried { failed: Some(2), at_ms: 60_000 },
-        Event::Started { at_ms: 90_000 },
+        Event::started(90_000),
     ];
     let outstanding = replayed(&pinned(&tasks, PINNED_SINCE), &journal).outstanding();
     let due = outstanding.into_iter().map(|command| match command {
@@ -309,7 +309,7 @@ proptest! {
         let expected = run(&workflow, &json!({}), web).result().expect("it completes without failures");
         let mut machine = Machine::start(Arc::clone(&workflow), context(), &json!({}));
         let (mut driver, mut journal, mut failures) = (Driver::new(START_MS), Vec::new(), 0);
-        let mut event = Event::Started { at_ms: START_MS };
+        let mut event = Event::started(START_MS);
         let mut choices = choices.into_iter().cycle();
         loop {
             let before = awaited(&machine);
@@ -337,7 +337,7 @@ proptest! {
                     machine = replayed(&workflow, &journal);
                     assert_eq!(awaited(&machine), before, "{journal:#?}");
                     driver.now_ms += DELAY_MS;
-                    event = Event::Started { at_ms: driver.now_ms };
+                    event = Event::started(driver.now_ms);
                 }
             }
         }

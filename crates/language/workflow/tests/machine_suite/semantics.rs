@@ -490,8 +490,8 @@ fn unexpected_events_change_nothing() {
     let compiled = compile(&workflow("- c:\n    call: http\n    with: {method: get, endpoint: 'http://h/x'}"));
     let mut machine = Machine::start(compiled, crate::machine_suite::driver::context(), &json!({}));
     assert!(machine.outstanding().is_empty());
-    assert_eq!(machine.apply(&Event::Started { at_ms: 5 }).len(), 1);
-    assert_eq!(machine.apply(&Event::Started { at_ms: 6 }), []);
+    assert_eq!(machine.apply(&Event::started(5)).len(), 1);
+    assert_eq!(machine.apply(&Event::started(6)), []);
     let nowhere = fleet_workflow::machine::command::EffectPath("/do/9/x".to_owned());
     assert_eq!(machine.apply(&Event::TimerFired { path: nowhere, at_ms: 7 }), []);
     let Some(Command::Start { path, .. }) = machine.outstanding().first().cloned() else { panic!() };
@@ -603,7 +603,7 @@ fn outstanding_commands_keep_their_order() {
         [9, 1, 5, 3].iter().map(|n| format!("        - b{n}:\n            wait: {{seconds: {n}}}\n")).collect();
     let compiled = compile(&workflow(&format!("- f:\n    fork:\n      branches:\n{branches}")));
     let mut machine = Machine::start(compiled, crate::machine_suite::driver::context(), &json!({}));
-    let asked = machine.apply(&Event::Started { at_ms: START_MS });
+    let asked = machine.apply(&Event::started(START_MS));
     assert_eq!(machine.outstanding(), asked);
     assert!(machine.is_waiting_for_time());
     assert_eq!(machine.next_due_ms(), Some(START_MS + 1_000));

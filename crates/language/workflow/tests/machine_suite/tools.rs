@@ -32,7 +32,7 @@ struct Job {
 
 impl Job {
     fn start(file: &str) -> Self {
-        Self { compiled: compile(file), journal: vec![Event::Started { at_ms: START_MS }] }
+        Self { compiled: compile(file), journal: vec![Event::started(START_MS)] }
     }
 
     fn machine(&self) -> Machine {
@@ -123,7 +123,7 @@ fn attempt_after_a_lost_session_starts_at_the_beginning() {
 fn log_has_its_level_and_passes_its_input_on() {
     let tasks = compile(&workflow("- l: {call: log, with: {message: 'n is ${ .n }', level: warning}}"));
     let mut machine = Machine::start(tasks, context(), &json!({"n": 3}));
-    let commands = machine.apply(&Event::Started { at_ms: START_MS });
+    let commands = machine.apply(&Event::started(START_MS));
     let [Command::Start { path, effect, .. }] = commands.as_slice() else { panic!("{commands:?}") };
     assert_eq!(*effect, Effect::Log("warning: n is 3\n".to_owned()));
     let ended = machine.apply(&Event::effect_ended(path.clone(), START_MS, Outcome::Ok(Value::Null)));

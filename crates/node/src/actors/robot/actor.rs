@@ -11,7 +11,7 @@ use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::task::JoinHandle;
 
 use fleet_core::timing::Timing;
-use fleet_core::{BootInstant, NodeId, SessionId};
+use fleet_core::{BootInstant, NodeId, SessionId, Timestamp};
 use fleet_replication::command::{Next, Records};
 use fleet_store::Evidence;
 use fleet_store::record::{JournalRecord, StopCause};
@@ -414,9 +414,18 @@ impl RobotState {
 
     fn handle_command(&mut self, myself: &ActorRef<RobotMessage>, message: WorkCommand, now: BootInstant) {
         match message {
-            WorkCommand::Assign(assignment) => self.assigned(myself, *assignment, None, now),
+            WorkCommand::Assign(assignment) => self.assigned(myself, *assignment, None, None, now),
             WorkCommand::AssignFinishing { assignment, finish_within_ms } => {
-                self.assigned(myself, *assignment, Some(Duration::from_millis(finish_within_ms)), now);
+                self.assigned(myself, *assignment, Some(Duration::from_millis(finish_within_ms)), None, now);
+            }
+            WorkCommand::AssignScheduled { assignment, finish_within_ms, scheduled_at } => {
+                self.assigned(
+                    myself,
+                    *assignment,
+                    finish_within_ms.map(Duration::from_millis),
+                    Some(scheduled_at),
+                    now,
+                );
             }
             WorkCommand::Query { term, session, held_job } => {
                 // While a guard of the previous boot may hold a process of the job, the job is not released.
@@ -461,6 +470,7 @@ impl RobotState {
         myself: &ActorRef<RobotMessage>,
         assignment: crate::robot_stream::Assignment,
         finish_within: Option<Duration>,
+        scheduled_at: Option<Timestamp>,
         now: BootInstant,
     ) {
         let (held_job, digest) = (assignment.held_job, assignment.definition);
@@ -482,7 +492,7 @@ impl RobotState {
             }
             let definition = self.definitions.get(&digest);
             let is_missing = definition.is_none();
-            self.jobs.add_assignment(assignment, finish_within, definition, now);
+            self.jobs.add_assignment(assignment, finish_within, scheduled_at, definition, now);
             if is_missing {
                 self.send(WorkReport::NeedDefinition { session, held_job });
             }

@@ -9,7 +9,7 @@ use ractor::ActorRef;
 use tokio::sync::{mpsc, watch};
 use tracing::Instrument;
 
-use fleet_core::{BootInstant, Digest, JobId};
+use fleet_core::{BootInstant, Digest, JobId, Timestamp};
 use fleet_replication::command::Records;
 use fleet_store::record::{Payload, StopCause};
 
@@ -85,6 +85,7 @@ struct Incomplete {
     journal: Vec<Payload>,
     journal_len: u32,
     finish_within: Option<Duration>,
+    scheduled_at: Option<Timestamp>,
     requested_at: BootInstant,
 }
 
@@ -111,6 +112,7 @@ impl Jobs {
         &mut self,
         assignment: Assignment,
         finish_within: Option<Duration>,
+        scheduled_at: Option<Timestamp>,
         definition: Option<Payload>,
         now: BootInstant,
     ) {
@@ -127,6 +129,7 @@ impl Jobs {
             journal,
             journal_len,
             finish_within,
+            scheduled_at,
             requested_at: now,
         };
         self.incomplete.insert(held_job.job, incomplete);
@@ -155,8 +158,17 @@ impl Jobs {
         let is_complete =
             incomplete.definition.is_some() && incomplete.journal.len() >= incomplete.journal_len as usize;
         let incomplete = is_complete.then(|| self.incomplete.remove(&job))??;
-        let Incomplete { held_job, definition, input, interpreter, journal, finish_within, .. } = incomplete;
-        Some(AssignedJob { held_job, definition: definition?, input, interpreter, journal, finish_within })
+        let Incomplete { held_job, definition, input, interpreter, journal, finish_within, scheduled_at, .. } =
+            incomplete;
+        Some(AssignedJob {
+            held_job,
+            definition: definition?,
+            input,
+            interpreter,
+            journal,
+            finish_within,
+            scheduled_at,
+        })
     }
 
     /// Jobs whose assignment was incomplete for so long that it must be requested again.

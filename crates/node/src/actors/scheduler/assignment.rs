@@ -6,7 +6,7 @@ use std::sync::Arc;
 use fleet_core::{Digest, Error, ErrorKind, JobId, SessionId};
 use fleet_store::StateReader;
 use fleet_store::record::{Content, Payload};
-use fleet_store::state::jobs;
+use fleet_store::state::{jobs, schedules};
 
 use crate::decisions::session::{HeldJob, LeaderTerm};
 use crate::ports::Group;
@@ -54,6 +54,7 @@ impl AssignmentLoader {
         };
         let input = jobs::input(&reader, held_job.job).map_err(failed)?.ok_or_else(|| missing(held_job.job))?;
         let journal = read_journal(&reader, held_job.job, job.journal_length)?;
+        let scheduled_at = schedules::time_of(&reader, held_job.job).map_err(failed)?;
         drop(reader);
         let definition_text = match definition_text {
             Some(content) => Some(self.bytes(content).await?),
@@ -79,9 +80,12 @@ impl AssignmentLoader {
             journal_len: job.journal_length,
         };
         let assignment = Box::new(assignment);
-        let mut messages = vec![match spec.finish_within_ms {
-            None => WorkCommand::Assign(assignment),
-            Some(finish_within_ms) => WorkCommand::AssignFinishing { assignment, finish_within_ms },
+        let mut messages = vec![match (spec.finish_within_ms, scheduled_at) {
+            (None, None) => WorkCommand::Assign(assignment),
+            (Some(finish_within_ms), None) => WorkCommand::AssignFinishing { assignment, finish_within_ms },
+            (finish_within_ms, Some(scheduled_at)) => {
+                WorkCommand::AssignScheduled { assignment, finish_within_ms, scheduled_at }
+            }
         }];
         messages.extend(pieces.more.into_iter().map(|(first, records)| WorkCommand::Journal {
             session,

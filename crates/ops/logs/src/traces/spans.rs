@@ -128,7 +128,7 @@ impl Trace {
             }
             _ if self.continued.is_some() => {}
             Event::Continued { job, .. } => self.continued = Some(job.clone()),
-            Event::Started { at_ms } => self.leave_queue(*at_ms),
+            Event::Started { at_ms, .. } => self.leave_queue(*at_ms),
             Event::Retried { at_ms, .. } => {
                 self.tasks.clear();
                 self.queued_ms = Some(*at_ms);

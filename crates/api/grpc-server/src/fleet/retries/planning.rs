@@ -9,7 +9,7 @@ use fleet_protocol::pb::v1;
 use fleet_replication::command::TEAMS_VERSION;
 use fleet_site_access::read_failed;
 use fleet_store::record::{EXTERNAL_TAG, Ending, JobState};
-use fleet_store::state::jobs as state;
+use fleet_store::state::{jobs as state, schedules};
 use fleet_workflow::dsl::run::LATEST;
 use fleet_workflow::machine::Machine;
 use fleet_workflow::machine::command::EffectPath;
@@ -151,7 +151,8 @@ impl FleetService {
         let (nodes, mut events) = self.jobs.contents().journal(&self.site.reader()?, rows.id).await?;
         // A robot starts the first effect before the first record is stored.
         if events.is_empty() && rows.job.attempt > 0 && !rows.spec.tags.iter().any(|tag| tag == EXTERNAL_TAG) {
-            events.push(Event::Started { at_ms: rows.job.created_at.0 });
+            let scheduled = schedules::time_of(&self.site.reader()?, rows.id).map_err(read_failed)?;
+            events.push(Event::Started { at_ms: rows.job.created_at.0, scheduled_ms: scheduled.map(|time| time.0) });
         }
         Ok((nodes, events))
     }

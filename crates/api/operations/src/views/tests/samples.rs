@@ -44,6 +44,7 @@ pub(super) fn job() -> v1::Job {
         principal: text("user ann"),
         continues_ms: 8_000,
         approval_title: text("Pay?"),
+        scheduled_ms: 0,
     }
 }
 

@@ -22,6 +22,7 @@ pub(super) fn details(job: &Job) -> String {
         ("queue", job.queue.clone().filter(|queue| queue != "default")),
         ("reference", job.reference.clone()),
         ("schedule", job.schedule.clone()),
+        ("scheduled for", job.scheduled_at.clone()),
         ("principal", job.principal.clone()),
         ("reason", why(job)),
         ("decision", job.resolution.as_ref().map(decision)),

@@ -8,11 +8,11 @@ use fleet_store::Error;
 use fleet_store::record::{
     Content, Occurrence, OccurrenceResult, Overlap, Schedule, SchedulePlan, ScheduledBy, Terms, Timing,
 };
-use fleet_store::state::tables::SCHEDULED_JOBS;
+use fleet_store::state::tables::{SCHEDULED_JOBS, SCHEDULED_TIMES};
 use fleet_store::state::{queues as stored_queues, schedules};
 
 use super::save;
-use crate::command::{Refusal, Submission};
+use crate::command::{Refusal, Submission, TEAMS_VERSION};
 use crate::fsm::queues;
 use crate::fsm::scope::{Halt, Scope};
 
@@ -100,7 +100,20 @@ pub(super) fn accept(
         input: start.input.clone(),
         definition: None,
     };
-    queues::accept(scope, &submission, &terms, None).map(drop)
+    queues::accept(scope, &submission, &terms, None)?;
+    if start.cause != Cause::Event && scope.site.gate >= TEAMS_VERSION {
+        scope.transaction.put(&SCHEDULED_TIMES, &start.job, &Timestamp(start.tick))?;
+    }
+    Ok(())
+}
+
+/// Gives a retry the time for which the job that it retries was scheduled.
+pub(in crate::fsm) fn inherit_time(scope: &mut Scope<'_, '_>, submission: &Submission) -> Result<(), Error> {
+    let Some(ended) = submission.spec.retry_of else { return Ok(()) };
+    match schedules::time_of(scope.transaction, ended)? {
+        Some(time) => scope.transaction.put(&SCHEDULED_TIMES, &submission.job, &time),
+        None => Ok(()),
+    }
 }
 
 /// The random delay of a job, derived from its id.

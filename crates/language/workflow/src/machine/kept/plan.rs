@@ -68,7 +68,8 @@ impl Trial {
         if let Some(reserve) = &mut machine.state.reserve {
             steps.iter().for_each(|recorded| reserve.push(recorded.step.clone()));
         }
-        let started = Event::Started { at_ms: old.state.started_ms.unwrap_or_default() };
+        let started =
+            Event::Started { at_ms: old.state.started_ms.unwrap_or_default(), scheduled_ms: old.state.scheduled_ms };
         machine.apply(&started);
         machine.open_reserve();
         let (mut events, mut used) = (vec![(None, started)], Vec::new());

@@ -58,7 +58,7 @@ impl World {
     }
 
     fn add(&mut self, id: &str, workflow: Arc<CompiledWorkflow>, input: Value) {
-        let journal = vec![Event::Started { at_ms: self.now_ms }];
+        let journal = vec![Event::started(self.now_ms)];
         self.jobs.entry(id.to_owned()).or_insert(Job { workflow, input, journal });
     }
 

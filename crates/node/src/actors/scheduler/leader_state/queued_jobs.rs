@@ -255,7 +255,7 @@ mod tests {
             state.put(&JOB_SPECS, &job, &job_spec())?;
             state.put(&TERMS, &job, &Terms::default())?;
             state.put(&JOURNAL, &(job, 0), &retried(Some(0), Timestamp(1))?)?;
-            state.put(&JOURNAL, &(job, 1), &JournalRecord::of_event(None, &Event::Started { at_ms: 2 })?)
+            state.put(&JOURNAL, &(job, 1), &JournalRecord::of_event(None, &Event::started(2))?)
         });
         written.wait().unwrap();
         let reader = store.reader(group).unwrap();
