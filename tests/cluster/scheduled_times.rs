@@ -68,3 +68,20 @@ async fn job_and_its_retries_read_the_scheduled_time() {
         assert_eq!(output_of(&cluster.client(), text(&retry["jobId"])).await["at"], *tick, "{from}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backfill_runs_each_time_once_when_its_leader_dies() {
+    let (mut cluster, operator) = start("backfill", 3, "--cron @yearly").await;
+    let refused = operator.run(&words("schedule backfill s --from 2021-02-01 --to 2021-03-01")).await;
+    assert!(refused.code == Some(2) && refused.stderr.contains("no past time"), "{refused:#?}");
+    let leader = cluster.leader(&[0, 1, 2]).await;
+    operator.until_accepted(&words("schedule backfill s --from 2010-01-01 --to 2022-01-01 --timezone UTC")).await;
+    completed(&operator, 2).await;
+    cluster.nodes[leader].kill();
+    let jobs = completed(&operator, 12).await;
+    assert_one_after_the_other(&jobs);
+    let expected: Vec<String> = (2010..2022).map(|year| format!("{year}-01-01T00:00:00.000Z")).collect();
+    assert_eq!(jobs.iter().map(|job| text(&job["scheduledAt"])).collect::<Vec<_>>(), expected);
+    let backfill = operator.json(&words("schedule get s")).await["backfill"].take();
+    assert_eq!(["started", "waiting"].map(|count| backfill[count].as_u64()), [12, 0].map(Some));
+}

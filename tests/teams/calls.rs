@@ -151,9 +151,12 @@ fn about_objects(method: Method, beta: &Objects) -> Option<Vec<Row>> {
             let one = foreign(&v1::ListSchedulesRequest { name, definition: true, ..Default::default() });
             return Some(vec![one, Row::Filtered(Vec::new())]);
         }
-        Method::FleetControlSchedule => {
-            foreign(&v1::ControlScheduleRequest { name, action: v1::ScheduleAction::Trigger.into(), job_id: new_id() })
-        }
+        Method::FleetControlSchedule => foreign(&v1::ControlScheduleRequest {
+            name,
+            action: v1::ScheduleAction::Trigger.into(),
+            job_id: new_id(),
+            ..Default::default()
+        }),
         Method::FleetListTicks => foreign(&v1::ListTicksRequest { schedule: name, ..Default::default() }),
         Method::CatalogDeploy => foreign(&v1::DeployRequest { files: vec![workflow] }),
         Method::CatalogGetWorkflow => foreign(&v1::GetWorkflowRequest { namespace, name, version }),

@@ -32,6 +32,12 @@ pub type Transport = BoxCloneSyncService<HttpRequest<Body>, HttpResponse<Body>, 
 /// Creates the calls of the sender of a request, from the extensions of the request.
 pub type Caller = Arc<dyn Fn(&Extensions) -> Calls + Send + Sync>;
 
+/// The error for a request of which an older node has ignored a part, with this `result`.
+pub(crate) fn outdated(result: &str) -> Error {
+    Error::new(ErrorKind::Unavailable, format!("{result}, because a node has an older program"))
+        .with_next_step("Upgrade fleetd on all nodes, and try again.")
+}
+
 /// The calls of one caller. Cheap to clone.
 #[derive(Clone)]
 pub struct Calls {

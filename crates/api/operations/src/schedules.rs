@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::workflows::Source;
-use crate::calls::Calls;
+use crate::calls::{Calls, outdated};
 use crate::declaration::operations;
 use crate::input::Moment;
 
@@ -30,6 +30,10 @@ operations! {
     RESUME: Which => ControlledSchedule = "schedule resume", FleetControlSchedule, Post "/schedules/{schedule}/resume", resume;
     /// Start a job now
     TRIGGER: Which => ControlledSchedule = "schedule trigger", FleetControlSchedule, Post "/schedules/{schedule}/trigger", trigger;
+    /// Start a job for each time of a past range, one after the other
+    BACKFILL: Range => ControlledSchedule = "schedule backfill", FleetControlSchedule, Post "/schedules/{schedule}/backfill", backfill;
+    /// Start no further jobs of a backfill
+    CANCEL_BACKFILL: Which => ControlledSchedule = "schedule cancel-backfill", FleetControlSchedule, Delete "/schedules/{schedule}/backfill", cancel_backfill;
     /// Show the next times of a schedule, or of settings
     PREVIEW: Preview => Ticks = "schedule preview", FleetListTicks, Post "/ticks", preview;
 }
@@ -206,9 +210,46 @@ async fn trigger(calls: Calls, which: Which) -> Result<ControlledSchedule, Error
 async fn control(calls: &Calls, which: Which, action: v1::ScheduleAction) -> Result<ControlledSchedule, Error> {
     let is_trigger = action == v1::ScheduleAction::Trigger;
     let job_id = if is_trigger { JobId::generate().as_bytes().to_vec() } else { Vec::new() };
-    let request = v1::ControlScheduleRequest { name: which.schedule.clone(), action: action.into(), job_id };
-    let response = calls.fleet(FleetClient::control_schedule, request).await?;
-    Ok(ControlledSchedule::new(&which.schedule, &response))
+    let name = which.schedule;
+    send(calls, v1::ControlScheduleRequest { name, action: action.into(), job_id, ..Default::default() }).await
+}
+
+async fn send(calls: &Calls, request: v1::ControlScheduleRequest) -> Result<ControlledSchedule, Error> {
+    let name = request.name.clone();
+    match calls.fleet(FleetClient::control_schedule, request).await {
+        Ok(response) => Ok(ControlledSchedule::new(&name, &response)),
+        // This is how a node refuses an action that it does not know.
+        Err(error) if error.kind == ErrorKind::InvalidInput && error.message.ends_with("no action given") => {
+            Err(outdated("the site has no backfills"))
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// A past range of a schedule.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct Range {
+    /// Name of the schedule. In an address, write `/` as `%2F`.
+    pub schedule: String,
+    /// Start jobs for the times from this one on.
+    pub from: Moment,
+    /// Start no jobs for the times from this one on. The default is now.
+    pub to: Option<Moment>,
+}
+
+async fn backfill(calls: Calls, range: Range) -> Result<ControlledSchedule, Error> {
+    let request = v1::ControlScheduleRequest {
+        name: range.schedule,
+        action: v1::ScheduleAction::Backfill.into(),
+        job_id: JobId::generate().as_bytes().to_vec(),
+        from_ms: range.from.ms(),
+        to_ms: range.to.map_or(0, Moment::ms),
+    };
+    send(&calls, request).await
+}
+
+async fn cancel_backfill(calls: Calls, which: Which) -> Result<ControlledSchedule, Error> {
+    control(&calls, which, v1::ScheduleAction::CancelBackfill).await
 }
 
 #[derive(Debug, Default, Deserialize, JsonSchema)]

@@ -212,6 +212,8 @@ pub const RETRIES_MAX: u32 = 100;
 pub const SCHEDULED_JOBS_MAX: u64 = 100;
 /// The queue of schedules that name none. The first such schedule creates it, with a limit for running jobs.
 pub const SCHEDULES_QUEUE: &str = "schedules";
+/// Most times in one backfill of a schedule.
+pub const BACKFILL_TIMES_MAX: usize = 1_000;
 /// Occurrences that a schedule remembers.
 pub const OCCURRENCES_KEPT_MAX: usize = 20;
 /// Most approvals that end or get a reminder in one log entry.

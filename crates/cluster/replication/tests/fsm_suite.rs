@@ -5,6 +5,7 @@ mod absence;
 mod access;
 mod approvals;
 mod approvals_model;
+mod backfills;
 mod children;
 mod continuation;
 mod cost;

@@ -55,7 +55,9 @@ pub use queue::{
     Retries, RetryStart, ScheduledBy, Terms, TermsUse,
 };
 pub use reason::{EXTERNAL_TAG, Reason, WorkerLease};
-pub use schedule::{CatchUp, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, Schedule, SchedulePlan, Timing};
+pub use schedule::{
+    Backfill, CatchUp, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, Schedule, SchedulePlan, Timing,
+};
 pub use site::{Counters, Founding, Hold, Leadership, Site};
 pub use token::{Redemption, TokenId, TokenRecord};
 pub use trigger::{FileWatch, SeenFile, Trigger, TriggerSource, TriggerStats, Webhook, WebhookAuth};

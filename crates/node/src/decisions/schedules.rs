@@ -69,6 +69,30 @@ pub fn due_tick(schedule: &Schedule, now: Timestamp) -> Result<Option<DueTick>, 
     Ok(Some(DueTick { tick, starts: false, missed, next: first }))
 }
 
+/// At most `limit` times from `from` on and before `to` at which `schedule` would have had a tick, also before its start
+/// and after its end. Ticks that it will still process are left out.
+///
+/// # Errors
+/// `InvalidInput` if the schedule has no cron expression and no interval.
+pub fn past_ticks(schedule: &Schedule, from: Timestamp, to: Timestamp, limit: usize) -> Result<Vec<Timestamp>, Error> {
+    let plan = &schedule.plan;
+    let recurrence = match &plan.timing {
+        Timing::Cron { expression, zone } => Recurrence::cron(expression, zone)?,
+        Timing::Every(interval_ms) => {
+            let tick = plan.starts_at.or(schedule.next).unwrap_or(schedule.created_at);
+            let first = Timestamp(tick.0.checked_rem(*interval_ms).unwrap_or_default());
+            Recurrence::every(Duration::from_millis(*interval_ms), first)?
+        }
+        Timing::At(_) | Timing::After(_) | Timing::On { .. } => {
+            return Err(Error::new(ErrorKind::InvalidInput, "only a cron expression or an interval has past times"));
+        }
+    };
+    let to = schedule.pending.map(Timestamp).or(schedule.next).map_or(to, |open| open.min(to));
+    let recurrence = within_limits(recurrence, plan)?.between(Some(from), Some(to));
+    let ticks = std::iter::successors(recurrence.next_after(Timestamp(0)), |tick| recurrence.next_after(*tick));
+    Ok(ticks.take(limit).collect())
+}
+
 /// Whether the due tick of `schedule` must stay due, because the state machine would skip it while `running` jobs of the
 /// schedule have not ended. So the ticks of a schedule that catches up on all of them need no list, and a new leader
 /// continues with the same one.
@@ -252,6 +276,25 @@ mod tests {
             let schedule = Schedule { pending, ..schedule(plan, 2 * HOUR) };
             assert_eq!(must_wait(&schedule, running), expected, "{catch_up:?}, {overlap:?}, {running} jobs");
         }
+    }
+
+    #[test]
+    fn past_ticks_have_the_rhythm_and_calendar_of_the_schedule() {
+        let past = |schedule: &Schedule, from, to| -> Vec<u64> {
+            past_ticks(schedule, Timestamp(from), Timestamp(to), 4).unwrap().iter().map(|tick| tick.0).collect()
+        };
+        let hourly = schedule(plan(Timing::Every(HOUR)), DAY + 5);
+        assert_eq!(past(&hourly, HOUR + 5, 3 * HOUR + 5), [HOUR + 5, 2 * HOUR + 5], "the end is excluded");
+        assert_eq!(past(&hourly, 23 * HOUR, 2 * DAY), [23 * HOUR + 5], "the next tick starts its own job");
+        assert_eq!(past(&hourly, HOUR, DAY).len(), 4);
+        let daily = SchedulePlan {
+            calendar: r#"{"days": "mon-fri"}"#.to_owned(),
+            starts_at: Some(Timestamp(30 * DAY)),
+            ..plan(Timing::Cron { expression: "0 0 * * *".to_owned(), zone: "UTC".to_owned() })
+        };
+        // 2 January 1970 was a Friday.
+        assert_eq!(past(&schedule(daily, 32 * DAY), DAY, 5 * DAY), [DAY, 4 * DAY]);
+        assert!(past_ticks(&schedule(plan(Timing::After(HOUR)), DAY), Timestamp(0), Timestamp(DAY), 4).is_err());
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Creates, lists and controls schedules, on the leader. The state machine and the scheduler start their jobs.
 
+mod backfill;
 mod plan;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SiteName, SystemClock, Timestamp, limits};
@@ -7,7 +8,7 @@ use fleet_node::decisions::schedules::next_tick;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;
-use fleet_replication::command::{ACCESS_VERSION, Action, ScheduleCommand};
+use fleet_replication::command::{ACCESS_VERSION, Action, CONTINUE_VERSION, ScheduleCommand};
 use fleet_schedule::{Calendar, Recurrence};
 use fleet_site_access::forward::answer;
 use fleet_site_access::{check_gate, not_found, read_failed};
@@ -275,7 +276,8 @@ impl FleetService {
         operation: &str,
     ) -> Result<(), Error> {
         let action = Action::Schedule(Box::new(command));
-        check_gate(reader, action.version(), "can run schedules", operation)?;
+        let can = if action.version() == CONTINUE_VERSION { "can run schedules" } else { "can do this" };
+        check_gate(reader, action.version(), can, operation)?;
         self.site.propose(action).await.map(drop).map_err(|error| {
             let error = during(operation)(error);
             match error.kind {
@@ -309,6 +311,7 @@ impl FleetService {
             missed: schedule.counts.missed,
             running: running.iter().map(|job| job.as_bytes().to_vec()).collect(),
             site: self.site.name().to_owned(),
+            backfill: schedules::backfill(reader, &name).map_err(read_failed)?.as_ref().map(backfill::message),
             name,
         })
     }
@@ -355,7 +358,7 @@ impl FleetService {
         let schedule = find(&reader, &request.name)?;
         self.check_change(&schedule.plan.spec)?;
         let action = request.action();
-        let name = request.name;
+        let name = request.name.clone();
         let (word, command) = match action {
             v1::ScheduleAction::Pause => {
                 ("pause", ScheduleCommand::Pause { name: name.clone(), is_paused: true, next: None })
@@ -374,6 +377,15 @@ impl FleetService {
             v1::ScheduleAction::Delete => {
                 ("delete", ScheduleCommand::Delete { name: name.clone(), only_deployed: false })
             }
+            v1::ScheduleAction::Backfill => {
+                self.check_reserve()?;
+                let known = schedules::backfill(&reader, &name).map_err(read_failed)?;
+                let command = backfill::command(&request, &schedule, known, SystemClock.now());
+                ("backfill", command.map_err(during(&format!("backfill schedule `{name}`")))?)
+            }
+            v1::ScheduleAction::CancelBackfill => {
+                ("cancel the backfill of", ScheduleCommand::CancelBackfill { name: name.clone() })
+            }
             v1::ScheduleAction::Unspecified => {
                 return Err(Error::new(ErrorKind::InvalidInput, "control a schedule: no action given"));
             }
@@ -381,7 +393,8 @@ impl FleetService {
         self.propose_schedule(&reader, command, &format!("{word} schedule `{name}`")).await?;
         let is_deleted = action == v1::ScheduleAction::Delete;
         let schedule = if is_deleted { None } else { Some(self.schedule_now(name)?) };
-        Ok(v1::ControlScheduleResponse { schedule, job_id: request.job_id })
+        let job_id = if action == v1::ScheduleAction::Backfill { Vec::new() } else { request.job_id };
+        Ok(v1::ControlScheduleResponse { schedule, job_id })
     }
 
     pub(super) async fn list_ticks_here(self, request: v1::ListTicksRequest) -> Result<v1::ListTicksResponse, Error> {

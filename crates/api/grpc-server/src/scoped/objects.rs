@@ -202,7 +202,10 @@ impl Call {
 
     pub(super) async fn control_schedule(&self) -> Answer {
         let mut request: v1::ControlScheduleRequest = self.request()?;
-        let starts_jobs = matches!(request.action(), v1::ScheduleAction::Trigger | v1::ScheduleAction::Resume);
+        let starts_jobs = matches!(
+            request.action(),
+            v1::ScheduleAction::Trigger | v1::ScheduleAction::Resume | v1::ScheduleAction::Backfill
+        );
         if self.schedule(&request.name).await? && starts_jobs {
             self.schedule_jobs(&request.name).await?;
         }

@@ -29,6 +29,28 @@ pub struct Schedule {
     pub changed_at: Option<String>,
     /// The caller that gave it its workflow; `null` if that was before the upgrade.
     pub principal: Option<String>,
+    /// Its latest backfill; `null` if it had none.
+    pub backfill: Option<Backfill>,
+}
+
+/// Past times of a schedule whose jobs start one after the other.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct Backfill {
+    /// Number of jobs that it has started.
+    pub started: u32,
+    /// Number of times without a job yet.
+    pub waiting: u32,
+    /// The oldest of these times.
+    pub next: Option<String>,
+    /// The newest of these times.
+    pub last: Option<String>,
+}
+
+impl From<&v1::Backfill> for Backfill {
+    fn from(backfill: &v1::Backfill) -> Self {
+        let v1::Backfill { started, waiting, next_ms, last_ms } = *backfill;
+        Self { started, waiting, next: time(next_ms), last: time(last_ms) }
+    }
 }
 
 impl Schedule {
@@ -137,6 +159,7 @@ impl From<&v1::Schedule> for Schedule {
             recent: all(&schedule.recent),
             created_at: time(schedule.created_ms),
             changed_at: time(schedule.changed_ms),
+            backfill: schedule.backfill.as_ref().map(Backfill::from),
         }
     }
 }
@@ -282,6 +305,7 @@ mod tests {
             running: vec![vec![1; 16]],
             site: "plant-07".to_owned(),
             principal: "user ann".to_owned(),
+            backfill: Some(v1::Backfill { started: 1, waiting: 2, next_ms: 1_000, last_ms: 2_000 }),
         }
     }
 
@@ -327,6 +351,7 @@ mod tests {
             "createdAt": "1970-01-01T00:00:01.000Z",
             "changedAt": "1970-01-01T00:00:02.000Z",
             "principal": "user ann",
+            "backfill": { "started": 1, "waiting": 2, "next": "1970-01-01T00:00:01.000Z", "last": "1970-01-01T00:00:02.000Z" },
         })
     }
 

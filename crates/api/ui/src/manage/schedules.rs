@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 
 pub(super) use self::actions::ACTIONS;
-use self::actions::{CHANGE, CREATE, DELETE, PAUSE, RESUME, RUN};
+use self::actions::{BACKFILL, CANCEL_BACKFILL, CHANGE, CREATE, DELETE, PAUSE, RESUME, RUN};
 use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
 use crate::fields::plain;
@@ -81,6 +81,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let buttons = html! {
         (CHANGE.button(&visit, &fixed, Look::Main))
         (RUN.button(&visit, &fixed, Look::Plain))
+        @if schedule.plan.cron.is_some() || schedule.plan.every_ms.is_some() { (BACKFILL.button(&visit, &fixed, Look::Plain)) }
         (switch(&visit, &schedule, Look::Plain))
         (DELETE.button(&visit, &fixed, Look::Plain))
     };
@@ -124,6 +125,13 @@ fn recent(visit: &Visit, schedule: &Schedule) -> Markup {
     let [started, skipped, missed] = [schedule.started, schedule.skipped, schedule.missed].map(text::number);
     html! {
         p.quiet { "So far: " (started) " started, " (skipped) " skipped, " (missed) " missed." }
+        @if let Some(backfill) = schedule.backfill.as_ref().filter(|backfill| backfill.waiting > 0) {
+            p {
+                "Backfill: " (backfill.started) " started, " (backfill.waiting) " waiting, from "
+                (time::exact(time_ms(&backfill.next))) " to " (time::exact(time_ms(&backfill.last))) ". "
+                (CANCEL_BACKFILL.button(visit, &[("schedule", &schedule.name)], Look::Small))
+            }
+        }
         ul.list {
             @for occurrence in &schedule.recent {
                 @let (state, remark) = words::outcome(occurrence);

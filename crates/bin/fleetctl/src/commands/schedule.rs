@@ -5,8 +5,8 @@ mod settings;
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_operations::Operation;
-use fleet_operations::schedules::{self, Change, New, Page, Preview, Settings};
-use fleet_operations::views::schedule::Tick;
+use fleet_operations::schedules::{self, Change, New, Page, Preview, Range, Settings};
+use fleet_operations::views::schedule::{Backfill, Tick};
 use fleet_operations::views::{ControlledSchedule, PutSchedule, Schedule, Schedules};
 use fleet_operations::workflows::Source;
 use serde_json::Value;
@@ -18,7 +18,7 @@ use crate::render;
 use crate::session::Session;
 use crate::table::Column;
 
-use settings::{SettingFlags, timing};
+use settings::{SettingFlags, checked_moment, moment, timing};
 
 /// Columns of the list.
 const COLUMNS: [Column; 6] = [
@@ -78,6 +78,19 @@ pub(crate) enum Command {
     Resume(Which),
     /// Start a job now
     Trigger(Which),
+    /// Start a job for each time of a past range, one after the other
+    ///
+    /// Times that had a job get another one. A job reads its time from `$workflow.scheduledAt`.
+    Backfill {
+        /// The schedule
+        #[command(flatten)]
+        which: Which,
+        /// The times
+        #[command(flatten)]
+        range: RangeFlags,
+    },
+    /// Start no further jobs of a backfill
+    CancelBackfill(Which),
     /// Delete a schedule; its jobs continue
     Delete {
         /// The schedule
@@ -111,6 +124,20 @@ pub(crate) struct Which {
     /// Site of the schedule [default: the site of the endpoint]
     #[arg(long)]
     site: Option<String>,
+}
+
+/// A past range.
+#[derive(Debug, Args)]
+pub(crate) struct RangeFlags {
+    /// Start jobs for the times from this one on, such as 2026-12-01
+    #[arg(long, value_parser = checked_moment, value_name = "TIME")]
+    from: String,
+    /// Start no jobs for the times from this one on [default: now]
+    #[arg(long, value_parser = checked_moment, value_name = "TIME")]
+    to: Option<String>,
+    /// Time zone of times without an offset, such as Europe/Berlin [default: that of this machine]
+    #[arg(long, alias = "zone", value_name = "ZONE")]
+    timezone: Option<String>,
 }
 
 impl Which {
@@ -154,6 +181,12 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             Ok(())
         }
         Command::Trigger(which) => control(session, &which, schedules::TRIGGER).await.map(drop),
+        Command::Backfill { which, range } => backfill(session, which, range).await,
+        Command::CancelBackfill(which) => {
+            control(session, &which, schedules::CANCEL_BACKFILL).await?;
+            render::say(&render::one_line(&format!("Schedule {} starts no further jobs for past times.", which.name)));
+            Ok(())
+        }
         Command::Delete { which, yes } => {
             confirm(yes, &format!("Delete schedule {}?", which.name))?;
             control(session, &which, schedules::DELETE).await?;
@@ -165,6 +198,27 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             preview(session, site.as_deref(), Preview { schedule, settings, count, local_zone: local_zone() }).await
         }
     }
+}
+
+async fn backfill(session: &Session, Which { name, site }: Which, flags: RangeFlags) -> Result<(), Failure> {
+    let zone = flags.timezone.as_deref();
+    let from = moment("--from", &flags.from, zone)?;
+    let to = flags.to.map(|to| moment("--to", &to, zone)).transpose()?;
+    let controlled = session.run(schedules::BACKFILL, site.as_deref(), Range { schedule: name, from, to }).await?;
+    render::data(session.format, &controlled, String::new)?;
+    let Schedule { name, paused, backfill, .. } = controlled.schedule.unwrap_or_default();
+    let progress = backfill.as_ref().map(progress).unwrap_or_default();
+    render::say(&render::one_line(&format!("Backfill of schedule {name}: {progress}.")));
+    render::say(&render::one_line(&match paused {
+        true => format!("The schedule is paused. Its jobs start after `fleetctl schedule resume {name}`."),
+        false => format!("Run `fleetctl schedule get {name}` for its progress."),
+    }));
+    Ok(())
+}
+
+fn progress(backfill: &Backfill) -> String {
+    let times = backfill.next.as_ref().zip(backfill.last.as_ref()).map(|(next, last)| format!(" ({next} to {last})"));
+    format!("{} started, {} waiting{}", backfill.started, backfill.waiting, times.unwrap_or_default())
 }
 
 /// Creates the schedule `name`, or changes the existing one.
@@ -277,6 +331,7 @@ fn details(schedule: &Schedule) -> String {
         ("catch up", plan.catch_up.unwrap_or_default()),
         ("calendar", json(&plan.calendar)),
         ("jobs", format!("{} started, {} skipped, {} missed", schedule.started, schedule.skipped, schedule.missed)),
+        ("backfill", schedule.backfill.as_ref().map(progress).unwrap_or_default()),
     ];
     rows.retain(|(_, value)| !value.is_empty());
     let recent = schedule.recent.iter().map(|one| {

@@ -261,9 +261,8 @@ impl Action {
             Self::Queue(command) if matches!(**command, QueueCommand::PutLimited { .. }) => TEAMS_VERSION,
             Self::Queue(command) if matches!(**command, QueueCommand::ResolveAndFree { .. }) => TEAMS_VERSION,
             Self::Access(command) if matches!(**command, AccessCommand::PutPolicyWithShare { .. }) => TEAMS_VERSION,
-            Self::Continue { .. } | Self::Queue(_) | Self::Schedule(_) | Self::Trigger(_) | Self::Approval(_) => {
-                CONTINUE_VERSION
-            }
+            Self::Schedule(command) => command.version(),
+            Self::Continue { .. } | Self::Queue(_) | Self::Trigger(_) | Self::Approval(_) => CONTINUE_VERSION,
             Self::Access(_) | Self::Lease(_) => ACCESS_VERSION,
             Self::Documents(_) | Self::Import(_) => OPERATIONS_VERSION,
             Self::Draft(_) => TEAMS_VERSION,

@@ -4,7 +4,7 @@ use fleet_core::{Digest, JobId, NodeId, Timestamp};
 use fleet_store::record::{Content, EventPlace, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger};
 use serde::{Deserialize, Serialize};
 
-use super::{Publication, Submission};
+use super::{CONTINUE_VERSION, Publication, Submission, TEAMS_VERSION};
 
 /// A command about queues and their jobs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -139,6 +139,36 @@ pub enum ScheduleCommand {
         /// The jobs to start: the place of the last event of each, and its input.
         jobs: Vec<(EventPlace, Content)>,
     },
+    /// Starts a job for each of some past times, one after the other. Refused while times of another backfill wait. A repeat
+    /// changes nothing.
+    Backfill {
+        /// Its name.
+        name: String,
+        /// Id of the request.
+        id: u128,
+        /// The times, oldest first.
+        times: Vec<Timestamp>,
+    },
+    /// Drops the times of a backfill that have no job yet.
+    CancelBackfill {
+        /// Its name.
+        name: String,
+    },
+}
+
+impl ScheduleCommand {
+    /// The version that introduced this command.
+    pub(super) fn version(&self) -> u32 {
+        match self {
+            Self::Put { .. }
+            | Self::Pause { .. }
+            | Self::Delete { .. }
+            | Self::Trigger { .. }
+            | Self::Tick { .. }
+            | Self::Events { .. } => CONTINUE_VERSION,
+            Self::Backfill { .. } | Self::CancelBackfill { .. } => TEAMS_VERSION,
+        }
+    }
 }
 
 /// A command about triggers.

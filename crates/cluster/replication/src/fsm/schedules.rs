@@ -6,6 +6,7 @@
 //! Invariants: a schedule has a row in `TICKS` exactly while it has a next tick, and rows in `EVENT_SCHEDULES` exactly
 //! while it waits for events. It counts as a user of its definition, so the definition stays.
 
+mod backfills;
 mod starting;
 
 pub(super) use starting::{inherit_time, is_replaced, job_ended};
@@ -18,7 +19,7 @@ use fleet_store::record::{
     Content, DEFAULT_QUEUE, EventPlace, JobState, OccurrenceCounts, OccurrenceResult, Overlap, QueueRules, Schedule,
     SchedulePlan, Timing,
 };
-use fleet_store::state::tables::{EVENT_SCHEDULES, SCHEDULES, TICKS};
+use fleet_store::state::tables::{BACKFILLS, EVENT_SCHEDULES, SCHEDULES, TICKS};
 use fleet_store::state::{events, queues, schedules};
 
 use super::Event;
@@ -58,10 +59,12 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
                 return Err(ManagedObject::Schedule.changed(name).into());
             }
             let schedule = Schedule { next: *next, ..known.clone() };
-            match starts {
-                true => start_tick(scope, name, &known, schedule, *tick),
-                false => miss(scope, name, &known, schedule, *tick, *missed),
-            }
+            let outcome = match starts {
+                true => start_tick(scope, name, &known, schedule, *tick)?,
+                false => miss(scope, name, &known, schedule, *tick, *missed)?,
+            };
+            backfills::advance(scope, name)?;
+            Ok(outcome)
         }
         ScheduleCommand::Events { name, id, from, upto, jobs } => {
             let known = load(scope, name)?;
@@ -71,6 +74,8 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
             check_room(scope, jobs.len())?;
             start_for_events(scope, name, &known, *upto, jobs)
         }
+        ScheduleCommand::Backfill { name, id, times } => backfills::begin(scope, name, *id, times),
+        ScheduleCommand::CancelBackfill { name } => backfills::cancel(scope, name),
     }
 }
 
@@ -184,6 +189,7 @@ fn pause(scope: &mut Scope<'_, '_>, name: &str, is_paused: bool, next: Option<Ti
         note(&mut schedule, tick, scope.now, OccurrenceResult::Overlapped);
     }
     save(scope, name, Some(&known), schedule)?;
+    backfills::advance(scope, name)?;
     Ok(Outcome::Done)
 }
 
@@ -195,6 +201,7 @@ fn delete(scope: &mut Scope<'_, '_>, name: &str, only_deployed: bool) -> Result<
     };
     index(scope, name, Some(&known), None)?;
     scope.transaction.remove(&SCHEDULES, &name.to_owned())?;
+    scope.transaction.remove(&BACKFILLS, &name.to_owned())?;
     definitions::release(scope, known.plan.spec.definition)?;
     scope.release_blob(&known.plan.input)?;
     scope.emit(Event::SchedulesChanged);

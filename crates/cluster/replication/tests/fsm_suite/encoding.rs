@@ -264,6 +264,7 @@ pub(crate) fn check_commands(fixture: &str, actions: Vec<(&'static str, Action)>
     let count = actions.len();
     for (name, action) in actions {
         let since = match action {
+            _ if name.starts_with("teams-") => fleet_replication::command::TEAMS_VERSION,
             Action::Continue { .. }
             | Action::Queue(_)
             | Action::Schedule(_)

@@ -3,8 +3,8 @@
 use fleet_core::Timestamp;
 use fleet_replication::command::{Action, ScheduleCommand};
 use fleet_store::record::{
-    CatchUp, Content, EventPlace, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, Schedule, SchedulePlan,
-    Timing,
+    Backfill, CatchUp, Content, EventPlace, Occurrence, OccurrenceCounts, OccurrenceResult, Overlap, Schedule,
+    SchedulePlan, Timing,
 };
 
 use crate::fsm_suite::encoding::{check_commands, check_in};
@@ -61,6 +61,8 @@ fn schedule_commands_keep_their_bytes() {
             "events",
             ScheduleCommand::Events { name: name(), id: ID, from: EventPlace(300), upto: EventPlace(400), jobs },
         ),
+        ("teams-backfill", ScheduleCommand::Backfill { name: name(), id: ID, times: vec![tick] }),
+        ("teams-cancel-backfill", ScheduleCommand::CancelBackfill { name: name() }),
     ];
     let actions = commands.into_iter().map(|(name, command)| (name, Action::Schedule(Box::new(command))));
     check_commands(COMMANDS, actions.collect());
@@ -96,7 +98,13 @@ fn schedule_records_keep_their_bytes() {
         ("at", Timing::At(Timestamp(60_000))),
         ("on", Timing::On { types: vec!["paid".to_owned()], strategy: "{}".to_owned() }),
     ];
-    assert_eq!(RECORDS.lines().count(), timings.len(), "a fixture without a test");
+    assert_eq!(RECORDS.lines().count(), timings.len() + 2, "a fixture without a test");
+    check_in(RECORDS, "time", &Timestamp(300));
+    check_in(
+        RECORDS,
+        "backfill",
+        &Backfill { id: ID, waiting: vec![Timestamp(300)], started: 2, job: Some(job_id(1)) },
+    );
     for (name, timing) in timings {
         check_in(RECORDS, name, &schedule(timing));
     }

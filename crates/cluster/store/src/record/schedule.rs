@@ -99,6 +99,19 @@ impl SchedulePlan {
     }
 }
 
+/// The latest backfill of a schedule: past times whose jobs start one after the other.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Backfill {
+    /// Random id of its request. The ids of its jobs depend on it, so a time that had a job gets another one.
+    pub id: u128,
+    /// The times without a job yet, oldest first.
+    pub waiting: Vec<Timestamp>,
+    /// Number of jobs that it has started.
+    pub started: u32,
+    /// The last of them.
+    pub job: Option<JobId>,
+}
+
 /// When jobs of a schedule start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Timing {

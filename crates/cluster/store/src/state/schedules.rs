@@ -3,8 +3,8 @@
 use fleet_core::{JobId, Timestamp};
 
 use super::queue;
-use super::tables::{EVENT_SCHEDULES, SCHEDULED_JOBS, SCHEDULED_TIMES, SCHEDULES, TICKS};
-use crate::record::Schedule;
+use super::tables::{BACKFILLS, EVENT_SCHEDULES, SCHEDULED_JOBS, SCHEDULED_TIMES, SCHEDULES, TICKS};
+use crate::record::{Backfill, Schedule};
 use crate::{Error, StateRead};
 
 /// The schedule with this name.
@@ -22,6 +22,11 @@ pub fn list(state: &impl StateRead, after: Option<&str>, limit: usize) -> Result
 pub fn running(state: &impl StateRead, name: &str, limit: usize) -> Result<Vec<JobId>, Error> {
     let rows = state.scan(&SCHEDULED_JOBS, &name.to_owned(), None, limit)?;
     Ok(rows.into_iter().map(|((_, job), ())| job).collect())
+}
+
+/// The latest backfill of the schedule with this name.
+pub fn backfill(state: &impl StateRead, name: &str) -> Result<Option<Backfill>, Error> {
+    state.get(&BACKFILLS, &name.to_owned())
 }
 
 /// The time for which a schedule has started `job`, or the job that it retries.

@@ -5,7 +5,7 @@ use fleet_core::{Digest, GroupId, JobId, NodeId, Timestamp};
 use crate::StateTable;
 use crate::codec::Record;
 use crate::record::{
-    AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, BlobUse, Content, DefinitionUse,
+    AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, Backfill, BlobUse, Content, DefinitionUse,
     DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog, EventOrigin, EventPlace, FailedAttempt, Job,
     JobSpec, JournalRecord, KeptEvent, Keyring, Listening, Move, NodeRecord, Origin, Outgoing, Parent, Peer, Policy,
     PolicyKey, Queue, QueueCounters, QueueNamespaces, Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial,
@@ -123,6 +123,8 @@ pub const SCHEDULED_JOBS: StateTable<(String, JobId), ()> = StateTable::new(72, 
 pub const EVENT_SCHEDULES: StateTable<(String, String), ()> = StateTable::new(73, "event_schedules");
 /// The times for which schedules have started jobs. A retry has the time of the job that it retries.
 pub const SCHEDULED_TIMES: StateTable<JobId, Timestamp> = StateTable::new(74, "scheduled_times");
+/// The latest backfill of each schedule, by its name.
+pub const BACKFILLS: StateTable<String, Backfill> = StateTable::new(75, "backfills");
 /// Triggers, by name.
 pub const TRIGGERS: StateTable<String, Trigger> = StateTable::new(80, "triggers");
 /// Files that triggers have reported, by (id of the trigger, node or zeros, digest of the path).
@@ -327,6 +329,10 @@ impl Record for Resolution {
 
 impl Record for Timestamp {
     const NAME: &'static str = "time";
+}
+
+impl Record for Backfill {
+    const NAME: &'static str = "backfill";
 }
 
 impl Record for Schedule {

@@ -66,6 +66,19 @@ pub(super) const RUN: Action = Action::new(
     }),
     ["Run now", "Start a job now", "The job is submitted"],
 );
+pub(super) const BACKFILL: Action = Action {
+    fields: &["from", "to"],
+    ..Action::new(
+        "schedule_backfill",
+        &schedules::BACKFILL,
+        ["Backfill", "Start jobs for past times", "The jobs start one after the other"],
+    )
+};
+pub(super) const CANCEL_BACKFILL: Action = Action::new(
+    "schedule_cancel_backfill",
+    &schedules::CANCEL_BACKFILL,
+    ["Cancel the backfill", "Cancel the backfill", "The backfill starts no further jobs"],
+);
 pub(super) const DELETE: Action = Action {
     reversal: Reversal::Final("The schedule starts no more jobs. Those that it has started continue."),
     ..Action::new(
@@ -74,7 +87,8 @@ pub(super) const DELETE: Action = Action {
         ["Delete", "Delete the schedule", "The schedule is deleted"],
     )
 };
-pub(in crate::manage) const ACTIONS: &[Action] = &[CREATE, CHANGE, PAUSE, RESUME, RUN, DELETE];
+pub(in crate::manage) const ACTIONS: &[Action] =
+    &[CREATE, CHANGE, PAUSE, RESUME, RUN, BACKFILL, CANCEL_BACKFILL, DELETE];
 
 /// The values for the form, which shows times in the zone of the schedule.
 fn with_local_times(mut schedule: Schedule) -> Value {

@@ -78,8 +78,8 @@ impl SettingFlags {
         let input = self.input.map(|input| read_flag("input", workflow, &input)).transpose()?;
         let calendar = self.calendar.map(|calendar| read_flag("calendar", workflow, &calendar)).transpose()?;
         let zone = self.timezone.as_deref();
-        let (at, starts_at, ends_at) =
-            (moment("--at", self.at, zone)?, moment("--start", self.start, zone)?, moment("--end", self.end, zone)?);
+        let time = |flag: &str, text: Option<String>| text.map(|text| moment(flag, &text, zone)).transpose();
+        let (at, starts_at, ends_at) = (time("--at", self.at)?, time("--start", self.start)?, time("--end", self.end)?);
         Ok(Settings {
             every_ms: self.every.map(milliseconds),
             cron: self.cron,
@@ -103,19 +103,17 @@ impl SettingFlags {
 }
 
 /// Checks the form of a time. It stays text, because its meaning depends on `--timezone`.
-fn checked_moment(text: &str) -> Result<String, String> {
+pub(super) fn checked_moment(text: &str) -> Result<String, String> {
     parse_moment(text).map(|_| text.to_owned())
 }
 
 /// The time in `flag`. Without an offset it is in `zone`, or else in the time zone of this machine.
-fn moment(flag: &str, text: Option<String>, zone: Option<&str>) -> Result<Option<Moment>, Error> {
-    let Some(text) = text else { return Ok(None) };
+pub(super) fn moment(flag: &str, text: &str, zone: Option<&str>) -> Result<Moment, Error> {
     let ms = match zone {
-        Some(zone) => parse_moment_in(&text, fleet_schedule::time_zone(zone)?),
-        None => parse_moment(&text),
+        Some(zone) => parse_moment_in(text, fleet_schedule::time_zone(zone)?),
+        None => parse_moment(text),
     };
-    ms.map(|ms| Some(Moment(Timestamp(ms))))
-        .map_err(|advice| invalid(format!("`{flag} {text}` is not valid; {advice}")))
+    ms.map(|ms| Moment(Timestamp(ms))).map_err(|advice| invalid(format!("`{flag} {text}` is not valid; {advice}")))
 }
 
 /// The type of an event, or a strategy as JSON.

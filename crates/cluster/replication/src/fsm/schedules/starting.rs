@@ -11,7 +11,7 @@ use fleet_store::record::{
 use fleet_store::state::tables::{SCHEDULED_JOBS, SCHEDULED_TIMES};
 use fleet_store::state::{queues as stored_queues, schedules};
 
-use super::save;
+use super::{backfills, save};
 use crate::command::{Refusal, Submission, TEAMS_VERSION};
 use crate::fsm::queues;
 use crate::fsm::scope::{Halt, Scope};
@@ -45,7 +45,12 @@ pub(super) fn begin(
     // Only ticks are limited: they need no request, so they could create jobs without end. A lost event would be a lost
     // request.
     let is_full = start.cause == Cause::Tick && earlier as u64 >= SCHEDULED_JOBS_MAX;
-    match schedule.plan.overlap {
+    let overlap = match schedule.plan.overlap {
+        // A backfill neither costs the schedule a tick nor loses a job to one.
+        Overlap::Skip | Overlap::CancelPrevious if earlier > 0 && backfills::has_job(scope, name)? => Overlap::Queue,
+        overlap => overlap,
+    };
+    match overlap {
         _ if earlier == 0 => {}
         Overlap::Queue if start.cause == Cause::Event => {}
         Overlap::Queue if schedule.pending.is_none() => {
@@ -60,7 +65,7 @@ pub(super) fn begin(
 }
 
 /// Accepts a job. A refusal is a result, so that the schedule continues with its next tick.
-fn accept_or_note(
+pub(super) fn accept_or_note(
     scope: &mut Scope<'_, '_>,
     name: &str,
     plan: &SchedulePlan,
@@ -147,10 +152,16 @@ pub(super) fn note(schedule: &mut Schedule, tick: u64, at: Timestamp, result: Oc
     schedule.recent.push(Occurrence { tick, at, result });
 }
 
-/// A job of a schedule has ended. The last one starts the tick that waits for it, or sets the next tick of `after`.
+/// A job of a schedule has ended. A tick that waits for it comes before the next time of a backfill.
 pub(in crate::fsm) fn job_ended(scope: &mut Scope<'_, '_>, job: JobId, by: &ScheduledBy) -> Result<(), Error> {
     let name = &by.schedule;
     scope.transaction.remove(&SCHEDULED_JOBS, &(name.clone(), job))?;
+    continue_ticks(scope, name)?;
+    backfills::advance(scope, name)
+}
+
+/// After the last job of a schedule: starts the tick that waits for it, or sets the next tick of `after`.
+fn continue_ticks(scope: &mut Scope<'_, '_>, name: &str) -> Result<(), Error> {
     let Some(known) = schedules::schedule(scope.transaction, name)?.filter(|known| !known.is_paused) else {
         return Ok(());
     };

@@ -1,0 +1,76 @@
+//! Backfills: jobs for past times of a schedule.
+//!
+//! One command stores all times, and the end of each job starts the next one. So no leader takes part, and an election
+//! loses and repeats no time.
+//!
+//! Invariant: at most one job of a schedule's backfills has not ended.
+
+use fleet_core::{JobId, Timestamp};
+use fleet_store::record::{Backfill, OccurrenceResult, Overlap};
+use fleet_store::state::schedules;
+use fleet_store::state::tables::{BACKFILLS, SCHEDULED_JOBS};
+use fleet_store::{Error, StateRead};
+
+use super::starting::{Cause, Start, accept_or_note, note};
+use super::{load, save};
+use crate::command::{ManagedObject, Outcome};
+use crate::fsm::scope::{Halt, Scope};
+
+/// Stores the backfill `id` of a schedule, and starts its first job if it can.
+pub(super) fn begin(scope: &mut Scope<'_, '_>, name: &str, id: u128, times: &[Timestamp]) -> Result<Outcome, Halt> {
+    load(scope, name)?;
+    let job = match schedules::backfill(scope.transaction, name)? {
+        Some(known) if known.id == id => return Ok(Outcome::Unchanged),
+        Some(known) if !known.waiting.is_empty() => return Err(ManagedObject::Schedule.changed(name).into()),
+        known => known.and_then(|known| known.job),
+    };
+    scope.transaction.put(&BACKFILLS, &name.to_owned(), &Backfill { id, waiting: times.to_vec(), started: 0, job })?;
+    advance(scope, name)?;
+    Ok(Outcome::Done)
+}
+
+/// Drops the times that have no job yet.
+pub(super) fn cancel(scope: &mut Scope<'_, '_>, name: &str) -> Result<Outcome, Halt> {
+    load(scope, name)?;
+    let Some(known) = unfinished(scope, name)? else { return Ok(Outcome::Unchanged) };
+    scope.transaction.put(&BACKFILLS, &name.to_owned(), &Backfill { waiting: Vec::new(), ..known })?;
+    Ok(Outcome::Done)
+}
+
+/// Starts the job of the next time, unless the schedule is paused or the job must wait for another one. If the site
+/// refuses the job, the time stays for the next call.
+pub(super) fn advance(scope: &mut Scope<'_, '_>, name: &str) -> Result<(), Error> {
+    let Some(mut backfill) = unfinished(scope, name)? else { return Ok(()) };
+    let Some(known) = schedules::schedule(scope.transaction, name)?.filter(|known| !known.is_paused) else {
+        return Ok(());
+    };
+    let must_wait = match known.plan.overlap {
+        Overlap::Allow => has_job(scope, name)?,
+        _ => !schedules::running(scope.transaction, name, 1)?.is_empty(),
+    };
+    if must_wait {
+        return Ok(());
+    }
+    let tick = backfill.waiting.remove(0).0;
+    let job = JobId::of_tick(known.id ^ backfill.id, tick);
+    let start = Start { job, tick, input: &known.plan.input, cause: Cause::Operator };
+    let result = accept_or_note(scope, name, &known.plan, &start)?;
+    if result != OccurrenceResult::Started(job) {
+        return Ok(());
+    }
+    let backfill = Backfill { started: backfill.started + 1, job: Some(job), ..backfill };
+    scope.transaction.put(&BACKFILLS, &name.to_owned(), &backfill)?;
+    let mut schedule = known.clone();
+    note(&mut schedule, tick, scope.now, result);
+    save(scope, name, Some(&known), schedule)
+}
+
+/// Whether a backfill of the schedule has a job that has not ended.
+pub(super) fn has_job(scope: &Scope<'_, '_>, name: &str) -> Result<bool, Error> {
+    let Some(job) = schedules::backfill(scope.transaction, name)?.and_then(|known| known.job) else { return Ok(false) };
+    Ok(scope.transaction.get(&SCHEDULED_JOBS, &(name.to_owned(), job))?.is_some())
+}
+
+fn unfinished(scope: &Scope<'_, '_>, name: &str) -> Result<Option<Backfill>, Error> {
+    Ok(schedules::backfill(scope.transaction, name)?.filter(|known| !known.waiting.is_empty()))
+}
