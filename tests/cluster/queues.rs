@@ -136,3 +136,29 @@ async fn killed_leader_loses_and_doubles_no_item() {
     let queue = operator.json(&["queue", "get", "items"]).await;
     assert_eq!(queue["jobs"]["queued"], json!(count), "{queue}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn waiting_job_holds_its_key_also_under_a_new_leader() {
+    let mut cluster = Cluster::start("queue-hold", 3, 2).await;
+    let (operator, client) = (operator_of(&cluster), cluster.client());
+    let file = cluster.root().join("turn.yaml");
+    let workflow = "document: {dsl: 1.0.3, namespace: shop, name: turn, version: 1.0.0}\ndo: [{pause: {wait: PT1H}}]";
+    std::fs::write(&file, workflow).expect("the file can be written");
+    let file = file.to_str().expect("the path is text");
+    operator.until_accepted(&["queue", "create", "k", "--key", "${ .c }", "--per-key", "1", "--hold-key"]).await;
+    let add = async |key: &str| {
+        let data = json!([{ "c": key }]).to_string();
+        ids(&operator.json(&["queue", "add", "k", "--workflow", file, "--data", &data]).await).remove(0)
+    };
+    let (first, second) = (add("a").await, add("a").await);
+    until_state(&client, &first, "waiting").await;
+    // A later job with another key has started, so the leader has passed over the second one.
+    until_state(&client, add("b").await, "waiting").await;
+    assert_eq!(operator.json(&["job", "get", &second]).await["attempt"], 0);
+    let leader = cluster.leader(&[0, 1, 2]).await;
+    cluster.nodes[leader].kill();
+    until_state(&client, add("c").await, "waiting").await;
+    assert_eq!(operator.json(&["job", "get", &second]).await["attempt"], 0);
+    operator.must(&["job", "cancel", &first]).await;
+    until_state(&client, &second, "waiting").await;
+}

@@ -14,7 +14,7 @@ use serde_json::Value;
 pub use self::rules::{Clearable, Rules};
 use super::workflows::Source;
 use crate::Nothing;
-use crate::calls::Calls;
+use crate::calls::{Calls, outdated};
 use crate::declaration::operations;
 use crate::input::{Moment, Text};
 
@@ -66,7 +66,17 @@ pub struct New {
 async fn create(calls: Calls, new: New) -> Result<Queue, Error> {
     let request =
         v1::PutQueueRequest { name: new.name, rules: Some(new.rules.into()), clear: Vec::new(), create: true };
-    Ok(Queue::from(&calls.fleet(FleetClient::put_queue, request).await?))
+    put(&calls, request).await
+}
+
+async fn put(calls: &Calls, request: v1::PutQueueRequest) -> Result<Queue, Error> {
+    let holds_keys = |rules: &Option<v1::QueueRules>| rules.as_ref().is_some_and(v1::QueueRules::hold_key);
+    let must_hold = holds_keys(&request.rules);
+    let queue = calls.fleet(FleetClient::put_queue, request).await?;
+    if must_hold && !holds_keys(&queue.rules) {
+        return Err(outdated(&format!("queue `{}` has the other rules but holds no keys", queue.name)));
+    }
+    Ok(Queue::from(&queue))
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -86,7 +96,7 @@ async fn set(calls: Calls, change: Change) -> Result<Queue, Error> {
     let cleared = Clearable::ALL.into_iter().filter(|(rule, ..)| is_cleared(*rule));
     let clear = cleared.map(|(.., field)| field.to_owned()).collect();
     let request = v1::PutQueueRequest { name: change.queue, rules: Some(change.rules.into()), clear, create: false };
-    Ok(Queue::from(&calls.fleet(FleetClient::put_queue, request).await?))
+    put(&calls, request).await
 }
 
 async fn delete(calls: Calls, which: Which) -> Result<DeletedQueue, Error> {

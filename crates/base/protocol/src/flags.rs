@@ -11,6 +11,7 @@ pub const PARAMETERS: &[(&str, &str)] = &[
     ("site", "site"), ("force", "force"), ("note", "note"), ("override", "override"), ("cron", "cron"),
     // Queues
     ("key", "key"), ("namespaces", "namespaces"), ("retries", "retries"), ("workflow", "workflow"),
+    ("per-key", "perKey"),
     // Retries
     ("again", "again"), ("keep", "keep"), ("input", "input"), ("from-beginning", "fromBeginning"),
     ("workflow-version", "workflowVersion"),

@@ -1,7 +1,8 @@
 //! Rules of queues that keep jobs from starting: pause, limits for running jobs, and rate. Pure.
 //!
 //! A job counts from the proposal of its assignment until its robot releases it. So a parked job does not count. Jobs of
-//! queues without such rules are not counted.
+//! queues without such rules are not counted. If a queue holds keys, a started job without a robot still keeps new jobs
+//! with its key from starting.
 //!
 //! A new leader counts the running jobs from the applied state, so their limits are exact. It knows only the starts of
 //! jobs that still run. So in the period of a leader change, up to twice the allowed number of jobs may start.
@@ -78,6 +79,8 @@ pub struct Quotas {
     /// Only queues with a rule about starts.
     queues: BTreeMap<String, QueueQuota>,
     jobs: HashMap<JobId, CountedJob>,
+    /// Queue and key of the started jobs that hold their key without a robot.
+    resting: HashMap<JobId, (Arc<str>, Arc<str>)>,
     /// The rules of the site for namespaces.
     pub policies: Policies,
     /// Counted only while a policy limits slots.
@@ -96,6 +99,10 @@ struct QueueQuota {
     /// Starts whose assignment is not committed yet.
     starting: u32,
     starts: RecentStarts,
+    /// Whether jobs hold their key from their start to their end.
+    holds_keys: bool,
+    /// Started jobs without a robot, by key.
+    resting_by_key: HashMap<Arc<str>, u32>,
 }
 
 /// How a job is counted.
@@ -118,6 +125,47 @@ impl Quotas {
         }
         let queues = &self.queues;
         self.jobs.retain(|_, counted| queues.contains_key(&*counted.queue));
+        self.resting.retain(|_, (queue, _)| queues.contains_key(&**queue));
+    }
+
+    /// Sets whether `queue` holds keys. Returns whether it begins to: then the caller must report its resting jobs.
+    pub fn hold_keys(&mut self, queue: &str, holds_keys: bool) -> bool {
+        let Some(quota) = self.queues.get_mut(queue).filter(|quota| quota.holds_keys != holds_keys) else {
+            return false;
+        };
+        quota.holds_keys = holds_keys;
+        quota.resting_by_key.clear();
+        self.resting.retain(|_, (other, _)| **other != *queue);
+        holds_keys
+    }
+
+    /// Forgets which queues hold keys, and their resting jobs.
+    pub fn forget_keys(&mut self) {
+        self.resting.clear();
+        self.queues.values_mut().for_each(|quota| quota.holds_keys = false);
+    }
+
+    /// Whether any queue holds keys.
+    pub fn holds_keys(&self) -> bool {
+        self.queues.values().any(|quota| quota.holds_keys)
+    }
+
+    /// `job` has started and has no robot now: it waits, is suspended or is queued again. A repeat has no effect.
+    pub fn rest(&mut self, job: JobId, queue: &str, key: &str) {
+        let Some(quota) = self.queues.get_mut(queue).filter(|quota| quota.holds_keys) else { return };
+        let key: Arc<str> = Arc::from(key);
+        if self.resting.insert(job, (Arc::from(queue), Arc::clone(&key))).is_none() {
+            *quota.resting_by_key.entry(key).or_default() += 1;
+        }
+    }
+
+    /// `job` has a robot again, or has ended.
+    pub fn end_rest(&mut self, job: JobId) {
+        if let Some((queue, key)) = self.resting.remove(&job)
+            && let Some(quota) = self.queues.get_mut(&*queue)
+        {
+            decrease(&mut quota.resting_by_key, &key);
+        }
     }
 
     /// Replaces the policies. The caller must count the running jobs if no policy limited slots before.
@@ -177,7 +225,11 @@ impl Quotas {
         if let Some(rate) = rules.rate.filter(|rate| class.is_start && is_reached(rate)) {
             return Some(StartRule::Rate(rate));
         }
-        let with_key = job.key.as_ref().map(|key| quota.by_key.get(key).copied().unwrap_or_default());
+        let with_key = job.key.as_ref().map(|key| {
+            // A job that has started holds its key already, so only running jobs delay it.
+            let resting = quota.resting_by_key.get(key).filter(|_| class.is_first);
+            quota.by_key.get(key).into_iter().chain(resting).sum::<u32>()
+        });
         rules.per_key_max.filter(|max| with_key.is_some_and(|running| running >= *max)).map(StartRule::PerKey)
     }
 

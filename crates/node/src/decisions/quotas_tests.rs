@@ -50,6 +50,25 @@ fn start(quotas: &mut Quotas, number: u64, at: u64) {
 }
 
 #[test]
+fn resting_job_holds_its_key_only_if_the_queue_says_so() {
+    let mut quotas = with_rules(&QueueRules { per_key_max: Some(1), ..QueueRules::default() });
+    let rule = |quotas: &Quotas, class: &ClassKey, key| quotas.rule_against(class, &queued(2, key), Timestamp(0));
+    quotas.rest(job(1), QUEUE, "key 0");
+    assert_eq!(rule(&quotas, &class(0), 0), None);
+    assert!(quotas.hold_keys(QUEUE, true) && !quotas.hold_keys(QUEUE, true));
+    quotas.rest(job(1), QUEUE, "key 0");
+    quotas.rest(job(1), QUEUE, "key 0");
+    assert_eq!([rule(&quotas, &class(0), 0), rule(&quotas, &class(0), 1)], [Some(StartRule::PerKey(1)), None]);
+    let started = ClassKey { is_start: false, is_first: false, ..class(0) };
+    assert_eq!(rule(&quotas, &started, 0), None, "started jobs must not wait for each other");
+    quotas.end_rest(job(1));
+    assert_eq!(rule(&quotas, &class(0), 0), None);
+    quotas.rest(job(1), QUEUE, "key 0");
+    quotas.hold_keys(QUEUE, false);
+    assert_eq!(rule(&quotas, &class(0), 0), None);
+}
+
+#[test]
 fn each_rule_names_its_command() {
     let rate = Rate { count: 100, per_ms: 60_000 };
     for (rule, text) in [

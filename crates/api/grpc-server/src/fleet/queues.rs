@@ -34,13 +34,14 @@ pub(super) fn has_terms(request: &v1::SubmitRequest) -> bool {
 }
 
 impl FleetService {
-    /// Refuses to limit a queue to namespaces during an upgrade. The called node checks this, because an older leader would
-    /// ignore them.
+    /// Refuses new rules during an upgrade. The called node checks this, because an older leader would ignore them.
     pub(super) fn check_queue_supported(&self, request: &v1::PutQueueRequest) -> Result<(), Error> {
-        if request.rules.as_ref().is_none_or(|rules| rules.namespaces.is_empty()) {
-            return Ok(());
-        }
-        check_gate(&self.site.reader()?, TEAMS_VERSION, "limits queues to namespaces", "change a queue")
+        let can = match &request.rules {
+            Some(rules) if !rules.namespaces.is_empty() => "limits queues to namespaces",
+            Some(rules) if rules.hold_key() => "holds keys",
+            _ => return Ok(()),
+        };
+        check_gate(&self.site.reader()?, TEAMS_VERSION, can, "change a queue")
     }
 
     pub(super) async fn put_queue_here(self, request: v1::PutQueueRequest) -> Result<v1::Queue, Error> {
@@ -57,10 +58,13 @@ impl FleetService {
         let limited_to = queues::namespaces(&reader, &name).map_err(read_failed)?;
         // A new queue has no namespaces unless the request names some, also if a queue with its name exists.
         let namespaces = rules::namespaces(&name, &asked.namespaces, &clear)?.or_else(|| create.then(Vec::new));
-        rules::check_workflow(&rules, namespaces.as_ref().unwrap_or(&limited_to))?;
-        let command = match namespaces.filter(|namespaces| *namespaces != limited_to) {
-            Some(namespaces) => QueueCommand::PutLimited { name: name.clone(), rules, is_new: create, namespaces },
-            None => QueueCommand::Put { name: name.clone(), rules, is_new: create },
+        let namespaces = namespaces.unwrap_or_else(|| limited_to.clone());
+        rules::check_workflow(&rules, &namespaces)?;
+        let held_keys = queues::holds_keys(&reader, &name).map_err(read_failed)?;
+        let holds_keys = rules::holds_keys(&rules, asked.hold_key, held_keys && !create)?;
+        let command = match namespaces != limited_to || holds_keys != held_keys {
+            true => QueueCommand::PutLimited { name: name.clone(), rules, is_new: create, namespaces, holds_keys },
+            false => QueueCommand::Put { name: name.clone(), rules, is_new: create },
         };
         self.propose_about_queue(reader, command).await.map_err(|error| match error.kind {
             ErrorKind::Conflict => error.with_next_step(format!("Change it with `fleetctl queue set {name}`.")),
@@ -125,9 +129,10 @@ impl FleetService {
         let counters = queues::counters(reader, name).map_err(read_failed)?;
         let count = |state: JobState| counters.jobs[usize::from(state.number())];
         let namespaces = queues::namespaces(reader, name).map_err(read_failed)?;
+        let hold_key = queues::holds_keys(reader, name).map_err(read_failed)?.then_some(true);
         Ok(v1::Queue {
             name: name.to_owned(),
-            rules: Some(v1::QueueRules { namespaces, ..rules::message(&rules) }),
+            rules: Some(v1::QueueRules { namespaces, hold_key, ..rules::message(&rules) }),
             paused: is_paused,
             created_ms: created_at.0,
             changed_ms: changed_at.0,

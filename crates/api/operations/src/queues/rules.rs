@@ -32,6 +32,9 @@ pub struct Rules {
     pub key: Option<String>,
     /// Most jobs with the same key that run at the same time.
     pub per_key: Option<u32>,
+    /// Whether a job counts for the limit per key from its start to its end, also while it waits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hold_key: Option<bool>,
     /// Most jobs that start in a period.
     pub rate_count: Option<u32>,
     /// The period of `rateCount`.
@@ -87,6 +90,7 @@ impl From<Rules> for v1::QueueRules {
             per_workflow_max: rules.per_workflow,
             key: rules.key,
             per_key_max: rules.per_key,
+            hold_key: rules.hold_key,
             rate_count: rules.rate_count,
             rate_per_ms: rules.rate_per_ms,
             aging_ms: rules.aging_ms,
@@ -113,6 +117,7 @@ impl From<v1::QueueRules> for Rules {
             per_workflow: rules.per_workflow_max,
             key: rules.key,
             per_key: rules.per_key_max,
+            hold_key: rules.hold_key,
             rate_count: rules.rate_count,
             rate_per_ms: rules.rate_per_ms,
             aging_ms: rules.aging_ms,

@@ -162,6 +162,7 @@ mod tests {
                 run_max_ms: Some(1_800_000),
                 lease_ms: Some(300_000),
                 namespaces: Vec::new(),
+                hold_key: None,
             }),
             paused: true,
             created_ms: 1_000,

@@ -170,6 +170,7 @@ fn rules(visit: &Visit, rules: &Rules) -> Markup {
         ("At a time per workflow", member(json!(rules.per_workflow))),
         ("Key", member(json!(rules.key))),
         ("At a time per key", member(json!(rules.per_key))),
+        ("Holds its key", html! { @if rules.hold_key == Some(true) { "from the start of a job to its end" } }),
         ("Priority", member(json!(rules.priority))),
         ("Priority rises after", milliseconds_or_nothing(rules.aging_ms)),
         ("Longest wait", milliseconds_or_nothing(rules.ttl_ms)),

@@ -47,7 +47,7 @@ pub enum QueueCommand {
         /// The decision.
         resolution: Resolution,
     },
-    /// Like `Put`, and replaces the namespaces whose jobs the queue accepts.
+    /// Like `Put`, and replaces the namespaces whose jobs the queue accepts, and whether they hold their key.
     PutLimited {
         /// Its name.
         name: String,
@@ -57,6 +57,8 @@ pub enum QueueCommand {
         is_new: bool,
         /// The namespaces, sorted. Empty: all.
         namespaces: Vec<String>,
+        /// Whether its jobs hold their key from their start to their end.
+        holds_keys: bool,
     },
     /// Like `Resolve`, and frees the reference of the job, so that its item can be added again.
     ResolveAndFree {

@@ -12,7 +12,7 @@ use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_store::record::{
     DEFAULT_QUEUE, JobState, Queue, QueueNamespaces, QueueRules, Resolution, SchedulePlan, Terms,
 };
-use fleet_store::state::tables::{QUEUE_NAMESPACES, QUEUES, RESOLUTIONS};
+use fleet_store::state::tables::{KEY_HOLDING_QUEUES, QUEUE_NAMESPACES, QUEUES, RESOLUTIONS};
 use fleet_store::state::{jobs, queues, schedules as stored_schedules};
 
 use super::scope::{Halt, Scope};
@@ -31,8 +31,8 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &QueueCommand) -> Result
         QueueCommand::Submit { submission, terms, kept_records } => accept(scope, submission, terms, *kept_records),
         QueueCommand::Resolve { job, resolution } => resolve(scope, *job, resolution),
         QueueCommand::ResolveAndFree { job, resolution } => resolve_and_free(scope, *job, resolution),
-        QueueCommand::PutLimited { name, rules, is_new, namespaces } => {
-            put_limited(scope, name, rules, *is_new, namespaces)
+        QueueCommand::PutLimited { name, rules, is_new, namespaces, holds_keys } => {
+            put_limited(scope, name, rules, *is_new, namespaces, *holds_keys)
         }
     }
 }
@@ -63,15 +63,18 @@ fn put(scope: &mut Scope<'_, '_>, name: &str, rules: &QueueRules, is_new: bool) 
     write(scope, name, &Queue { rules: rules.clone(), changed_at: scope.now, ..queue })
 }
 
-/// Like [`put`], and replaces the namespaces of the queue. Jobs that it has already accepted stay.
+/// Like [`put`], and replaces the namespaces of the queue and whether it holds keys. Jobs that it has already accepted stay.
 fn put_limited(
     scope: &mut Scope<'_, '_>,
     name: &str,
     rules: &QueueRules,
     is_new: bool,
     namespaces: &[String],
+    holds_keys: bool,
 ) -> Result<Outcome, Halt> {
-    if queues::namespaces(scope.transaction, name)? == namespaces {
+    if queues::namespaces(scope.transaction, name)? == namespaces
+        && queues::holds_keys(scope.transaction, name)? == holds_keys
+    {
         return put(scope, name, rules, is_new);
     }
     if is_new && known(scope, name)?.is_some() {
@@ -87,6 +90,10 @@ fn put_limited(
     match namespaces {
         [] => drop(scope.transaction.remove(&QUEUE_NAMESPACES, &name.to_owned())?),
         _ => scope.transaction.put(&QUEUE_NAMESPACES, &name.to_owned(), &QueueNamespaces(namespaces.to_vec()))?,
+    }
+    match holds_keys {
+        true => scope.transaction.put(&KEY_HOLDING_QUEUES, &name.to_owned(), &())?,
+        false => drop(scope.transaction.remove(&KEY_HOLDING_QUEUES, &name.to_owned())?),
     }
     let queue = known(scope, name)?.unwrap_or_default();
     write(scope, name, &Queue { changed_at: scope.now, ..queue })
@@ -127,6 +134,7 @@ fn delete(scope: &mut Scope<'_, '_>, name: &str) -> Result<Outcome, Halt> {
         check_no_schedule(scope, name)?;
     }
     scope.transaction.remove(&QUEUE_NAMESPACES, &name.to_owned())?;
+    scope.transaction.remove(&KEY_HOLDING_QUEUES, &name.to_owned())?;
     // Schedules that name no queue need theirs. So it only loses the changes of operators, like the default queue.
     if name == SCHEDULES_QUEUE && !stored_schedules::list(scope.transaction, None, 1)?.is_empty() {
         let (rules, created_at) = (schedules::first_queue_rules(), scope.now);

@@ -42,7 +42,8 @@ fn taken_by(number: u8) -> Refusal {
 
 fn limit(namespaces: &[&str], is_new: bool) -> Action {
     let namespaces = namespaces.iter().map(|name| (*name).to_owned()).collect();
-    command(QueueCommand::PutLimited { name: "q".to_owned(), rules: QueueRules::default(), is_new, namespaces })
+    let (name, rules) = ("q".to_owned(), QueueRules::default());
+    command(QueueCommand::PutLimited { name, rules, is_new, namespaces, holds_keys: false })
 }
 
 fn with_share() -> Action {
@@ -194,4 +195,23 @@ fn commands_and_rows_of_teams_keep_their_bytes() {
     assert_eq!(codec::encode(&origin).unwrap(), [1, 2, 1, b'j', 1, b'a']);
     assert_eq!(codec::encode(&QueueNamespaces(vec!["a".to_owned()])).unwrap(), [1, 1, 1, b'a']);
     assert_eq!(codec::encode(&Share { slots_max: Some(2), priority_max: Some(5) }).unwrap(), [1, 1, 2, 1, 5]);
+}
+
+#[test]
+fn queue_holds_keys_until_it_is_changed_or_deleted() {
+    let mut site = TestSite::new();
+    site.must(Action::Gate { version: TEAMS_VERSION });
+    let hold = |is_new| {
+        let (name, rules) = ("q".to_owned(), QueueRules::default());
+        command(QueueCommand::PutLimited { name, rules, is_new, namespaces: Vec::new(), holds_keys: true })
+    };
+    let holds = |site: &TestSite| queues::holds_keys(&site.reader(), "q").unwrap();
+    site.must(hold(true));
+    assert_eq!((site.must(hold(true)), holds(&site)), (Outcome::Unchanged, true));
+    site.refused(limit(&[], true));
+    site.must(limit(&[], false));
+    assert!(!holds(&site));
+    site.must(hold(false));
+    site.must(command(QueueCommand::Delete { name: "q".to_owned() }));
+    assert!(!holds(&site));
 }

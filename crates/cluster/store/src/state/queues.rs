@@ -7,8 +7,8 @@ use fleet_core::limits::{QUEUES_MAX, RETRIES_MAX};
 
 use super::jobs::{site, spec};
 use super::tables::{
-    FAILED_ATTEMPTS, JOBS_BY_QUEUE, NAMESPACE_REFERENCES, QUEUE_COUNTERS, QUEUE_NAMESPACES, QUEUES, REFERENCES,
-    RESOLUTIONS, TERMS, TERMS_USES,
+    FAILED_ATTEMPTS, JOBS_BY_QUEUE, KEY_HOLDING_QUEUES, NAMESPACE_REFERENCES, QUEUE_COUNTERS, QUEUE_NAMESPACES, QUEUES,
+    REFERENCES, RESOLUTIONS, TERMS, TERMS_USES,
 };
 use crate::record::{
     DEFAULT_QUEUE, FailedAttempt, JobState, Queue, QueueCounters, Resolution, ResolutionKind, Terms, TermsUse,
@@ -84,6 +84,11 @@ pub fn holder(state: &impl StateRead, queue: &str, namespace: &str, reference: &
 /// The only namespaces whose jobs a queue accepts; empty if it accepts all.
 pub fn namespaces(state: &impl StateRead, queue: &str) -> Result<Vec<String>, Error> {
     Ok(state.get(&QUEUE_NAMESPACES, &queue.to_owned())?.map(|row| row.0).unwrap_or_default())
+}
+
+/// Whether the jobs of a queue hold their key from their start to their end.
+pub fn holds_keys(state: &impl StateRead, queue: &str) -> Result<bool, Error> {
+    Ok(state.get(&KEY_HOLDING_QUEUES, &queue.to_owned())?.is_some())
 }
 
 /// The failed attempts after which a job ran again, oldest first.

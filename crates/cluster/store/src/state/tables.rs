@@ -125,6 +125,8 @@ pub const EVENT_SCHEDULES: StateTable<(String, String), ()> = StateTable::new(73
 pub const SCHEDULED_TIMES: StateTable<JobId, Timestamp> = StateTable::new(74, "scheduled_times");
 /// The latest backfill of each schedule, by its name.
 pub const BACKFILLS: StateTable<String, Backfill> = StateTable::new(75, "backfills");
+/// The queues whose jobs hold their key from their start to their end, by name.
+pub const KEY_HOLDING_QUEUES: StateTable<String, ()> = StateTable::new(76, "key_holding_queues");
 /// Triggers, by name.
 pub const TRIGGERS: StateTable<String, Trigger> = StateTable::new(80, "triggers");
 /// Files that triggers have reported, by (id of the trigger, node or zeros, digest of the path).

@@ -122,6 +122,7 @@ impl LeaderState {
         self.timer_next = None;
         self.read_site(reader)?;
         self.read_policies(reader)?;
+        self.quotas.forget_keys();
         self.read_queues(reader)?;
         Ok(commands)
     }
@@ -148,7 +149,7 @@ impl LeaderState {
         event: &Event,
     ) -> Result<Vec<LeaderCommand>, Error> {
         match event {
-            Event::JobChanged { job, from, to, assignment, released, stop, .. } => {
+            Event::JobChanged { job, from, to, attempt, assignment, released, stop, .. } => {
                 self.timer_next = None;
                 if released.is_some() {
                     self.sessions.released(*job);
@@ -170,6 +171,10 @@ impl LeaderState {
                     // A pending proposal may still assign the job, so it counts until the outcome is known.
                     None if !is_proposed => self.quotas.end(*job),
                     _ => {}
+                }
+                match *attempt > 0 && assignment.is_none() && !to.is_ended() {
+                    true => self.rest(reader, *job)?,
+                    false => self.quotas.end_rest(*job),
                 }
                 self.holder_changed(now, reader, *job, *assignment, *stop)
             }

@@ -120,6 +120,14 @@ pub(super) fn namespaces(name: &str, asked: &[String], clear: &[String]) -> Resu
     Ok(Some(namespaces))
 }
 
+/// Whether a queue with `rules` holds keys after a request. It stops to when it loses its limit per key.
+pub(super) fn holds_keys(rules: &QueueRules, asked: Option<bool>, known: bool) -> Result<bool, Error> {
+    if asked == Some(true) && rules.per_key_max.is_none() {
+        return Err(refused("holding a key requires a limit per key").with_next_step("Add `--per-key 1`."));
+    }
+    Ok(asked.unwrap_or(known) && rules.per_key_max.is_some())
+}
+
 /// Refuses `rules` whose workflow is outside the `namespaces` of their queue.
 pub(super) fn check_workflow(rules: &QueueRules, namespaces: &[String]) -> Result<(), Error> {
     let Some(workflow) = rules.workflow.as_deref().filter(|_| !namespaces.is_empty()) else { return Ok(()) };
@@ -232,6 +240,7 @@ pub(super) fn message(rules: &QueueRules) -> v1::QueueRules {
         run_max_ms: rules.run_max_ms,
         lease_ms: rules.lease_ms,
         namespaces: Vec::new(),
+        hold_key: None,
     }
 }
 
@@ -261,6 +270,7 @@ mod tests {
             run_max_ms: Some(SECOND_MS),
             lease_ms: Some(DAY_MS),
             namespaces: Vec::new(),
+            hold_key: None,
         }
     }
 
@@ -379,5 +389,14 @@ mod tests {
         for name in ["", "Orders", "a b", "a/b", "é", "-x", "..", &"a".repeat(64)] {
             assert_eq!(check_name(name).expect_err(name).kind, ErrorKind::InvalidInput, "{name}");
         }
+    }
+
+    #[test]
+    fn keys_are_held_only_with_a_limit_per_key() {
+        let (limited, free) = (QueueRules { per_key_max: Some(1), ..QueueRules::default() }, QueueRules::default());
+        let holds = |rules, asked, known| holds_keys(rules, asked, known).ok();
+        assert_eq!([holds(&limited, Some(true), false), holds(&limited, None, true)], [Some(true); 2]);
+        assert_eq!([holds(&limited, Some(false), true), holds(&free, None, true)], [Some(false); 2]);
+        assert_eq!(holds(&free, Some(true), false), None);
     }
 }

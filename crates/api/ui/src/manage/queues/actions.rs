@@ -15,6 +15,7 @@ const MORE_RULES: &[&str] = &[
     "perWorkflow",
     "key",
     "perKey",
+    "holdKey",
     "priority",
     "agingMs",
     "ttlMs",

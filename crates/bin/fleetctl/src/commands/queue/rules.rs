@@ -49,6 +49,9 @@ pub(crate) struct RuleFlags {
     /// Most jobs with the same key that run at the same time
     #[arg(long, value_name = "COUNT")]
     per_key: Option<u32>,
+    /// A job counts for `--per-key` from its start to its end, also while it waits
+    #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true", value_name = "BOOLEAN")]
+    hold_key: Option<bool>,
     /// Most jobs that start in a period, such as 100/min
     #[arg(long, value_parser = parse_rate, value_name = "COUNT/PERIOD")]
     rate: Option<(u32, Duration)>,
@@ -94,6 +97,7 @@ impl RuleFlags {
             per_workflow: self.per_workflow,
             key: self.key,
             per_key: self.per_key,
+            hold_key: self.hold_key,
             rate_count: self.rate.map(|(count, _)| count),
             rate_per_ms: ms(self.rate.map(|(_, period)| period)),
             aging_ms: ms(self.aging),
@@ -126,6 +130,7 @@ pub(super) fn rows(rules: &Rules) -> Vec<(&'static str, String)> {
         ("per workflow", number(rules.per_workflow)),
         ("key", rules.key.clone()),
         ("per key", number(rules.per_key)),
+        ("hold key", rules.hold_key.filter(|holds| *holds).map(|_| "from start to end".to_owned())),
         ("rate", rate),
         ("priority", number(rules.priority)),
         ("aging", rules.aging_ms.map(duration)),
@@ -168,7 +173,7 @@ mod tests {
         let rules = parse(
             "--workflow a/b --retries 3 --retry-delay 60s --backoff 1.5 --retry-max-delay 1h --retry-jitter 10 \
              --retry-from beginning --concurrency 5 --per-workflow 2 --key .customer --per-key 1 --rate 100/min \
-             --priority high --aging 10m --ttl 1h --max-run-time 30m --lease 5m --namespaces a,c",
+             --priority high --aging 10m --ttl 1h --max-run-time 30m --lease 5m --namespaces a,c --hold-key",
         );
         let expected = Rules {
             workflow: Some("a/b".to_owned()),
@@ -183,6 +188,7 @@ mod tests {
             per_workflow: Some(2),
             key: Some(".customer".to_owned()),
             per_key: Some(1),
+            hold_key: Some(true),
             rate_count: Some(100),
             rate_per_ms: Some(60_000),
             aging_ms: Some(600_000),

@@ -33,8 +33,29 @@ impl LeaderState {
 
     /// Reads the rules of the queues, and counts the running jobs for them.
     pub(super) fn read_queues(&mut self, reader: &StateReader) -> Result<(), Error> {
-        self.quotas.set_rules(queues::all(reader).map_err(Error::store("read the queues"))?);
+        let all = queues::all(reader).map_err(Error::store("read the queues"))?;
+        let names: Vec<String> = all.iter().map(|(name, _)| name.clone()).collect();
+        self.quotas.set_rules(all);
+        for name in names {
+            let holds_keys = queues::holds_keys(reader, &name).map_err(Error::store("read the queues"))?;
+            if self.quotas.hold_keys(&name, holds_keys) {
+                for job in resting_jobs(reader, &name).map_err(Error::store("read the jobs of a queue"))? {
+                    self.rest(reader, job)?;
+                }
+            }
+        }
         if self.quotas.is_empty() { Ok(()) } else { self.count_held(reader) }
+    }
+
+    /// Counts a started job without a robot for its key, if its queue holds keys.
+    pub(super) fn rest(&mut self, reader: &StateReader, job: JobId) -> Result<(), Error> {
+        if self.quotas.holds_keys()
+            && let Some(terms) = queues::terms(reader, job).map_err(Error::store("read a job"))?
+            && let Some(key) = &terms.key
+        {
+            self.quotas.rest(job, &terms.queue, key);
+        }
+        Ok(())
     }
 
     /// Counts exactly the jobs that robots have, or are about to get.
@@ -183,6 +204,25 @@ impl LeaderState {
             _ => reason,
         }))
     }
+}
+
+/// The jobs of `queue` that have started, and have no robot now.
+fn resting_jobs(reader: &StateReader, queue: &str) -> Result<Vec<JobId>, fleet_store::Error> {
+    let mut resting = Vec::new();
+    for state in JobState::ALL.into_iter().filter(|state| !state.is_ended() && !state.has_holder()) {
+        let mut below = None;
+        loop {
+            let page = queues::jobs_in(reader, queue, state, below, LOAD_PAGE)?;
+            for (_, job) in &page {
+                resting.extend(jobs::job(reader, *job)?.filter(|row| row.attempt > 0).map(|_| *job));
+            }
+            if page.len() < LOAD_PAGE {
+                break;
+            }
+            below = page.last().map(|(number, _)| *number);
+        }
+    }
+    Ok(resting)
 }
 
 /// The row of `job` if it waits for a robot. A job that waits for a time changes when its timer fires.
