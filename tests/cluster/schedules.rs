@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, output_of};
-use crate::harness::tool::{Operator, Output};
+use crate::harness::tool::{Operator, Output, words};
 use crate::harness::wait::until;
 
 /// Starts a site that accepts schedules, and an operator at its first node.
@@ -87,4 +87,29 @@ async fn deployments_create_change_and_remove_a_schedule() {
     let (client, files) = (cluster.client(), vec![workflow("2.0.0", "schedule: {cron: often}")]);
     let refused = client.deploy(v1::DeployRequest { files }).await.expect_err("the expression is invalid");
     assert!(refused.message.contains("has 1 fields"), "{refused}");
+}
+
+const NEEDS_CUSTOMER: &str = "input: {schema: {document: {type: object, required: [customer]}}}";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn input_that_fails_the_schema_is_refused_or_warned_of() {
+    let (cluster, operator) = start("scheduled-input", 1).await;
+    let files = vec![workflow("1.0.0", &format!("{NEEDS_CUSTOMER}\nschedule: {{cron: '@daily'}}"))];
+    let refused = cluster.client().deploy(v1::DeployRequest { files }).await.expect_err("each job would fail");
+    assert!(refused.message.contains("customer"), "{refused}");
+    deploy(&cluster, 0, "1.0.0", NEEDS_CUSTOMER).await;
+    let create = "schedule create s shop/daily --every 1h";
+    let refused = operator.run(&words(create)).await;
+    assert!(refused.code == Some(2) && refused.stderr.contains("customer"), "{refused:#?}");
+    operator.must(&words(&format!(r#"{create} --input {{"customer":1}}"#))).await;
+    assert_eq!(operator.run(&words("schedule set s --input {}")).await.code, Some(2));
+
+    let job = operator.must(&words("schedule trigger s")).await;
+    output_of(&cluster.client(), job.trim()).await;
+    let listed = operator.json(&words("schedule list")).await["schedules"][0].take();
+    assert_eq!((&listed["lastResult"], &listed["lastJobId"]), (&json!("completed"), &json!(job.trim())));
+
+    let warned = operator.run(&words("submit shop/daily")).await;
+    assert!(warned.code == Some(0) && warned.stderr.contains("customer"), "{warned:#?}");
+    assert_eq!(operator.json(&words(r#"submit shop/daily --input {"customer":1}"#)).await.get("warnings"), None);
 }

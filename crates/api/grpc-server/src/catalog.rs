@@ -74,7 +74,11 @@ impl CatalogService {
             let file = file.map_err(|error| at_file(error, position, count))?;
             let name = self.intake.check(&file).await.map_err(|error| at_file(error, position, count))?;
             self.fleet.check_deployment(&name, &file).await.map_err(|error| at_file(error, position, count))?;
-            schedules.push(scheduling::read(&file).await.map_err(|error| at_file(error, position, count))?);
+            let schedule = scheduling::read(&file).await.map_err(|error| at_file(error, position, count))?;
+            if let Some(schedule) = &schedule {
+                self.fleet.check_file_input(&file, schedule).await.map_err(|error| at_file(error, position, count))?;
+            }
+            schedules.push(schedule);
             files.push((name, file));
         }
         let deployed = self.catalog.deploy(files).await?;

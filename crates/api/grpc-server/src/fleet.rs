@@ -22,10 +22,10 @@ use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock};
 use fleet_http_server::{FactsSource, HealthStatus};
 use fleet_job_runtime::{Intake, InterpreterPort, JobFiles, JobLogs};
 use fleet_membership::Membership;
-use fleet_node::Node;
 use fleet_node::actor_mesh::Links;
 use fleet_node::catalog::SiteCatalogSync;
 use fleet_node::ports::Sites;
+use fleet_node::{JobRequest, Node};
 use fleet_protocol::check::{Check, messages};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::Action;
@@ -191,8 +191,16 @@ impl FleetService {
         }
         let mut request = self.intake.take(request).await?;
         self.admit(&mut request).await?;
+        let warnings = self.warnings(&request).await?;
         let job = self.node.submit(request).await.map_err(|error| self.site.node_failed(error))?;
-        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing: false })
+        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing: false, warnings })
+    }
+
+    /// The reasons to expect that `job` fails.
+    async fn warnings(&self, job: &JobRequest) -> Result<Vec<String>, Error> {
+        let problem = self.intake.input_problem(&job.definition, &job.input).await?;
+        let warning = |problem| format!("the job will fail, because its input does not match the schema: {problem}");
+        Ok(problem.map(warning).into_iter().collect())
     }
 
     async fn log_in_here(&self, request: v1::LogInRequest) -> Result<v1::LogInResponse, Error> {

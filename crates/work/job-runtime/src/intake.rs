@@ -2,6 +2,7 @@
 //! invalid file is refused as a whole, with the location of every problem.
 
 mod child;
+mod input;
 mod queued;
 mod targets;
 
@@ -58,6 +59,8 @@ pub struct Intake {
     kept: Kept<Definition>,
     /// Permits for large files.
     heavy: Arc<Semaphore>,
+    /// Permits for checks of inputs.
+    checks: Arc<Semaphore>,
 }
 
 impl Intake {
@@ -68,6 +71,7 @@ impl Intake {
             interpreter,
             kept: Kept::bounded(limits::CACHED_DEFINITIONS_BYTES_MAX),
             heavy: Arc::new(Semaphore::new(HEAVY_AT_ONCE)),
+            checks: Arc::new(Semaphore::new(input::CHECKS_AT_ONCE)),
         }
     }
 

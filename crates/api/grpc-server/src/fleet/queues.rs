@@ -177,8 +177,11 @@ impl FleetService {
         let (mut job, terms) =
             taken.into_iter().next().ok_or_else(|| Error::new(ErrorKind::Internal, "submit a job"))??;
         self.admit(&mut job).await?;
+        let mut warnings = self.warnings(&job).await?;
         let (job, existing) = accept(&self.node, &self.site, job, terms).await?;
-        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing })
+        // The earlier job has its own input.
+        warnings.retain(|_| !existing);
+        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing, warnings })
     }
 
     /// The rules of a queue, if the site can accept jobs with terms. An empty name means the default queue.

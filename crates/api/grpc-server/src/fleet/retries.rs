@@ -60,7 +60,7 @@ impl FleetService {
         let new_job = order::new_job(&new_job_id)?;
         let id = self.jobs.id(&self.site.current_reader().await?, &request.job)?;
         self.retry(id, new_job, RetryOrder::plain(start)).await?.accepted()?;
-        Ok(v1::SubmitResponse { job_id: new_job_id, existing: false })
+        Ok(v1::SubmitResponse { job_id: new_job_id, ..v1::SubmitResponse::default() })
     }
 
     /// Runs the ended job `id` again as `new_job`, unless that was done before. The work goes on if the call times out,

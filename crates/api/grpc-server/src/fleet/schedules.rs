@@ -93,6 +93,11 @@ fn no_jobs() -> JobSpec {
     }
 }
 
+/// The request for a job of `workflow` that is only checked.
+fn job_request(workflow: Vec<u8>) -> v1::SubmitRequest {
+    v1::SubmitRequest { job_id: JobId::generate().as_bytes().to_vec(), workflow, ..v1::SubmitRequest::default() }
+}
+
 /// `error` with the operation in front of its message.
 fn during(operation: &str) -> impl Fn(Error) -> Error + '_ {
     move |mut error| {
@@ -254,17 +259,46 @@ impl FleetService {
             (None, Some(existing)) => existing.plan.input.clone(),
             (None, None) => Content::inline("{}"),
         };
-        Ok((plan::stored(&settings, spec, input)?, definition))
+        let plan = plan::stored(&settings, spec, input)?;
+        // A schedule from before this check can still get other settings.
+        let is_checked = |known: &&Schedule| known.plan.has_same_jobs(&plan);
+        if existing.filter(is_checked).is_none() {
+            self.check_plan_input(&plan, definition.clone()).await?;
+        }
+        Ok((plan, definition))
+    }
+
+    /// Refuses a `plan` whose input would make every job of `definition` fail. Jobs for events have other inputs.
+    async fn check_plan_input(&self, plan: &SchedulePlan, definition: Content) -> Result<(), Error> {
+        if matches!(plan.timing, Timing::On { .. }) {
+            return Ok(());
+        }
+        let contents = Contents::new(self.site.clone());
+        let (definition, input) = (contents.read(definition).await?, contents.read(plan.input.clone()).await?);
+        let next_step = "Give the schedule a matching `--input`.";
+        self.check_input(&definition.into(), &input.into()).await.map_err(|error| error.with_next_step(next_step))
+    }
+
+    /// Refuses a workflow `file` whose own `schedule` would make every job fail.
+    pub(crate) async fn check_file_input(&self, file: &[u8], schedule: &WorkflowSchedule) -> Result<(), Error> {
+        if schedule.settings.on.is_some() {
+            return Ok(());
+        }
+        let input = schedule.settings.input.clone().unwrap_or_default();
+        let job = self.intake.take(v1::SubmitRequest { input, ..job_request(file.to_vec()) }).await?;
+        let next_step = "Set a matching input in `metadata.fleet.schedule.input`.";
+        self.check_input(&job.definition, &job.input).await.map_err(|error| error.with_next_step(next_step))
+    }
+
+    async fn check_input(&self, definition: &Payload, input: &Payload) -> Result<(), Error> {
+        let Some(problem) = self.intake.input_problem(definition, input).await? else { return Ok(()) };
+        let message = format!("the input of the schedule does not match the workflow's schema: {problem}");
+        Err(Error::new(ErrorKind::InvalidInput, message))
     }
 
     /// The specification and the definition of the jobs that run `workflow`, with the same checks as a submit.
     async fn job_of(&self, workflow: Vec<u8>) -> Result<(JobSpec, Content), Error> {
-        let request = v1::SubmitRequest {
-            job_id: JobId::generate().as_bytes().to_vec(),
-            workflow,
-            ..v1::SubmitRequest::default()
-        };
-        let mut job = self.intake.take(request).await?;
+        let mut job = self.intake.take(job_request(workflow)).await?;
         self.admit(&mut job).await?;
         Ok((job.spec, Contents::new(self.site.clone()).store(job.definition).await?))
     }
@@ -296,7 +330,10 @@ impl FleetService {
 
     fn schedule_message(&self, reader: &StateReader, name: String, schedule: &Schedule) -> Result<v1::Schedule, Error> {
         let running = schedules::running(reader, &name, RUNNING_SHOWN_MAX).map_err(read_failed)?;
+        let (last_job_id, last_result) = last_ended(reader, schedule).map_err(read_failed)?.unwrap_or_default();
         Ok(v1::Schedule {
+            last_job_id,
+            last_result,
             plan: Some(plan::message(&schedule.plan)),
             workflow: schedule.plan.spec.workflow.to_string(),
             principal: schedule.plan.spec.principal_name(),
@@ -476,6 +513,18 @@ fn next_after(
     // The end of a running job determines the next tick. Without one, the delay starts now.
     let is_running = !schedules::running(reader, name, 1).map_err(read_failed)?.is_empty();
     Ok((!is_running).then(|| Timestamp(now.0.saturating_add(delay_ms))))
+}
+
+/// The id and the state of the latest job of `schedule` that has ended.
+fn last_ended(reader: &StateReader, schedule: &Schedule) -> Result<Option<(Vec<u8>, String)>, fleet_store::Error> {
+    for occurrence in schedule.recent.iter().rev() {
+        if let OccurrenceResult::Started(id) = occurrence.result
+            && let Some(job) = jobs::job(reader, id)?.filter(|job| job.state.is_ended())
+        {
+            return Ok(Some((id.as_bytes().to_vec(), job.state.as_str().to_owned())));
+        }
+    }
+    Ok(None)
 }
 
 fn definition_of(reader: &StateReader, spec: &JobSpec) -> Result<Content, Error> {

@@ -222,6 +222,9 @@ pub struct SubmittedJob {
     /// Present and true if no job was added, because this earlier one has the reference.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub existing: Option<bool>,
+    /// Reasons to expect that the job fails. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
     /// What a retry with a correction keeps and runs.
     #[serde(skip)]
     pub plan: Option<Box<RetryPlan>>,
@@ -230,7 +233,7 @@ pub struct SubmittedJob {
 impl From<&v1::SubmitResponse> for SubmittedJob {
     fn from(response: &v1::SubmitResponse) -> Self {
         let job_id = job_id(&response.job_id).unwrap_or_default();
-        Self { job_id, existing: response.existing.then_some(true), plan: None }
+        Self { job_id, existing: response.existing.then_some(true), warnings: response.warnings.clone(), plan: None }
     }
 }
 

@@ -31,6 +31,10 @@ pub struct Schedule {
     pub principal: Option<String>,
     /// Its latest backfill; `null` if it had none.
     pub backfill: Option<Backfill>,
+    /// The latest job in `recent` that has ended.
+    pub last_job_id: Option<String>,
+    /// The state of that job, such as `completed` or `failed`.
+    pub last_result: Option<String>,
 }
 
 /// Past times of a schedule whose jobs start one after the other.
@@ -160,6 +164,8 @@ impl From<&v1::Schedule> for Schedule {
             created_at: time(schedule.created_ms),
             changed_at: time(schedule.changed_ms),
             backfill: schedule.backfill.as_ref().map(Backfill::from),
+            last_job_id: job_id(&schedule.last_job_id),
+            last_result: text(&schedule.last_result),
         }
     }
 }
@@ -306,6 +312,8 @@ mod tests {
             site: "plant-07".to_owned(),
             principal: "user ann".to_owned(),
             backfill: Some(v1::Backfill { started: 1, waiting: 2, next_ms: 1_000, last_ms: 2_000 }),
+            last_job_id: vec![1; 16],
+            last_result: "failed".to_owned(),
         }
     }
 
@@ -352,6 +360,8 @@ mod tests {
             "changedAt": "1970-01-01T00:00:02.000Z",
             "principal": "user ann",
             "backfill": { "started": 1, "waiting": 2, "next": "1970-01-01T00:00:01.000Z", "last": "1970-01-01T00:00:02.000Z" },
+            "lastJobId": JOB,
+            "lastResult": "failed",
         })
     }
 

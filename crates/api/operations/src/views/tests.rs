@@ -29,7 +29,7 @@ fn jobs() -> String {
     [
         lines(
             "submit",
-            SubmittedJob::from(&v1::SubmitResponse { job_id: id(1), existing: false }),
+            SubmittedJob::from(&v1::SubmitResponse { job_id: id(1), ..v1::SubmitResponse::default() }),
             SubmittedJob::from(&v1::SubmitResponse::default()),
         ),
         lines("job list", Jobs::from(&jobs), Jobs::from(&v1::ListJobsResponse::default())),

@@ -31,6 +31,10 @@ fn next_time(visit: &Visit, schedule: &Schedule) -> Markup {
     time::relative(time_ms(&schedule.next_at), visit.now_ms())
 }
 
+fn last_result(schedule: &Schedule) -> Markup {
+    html! { @if let Some(result) = &schedule.last_result { (state::badge(result)) } }
+}
+
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let found = visit.read(schedules::LIST, schedules::Page { page: visit.query("page").to_owned(), limit: 0 }).await?;
     let (rows, state_of) = (&found.schedules, |schedule: &Schedule| words::state(schedule, visit.now_ms()));
@@ -39,6 +43,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
         Column::new("Workflow", "workflow", |row: &Schedule| json!(row.workflow)).hidden(),
         Column::new("When", "when", |row: &Schedule| json!(words::when(&row.plan))).wide(),
         Column::state("State", "state", |row| json!(state_of(row))).wide(),
+        Column::new("Last job", "lastResult", |row: &Schedule| json!(row.last_result)).cell(last_result),
         Column::number("Skipped", "skipped", |row: &Schedule| json!(row.skipped)).wide(),
         Column::number("Missed", "missed", |row: &Schedule| json!(row.missed)).wide(),
         Column::time("Next", "nextAt", &visit, |row: &Schedule| json!(row.next_at)).cell(|row| match state_of(row) {
@@ -59,7 +64,8 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
         .empty(notice::empty("No job is scheduled", next_step, CREATE.button(&visit, &[], Look::Plain)));
     let notable =
         ["paused", "late", "behind"].map(|state| (rows.iter().filter(|row| state_of(row) == state).count(), state));
-    let title = answer(rows.len(), "schedule", &notable);
+    let failing = rows.iter().filter(|row| row.last_result.as_deref().map(state::tone) == Some("faulted")).count();
+    let title = answer(rows.len(), "schedule", &[notable.as_slice(), &[(failing, "failing")]].concat());
     let is_partial = found.next.is_some() || !visit.query("page").is_empty();
     let details = html! { @if is_partial { span.quiet { "in this part of the list" } } };
     let content = html! {
@@ -175,6 +181,7 @@ fn settings(visit: &Visit, schedule: &Schedule) -> Markup {
     html! {
         (parts::facts([
             ("Workflow", workflow_link(visit, workflow)),
+            ("Last job", last_result(schedule)),
             ("Principal", member(&json!(schedule.principal))),
             ("Cron", code(&json!(plan.cron))),
             ("Events", code(&plan.on)),

@@ -21,13 +21,14 @@ use crate::table::Column;
 use settings::{SettingFlags, checked_moment, moment, timing};
 
 /// Columns of the list.
-const COLUMNS: [Column; 6] = [
+const COLUMNS: [Column; 7] = [
     Column::name("NAME"),
     Column::text("STARTS JOBS"),
     Column::whole("NEXT UTC"),
     Column::whole("STATE").hidden(1),
-    Column::whole("MISSED").hidden(3),
-    Column::name("WORKFLOW").hidden(2),
+    Column::whole("LAST JOB").hidden(2),
+    Column::whole("MISSED").hidden(4),
+    Column::name("WORKFLOW").hidden(3),
 ];
 
 /// Columns of the next times.
@@ -294,6 +295,7 @@ async fn list(session: &Session, site: Option<&str>) -> Result<(), Failure> {
                 timing(&schedule.plan),
                 render::minute(schedule.next_at.as_deref()),
                 state(schedule).to_owned(),
+                last_result(schedule),
                 schedule.missed.to_string(),
                 schedule.workflow.clone().unwrap_or_default(),
             ]
@@ -315,6 +317,10 @@ fn state(schedule: &Schedule) -> &'static str {
     }
 }
 
+fn last_result(schedule: &Schedule) -> String {
+    schedule.last_result.as_deref().map(fleet_operations::words::state).unwrap_or_default()
+}
+
 fn details(schedule: &Schedule) -> String {
     let plan = schedule.plan.clone();
     let json = |value: &Value| if value.is_null() { String::new() } else { value.to_string() };
@@ -325,6 +331,7 @@ fn details(schedule: &Schedule) -> String {
         ("starts jobs", timing(&plan)),
         ("state", state(schedule).to_owned()),
         ("next job", next_time(schedule).unwrap_or_default()),
+        ("last job", last_result(schedule)),
         ("input", json(&plan.input)),
         ("queue", plan.queue.unwrap_or_default()),
         ("overlap", plan.overlap.unwrap_or_default()),

@@ -44,6 +44,9 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
     if response.existing || own_id.is_some_and(|own_id| own_id != response.job_id) {
         render::say(&format!("No job was added: job {job_id} has this reference."));
     }
+    for warning in &response.warnings {
+        render::say(&render::one_line(&format!("Warning: {warning}.")));
+    }
     if !waits {
         return Ok(render::data(session.format, &SubmittedJob::from(&response), || job_id.clone())?);
     }

@@ -92,6 +92,13 @@ impl SchedulePlan {
         self.starts_at.is_none_or(|start| start <= now) && self.ends_at.is_none_or(|end| now < end)
     }
 
+    /// Whether the jobs of both plans have the same definition and input.
+    pub fn has_same_jobs(&self, other: &Self) -> bool {
+        let for_events = |plan: &Self| matches!(plan.timing, Timing::On { .. });
+        (self.spec.definition, &self.input, for_events(self))
+            == (other.spec.definition, &other.input, for_events(other))
+    }
+
     /// Whether both plans have the same ticks.
     pub fn has_same_ticks(&self, other: &Self) -> bool {
         (&self.timing, &self.calendar, self.starts_at, self.ends_at)

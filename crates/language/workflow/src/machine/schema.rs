@@ -14,7 +14,7 @@ use super::command::{Command, EffectPath, OnLost};
 use super::effect::{Effect, ResourcePart, ResourceRequest};
 use super::event::{ErrorObject, Outcome};
 use super::foreign::check_length;
-use super::plan::Shape;
+use super::plan::{CompiledWorkflow, Shape};
 use super::state::{Purpose, WORKFLOW};
 use super::{Machine, fault};
 use crate::expr::Val;
@@ -77,6 +77,19 @@ pub(super) fn read(file: &[u8]) -> Result<Value, String> {
     let document = Source::read(file)?.into_value();
     check_length(&document)?;
     Schema::compile(&document).map(|_| document)
+}
+
+impl CompiledWorkflow {
+    /// Whether the workflow itself defines a schema for its input. Only a job reads a schema in another file.
+    pub fn has_input_schema(&self) -> bool {
+        matches!(self.input.schema, Some(Fit::Own(_)))
+    }
+
+    /// Why `input` does not match that schema, if so.
+    pub fn input_problem(&self, input: &Value) -> Option<String> {
+        let Some(Fit::Own(schema)) = &self.input.schema else { return None };
+        schema.check(&Val::from(input)).err()
+    }
 }
 
 impl Machine {

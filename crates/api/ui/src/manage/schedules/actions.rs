@@ -12,7 +12,6 @@ const MORE_SETTINGS: &[&str] = &[
     "afterMs",
     "at",
     "on",
-    "input",
     "overlap",
     "catchUp",
     "catchUpWithinMs",
@@ -27,7 +26,7 @@ const MORE_SETTINGS: &[&str] = &[
 
 pub(super) const CREATE: Action = Action {
     fixable: &["workflow"],
-    fields: &["name", "workflow", "cron", "zone", "everyMs"],
+    fields: &["name", "workflow", "cron", "zone", "everyMs", "input"],
     more_fields: MORE_SETTINGS,
     keywords,
     ..Action::new(
@@ -39,7 +38,7 @@ pub(super) const CREATE: Action = Action {
     )
 };
 pub(super) const CHANGE: Action = Action {
-    fields: &["cron", "zone", "everyMs", "workflow"],
+    fields: &["cron", "zone", "everyMs", "workflow", "input"],
     more_fields: MORE_SETTINGS,
     keywords,
     current: Some(&Current(schedules::GET, |schedule, _| with_local_times(schedule))),

@@ -1,0 +1,82 @@
+//! Checks an input against the schema of its workflow before a job exists. The job checks it again.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fleet_core::{Error, ErrorKind};
+use fleet_store::record::Payload;
+use fleet_workflow::machine::{INTERPRETER_VERSION, on_big_stack};
+
+use super::{Intake, refused};
+
+/// Every definition with a schema contains this key.
+const KEY: &[u8] = br#""schema""#;
+/// Most checks at once. A schema can take arbitrarily long, and a check cannot be stopped.
+pub(super) const CHECKS_AT_ONCE: usize = 2;
+/// After this time, only the job checks its input.
+const CHECKED_WITHIN: Duration = Duration::from_secs(1);
+
+impl Intake {
+    /// Why a job of `definition` would fail with `input` before its first task, if its schema says so in time.
+    ///
+    /// # Errors
+    /// `InvalidInput` if the input is not JSON.
+    pub async fn input_problem(&self, definition: &Payload, input: &Payload) -> Result<Option<String>, Error> {
+        if !definition.as_slice().windows(KEY.len()).any(|part| part == KEY) {
+            return Ok(None);
+        }
+        let (interpreter, definition, input) = (self.interpreter.clone(), definition.clone(), input.clone());
+        let check = move || {
+            let workflow = interpreter.compile(definition.as_slice(), INTERPRETER_VERSION);
+            let workflow = workflow.map_err(|error| refused(error.detail.unwrap_or_default()))?;
+            if !workflow.has_input_schema() {
+                return Ok(None);
+            }
+            let input = serde_json::from_slice(input.as_slice())
+                .map_err(|error| refused(format!("the input is not JSON: {error}")))?;
+            on_big_stack(|| workflow.input_problem(&input)).map_err(|source| failed().with_source(source))
+        };
+        let checked = async {
+            let permit =
+                Arc::clone(&self.checks).acquire_owned().await.map_err(|source| failed().with_source(source))?;
+            let done = tokio::task::spawn_blocking(move || {
+                let _permit = permit;
+                check()
+            });
+            done.await.map_err(|source| failed().with_source(source))?
+        };
+        tokio::time::timeout(CHECKED_WITHIN, checked).await.unwrap_or(Ok(None))
+    }
+}
+
+fn failed() -> Error {
+    Error::new(ErrorKind::Internal, "check an input against its schema")
+}
+
+#[cfg(test)]
+mod tests {
+    use fleet_core::SiteName;
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::InterpreterPort;
+
+    async fn problem(schema: Value, input: &'static str) -> Option<String> {
+        let definition = json!({
+            "document": { "dsl": "1.0.3", "namespace": "a", "name": "b", "version": "1.0.0" },
+            "input": { "schema": schema },
+            "do": [{ "s": { "set": { "x": 1 } } }],
+        });
+        let (definition, intake) =
+            (definition.to_string(), Intake::new(SiteName::default(), InterpreterPort::default()));
+        intake.input_problem(&Payload::from(definition.into_bytes()), &Payload::from(input)).await.expect("it is JSON")
+    }
+
+    #[tokio::test]
+    async fn input_is_checked_against_the_workflows_own_schema() {
+        let own = json!({ "document": { "type": "object", "required": ["customer"] } });
+        assert!(problem(own.clone(), "{}").await.is_some_and(|problem| problem.contains("customer")));
+        assert_eq!(problem(own, r#"{"customer": 1}"#).await, None);
+        assert_eq!(problem(json!({ "resource": { "endpoint": "https://a.example/schema" } }), "{}").await, None);
+    }
+}
