@@ -113,3 +113,38 @@ async fn input_that_fails_the_schema_is_refused_or_warned_of() {
     assert!(warned.code == Some(0) && warned.stderr.contains("customer"), "{warned:#?}");
     assert_eq!(operator.json(&words(r#"submit shop/daily --input {"customer":1}"#)).await.get("warnings"), None);
 }
+
+/// Waits until the schedule `name` has `value` in `member`.
+async fn until_member(operator: &Operator, name: &str, member: &str, value: &str) -> Value {
+    until(&format!("{member} of {name} to be {value}"), JOB_BOUND, || async {
+        let schedule = operator.json(&["schedule", "get", name]).await;
+        if schedule[member] == value { Ok(schedule) } else { Err(schedule.to_string()) }
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn schedule_follows_releases_or_shows_that_it_is_pinned() {
+    let (cluster, operator) = start("scheduled-latest", 1).await;
+    deploy(&cluster, 0, "1.0.0", "").await;
+    operator.must(&words("schedule create pinned shop/daily --every 1h")).await;
+    operator.until_accepted(&words("schedule create follows shop/daily --every 1h --follow-latest")).await;
+    let request = v1::DeployRequest { files: vec![workflow("1.1.0", "")] };
+    let deployed = cluster.client_of(&[cluster.leader(&[0, 1, 2]).await]).deploy(request).await.expect("it is valid");
+    assert_eq!(deployed.workflows[0].pinned_schedules, ["pinned"]);
+    until_member(&operator, "follows", "workflow", "shop/daily:1.1.0").await;
+    assert_eq!(until_member(&operator, "pinned", "newerVersion", "1.1.0").await["workflow"], "shop/daily:1.0.0");
+
+    deploy(&cluster, 0, "1.2.0", NEEDS_CUSTOMER).await;
+    let kept = until_member(&operator, "follows", "newerVersion", "1.2.0").await;
+    assert!(kept["followError"].as_str().is_some_and(|error| error.contains("customer")), "{kept}");
+    let changed = operator.json(&words(r#"schedule set follows --input {"customer":1}"#)).await;
+    assert_eq!(changed["schedule"]["workflow"], "shop/daily:1.2.0");
+    operator.must(&words("workflow delete shop/daily:1.2.0")).await;
+    until_member(&operator, "follows", "workflow", "shop/daily:1.1.0").await;
+
+    let pin = "schedule set follows --workflow shop/daily:1.0.0";
+    assert_eq!(operator.run(&words(pin)).await.code, Some(2));
+    let pinned = operator.json(&words(&format!("{pin} --follow-latest=false"))).await["schedule"].take();
+    assert_eq!((&pinned["workflow"], &pinned["followLatest"]), (&json!("shop/daily:1.0.0"), &json!(false)));
+}

@@ -1,6 +1,6 @@
 //! The catalog's services for clients and for other nodes. Every node responds from its own copy.
 
-mod scheduling;
+pub(crate) mod scheduling;
 
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_job_runtime::{Intake, InterpreterPort};
@@ -83,8 +83,10 @@ impl CatalogService {
         }
         let deployed = self.catalog.deploy(files).await?;
         let rows = self.catalog.workflows(None);
+        let names: Vec<WorkflowName> = deployed.iter().map(|one| one.name.clone()).collect();
+        let pinned = self.fleet.pinned_schedules(&rows, &names)?;
         let mut workflows = Vec::with_capacity(deployed.len());
-        for (one, schedule) in deployed.into_iter().zip(schedules) {
+        for ((one, schedule), pinned_schedules) in deployed.into_iter().zip(schedules).zip(pinned) {
             let result = self.schedule(&rows, &one.name, schedule).await;
             workflows.push(v1::DeployedWorkflow {
                 workflow: one.name.to_string(),
@@ -92,6 +94,7 @@ impl CatalogService {
                 is_new: one.is_new,
                 schedule_error: result.as_ref().err().map(ToString::to_string).unwrap_or_default(),
                 schedule: result.unwrap_or_default(),
+                pinned_schedules,
             });
         }
         Ok(v1::DeployResponse { workflows })

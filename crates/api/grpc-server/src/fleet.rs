@@ -180,7 +180,11 @@ impl FleetService {
             provider,
             doctor,
         };
-        Self { shared: Arc::new(shared), requester: Requester::Unknown, sender: Sender::default() }
+        Self::without_sender(Arc::new(shared))
+    }
+
+    fn without_sender(shared: Arc<Shared>) -> Self {
+        Self { shared, requester: Requester::Unknown, sender: Sender::default() }
     }
 
     async fn submit_here(self, request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {

@@ -105,6 +105,7 @@ impl ServiceParts {
         let outbox = ToMeantSite::new(own_site.clone(), Arc::clone(&sites), outbox);
         let (interpreter, reserve_bytes) = (parts.interpreter.clone(), parts.reserve_bytes);
         let service = FleetService::new(parts, trust.clone());
+        service.follow_releases();
         let feed = feed::start(&site, service.clone(), membership.view());
         let catalog =
             CatalogService::new(catalog, site.clone(), membership, interpreter, reserve_bytes, service.clone())?;

@@ -84,6 +84,8 @@ pub struct Settings {
     pub max_runs: Option<u64>,
     /// Days and hours on which jobs start. The default is always.
     pub calendar: Option<Value>,
+    /// Run the latest release of the workflow, also after later deployments. By default the schedule keeps its version.
+    pub follow_latest: Option<bool>,
 }
 
 impl Settings {
@@ -130,6 +132,7 @@ impl From<Settings> for v1::SchedulePlan {
             ends_ms: settings.ends_at.map(Moment::ms),
             runs_max: settings.max_runs,
             calendar: text(settings.calendar),
+            follow_latest: settings.follow_latest,
         }
     }
 }
@@ -171,7 +174,17 @@ async fn create(calls: Calls, new: New) -> Result<PutSchedule, Error> {
     let workflow = new.source.required(&calls).await?;
     let plan = Some(new.settings.into());
     let request = v1::PutScheduleRequest { name: new.name, workflow, plan, create: true, deployed: false };
-    Ok(PutSchedule::from(&calls.fleet(FleetClient::put_schedule, request).await?))
+    put(&calls, request).await
+}
+
+async fn put(calls: &Calls, request: v1::PutScheduleRequest) -> Result<PutSchedule, Error> {
+    let (name, must_follow) =
+        (request.name.clone(), request.plan.as_ref().is_some_and(v1::SchedulePlan::follow_latest));
+    let put = PutSchedule::from(&calls.fleet(FleetClient::put_schedule, request).await?);
+    if must_follow && !put.schedule.as_ref().is_some_and(|schedule| schedule.plan.follow_latest) {
+        return Err(outdated(&format!("schedule `{name}` has the other settings but keeps its version")));
+    }
+    Ok(put)
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -188,7 +201,7 @@ async fn set(calls: Calls, change: Change) -> Result<PutSchedule, Error> {
     let workflow = change.source.optional(&calls).await?;
     let plan = Some(change.settings.into());
     let request = v1::PutScheduleRequest { name: change.schedule, workflow, plan, create: false, deployed: false };
-    Ok(PutSchedule::from(&calls.fleet(FleetClient::put_schedule, request).await?))
+    put(&calls, request).await
 }
 
 async fn delete(calls: Calls, which: Which) -> Result<ControlledSchedule, Error> {

@@ -14,7 +14,7 @@ mod monitoring;
 mod node_logs;
 mod nodes;
 mod queues;
-mod schedules;
+pub(crate) mod schedules;
 mod secrets;
 mod settings;
 mod sites;

@@ -12,6 +12,8 @@ pub const PARAMETERS: &[(&str, &str)] = &[
     // Queues
     ("key", "key"), ("namespaces", "namespaces"), ("retries", "retries"), ("workflow", "workflow"),
     ("per-key", "perKey"),
+    // Schedules
+    ("follow-latest", "followLatest"),
     // Retries
     ("again", "again"), ("keep", "keep"), ("input", "input"), ("from-beginning", "fromBeginning"),
     ("workflow-version", "workflowVersion"),

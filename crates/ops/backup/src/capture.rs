@@ -15,7 +15,7 @@ use fleet_site_access::read_failed;
 use fleet_store::record::{CatalogKey, Payload};
 use fleet_store::state::jobs;
 use fleet_store::state::tables::{
-    APPROVALS, APPROVALS_OF_JOB, AUDIT, BLOB_USES, EVENT_ORIGINS, KEY_HOLDING_QUEUES, NODES, PEERS, POLICIES,
+    APPROVALS, APPROVALS_OF_JOB, AUDIT, BLOB_USES, EVENT_ORIGINS, FOLLOWING_SCHEDULES, NODES, PEERS, POLICIES,
     POLICY_SHARES, SITE,
 };
 use fleet_store::{StateRead, StateReader, codec};
@@ -32,7 +32,7 @@ const BLOBS_PER_READ: usize = 256;
 /// The tables of an unencrypted archive: jobs, nodes, moves, events, queues, schedules, approvals, audit log and policies.
 const OPEN_TABLES: [RangeInclusive<u8>; 5] = [
     SITE.number()..=NODES.number(),
-    PEERS.number()..=KEY_HOLDING_QUEUES.number(),
+    PEERS.number()..=FOLLOWING_SCHEDULES.number(),
     APPROVALS.number()..=APPROVALS_OF_JOB.number(),
     AUDIT.number()..=POLICIES.number(),
     EVENT_ORIGINS.number()..=POLICY_SHARES.number(),

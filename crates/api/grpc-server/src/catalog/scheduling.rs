@@ -38,7 +38,7 @@ fn unversioned(name: &WorkflowName) -> (&str, &str) {
 }
 
 /// The versions of the workflow `name` in `rows`, the highest first.
-fn versions<'a>(rows: &'a [WorkflowRow], name: &WorkflowName) -> &'a [WorkflowRow] {
+pub(crate) fn versions<'a>(rows: &'a [WorkflowRow], name: &WorkflowName) -> &'a [WorkflowRow] {
     let start = rows.partition_point(|row| unversioned(&row.name) < unversioned(name));
     let end = rows.partition_point(|row| unversioned(&row.name) <= unversioned(name));
     rows.get(start..end).unwrap_or_default()

@@ -1,9 +1,11 @@
 //! Creates, lists and controls schedules, on the leader. The state machine and the scheduler start their jobs.
 
 mod backfill;
+mod following;
 mod plan;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SiteName, SystemClock, Timestamp, limits};
+use fleet_node::catalog::WorkflowRow;
 use fleet_node::decisions::schedules::next_tick;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -170,30 +172,39 @@ impl FleetService {
         }
         let (plan, definition) =
             self.new_plan(&reader, &request, file, existing.as_ref()).await.map_err(during(&operation))?;
-        let is_same = |existing: &&Schedule| existing.plan == plan && (existing.is_deployed || !request.deployed);
-        if let Some(existing) = existing.as_ref().filter(is_same) {
-            let schedule = self.schedule_message(&reader, request.name, existing)?;
-            return Ok(v1::PutScheduleResponse { schedule: Some(schedule), result: "unchanged".to_owned() });
+        let followed = schedules::follows(&reader, &request.name).map_err(read_failed)?;
+        let asked = request.plan.as_ref().and_then(|plan| plan.follow_latest);
+        let follows = asked.unwrap_or(followed && !request.deployed);
+        if follows && existing.as_ref().is_some_and(|existing| existing.is_deployed) {
+            let message = format!("{operation}: each deployment of its workflow updates it already");
+            return Err(Error::new(ErrorKind::InvalidInput, message));
         }
-        let now = SystemClock.now();
-        let created_at = existing.as_ref().map_or(now, |existing| existing.created_at);
-        let next = next_after(&reader, &request.name, &plan, created_at, now).map_err(during(&operation))?;
-        if existing.as_ref().is_none_or(|existing| !existing.plan.has_same_ticks(&plan)) {
-            check_has_tick(&plan, next).map_err(during(&operation))?;
+        if follows && !(followed && request.workflow.is_empty()) {
+            self.check_follower(&reader, &plan, !request.workflow.is_empty()).await.map_err(during(&operation))?;
         }
-        let command = ScheduleCommand::Put {
-            name: request.name.clone(),
-            id: Uuid::new_v4().as_u128(),
-            plan,
-            definition,
-            next: next.filter(|_| existing.as_ref().is_none_or(|existing| !existing.is_paused)),
-            is_new: request.create,
-            is_deployed: request.deployed,
+        let command =
+            put_command(&reader, &request, existing.as_ref(), plan, definition).map_err(during(&operation))?;
+        let follow = (follows != followed).then(|| ScheduleCommand::Follow { name: request.name.clone(), follows });
+        let result = match existing {
+            None => "created",
+            Some(_) if command.is_none() && follow.is_none() => "unchanged",
+            Some(_) => "changed",
         };
-        self.propose_schedule(&reader, command, &operation).await?;
-        let result = if existing.is_some() { "changed" } else { "created" };
-        let schedule = self.schedule_now(request.name)?;
-        Ok(v1::PutScheduleResponse { schedule: Some(schedule), result: result.to_owned() })
+        let mut commands = [command, follow];
+        // Otherwise the leader could replace the version that the schedule is meant to keep.
+        if !follows && !request.create {
+            commands.reverse();
+        }
+        for command in commands.into_iter().flatten() {
+            self.propose_schedule(&reader, command, &operation).await?;
+        }
+        if follows {
+            self.update_follower(&self.catalogs.catalog().workflows(None), &request.name).await?;
+        }
+        Ok(v1::PutScheduleResponse {
+            schedule: Some(self.schedule_now(request.name).await?),
+            result: result.to_owned(),
+        })
     }
 
     /// Removes the schedule that an earlier version of a workflow created.
@@ -322,19 +333,46 @@ impl FleetService {
     }
 
     /// The schedule as applied here, after this node has changed it.
-    fn schedule_now(&self, name: String) -> Result<v1::Schedule, Error> {
+    async fn schedule_now(&self, name: String) -> Result<v1::Schedule, Error> {
         let reader = self.site.reader()?;
         let schedule = schedules::schedule(&reader, &name).map_err(read_failed)?;
-        self.schedule_message(&reader, name.clone(), &schedule.ok_or_else(|| not_found("schedule", &name))?)
+        self.one_schedule(&reader, name.clone(), &schedule.ok_or_else(|| not_found("schedule", &name))?).await
     }
 
-    fn schedule_message(&self, reader: &StateReader, name: String, schedule: &Schedule) -> Result<v1::Schedule, Error> {
+    /// The message for a schedule, with the parts that take too long for a list.
+    async fn one_schedule(
+        &self,
+        reader: &StateReader,
+        name: String,
+        schedule: &Schedule,
+    ) -> Result<v1::Schedule, Error> {
+        let WorkflowName { namespace, name: workflow, .. } = &schedule.plan.spec.workflow;
+        let rows = self.deployed_versions(namespace, workflow);
+        let mut message = self.schedule_message(reader, &rows, name, schedule)?;
+        if message.plan.as_ref().is_some_and(v1::SchedulePlan::follow_latest) {
+            message.follow_error = self.follow_error(&rows, &schedule.plan).await?;
+        }
+        Ok(message)
+    }
+
+    /// The message for a schedule in a list. `rows` include the versions of its workflow.
+    fn schedule_message(
+        &self,
+        reader: &StateReader,
+        rows: &[WorkflowRow],
+        name: String,
+        schedule: &Schedule,
+    ) -> Result<v1::Schedule, Error> {
         let running = schedules::running(reader, &name, RUNNING_SHOWN_MAX).map_err(read_failed)?;
         let (last_job_id, last_result) = last_ended(reader, schedule).map_err(read_failed)?.unwrap_or_default();
+        let follow_latest = Some(schedules::follows(reader, &name).map_err(read_failed)?);
+        let newer = following::newer(rows, &schedule.plan.spec.workflow);
         Ok(v1::Schedule {
+            newer_version: newer.map(|name| name.version.clone()).unwrap_or_default(),
+            follow_error: String::new(),
             last_job_id,
             last_result,
-            plan: Some(plan::message(&schedule.plan)),
+            plan: Some(v1::SchedulePlan { follow_latest, ..plan::message(&schedule.plan) }),
             workflow: schedule.plan.spec.workflow.to_string(),
             principal: schedule.plan.spec.principal_name(),
             deployed: schedule.is_deployed,
@@ -360,7 +398,7 @@ impl FleetService {
         let reader = self.site.current_reader().await?;
         if !request.name.is_empty() {
             let schedule = find(&reader, &request.name)?;
-            let mut message = self.schedule_message(&reader, request.name, &schedule)?;
+            let mut message = self.one_schedule(&reader, request.name, &schedule).await?;
             // Only here, because inputs may be large.
             let contents = Contents::new(self.site.clone());
             let definition = match request.definition {
@@ -375,9 +413,10 @@ impl FleetService {
         let limit = page_items(request.limit, PAGE_ITEMS_MAX, "schedules").map_err(refused)?;
         let after = Some(request.page.as_str()).filter(|page| !page.is_empty());
         let (mut found, mut room) = (Vec::<v1::Schedule>::new(), Room::beside(0));
+        let rows = self.catalogs.catalog().workflows(None);
         // One more shows whether there is another page.
         for (name, schedule) in schedules::list(&reader, after, limit + 1).map_err(read_failed)? {
-            let message = self.schedule_message(&reader, name, &schedule)?;
+            let message = self.schedule_message(&reader, &rows, name, &schedule)?;
             if found.len() == limit || !room.takes(message.encoded_len()) {
                 let next = found.last().map(|last| last.name.clone()).unwrap_or_default();
                 return Ok(v1::ListSchedulesResponse { schedules: found, next, definition: Vec::new() });
@@ -429,7 +468,7 @@ impl FleetService {
         };
         self.propose_schedule(&reader, command, &format!("{word} schedule `{name}`")).await?;
         let is_deleted = action == v1::ScheduleAction::Delete;
-        let schedule = if is_deleted { None } else { Some(self.schedule_now(name)?) };
+        let schedule = if is_deleted { None } else { Some(self.schedule_now(name).await?) };
         let job_id = if action == v1::ScheduleAction::Backfill { Vec::new() } else { request.job_id };
         Ok(v1::ControlScheduleResponse { schedule, job_id })
     }
@@ -453,6 +492,33 @@ impl FleetService {
         };
         preview(&plan, &ticks, &request.local_zone)
     }
+}
+
+/// The command that gives a schedule the `plan` of `request`; `None` if the `existing` one has it.
+fn put_command(
+    reader: &StateReader,
+    request: &v1::PutScheduleRequest,
+    existing: Option<&Schedule>,
+    plan: SchedulePlan,
+    definition: Content,
+) -> Result<Option<ScheduleCommand>, Error> {
+    if existing.is_some_and(|existing| existing.plan == plan && (existing.is_deployed || !request.deployed)) {
+        return Ok(None);
+    }
+    let now = SystemClock.now();
+    let next = next_after(reader, &request.name, &plan, existing.map_or(now, |existing| existing.created_at), now)?;
+    if existing.is_none_or(|existing| !existing.plan.has_same_ticks(&plan)) {
+        check_has_tick(&plan, next)?;
+    }
+    Ok(Some(ScheduleCommand::Put {
+        name: request.name.clone(),
+        id: Uuid::new_v4().as_u128(),
+        plan,
+        definition,
+        next: next.filter(|_| existing.is_none_or(|existing| !existing.is_paused)),
+        is_new: request.create,
+        is_deployed: request.deployed,
+    }))
 }
 
 /// Whether `request` with `spec` repeats the creation or deployment of a schedule with `known`, which then keeps its

@@ -35,6 +35,10 @@ pub struct Schedule {
     pub last_job_id: Option<String>,
     /// The state of that job, such as `completed` or `failed`.
     pub last_result: Option<String>,
+    /// The latest release of its workflow, if that has a higher version than the one that it runs.
+    pub newer_version: Option<String>,
+    /// Why it does not run the latest release although it follows it; `null` in lists.
+    pub follow_error: Option<String>,
 }
 
 /// Past times of a schedule whose jobs start one after the other.
@@ -68,7 +72,18 @@ impl Schedule {
                  the overlap `queue` runs all of them"
             ));
         }
+        notes.extend(self.version_note());
         notes
+    }
+
+    /// A note if it does not run the latest release of its workflow, and will not by itself.
+    fn version_note(&self) -> Option<String> {
+        let workflow = self.workflow.as_deref().unwrap_or_default();
+        if let Some(error) = &self.follow_error {
+            return Some(format!("the schedule keeps {workflow} and cannot follow the latest release: {error}"));
+        }
+        let newer = self.newer_version.as_ref().filter(|_| !self.plan.follow_latest)?;
+        Some(format!("the schedule keeps {workflow}, but the latest release is {newer}"))
     }
 }
 
@@ -94,6 +109,8 @@ pub struct Plan {
     pub ends_at: Option<String>,
     pub max_runs: Option<u64>,
     pub calendar: Value,
+    /// Whether it runs the latest release of its workflow, also after later deployments.
+    pub follow_latest: bool,
 }
 
 impl From<v1::SchedulePlan> for Plan {
@@ -117,6 +134,7 @@ impl From<v1::SchedulePlan> for Plan {
             ends_at: plan.ends_ms.and_then(time),
             max_runs: plan.runs_max,
             calendar: json(plan.calendar),
+            follow_latest: plan.follow_latest.unwrap_or_default(),
         }
     }
 }
@@ -166,6 +184,8 @@ impl From<&v1::Schedule> for Schedule {
             backfill: schedule.backfill.as_ref().map(Backfill::from),
             last_job_id: job_id(&schedule.last_job_id),
             last_result: text(&schedule.last_result),
+            newer_version: text(&schedule.newer_version),
+            follow_error: text(&schedule.follow_error),
         }
     }
 }
@@ -314,6 +334,8 @@ mod tests {
             backfill: Some(v1::Backfill { started: 1, waiting: 2, next_ms: 1_000, last_ms: 2_000 }),
             last_job_id: vec![1; 16],
             last_result: "failed".to_owned(),
+            newer_version: String::new(),
+            follow_error: String::new(),
         }
     }
 
@@ -341,6 +363,7 @@ mod tests {
             "endsAt": null,
             "maxRuns": null,
             "calendar": { "days": "mon-fri" },
+            "followLatest": false,
             "nextAt": "1970-01-01T00:00:03.000Z",
             "running": [JOB],
             "started": 7,
@@ -362,6 +385,8 @@ mod tests {
             "backfill": { "started": 1, "waiting": 2, "next": "1970-01-01T00:00:01.000Z", "last": "1970-01-01T00:00:02.000Z" },
             "lastJobId": JOB,
             "lastResult": "failed",
+            "newerVersion": null,
+            "followError": null,
         })
     }
 

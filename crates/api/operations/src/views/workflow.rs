@@ -87,6 +87,9 @@ pub struct DeployedWorkflow {
     /// The change of the workflow's schedule, such as `created`; `null` if none.
     pub schedule: Option<String>,
     pub schedule_error: Option<String>,
+    /// Up to 100 schedules and triggers of the site that keep a lower version. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pinned_schedules: Vec<String>,
 }
 
 impl From<&v1::DeployedWorkflow> for DeployedWorkflow {
@@ -97,6 +100,7 @@ impl From<&v1::DeployedWorkflow> for DeployedWorkflow {
             new: deployed.is_new,
             schedule: text(&deployed.schedule),
             schedule_error: text(&deployed.schedule_error),
+            pinned_schedules: deployed.pinned_schedules.clone(),
         }
     }
 }

@@ -76,6 +76,11 @@ pub(super) async fn deploy(visit: &Visit, draft: &Draft) -> Outcome {
         @if let Some(error) = &result.schedule_error {
             (notice::warning(html! { "The schedule is unchanged" }, text::message(error), html! {}))
         }
+        @if !result.pinned_schedules.is_empty() {
+            (notice::warning(html! { "Schedules or triggers keep an older version" }, html! {
+                @for name in &result.pinned_schedules { a href=(visit.to("/schedules").below(name)) { (text::name(name)) } " " }
+            }, html! {}))
+        }
     };
     let address = visit.to("/designer").with("workflow", name).with("version", &name.version);
     Outcome { notice, job: None, deployed: Some(address.to_string()) }

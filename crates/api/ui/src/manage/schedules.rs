@@ -31,6 +31,19 @@ fn next_time(visit: &Visit, schedule: &Schedule) -> Markup {
     time::relative(time_ms(&schedule.next_at), visit.now_ms())
 }
 
+/// The version of the workflow that `schedule` runs, and whether that is the latest.
+pub(crate) fn version(schedule: &Schedule) -> Markup {
+    let own = schedule.workflow.as_deref().and_then(|workflow| workflow.split_once(':')).unwrap_or_default().1;
+    html! {
+        (text::name(own))
+        @if let Some(newer) = &schedule.newer_version {
+            " " span.state.waiting { "latest is " (text::name(newer)) }
+        } @else if schedule.plan.follow_latest {
+            span.quiet { ", follows the latest" }
+        }
+    }
+}
+
 fn last_result(schedule: &Schedule) -> Markup {
     html! { @if let Some(result) = &schedule.last_result { (state::badge(result)) } }
 }
@@ -41,6 +54,7 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
     let columns = vec![
         Column::new("Schedule", "name", |row: &Schedule| json!(row.name)),
         Column::new("Workflow", "workflow", |row: &Schedule| json!(row.workflow)).hidden(),
+        Column::new("Version", "newerVersion", |row: &Schedule| json!(row.newer_version)).cell(version).wide(),
         Column::new("When", "when", |row: &Schedule| json!(words::when(&row.plan))).wide(),
         Column::state("State", "state", |row| json!(state_of(row))).wide(),
         Column::new("Last job", "lastResult", |row: &Schedule| json!(row.last_result)).cell(last_result),
@@ -181,6 +195,7 @@ fn settings(visit: &Visit, schedule: &Schedule) -> Markup {
     html! {
         (parts::facts([
             ("Workflow", workflow_link(visit, workflow)),
+            ("Version", version(schedule)),
             ("Last job", last_result(schedule)),
             ("Principal", member(&json!(schedule.principal))),
             ("Cron", code(&json!(plan.cron))),

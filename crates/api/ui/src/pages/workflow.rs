@@ -187,7 +187,10 @@ async fn schedules(visit: &Visit, name: &str) -> Markup {
         ul.list {
             @for schedule in &own {
                 li {
-                    a href=(visit.to("/schedules").below(&schedule.name)) { (text::name(&schedule.name)) }
+                    div {
+                        a href=(visit.to("/schedules").below(&schedule.name)) { (text::name(&schedule.name)) }
+                        div.small { (crate::manage::schedules::version(schedule)) }
+                    }
                     span.quiet {
                         @if schedule.paused { (state::badge("paused")) } @else { (time::relative(time_ms(&schedule.next_at), visit.now_ms())) }
                     }

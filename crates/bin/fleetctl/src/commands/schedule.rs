@@ -297,7 +297,7 @@ async fn list(session: &Session, site: Option<&str>) -> Result<(), Failure> {
                 state(schedule).to_owned(),
                 last_result(schedule),
                 schedule.missed.to_string(),
-                schedule.workflow.clone().unwrap_or_default(),
+                workflow(schedule),
             ]
         });
         render::columns(&COLUMNS, rows)
@@ -317,6 +317,15 @@ fn state(schedule: &Schedule) -> &'static str {
     }
 }
 
+fn workflow(schedule: &Schedule) -> String {
+    let workflow = schedule.workflow.clone().unwrap_or_default();
+    match &schedule.newer_version {
+        Some(newer) => format!("{workflow} (latest: {newer})"),
+        None if schedule.plan.follow_latest => format!("{workflow} (follows)"),
+        None => workflow,
+    }
+}
+
 fn last_result(schedule: &Schedule) -> String {
     schedule.last_result.as_deref().map(fleet_operations::words::state).unwrap_or_default()
 }
@@ -326,7 +335,8 @@ fn details(schedule: &Schedule) -> String {
     let json = |value: &Value| if value.is_null() { String::new() } else { value.to_string() };
     let mut rows = vec![
         ("name", schedule.name.clone()),
-        ("workflow", schedule.workflow.clone().unwrap_or_default()),
+        ("workflow", workflow(schedule)),
+        ("not following", schedule.follow_error.clone().unwrap_or_default()),
         ("principal", schedule.principal.clone().unwrap_or_default()),
         ("starts jobs", timing(&plan)),
         ("state", state(schedule).to_owned()),

@@ -248,6 +248,13 @@ fn print_deployed(session: &Session, all: &DeployedWorkflows) -> Result<(), Fail
         if let Some(change) = one.schedule.as_ref().filter(|change| *change != "unchanged") {
             render::say(&render::one_line(&format!("Schedule of {}: {change}.", one.workflow)));
         }
+        if !one.pinned_schedules.is_empty() {
+            let (workflow, names) = (&one.workflow, one.pinned_schedules.join(", "));
+            render::say(&render::one_line(&format!(
+                "These schedules or triggers keep a version before {workflow}: {names}."
+            )));
+            render::say("Run `fleetctl schedule set NAME --follow-latest` to let one follow the latest release.");
+        }
     }
     let failure = |one: &DeployedWorkflow| Some(format!("{}: {}", one.workflow, one.schedule_error.as_ref()?));
     let errors: Vec<String> = deployed.iter().filter_map(failure).collect();

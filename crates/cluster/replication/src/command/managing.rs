@@ -1,7 +1,9 @@
 //! Commands about queues, schedules, triggers and approvals.
 
 use fleet_core::{Digest, JobId, NodeId, Timestamp};
-use fleet_store::record::{Content, EventPlace, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger};
+use fleet_store::record::{
+    Content, EventPlace, JobSpec, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{CONTINUE_VERSION, Publication, Submission, TEAMS_VERSION};
@@ -156,6 +158,24 @@ pub enum ScheduleCommand {
         /// Its name.
         name: String,
     },
+    /// Sets whether a schedule follows the latest release of its workflow.
+    Follow {
+        /// Its name.
+        name: String,
+        /// Whether it does.
+        follows: bool,
+    },
+    /// Gives a schedule that follows its workflow another version of it. Refused if it has another definition than `from`.
+    ChangeVersion {
+        /// Its name.
+        name: String,
+        /// Digest of the definition that it had.
+        from: Digest,
+        /// The specification of its jobs from now on.
+        spec: JobSpec,
+        /// Their definition, JSON.
+        definition: Content,
+    },
 }
 
 impl ScheduleCommand {
@@ -168,7 +188,9 @@ impl ScheduleCommand {
             | Self::Trigger { .. }
             | Self::Tick { .. }
             | Self::Events { .. } => CONTINUE_VERSION,
-            Self::Backfill { .. } | Self::CancelBackfill { .. } => TEAMS_VERSION,
+            Self::Backfill { .. } | Self::CancelBackfill { .. } | Self::Follow { .. } | Self::ChangeVersion { .. } => {
+                TEAMS_VERSION
+            }
         }
     }
 }

@@ -19,7 +19,7 @@ use fleet_store::record::{
     Content, DEFAULT_QUEUE, EventPlace, JobState, OccurrenceCounts, OccurrenceResult, Overlap, QueueRules, Schedule,
     SchedulePlan, Timing,
 };
-use fleet_store::state::tables::{BACKFILLS, EVENT_SCHEDULES, SCHEDULES, TICKS};
+use fleet_store::state::tables::{BACKFILLS, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULES, TICKS};
 use fleet_store::state::{events, queues, schedules};
 
 use super::Event;
@@ -76,6 +76,15 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
         }
         ScheduleCommand::Backfill { name, id, times } => backfills::begin(scope, name, *id, times),
         ScheduleCommand::CancelBackfill { name } => backfills::cancel(scope, name),
+        ScheduleCommand::Follow { name, follows } => follow(scope, name, *follows),
+        ScheduleCommand::ChangeVersion { name, from, spec, definition } => {
+            let known = load(scope, name)?;
+            if known.plan.spec.definition != *from || !schedules::follows(scope.transaction, name)? {
+                return Err(ManagedObject::Schedule.changed(name).into());
+            }
+            let plan = SchedulePlan { spec: spec.clone(), ..known.plan.clone() };
+            put(scope, name, Schedule { plan, ..known }, definition, false)
+        }
     }
 }
 
@@ -176,6 +185,16 @@ fn next_without_jobs(
     Ok(next.filter(|_| !waits))
 }
 
+/// Sets whether the leader gives a schedule each latest release of its workflow.
+fn follow(scope: &mut Scope<'_, '_>, name: &str, follows: bool) -> Result<Outcome, Halt> {
+    load(scope, name)?;
+    match follows {
+        true => scope.transaction.put(&FOLLOWING_SCHEDULES, &name.to_owned(), &())?,
+        false => drop(scope.transaction.remove(&FOLLOWING_SCHEDULES, &name.to_owned())?),
+    }
+    Ok(Outcome::Done)
+}
+
 /// Pauses or resumes a schedule. Ticks and events of the pause are skipped.
 fn pause(scope: &mut Scope<'_, '_>, name: &str, is_paused: bool, next: Option<Timestamp>) -> Result<Outcome, Halt> {
     let known = load(scope, name)?;
@@ -202,6 +221,7 @@ fn delete(scope: &mut Scope<'_, '_>, name: &str, only_deployed: bool) -> Result<
     index(scope, name, Some(&known), None)?;
     scope.transaction.remove(&SCHEDULES, &name.to_owned())?;
     scope.transaction.remove(&BACKFILLS, &name.to_owned())?;
+    scope.transaction.remove(&FOLLOWING_SCHEDULES, &name.to_owned())?;
     definitions::release(scope, known.plan.spec.definition)?;
     scope.release_blob(&known.plan.input)?;
     scope.emit(Event::SchedulesChanged);

@@ -51,6 +51,7 @@ fn schedule_commands_keep_their_bytes() {
     };
     let (tick, next) = (Timestamp(300), Some(Timestamp(400)));
     let jobs = vec![(EventPlace(400), Content::inline("[]"))];
+    let (spec, definition) = (submission(1).spec, Content::inline("{}"));
     let commands = [
         ("put", put),
         ("pause", ScheduleCommand::Pause { name: name(), is_paused: true, next: None }),
@@ -63,6 +64,11 @@ fn schedule_commands_keep_their_bytes() {
         ),
         ("teams-backfill", ScheduleCommand::Backfill { name: name(), id: ID, times: vec![tick] }),
         ("teams-cancel-backfill", ScheduleCommand::CancelBackfill { name: name() }),
+        ("teams-follow", ScheduleCommand::Follow { name: name(), follows: true }),
+        (
+            "teams-change-version",
+            ScheduleCommand::ChangeVersion { name: name(), from: spec.definition, spec, definition },
+        ),
     ];
     let actions = commands.into_iter().map(|(name, command)| (name, Action::Schedule(Box::new(command))));
     check_commands(COMMANDS, actions.collect());

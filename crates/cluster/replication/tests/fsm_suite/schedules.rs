@@ -164,6 +164,24 @@ fn event_is_no_scheduled_time() {
 }
 
 #[test]
+fn only_a_following_schedule_gets_another_version() {
+    let mut site = site_with(every(Overlap::Allow));
+    site.must(Action::Gate { version: TEAMS_VERSION });
+    let (mut spec, definition) = (submission(1).spec, Content::inline("[2]"));
+    let from = std::mem::replace(&mut spec.definition, Digest::of(b"[2]"));
+    let change =
+        command(ScheduleCommand::ChangeVersion { name: NAME.to_owned(), from, spec: spec.clone(), definition });
+    assert_eq!(site.refused(change.clone()), changed());
+    site.must(command(ScheduleCommand::Follow { name: NAME.to_owned(), follows: true }));
+    site.must(change.clone());
+    assert_eq!(site.refused(change), changed(), "it has another definition now");
+    assert_eq!((schedule(&site).plan.spec, schedule(&site).next), (spec, Some(Timestamp(2_000))));
+    check_consistency(&site.reader());
+    site.must(command(ScheduleCommand::Delete { name: NAME.to_owned(), only_deployed: false }));
+    assert!(!schedules::follows(&site.reader(), NAME).unwrap());
+}
+
+#[test]
 fn tick_is_refused_before_its_time() {
     let mut site = site_with(every(Overlap::Allow));
     site.now = Timestamp(1_500);

@@ -3,7 +3,9 @@
 use fleet_core::{JobId, Timestamp};
 
 use super::queue;
-use super::tables::{BACKFILLS, EVENT_SCHEDULES, SCHEDULED_JOBS, SCHEDULED_TIMES, SCHEDULES, TICKS};
+use super::tables::{
+    BACKFILLS, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULED_JOBS, SCHEDULED_TIMES, SCHEDULES, TICKS,
+};
 use crate::record::{Backfill, Schedule};
 use crate::{Error, StateRead};
 
@@ -27,6 +29,17 @@ pub fn running(state: &impl StateRead, name: &str, limit: usize) -> Result<Vec<J
 /// The latest backfill of the schedule with this name.
 pub fn backfill(state: &impl StateRead, name: &str) -> Result<Option<Backfill>, Error> {
     state.get(&BACKFILLS, &name.to_owned())
+}
+
+/// Whether the schedule with this name follows the latest release of its workflow.
+pub fn follows(state: &impl StateRead, name: &str) -> Result<bool, Error> {
+    Ok(state.get(&FOLLOWING_SCHEDULES, &name.to_owned())?.is_some())
+}
+
+/// The names of at most `limit` such schedules.
+pub fn following(state: &impl StateRead, limit: usize) -> Result<Vec<String>, Error> {
+    let rows = state.scan(&FOLLOWING_SCHEDULES, &(), None, limit)?;
+    Ok(rows.into_iter().map(|(name, ())| name).collect())
 }
 
 /// The time for which a schedule has started `job`, or the job that it retries.

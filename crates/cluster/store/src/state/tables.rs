@@ -127,6 +127,8 @@ pub const SCHEDULED_TIMES: StateTable<JobId, Timestamp> = StateTable::new(74, "s
 pub const BACKFILLS: StateTable<String, Backfill> = StateTable::new(75, "backfills");
 /// The queues whose jobs hold their key from their start to their end, by name.
 pub const KEY_HOLDING_QUEUES: StateTable<String, ()> = StateTable::new(76, "key_holding_queues");
+/// The schedules that follow the latest release of their workflow, by name.
+pub const FOLLOWING_SCHEDULES: StateTable<String, ()> = StateTable::new(77, "following_schedules");
 /// Triggers, by name.
 pub const TRIGGERS: StateTable<String, Trigger> = StateTable::new(80, "triggers");
 /// Files that triggers have reported, by (id of the trigger, node or zeros, digest of the path).

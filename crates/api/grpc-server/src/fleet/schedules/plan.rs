@@ -100,6 +100,7 @@ pub(super) fn merged(base: v1::SchedulePlan, changes: v1::SchedulePlan) -> v1::S
         ends_ms: changes.ends_ms.or(base.ends_ms),
         runs_max: changes.runs_max.or(base.runs_max),
         calendar: changes.calendar.or(base.calendar),
+        follow_latest: changes.follow_latest.or(base.follow_latest),
     }
 }
 

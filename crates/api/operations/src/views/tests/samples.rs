@@ -188,6 +188,7 @@ pub(super) fn deployed() -> v1::DeployedWorkflow {
         is_new: true,
         schedule: text("created"),
         schedule_error: text("e"),
+        pinned_schedules: Vec::new(),
     }
 }
 

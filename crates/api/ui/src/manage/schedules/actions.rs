@@ -26,7 +26,7 @@ const MORE_SETTINGS: &[&str] = &[
 
 pub(super) const CREATE: Action = Action {
     fixable: &["workflow"],
-    fields: &["name", "workflow", "cron", "zone", "everyMs", "input"],
+    fields: &["name", "workflow", "followLatest", "cron", "zone", "everyMs", "input"],
     more_fields: MORE_SETTINGS,
     keywords,
     ..Action::new(
@@ -38,7 +38,7 @@ pub(super) const CREATE: Action = Action {
     )
 };
 pub(super) const CHANGE: Action = Action {
-    fields: &["cron", "zone", "everyMs", "workflow", "input"],
+    fields: &["cron", "zone", "everyMs", "workflow", "followLatest", "input"],
     more_fields: MORE_SETTINGS,
     keywords,
     current: Some(&Current(schedules::GET, |schedule, _| with_local_times(schedule))),
@@ -104,6 +104,10 @@ fn keywords() -> Value {
     json!({
         "required": ["workflow"],
         "workflow": workflow_field("A deployed workflow"),
+        "followLatest": {
+            "title": "Follow the latest release",
+            "description": "Otherwise the schedule keeps its version of the workflow when a newer one is deployed.",
+        },
         "cron": {
             "title": "At these times",
             "description": "A cron expression: minute, hour, day, month, weekday. `0 9 * * MON-FRI` is 9:00 on working days.",

@@ -70,6 +70,9 @@ pub(crate) struct SettingFlags {
     /// Stop after this many jobs; 0 removes the limit
     #[arg(long, value_name = "NUMBER")]
     max_runs: Option<u64>,
+    /// Run the latest release of the workflow, also after later deployments [default: keep the version]
+    #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true", value_name = "BOOLEAN")]
+    follow_latest: Option<bool>,
 }
 
 impl SettingFlags {
@@ -98,6 +101,7 @@ impl SettingFlags {
             ends_at,
             max_runs: self.max_runs,
             calendar,
+            follow_latest: self.follow_latest,
         })
     }
 }
