@@ -175,6 +175,8 @@ async fn forms_manage_schedules_triggers_and_nodes() {
     let webhook = [("name", "in"), ("workflow", HELLO), ("auth", "\"header\"")];
     let first = secret_in(&visitor.press("/triggers", "webhook_create", &webhook).await);
     assert_eq!(call(&first).await, 202);
+    assert!(!visitor.page("/schedules").await.contains("/schedules/in"), "a trigger is listed once");
+    assert_eq!(operator.json(&["schedule", "list"]).await["schedules"][0]["ofTrigger"], true);
     assert!(!visitor.page("/triggers/in").await.contains(&first), "the secret is shown once");
     let second = secret_in(&visitor.press("/triggers/in", "webhook_secret", &[]).await);
     visitor.press("/triggers/in", "webhook_set", &[("methods", "POST\nPUT")]).await;

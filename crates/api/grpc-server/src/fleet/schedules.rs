@@ -20,7 +20,7 @@ use fleet_store::record::{
     Content, DEFAULT_QUEUE, JobSpec, Occurrence, OccurrenceResult, Payload, Schedule, SchedulePlan, Timing,
     WorkflowName,
 };
-use fleet_store::state::{jobs, queues, schedules};
+use fleet_store::state::{jobs, queues, schedules, triggers};
 use prost::Message;
 use tonic::{Request, Response};
 use uuid::Uuid;
@@ -367,7 +367,9 @@ impl FleetService {
         let (last_job_id, last_result) = last_ended(reader, schedule).map_err(read_failed)?.unwrap_or_default();
         let follow_latest = Some(schedules::follows(reader, &name).map_err(read_failed)?);
         let newer = following::newer(rows, &schedule.plan.spec.workflow);
+        let trigger = triggers::trigger(reader, &name).map_err(read_failed)?;
         Ok(v1::Schedule {
+            of_trigger: trigger.is_some_and(|trigger| trigger.schedule == Some(schedule.id)),
             newer_version: newer.map(|name| name.version.clone()).unwrap_or_default(),
             follow_error: String::new(),
             last_job_id,

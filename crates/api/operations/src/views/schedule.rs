@@ -39,6 +39,8 @@ pub struct Schedule {
     pub newer_version: Option<String>,
     /// Why it does not run the latest release although it follows it; `null` in lists.
     pub follow_error: Option<String>,
+    /// Whether it starts the jobs of the trigger with the same name.
+    pub of_trigger: bool,
 }
 
 /// Past times of a schedule whose jobs start one after the other.
@@ -186,6 +188,7 @@ impl From<&v1::Schedule> for Schedule {
             last_result: text(&schedule.last_result),
             newer_version: text(&schedule.newer_version),
             follow_error: text(&schedule.follow_error),
+            of_trigger: schedule.of_trigger,
         }
     }
 }
@@ -336,6 +339,7 @@ mod tests {
             last_result: "failed".to_owned(),
             newer_version: String::new(),
             follow_error: String::new(),
+            of_trigger: false,
         }
     }
 
@@ -387,6 +391,7 @@ mod tests {
             "lastResult": "failed",
             "newerVersion": null,
             "followError": null,
+            "ofTrigger": false,
         })
     }
 

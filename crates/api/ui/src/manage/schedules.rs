@@ -49,7 +49,10 @@ fn last_result(schedule: &Schedule) -> Markup {
 }
 
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read(schedules::LIST, schedules::Page { page: visit.query("page").to_owned(), limit: 0 }).await?;
+    let mut found =
+        visit.read(schedules::LIST, schedules::Page { page: visit.query("page").to_owned(), limit: 0 }).await?;
+    // The list of triggers has these.
+    found.schedules.retain(|schedule| !schedule.of_trigger);
     let (rows, state_of) = (&found.schedules, |schedule: &Schedule| words::state(schedule, visit.now_ms()));
     let columns = vec![
         Column::new("Schedule", "name", |row: &Schedule| json!(row.name)),
@@ -211,6 +214,9 @@ fn settings(visit: &Visit, schedule: &Schedule) -> Markup {
             ("Ends", time::exact(time_ms(&plan.ends_at))),
             ("Most jobs", member(&json!(plan.max_runs))),
         ]))
+        @if schedule.of_trigger {
+            p.hint { "This schedule starts the jobs of " a href=(visit.to("/triggers").below(&schedule.name)) { "its trigger" } "." }
+        }
         @if schedule.deployed {
             p.hint { "The workflow defines this schedule. Deploying a newer version replaces changes that are made here." }
         }
