@@ -194,6 +194,26 @@ async fn forms_manage_schedules_triggers_and_nodes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn forms_backfill_a_schedule_and_let_it_follow() {
+    let (_cluster, operator, visitor) = start("op-page-backfill").await;
+    let (path, schedule) = ("/schedules/s", async || operator.json(&["schedule", "get", "s"]).await);
+    let settings = [("name", "s"), ("workflow", HELLO), ("cron", "@yearly")];
+    visitor.press("/schedules", "schedule_create", &settings).await;
+    visitor.press(path, "schedule_trigger", &[]).await;
+    visitor.until_shown("/schedules", "state completed\">completed").await;
+    operator.until_accepted(&["schedule", "set", "s", "--follow-latest"]).await;
+    assert!(visitor.page("/workflows/examples/hello").await.contains("follows the latest"));
+    visitor.press(path, "schedule_set", &[("followLatest", "")]).await;
+    assert_eq!(schedule().await["followLatest"], false);
+
+    visitor.press(path, "schedule_pause", &[]).await;
+    visitor.press(path, "schedule_backfill", &[("from", "2020-01-01T00:00"), ("to", "2023-01-01T00:00")]).await;
+    assert!(visitor.page(path).await.contains("0 started, 3 waiting"));
+    visitor.press(path, "schedule_cancel_backfill", &[]).await;
+    assert_eq!(schedule().await["backfill"]["waiting"], 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn viewer_sees_no_buttons_and_is_refused() {
     let cluster = Cluster::start_secured("op-page-access", 1, 4).await;
     let port = cluster.nodes[0].http_port;

@@ -174,7 +174,7 @@ impl FleetService {
             self.new_plan(&reader, &request, file, existing.as_ref()).await.map_err(during(&operation))?;
         let followed = schedules::follows(&reader, &request.name).map_err(read_failed)?;
         let asked = request.plan.as_ref().and_then(|plan| plan.follow_latest);
-        let follows = asked.unwrap_or(followed && !request.deployed);
+        let follows = asked.unwrap_or(followed);
         if follows && existing.as_ref().is_some_and(|existing| existing.is_deployed) {
             let message = format!("{operation}: each deployment of its workflow updates it already");
             return Err(Error::new(ErrorKind::InvalidInput, message));

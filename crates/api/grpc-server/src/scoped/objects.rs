@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use fleet_core::{Error, ErrorKind};
 use fleet_job_runtime::Targets;
 use fleet_node::catalog::latest;
+use fleet_operations::workflows::without_version;
 use fleet_protocol::methods::Method;
 use fleet_protocol::pb::v1;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
@@ -169,10 +170,18 @@ impl Call {
         Ok(!found.schedules.is_empty())
     }
 
-    /// Checks the workflows that the jobs of the existing schedule `name` run.
-    async fn schedule_jobs(&self, name: &str) -> Result<(), Error> {
+    /// Checks the workflows that the jobs of the existing schedule `name` run, also in the latest release if the
+    /// schedule follows it or `will_follow` it.
+    async fn schedule_jobs(&self, name: &str, will_follow: bool) -> Result<(), Error> {
         let request = v1::ListSchedulesRequest { name: name.to_owned(), definition: true, ..Default::default() };
         let found: v1::ListSchedulesResponse = self.read(Method::FleetListSchedules, request).await?;
+        for schedule in found.schedules.iter().filter(|_| !self.scope.namespaces.is_empty()) {
+            if (will_follow || schedule.plan.as_ref().is_some_and(v1::SchedulePlan::follow_latest))
+                && let Some(latest) = self.deployed(without_version(&schedule.workflow)).await?
+            {
+                self.descendants(latest).await?;
+            }
+        }
         self.stored(found.definition).await
     }
 
@@ -183,7 +192,8 @@ impl Call {
             self.namespace(&request.name)?;
         }
         if exists && request.workflow.is_empty() {
-            self.schedule_jobs(&request.name).await?;
+            self.schedule_jobs(&request.name, request.plan.as_ref().is_some_and(v1::SchedulePlan::follow_latest))
+                .await?;
         }
         let targets = self.file(&request.workflow).await?;
         let (site, of_file) = targets.map(|targets| (targets.site, targets.schedule_queue)).unwrap_or_default();
@@ -207,7 +217,7 @@ impl Call {
             v1::ScheduleAction::Trigger | v1::ScheduleAction::Resume | v1::ScheduleAction::Backfill
         );
         if self.schedule(&request.name).await? && starts_jobs {
-            self.schedule_jobs(&request.name).await?;
+            self.schedule_jobs(&request.name, false).await?;
         }
         self.separate(&mut request.job_id);
         Ok(self.pass(&request.encode_to_vec()).await)

@@ -103,7 +103,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             start.check_manual(&read)?;
             let plan = start.plan(session).await?;
             let files: Vec<Vec<u8>> = read.into_iter().map(|(_, bytes)| bytes).collect();
-            let deployed = deploy(session, files.clone()).await?;
+            let mut deployed = deploy(session, files.clone()).await?;
+            // These schedules get the new version below.
+            for one in deployed.workflows.iter_mut().filter(|_| plan.is_some()) {
+                one.pinned_schedules.retain(|name| name != without_version(&one.workflow));
+            }
             print_deployed(session, &deployed)?;
             match plan {
                 Some(plan) => schedule(session, &plan, &deployed.workflows, files).await,
