@@ -35,6 +35,7 @@ async fn team_reuses_no_parent_of_a_wider_scope() {
         r#"schedule set daily --input {"amount":9999}"#,
         "schedule trigger daily",
         "schedule resume daily",
+        "schedule backfill daily --from 2026-01-01 --to 2026-01-02",
     ] {
         refused(&teams.alpha, line, OUTSIDE).await;
     }
@@ -86,4 +87,11 @@ async fn deletion_uncovers_no_parent_of_a_wider_scope() {
     for version in ["1.0.0", "2.0.0"] {
         teams.alpha.must(&["workflow", "delete", &format!("alpha/gateway:{version}")]).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn team_follows_no_release_of_a_wider_scope() {
+    let (teams, _) = with_gateway("teams-follow").await;
+    teams.alpha.must(&words(&format!("schedule create daily {} --every 1d", teams.echo("alpha/gateway")))).await;
+    refused(&teams.alpha, "schedule set daily --follow-latest", OUTSIDE).await;
 }

@@ -2,10 +2,11 @@
 
 mod backfill;
 mod following;
+mod input;
 mod plan;
+mod view;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SiteName, SystemClock, Timestamp, limits};
-use fleet_node::catalog::WorkflowRow;
 use fleet_node::decisions::schedules::next_tick;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -16,11 +17,8 @@ use fleet_site_access::forward::answer;
 use fleet_site_access::{check_gate, not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
-use fleet_store::record::{
-    Content, DEFAULT_QUEUE, JobSpec, Occurrence, OccurrenceResult, Payload, Schedule, SchedulePlan, Timing,
-    WorkflowName,
-};
-use fleet_store::state::{jobs, queues, schedules, triggers};
+use fleet_store::record::{Content, DEFAULT_QUEUE, JobSpec, Schedule, SchedulePlan, Timing, WorkflowName};
+use fleet_store::state::{jobs, queues, schedules};
 use prost::Message;
 use tonic::{Request, Response};
 use uuid::Uuid;
@@ -29,8 +27,6 @@ use super::FleetService;
 use crate::contents::Contents;
 use crate::page::{PAGE_ITEMS_MAX, Room, page_items};
 
-/// Most unfinished jobs in the description of a schedule.
-const RUNNING_SHOWN_MAX: usize = 100;
 /// Default number of ticks in a preview.
 const TICKS_DEFAULT: u32 = 10;
 
@@ -266,7 +262,7 @@ impl FleetService {
         }
         let contents = Contents::new(self.site.clone());
         let input = match (&settings.input, changed) {
-            (Some(input), _) => contents.store(checked_input(input)?).await?,
+            (Some(input), _) => contents.store(input::checked(input)?).await?,
             (None, Some(existing)) => existing.plan.input.clone(),
             (None, None) => Content::inline("{}"),
         };
@@ -277,34 +273,6 @@ impl FleetService {
             self.check_plan_input(&plan, definition.clone()).await?;
         }
         Ok((plan, definition))
-    }
-
-    /// Refuses a `plan` whose input would make every job of `definition` fail. Jobs for events have other inputs.
-    async fn check_plan_input(&self, plan: &SchedulePlan, definition: Content) -> Result<(), Error> {
-        if matches!(plan.timing, Timing::On { .. }) {
-            return Ok(());
-        }
-        let contents = Contents::new(self.site.clone());
-        let (definition, input) = (contents.read(definition).await?, contents.read(plan.input.clone()).await?);
-        let next_step = "Give the schedule a matching `--input`.";
-        self.check_input(&definition.into(), &input.into()).await.map_err(|error| error.with_next_step(next_step))
-    }
-
-    /// Refuses a workflow `file` whose own `schedule` would make every job fail.
-    pub(crate) async fn check_file_input(&self, file: &[u8], schedule: &WorkflowSchedule) -> Result<(), Error> {
-        if schedule.settings.on.is_some() {
-            return Ok(());
-        }
-        let input = schedule.settings.input.clone().unwrap_or_default();
-        let job = self.intake.take(v1::SubmitRequest { input, ..job_request(file.to_vec()) }).await?;
-        let next_step = "Set a matching input in `metadata.fleet.schedule.input`.";
-        self.check_input(&job.definition, &job.input).await.map_err(|error| error.with_next_step(next_step))
-    }
-
-    async fn check_input(&self, definition: &Payload, input: &Payload) -> Result<(), Error> {
-        let Some(problem) = self.intake.input_problem(definition, input).await? else { return Ok(()) };
-        let message = format!("the input of the schedule does not match the workflow's schema: {problem}");
-        Err(Error::new(ErrorKind::InvalidInput, message))
     }
 
     /// The specification and the definition of the jobs that run `workflow`, with the same checks as a submit.
@@ -329,67 +297,6 @@ impl FleetService {
                 ErrorKind::Conflict => error.with_next_step("Run `fleetctl schedule set` to change it."),
                 _ => error,
             }
-        })
-    }
-
-    /// The schedule as applied here, after this node has changed it.
-    async fn schedule_now(&self, name: String) -> Result<v1::Schedule, Error> {
-        let reader = self.site.reader()?;
-        let schedule = schedules::schedule(&reader, &name).map_err(read_failed)?;
-        self.one_schedule(&reader, name.clone(), &schedule.ok_or_else(|| not_found("schedule", &name))?).await
-    }
-
-    /// The message for a schedule, with the parts that take too long for a list.
-    async fn one_schedule(
-        &self,
-        reader: &StateReader,
-        name: String,
-        schedule: &Schedule,
-    ) -> Result<v1::Schedule, Error> {
-        let WorkflowName { namespace, name: workflow, .. } = &schedule.plan.spec.workflow;
-        let rows = self.deployed_versions(namespace, workflow);
-        let mut message = self.schedule_message(reader, &rows, name, schedule)?;
-        if message.plan.as_ref().is_some_and(v1::SchedulePlan::follow_latest) {
-            message.follow_error = self.follow_error(&rows, &schedule.plan).await?;
-        }
-        Ok(message)
-    }
-
-    /// The message for a schedule in a list. `rows` include the versions of its workflow.
-    fn schedule_message(
-        &self,
-        reader: &StateReader,
-        rows: &[WorkflowRow],
-        name: String,
-        schedule: &Schedule,
-    ) -> Result<v1::Schedule, Error> {
-        let running = schedules::running(reader, &name, RUNNING_SHOWN_MAX).map_err(read_failed)?;
-        let (last_job_id, last_result) = last_ended(reader, schedule).map_err(read_failed)?.unwrap_or_default();
-        let follow_latest = Some(schedules::follows(reader, &name).map_err(read_failed)?);
-        let newer = following::newer(rows, &schedule.plan.spec.workflow);
-        let trigger = triggers::trigger(reader, &name).map_err(read_failed)?;
-        Ok(v1::Schedule {
-            of_trigger: trigger.is_some_and(|trigger| trigger.schedule == Some(schedule.id)),
-            newer_version: newer.map(|name| name.version.clone()).unwrap_or_default(),
-            follow_error: String::new(),
-            last_job_id,
-            last_result,
-            plan: Some(v1::SchedulePlan { follow_latest, ..plan::message(&schedule.plan) }),
-            workflow: schedule.plan.spec.workflow.to_string(),
-            principal: schedule.plan.spec.principal_name(),
-            deployed: schedule.is_deployed,
-            paused: schedule.is_paused,
-            created_ms: schedule.created_at.0,
-            changed_ms: schedule.changed_at.0,
-            next_ms: schedule.next.map_or(0, |next| next.0),
-            recent: schedule.recent.iter().rev().map(|one| occurrence(one, &schedule.plan.timing)).collect(),
-            started: schedule.counts.started,
-            skipped: schedule.counts.skipped,
-            missed: schedule.counts.missed,
-            running: running.iter().map(|job| job.as_bytes().to_vec()).collect(),
-            site: self.site.name().to_owned(),
-            backfill: schedules::backfill(reader, &name).map_err(read_failed)?.as_ref().map(backfill::message),
-            name,
         })
     }
 
@@ -583,18 +490,6 @@ fn next_after(
     Ok((!is_running).then(|| Timestamp(now.0.saturating_add(delay_ms))))
 }
 
-/// The id and the state of the latest job of `schedule` that has ended.
-fn last_ended(reader: &StateReader, schedule: &Schedule) -> Result<Option<(Vec<u8>, String)>, fleet_store::Error> {
-    for occurrence in schedule.recent.iter().rev() {
-        if let OccurrenceResult::Started(id) = occurrence.result
-            && let Some(job) = jobs::job(reader, id)?.filter(|job| job.state.is_ended())
-        {
-            return Ok(Some((id.as_bytes().to_vec(), job.state.as_str().to_owned())));
-        }
-    }
-    Ok(None)
-}
-
 fn definition_of(reader: &StateReader, spec: &JobSpec) -> Result<Content, Error> {
     let definition = jobs::definition(reader, spec.definition).map_err(read_failed)?;
     definition.ok_or_else(|| Error::new(ErrorKind::Internal, format!("definition {} is missing", spec.definition)))
@@ -603,32 +498,6 @@ fn definition_of(reader: &StateReader, spec: &JobSpec) -> Result<Content, Error>
 fn find(reader: &StateReader, name: &str) -> Result<Schedule, Error> {
     let found = schedules::schedule(reader, name).map_err(read_failed)?;
     found.ok_or_else(|| not_found("schedule", name).with_next_step("Run `fleetctl schedule list` for all schedules."))
-}
-
-/// `input` as stored, if it is JSON and not too large.
-fn checked_input(input: &[u8]) -> Result<Payload, Error> {
-    let refused = |message: String| Error::new(ErrorKind::InvalidInput, message);
-    let (length, bound) = (input.len(), limits::INPUT_BYTES_MAX);
-    if length > bound {
-        return Err(refused(format!("the input has {length} bytes, at most {bound} are allowed")));
-    }
-    serde_json::from_slice::<serde::de::IgnoredAny>(input)
-        .map_err(|error| refused(format!("the input is not JSON: {error}")))?;
-    Ok(Payload::from(input.to_vec()))
-}
-
-fn occurrence(occurrence: &Occurrence, timing: &Timing) -> v1::Occurrence {
-    let (result, job_id, missed) = match &occurrence.result {
-        OccurrenceResult::Started(job) => ("started", job.as_bytes().to_vec(), 0),
-        OccurrenceResult::Pending => ("pending", Vec::new(), 0),
-        OccurrenceResult::Overlapped => ("overlapped", Vec::new(), 0),
-        OccurrenceResult::Missed { count } => ("missed", Vec::new(), *count),
-        OccurrenceResult::LimitReached => ("limit-reached", Vec::new(), 0),
-        OccurrenceResult::Refused => ("refused", Vec::new(), 0),
-    };
-    // For an event, `tick` is its place.
-    let tick_ms = if matches!(timing, Timing::On { .. }) { 0 } else { occurrence.tick };
-    v1::Occurrence { tick_ms, at_ms: occurrence.at.0, result: result.to_owned(), job_id, missed }
 }
 
 #[cfg(test)]

@@ -1,0 +1,51 @@
+//! Checks the input of a schedule, so that no schedule starts only jobs that fail.
+
+use fleet_core::{Error, ErrorKind, limits};
+use fleet_protocol::pb::v1;
+use fleet_store::record::{Content, Payload, SchedulePlan, Timing};
+
+use super::{WorkflowSchedule, job_request};
+use crate::contents::Contents;
+use crate::fleet::FleetService;
+
+/// `input` as stored, if it is JSON and not too large.
+pub(super) fn checked(input: &[u8]) -> Result<Payload, Error> {
+    let refused = |message: String| Error::new(ErrorKind::InvalidInput, message);
+    let (length, bound) = (input.len(), limits::INPUT_BYTES_MAX);
+    if length > bound {
+        return Err(refused(format!("the input has {length} bytes, at most {bound} are allowed")));
+    }
+    serde_json::from_slice::<serde::de::IgnoredAny>(input)
+        .map_err(|error| refused(format!("the input is not JSON: {error}")))?;
+    Ok(Payload::from(input.to_vec()))
+}
+
+impl FleetService {
+    /// Refuses a `plan` whose input would make every job of `definition` fail. Jobs for events have other inputs.
+    pub(super) async fn check_plan_input(&self, plan: &SchedulePlan, definition: Content) -> Result<(), Error> {
+        if matches!(plan.timing, Timing::On { .. }) {
+            return Ok(());
+        }
+        let contents = Contents::new(self.site.clone());
+        let (definition, input) = (contents.read(definition).await?, contents.read(plan.input.clone()).await?);
+        let next_step = "Give the schedule a matching `--input`.";
+        self.check_input(&definition.into(), &input.into()).await.map_err(|error| error.with_next_step(next_step))
+    }
+
+    /// Refuses a workflow `file` whose own `schedule` would make every job fail.
+    pub(crate) async fn check_file_input(&self, file: &[u8], schedule: &WorkflowSchedule) -> Result<(), Error> {
+        if schedule.settings.on.is_some() {
+            return Ok(());
+        }
+        let input = schedule.settings.input.clone().unwrap_or_default();
+        let job = self.intake.take(v1::SubmitRequest { input, ..job_request(file.to_vec()) }).await?;
+        let next_step = "Set a matching input in `metadata.fleet.schedule.input`.";
+        self.check_input(&job.definition, &job.input).await.map_err(|error| error.with_next_step(next_step))
+    }
+
+    async fn check_input(&self, definition: &Payload, input: &Payload) -> Result<(), Error> {
+        let Some(problem) = self.intake.input_problem(definition, input).await? else { return Ok(()) };
+        let message = format!("the input of the schedule does not match the workflow's schema: {problem}");
+        Err(Error::new(ErrorKind::InvalidInput, message))
+    }
+}

@@ -1,0 +1,104 @@
+//! A schedule for clients: its row, its jobs, and the releases of its workflow.
+
+use fleet_core::Error;
+use fleet_node::catalog::WorkflowRow;
+use fleet_protocol::pb::v1;
+use fleet_site_access::{not_found, read_failed};
+use fleet_store::StateReader;
+use fleet_store::record::{Occurrence, OccurrenceResult, Schedule, Timing, WorkflowName};
+use fleet_store::state::{jobs, schedules, triggers};
+
+use super::{backfill, following, plan};
+use crate::fleet::FleetService;
+
+/// Most unfinished jobs in the description of a schedule.
+const RUNNING_SHOWN_MAX: usize = 100;
+
+impl FleetService {
+    /// The schedule as applied here, after this node has changed it.
+    pub(super) async fn schedule_now(&self, name: String) -> Result<v1::Schedule, Error> {
+        let reader = self.site.reader()?;
+        let schedule = schedules::schedule(&reader, &name).map_err(read_failed)?;
+        self.one_schedule(&reader, name.clone(), &schedule.ok_or_else(|| not_found("schedule", &name))?).await
+    }
+
+    /// The message for a schedule, with the parts that take too long for a list.
+    pub(super) async fn one_schedule(
+        &self,
+        reader: &StateReader,
+        name: String,
+        schedule: &Schedule,
+    ) -> Result<v1::Schedule, Error> {
+        let WorkflowName { namespace, name: workflow, .. } = &schedule.plan.spec.workflow;
+        let rows = self.deployed_versions(namespace, workflow);
+        let mut message = self.schedule_message(reader, &rows, name, schedule)?;
+        if message.plan.as_ref().is_some_and(v1::SchedulePlan::follow_latest) {
+            message.follow_error = self.follow_error(&rows, &schedule.plan).await?;
+        }
+        Ok(message)
+    }
+
+    /// The message for a schedule in a list. `rows` include the versions of its workflow.
+    pub(super) fn schedule_message(
+        &self,
+        reader: &StateReader,
+        rows: &[WorkflowRow],
+        name: String,
+        schedule: &Schedule,
+    ) -> Result<v1::Schedule, Error> {
+        let running = schedules::running(reader, &name, RUNNING_SHOWN_MAX).map_err(read_failed)?;
+        let (last_job_id, last_result) = last_ended(reader, schedule).map_err(read_failed)?.unwrap_or_default();
+        let follow_latest = Some(schedules::follows(reader, &name).map_err(read_failed)?);
+        let newer = following::newer(rows, &schedule.plan.spec.workflow);
+        let trigger = triggers::trigger(reader, &name).map_err(read_failed)?;
+        Ok(v1::Schedule {
+            of_trigger: trigger.is_some_and(|trigger| trigger.schedule == Some(schedule.id)),
+            newer_version: newer.map(|name| name.version.clone()).unwrap_or_default(),
+            follow_error: String::new(),
+            last_job_id,
+            last_result,
+            plan: Some(v1::SchedulePlan { follow_latest, ..plan::message(&schedule.plan) }),
+            workflow: schedule.plan.spec.workflow.to_string(),
+            principal: schedule.plan.spec.principal_name(),
+            deployed: schedule.is_deployed,
+            paused: schedule.is_paused,
+            created_ms: schedule.created_at.0,
+            changed_ms: schedule.changed_at.0,
+            next_ms: schedule.next.map_or(0, |next| next.0),
+            recent: schedule.recent.iter().rev().map(|one| occurrence(one, &schedule.plan.timing)).collect(),
+            started: schedule.counts.started,
+            skipped: schedule.counts.skipped,
+            missed: schedule.counts.missed,
+            running: running.iter().map(|job| job.as_bytes().to_vec()).collect(),
+            site: self.site.name().to_owned(),
+            backfill: schedules::backfill(reader, &name).map_err(read_failed)?.as_ref().map(backfill::message),
+            name,
+        })
+    }
+}
+
+/// The id and the state of the latest job of `schedule` that has ended.
+fn last_ended(reader: &StateReader, schedule: &Schedule) -> Result<Option<(Vec<u8>, String)>, fleet_store::Error> {
+    for occurrence in schedule.recent.iter().rev() {
+        if let OccurrenceResult::Started(id) = occurrence.result
+            && let Some(job) = jobs::job(reader, id)?.filter(|job| job.state.is_ended())
+        {
+            return Ok(Some((id.as_bytes().to_vec(), job.state.as_str().to_owned())));
+        }
+    }
+    Ok(None)
+}
+
+fn occurrence(occurrence: &Occurrence, timing: &Timing) -> v1::Occurrence {
+    let (result, job_id, missed) = match &occurrence.result {
+        OccurrenceResult::Started(job) => ("started", job.as_bytes().to_vec(), 0),
+        OccurrenceResult::Pending => ("pending", Vec::new(), 0),
+        OccurrenceResult::Overlapped => ("overlapped", Vec::new(), 0),
+        OccurrenceResult::Missed { count } => ("missed", Vec::new(), *count),
+        OccurrenceResult::LimitReached => ("limit-reached", Vec::new(), 0),
+        OccurrenceResult::Refused => ("refused", Vec::new(), 0),
+    };
+    // For an event, `tick` is its place.
+    let tick_ms = if matches!(timing, Timing::On { .. }) { 0 } else { occurrence.tick };
+    v1::Occurrence { tick_ms, at_ms: occurrence.at.0, result: result.to_owned(), job_id, missed }
+}
