@@ -2,7 +2,7 @@
 
 use fleet_core::{Digest, JobId, NodeId, Timestamp};
 use fleet_store::record::{
-    Content, EventPlace, JobSpec, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger,
+    Content, EventPlace, JobSpec, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger, WebhookOptions,
 };
 use serde::{Deserialize, Serialize};
 
@@ -254,6 +254,14 @@ pub enum TriggerCommand {
         /// The error.
         error: String,
     },
+}
+
+impl TriggerCommand {
+    /// Whether it stores settings that releases cannot read.
+    pub(super) fn has_webhook_options(&self) -> bool {
+        let Self::Put { trigger, .. } = self else { return false };
+        trigger.webhook().is_some_and(|webhook| webhook.options != WebhookOptions::default())
+    }
 }
 
 /// A command about approvals.
