@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::harness::cluster::Cluster;
 use crate::harness::jobs::{JOB_BOUND, output_of};
-use crate::harness::tool::{Operator, Output};
+use crate::harness::tool::{Operator, Output, words};
 use crate::harness::wait::until;
 
 /// Starts a site that accepts schedules, and an operator at its first node.
@@ -87,4 +87,64 @@ async fn deployments_create_change_and_remove_a_schedule() {
     let (client, files) = (cluster.client(), vec![workflow("2.0.0", "schedule: {cron: often}")]);
     let refused = client.deploy(v1::DeployRequest { files }).await.expect_err("the expression is invalid");
     assert!(refused.message.contains("has 1 fields"), "{refused}");
+}
+
+const NEEDS_CUSTOMER: &str = "input: {schema: {document: {type: object, required: [customer]}}}";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn input_that_fails_the_schema_is_refused_or_warned_of() {
+    let (cluster, operator) = start("scheduled-input", 1).await;
+    let files = vec![workflow("1.0.0", &format!("{NEEDS_CUSTOMER}\nschedule: {{cron: '@daily'}}"))];
+    let refused = cluster.client().deploy(v1::DeployRequest { files }).await.expect_err("each job would fail");
+    assert!(refused.message.contains("customer"), "{refused}");
+    deploy(&cluster, 0, "1.0.0", NEEDS_CUSTOMER).await;
+    let create = "schedule create s shop/daily --every 1h";
+    let refused = operator.run(&words(create)).await;
+    assert!(refused.code == Some(2) && refused.stderr.contains("customer"), "{refused:#?}");
+    operator.must(&words(&format!(r#"{create} --input {{"customer":1}}"#))).await;
+    assert_eq!(operator.run(&words("schedule set s --input {}")).await.code, Some(2));
+
+    let job = operator.must(&words("schedule trigger s")).await;
+    output_of(&cluster.client(), job.trim()).await;
+    let listed = operator.json(&words("schedule list")).await["schedules"][0].take();
+    assert_eq!((&listed["lastResult"], &listed["lastJobId"]), (&json!("completed"), &json!(job.trim())));
+
+    let warned = operator.run(&words("submit shop/daily")).await;
+    assert!(warned.code == Some(0) && warned.stderr.contains("customer"), "{warned:#?}");
+    assert_eq!(operator.json(&words(r#"submit shop/daily --input {"customer":1}"#)).await.get("warnings"), None);
+}
+
+/// Waits until the schedule `name` has `value` in `member`.
+async fn until_member(operator: &Operator, name: &str, member: &str, value: &str) -> Value {
+    until(&format!("{member} of {name} to be {value}"), JOB_BOUND, || async {
+        let schedule = operator.json(&["schedule", "get", name]).await;
+        if schedule[member] == value { Ok(schedule) } else { Err(schedule.to_string()) }
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn schedule_follows_releases_or_shows_that_it_is_pinned() {
+    let (cluster, operator) = start("scheduled-latest", 1).await;
+    deploy(&cluster, 0, "1.0.0", "").await;
+    operator.must(&words("schedule create pinned shop/daily --every 1h")).await;
+    operator.until_accepted(&words("schedule create follows shop/daily --every 1h --follow-latest")).await;
+    let request = v1::DeployRequest { files: vec![workflow("1.1.0", "")] };
+    let deployed = cluster.client_of(&[cluster.leader(&[0, 1, 2]).await]).deploy(request).await.expect("it is valid");
+    assert_eq!(deployed.workflows[0].pinned_schedules, ["pinned"]);
+    until_member(&operator, "follows", "workflow", "shop/daily:1.1.0").await;
+    assert_eq!(until_member(&operator, "pinned", "newerVersion", "1.1.0").await["workflow"], "shop/daily:1.0.0");
+
+    deploy(&cluster, 0, "1.2.0", NEEDS_CUSTOMER).await;
+    let kept = until_member(&operator, "follows", "newerVersion", "1.2.0").await;
+    assert!(kept["followError"].as_str().is_some_and(|error| error.contains("customer")), "{kept}");
+    let changed = operator.json(&words(r#"schedule set follows --input {"customer":1}"#)).await;
+    assert_eq!(changed["schedule"]["workflow"], "shop/daily:1.2.0");
+    operator.must(&words("workflow delete shop/daily:1.2.0")).await;
+    until_member(&operator, "follows", "workflow", "shop/daily:1.1.0").await;
+
+    let pin = "schedule set follows --workflow shop/daily:1.0.0";
+    assert_eq!(operator.run(&words(pin)).await.code, Some(2));
+    let pinned = operator.json(&words(&format!("{pin} --follow-latest=false"))).await["schedule"].take();
+    assert_eq!((&pinned["workflow"], &pinned["followLatest"]), (&json!("shop/daily:1.0.0"), &json!(false)));
 }

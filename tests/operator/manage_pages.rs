@@ -175,6 +175,8 @@ async fn forms_manage_schedules_triggers_and_nodes() {
     let webhook = [("name", "in"), ("workflow", HELLO), ("auth", "\"header\"")];
     let first = secret_in(&visitor.press("/triggers", "webhook_create", &webhook).await);
     assert_eq!(call(&first).await, 202);
+    assert!(!visitor.page("/schedules").await.contains("/schedules/in"), "a trigger is listed once");
+    assert_eq!(operator.json(&["schedule", "list"]).await["schedules"][0]["ofTrigger"], true);
     assert!(!visitor.page("/triggers/in").await.contains(&first), "the secret is shown once");
     let second = secret_in(&visitor.press("/triggers/in", "webhook_secret", &[]).await);
     visitor.press("/triggers/in", "webhook_set", &[("methods", "POST\nPUT")]).await;
@@ -189,6 +191,26 @@ async fn forms_manage_schedules_triggers_and_nodes() {
     assert_eq!(operator.json(&["node", "list"]).await["nodes"][0]["state"], "draining");
     visitor.press(&node, "node_resume", &[]).await;
     visitor.until_shown(&node, "node_drain").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn forms_backfill_a_schedule_and_let_it_follow() {
+    let (_cluster, operator, visitor) = start("op-page-backfill").await;
+    let (path, schedule) = ("/schedules/s", async || operator.json(&["schedule", "get", "s"]).await);
+    let settings = [("name", "s"), ("workflow", HELLO), ("cron", "@yearly")];
+    visitor.press("/schedules", "schedule_create", &settings).await;
+    visitor.press(path, "schedule_trigger", &[]).await;
+    visitor.until_shown("/schedules", "state completed\">completed").await;
+    operator.until_accepted(&["schedule", "set", "s", "--follow-latest"]).await;
+    assert!(visitor.page("/workflows/examples/hello").await.contains("follows the latest"));
+    visitor.press(path, "schedule_set", &[("followLatest", "")]).await;
+    assert_eq!(schedule().await["followLatest"], false);
+
+    visitor.press(path, "schedule_pause", &[]).await;
+    visitor.press(path, "schedule_backfill", &[("from", "2020-01-01T00:00"), ("to", "2023-01-01T00:00")]).await;
+    assert!(visitor.page(path).await.contains("0 started, 3 waiting"));
+    visitor.press(path, "schedule_cancel_backfill", &[]).await;
+    assert_eq!(schedule().await["backfill"]["waiting"], 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,6 +1,6 @@
 //! The catalog's services for clients and for other nodes. Every node responds from its own copy.
 
-mod scheduling;
+pub(crate) mod scheduling;
 
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_job_runtime::{Intake, InterpreterPort};
@@ -74,13 +74,19 @@ impl CatalogService {
             let file = file.map_err(|error| at_file(error, position, count))?;
             let name = self.intake.check(&file).await.map_err(|error| at_file(error, position, count))?;
             self.fleet.check_deployment(&name, &file).await.map_err(|error| at_file(error, position, count))?;
-            schedules.push(scheduling::read(&file).await.map_err(|error| at_file(error, position, count))?);
+            let schedule = scheduling::read(&file).await.map_err(|error| at_file(error, position, count))?;
+            if let Some(schedule) = &schedule {
+                self.fleet.check_file_input(&file, schedule).await.map_err(|error| at_file(error, position, count))?;
+            }
+            schedules.push(schedule);
             files.push((name, file));
         }
         let deployed = self.catalog.deploy(files).await?;
         let rows = self.catalog.workflows(None);
+        let names: Vec<WorkflowName> = deployed.iter().map(|one| one.name.clone()).collect();
+        let pinned = self.fleet.pinned_schedules(&rows, &names)?;
         let mut workflows = Vec::with_capacity(deployed.len());
-        for (one, schedule) in deployed.into_iter().zip(schedules) {
+        for ((one, schedule), pinned_schedules) in deployed.into_iter().zip(schedules).zip(pinned) {
             let result = self.schedule(&rows, &one.name, schedule).await;
             workflows.push(v1::DeployedWorkflow {
                 workflow: one.name.to_string(),
@@ -88,6 +94,7 @@ impl CatalogService {
                 is_new: one.is_new,
                 schedule_error: result.as_ref().err().map(ToString::to_string).unwrap_or_default(),
                 schedule: result.unwrap_or_default(),
+                pinned_schedules,
             });
         }
         Ok(v1::DeployResponse { workflows })

@@ -6,9 +6,10 @@
 
 use std::time::Duration;
 
+use fleet_core::limits::SCHEDULED_JOBS_MAX;
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_schedule::Recurrence;
-use fleet_store::record::{CatchUp, Schedule, SchedulePlan, Timing};
+use fleet_store::record::{CatchUp, Overlap, Schedule, SchedulePlan, Timing};
 use fleet_workflow::consumption::Consumption;
 
 /// How late a tick may be before it counts as missed.
@@ -66,6 +67,42 @@ pub fn due_tick(schedule: &Schedule, now: Timestamp) -> Result<Option<DueTick>, 
     let before = first.map_or(now, |first| Timestamp(first.0.saturating_sub(1)).min(now));
     let missed = 1 + recurrence.count_between(tick, before, MISSED_COUNTED_MAX);
     Ok(Some(DueTick { tick, starts: false, missed, next: first }))
+}
+
+/// At most `limit` times from `from` on and before `to` at which `schedule` would have had a tick, also before its start
+/// and after its end. Ticks that it will still process are left out.
+///
+/// # Errors
+/// `InvalidInput` if the schedule has no cron expression and no interval.
+pub fn past_ticks(schedule: &Schedule, from: Timestamp, to: Timestamp, limit: usize) -> Result<Vec<Timestamp>, Error> {
+    let plan = &schedule.plan;
+    let recurrence = match &plan.timing {
+        Timing::Cron { expression, zone } => Recurrence::cron(expression, zone)?,
+        Timing::Every(interval_ms) => {
+            let tick = plan.starts_at.or(schedule.next).unwrap_or(schedule.created_at);
+            let first = Timestamp(tick.0.checked_rem(*interval_ms).unwrap_or_default());
+            Recurrence::every(Duration::from_millis(*interval_ms), first)?
+        }
+        Timing::At(_) | Timing::After(_) | Timing::On { .. } => {
+            return Err(Error::new(ErrorKind::InvalidInput, "only a cron expression or an interval has past times"));
+        }
+    };
+    let to = schedule.pending.map(Timestamp).or(schedule.next).map_or(to, |open| open.min(to));
+    let recurrence = within_limits(recurrence, plan)?.between(Some(from), Some(to));
+    let ticks = std::iter::successors(recurrence.next_after(Timestamp(0)), |tick| recurrence.next_after(*tick));
+    Ok(ticks.take(limit).collect())
+}
+
+/// Whether the due tick of `schedule` must stay due, because the state machine would skip it while `running` jobs of the
+/// schedule have not ended. So the ticks of a schedule that catches up on all of them need no list, and a new leader
+/// continues with the same one.
+pub fn must_wait(schedule: &Schedule, running: usize) -> bool {
+    schedule.plan.catch_up == CatchUp::All
+        && match schedule.plan.overlap {
+            Overlap::Queue => schedule.pending.is_some(),
+            Overlap::Allow => running as u64 >= SCHEDULED_JOBS_MAX,
+            Overlap::Skip | Overlap::CancelPrevious => false,
+        }
 }
 
 /// The first tick from the due one on that starts a job; it may be in the future.
@@ -135,7 +172,7 @@ fn within_limits(recurrence: Recurrence, plan: &SchedulePlan) -> Result<Recurren
 
 #[cfg(test)]
 mod tests {
-    use fleet_store::record::{Content, DEFAULT_QUEUE, EventPlace, OccurrenceCounts, Overlap};
+    use fleet_store::record::{Content, DEFAULT_QUEUE, EventPlace, OccurrenceCounts};
 
     use super::*;
     use crate::test_spec::job_spec;
@@ -223,6 +260,41 @@ mod tests {
         let often = SchedulePlan { catch_up: CatchUp::All, catch_up_within_ms: 2 * HOUR, ..plan(Timing::Every(HOUR)) };
         let expected = (vec![8 * HOUR, 9 * HOUR, 10 * HOUR], 7, Some(11 * HOUR));
         assert_eq!(run(schedule(often, HOUR), 10 * HOUR), expected);
+    }
+
+    #[test]
+    fn tick_waits_where_it_would_be_skipped() {
+        for (catch_up, overlap, pending, running, expected) in [
+            (CatchUp::All, Overlap::Queue, None, 1, false),
+            (CatchUp::All, Overlap::Queue, Some(HOUR), 1, true),
+            (CatchUp::Last, Overlap::Queue, Some(HOUR), 1, false),
+            (CatchUp::All, Overlap::Allow, None, 99, false),
+            (CatchUp::All, Overlap::Allow, None, 100, true),
+            (CatchUp::All, Overlap::Skip, None, 1, false),
+        ] {
+            let plan = SchedulePlan { catch_up, overlap, ..plan(Timing::Every(HOUR)) };
+            let schedule = Schedule { pending, ..schedule(plan, 2 * HOUR) };
+            assert_eq!(must_wait(&schedule, running), expected, "{catch_up:?}, {overlap:?}, {running} jobs");
+        }
+    }
+
+    #[test]
+    fn past_ticks_have_the_rhythm_and_calendar_of_the_schedule() {
+        let past = |schedule: &Schedule, from, to| -> Vec<u64> {
+            past_ticks(schedule, Timestamp(from), Timestamp(to), 4).unwrap().iter().map(|tick| tick.0).collect()
+        };
+        let hourly = schedule(plan(Timing::Every(HOUR)), DAY + 5);
+        assert_eq!(past(&hourly, HOUR + 5, 3 * HOUR + 5), [HOUR + 5, 2 * HOUR + 5], "the end is excluded");
+        assert_eq!(past(&hourly, 23 * HOUR, 2 * DAY), [23 * HOUR + 5], "the next tick starts its own job");
+        assert_eq!(past(&hourly, HOUR, DAY).len(), 4);
+        let daily = SchedulePlan {
+            calendar: r#"{"days": "mon-fri"}"#.to_owned(),
+            starts_at: Some(Timestamp(30 * DAY)),
+            ..plan(Timing::Cron { expression: "0 0 * * *".to_owned(), zone: "UTC".to_owned() })
+        };
+        // 2 January 1970 was a Friday.
+        assert_eq!(past(&schedule(daily, 32 * DAY), DAY, 5 * DAY), [DAY, 4 * DAY]);
+        assert!(past_ticks(&schedule(plan(Timing::After(HOUR)), DAY), Timestamp(0), Timestamp(DAY), 4).is_err());
     }
 
     #[test]

@@ -1,22 +1,23 @@
 //! Creates, lists and controls schedules, on the leader. The state machine and the scheduler start their jobs.
 
+mod backfill;
+mod following;
+mod input;
 mod plan;
+mod view;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, SiteName, SystemClock, Timestamp, limits};
 use fleet_node::decisions::schedules::next_tick;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::status::error_of;
-use fleet_replication::command::{ACCESS_VERSION, Action, ScheduleCommand};
+use fleet_replication::command::{ACCESS_VERSION, Action, CONTINUE_VERSION, ScheduleCommand};
 use fleet_schedule::{Calendar, Recurrence};
 use fleet_site_access::forward::answer;
 use fleet_site_access::{check_gate, not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
-use fleet_store::record::{
-    Content, DEFAULT_QUEUE, JobSpec, Occurrence, OccurrenceResult, Payload, Schedule, SchedulePlan, Timing,
-    WorkflowName,
-};
+use fleet_store::record::{Content, DEFAULT_QUEUE, JobSpec, Schedule, SchedulePlan, Timing, WorkflowName};
 use fleet_store::state::{jobs, queues, schedules};
 use prost::Message;
 use tonic::{Request, Response};
@@ -26,8 +27,6 @@ use super::FleetService;
 use crate::contents::Contents;
 use crate::page::{PAGE_ITEMS_MAX, Room, page_items};
 
-/// Most unfinished jobs in the description of a schedule.
-const RUNNING_SHOWN_MAX: usize = 100;
 /// Default number of ticks in a preview.
 const TICKS_DEFAULT: u32 = 10;
 
@@ -90,6 +89,11 @@ fn no_jobs() -> JobSpec {
         retry_of: None,
         principal: None,
     }
+}
+
+/// The request for a job of `workflow` that is only checked.
+fn job_request(workflow: Vec<u8>) -> v1::SubmitRequest {
+    v1::SubmitRequest { job_id: JobId::generate().as_bytes().to_vec(), workflow, ..v1::SubmitRequest::default() }
 }
 
 /// `error` with the operation in front of its message.
@@ -164,30 +168,39 @@ impl FleetService {
         }
         let (plan, definition) =
             self.new_plan(&reader, &request, file, existing.as_ref()).await.map_err(during(&operation))?;
-        let is_same = |existing: &&Schedule| existing.plan == plan && (existing.is_deployed || !request.deployed);
-        if let Some(existing) = existing.as_ref().filter(is_same) {
-            let schedule = self.schedule_message(&reader, request.name, existing)?;
-            return Ok(v1::PutScheduleResponse { schedule: Some(schedule), result: "unchanged".to_owned() });
+        let followed = schedules::follows(&reader, &request.name).map_err(read_failed)?;
+        let asked = request.plan.as_ref().and_then(|plan| plan.follow_latest);
+        let follows = asked.unwrap_or(followed);
+        if follows && existing.as_ref().is_some_and(|existing| existing.is_deployed) {
+            let message = format!("{operation}: each deployment of its workflow updates it already");
+            return Err(Error::new(ErrorKind::InvalidInput, message));
         }
-        let now = SystemClock.now();
-        let created_at = existing.as_ref().map_or(now, |existing| existing.created_at);
-        let next = next_after(&reader, &request.name, &plan, created_at, now).map_err(during(&operation))?;
-        if existing.as_ref().is_none_or(|existing| !existing.plan.has_same_ticks(&plan)) {
-            check_has_tick(&plan, next).map_err(during(&operation))?;
+        if follows && !(followed && request.workflow.is_empty()) {
+            self.check_follower(&reader, &plan, !request.workflow.is_empty()).await.map_err(during(&operation))?;
         }
-        let command = ScheduleCommand::Put {
-            name: request.name.clone(),
-            id: Uuid::new_v4().as_u128(),
-            plan,
-            definition,
-            next: next.filter(|_| existing.as_ref().is_none_or(|existing| !existing.is_paused)),
-            is_new: request.create,
-            is_deployed: request.deployed,
+        let command =
+            put_command(&reader, &request, existing.as_ref(), plan, definition).map_err(during(&operation))?;
+        let follow = (follows != followed).then(|| ScheduleCommand::Follow { name: request.name.clone(), follows });
+        let result = match existing {
+            None => "created",
+            Some(_) if command.is_none() && follow.is_none() => "unchanged",
+            Some(_) => "changed",
         };
-        self.propose_schedule(&reader, command, &operation).await?;
-        let result = if existing.is_some() { "changed" } else { "created" };
-        let schedule = self.schedule_now(request.name)?;
-        Ok(v1::PutScheduleResponse { schedule: Some(schedule), result: result.to_owned() })
+        let mut commands = [command, follow];
+        // Otherwise the leader could replace the version that the schedule is meant to keep.
+        if !follows && !request.create {
+            commands.reverse();
+        }
+        for command in commands.into_iter().flatten() {
+            self.propose_schedule(&reader, command, &operation).await?;
+        }
+        if follows {
+            self.update_follower(&self.catalogs.catalog().workflows(None), &request.name).await?;
+        }
+        Ok(v1::PutScheduleResponse {
+            schedule: Some(self.schedule_now(request.name).await?),
+            result: result.to_owned(),
+        })
     }
 
     /// Removes the schedule that an earlier version of a workflow created.
@@ -249,21 +262,22 @@ impl FleetService {
         }
         let contents = Contents::new(self.site.clone());
         let input = match (&settings.input, changed) {
-            (Some(input), _) => contents.store(checked_input(input)?).await?,
+            (Some(input), _) => contents.store(input::checked(input)?).await?,
             (None, Some(existing)) => existing.plan.input.clone(),
             (None, None) => Content::inline("{}"),
         };
-        Ok((plan::stored(&settings, spec, input)?, definition))
+        let plan = plan::stored(&settings, spec, input)?;
+        // A schedule from before this check can still get other settings.
+        let is_checked = |known: &&Schedule| known.plan.has_same_jobs(&plan);
+        if existing.filter(is_checked).is_none() {
+            self.check_plan_input(&plan, definition.clone()).await?;
+        }
+        Ok((plan, definition))
     }
 
     /// The specification and the definition of the jobs that run `workflow`, with the same checks as a submit.
     async fn job_of(&self, workflow: Vec<u8>) -> Result<(JobSpec, Content), Error> {
-        let request = v1::SubmitRequest {
-            job_id: JobId::generate().as_bytes().to_vec(),
-            workflow,
-            ..v1::SubmitRequest::default()
-        };
-        let mut job = self.intake.take(request).await?;
+        let mut job = self.intake.take(job_request(workflow)).await?;
         self.admit(&mut job).await?;
         Ok((job.spec, Contents::new(self.site.clone()).store(job.definition).await?))
     }
@@ -275,41 +289,14 @@ impl FleetService {
         operation: &str,
     ) -> Result<(), Error> {
         let action = Action::Schedule(Box::new(command));
-        check_gate(reader, action.version(), "can run schedules", operation)?;
+        let can = if action.version() == CONTINUE_VERSION { "can run schedules" } else { "can do this" };
+        check_gate(reader, action.version(), can, operation)?;
         self.site.propose(action).await.map(drop).map_err(|error| {
             let error = during(operation)(error);
             match error.kind {
                 ErrorKind::Conflict => error.with_next_step("Run `fleetctl schedule set` to change it."),
                 _ => error,
             }
-        })
-    }
-
-    /// The schedule as applied here, after this node has changed it.
-    fn schedule_now(&self, name: String) -> Result<v1::Schedule, Error> {
-        let reader = self.site.reader()?;
-        let schedule = schedules::schedule(&reader, &name).map_err(read_failed)?;
-        self.schedule_message(&reader, name.clone(), &schedule.ok_or_else(|| not_found("schedule", &name))?)
-    }
-
-    fn schedule_message(&self, reader: &StateReader, name: String, schedule: &Schedule) -> Result<v1::Schedule, Error> {
-        let running = schedules::running(reader, &name, RUNNING_SHOWN_MAX).map_err(read_failed)?;
-        Ok(v1::Schedule {
-            plan: Some(plan::message(&schedule.plan)),
-            workflow: schedule.plan.spec.workflow.to_string(),
-            principal: schedule.plan.spec.principal_name(),
-            deployed: schedule.is_deployed,
-            paused: schedule.is_paused,
-            created_ms: schedule.created_at.0,
-            changed_ms: schedule.changed_at.0,
-            next_ms: schedule.next.map_or(0, |next| next.0),
-            recent: schedule.recent.iter().rev().map(|one| occurrence(one, &schedule.plan.timing)).collect(),
-            started: schedule.counts.started,
-            skipped: schedule.counts.skipped,
-            missed: schedule.counts.missed,
-            running: running.iter().map(|job| job.as_bytes().to_vec()).collect(),
-            site: self.site.name().to_owned(),
-            name,
         })
     }
 
@@ -320,7 +307,7 @@ impl FleetService {
         let reader = self.site.current_reader().await?;
         if !request.name.is_empty() {
             let schedule = find(&reader, &request.name)?;
-            let mut message = self.schedule_message(&reader, request.name, &schedule)?;
+            let mut message = self.one_schedule(&reader, request.name, &schedule).await?;
             // Only here, because inputs may be large.
             let contents = Contents::new(self.site.clone());
             let definition = match request.definition {
@@ -335,9 +322,10 @@ impl FleetService {
         let limit = page_items(request.limit, PAGE_ITEMS_MAX, "schedules").map_err(refused)?;
         let after = Some(request.page.as_str()).filter(|page| !page.is_empty());
         let (mut found, mut room) = (Vec::<v1::Schedule>::new(), Room::beside(0));
+        let rows = self.catalogs.catalog().workflows(None);
         // One more shows whether there is another page.
         for (name, schedule) in schedules::list(&reader, after, limit + 1).map_err(read_failed)? {
-            let message = self.schedule_message(&reader, name, &schedule)?;
+            let message = self.schedule_message(&reader, &rows, name, &schedule)?;
             if found.len() == limit || !room.takes(message.encoded_len()) {
                 let next = found.last().map(|last| last.name.clone()).unwrap_or_default();
                 return Ok(v1::ListSchedulesResponse { schedules: found, next, definition: Vec::new() });
@@ -355,7 +343,7 @@ impl FleetService {
         let schedule = find(&reader, &request.name)?;
         self.check_change(&schedule.plan.spec)?;
         let action = request.action();
-        let name = request.name;
+        let name = request.name.clone();
         let (word, command) = match action {
             v1::ScheduleAction::Pause => {
                 ("pause", ScheduleCommand::Pause { name: name.clone(), is_paused: true, next: None })
@@ -374,14 +362,24 @@ impl FleetService {
             v1::ScheduleAction::Delete => {
                 ("delete", ScheduleCommand::Delete { name: name.clone(), only_deployed: false })
             }
+            v1::ScheduleAction::Backfill => {
+                self.check_reserve()?;
+                let known = schedules::backfill(&reader, &name).map_err(read_failed)?;
+                let command = backfill::command(&request, &schedule, known, SystemClock.now());
+                ("backfill", command.map_err(during(&format!("backfill schedule `{name}`")))?)
+            }
+            v1::ScheduleAction::CancelBackfill => {
+                ("cancel the backfill of", ScheduleCommand::CancelBackfill { name: name.clone() })
+            }
             v1::ScheduleAction::Unspecified => {
                 return Err(Error::new(ErrorKind::InvalidInput, "control a schedule: no action given"));
             }
         };
         self.propose_schedule(&reader, command, &format!("{word} schedule `{name}`")).await?;
         let is_deleted = action == v1::ScheduleAction::Delete;
-        let schedule = if is_deleted { None } else { Some(self.schedule_now(name)?) };
-        Ok(v1::ControlScheduleResponse { schedule, job_id: request.job_id })
+        let schedule = if is_deleted { None } else { Some(self.schedule_now(name).await?) };
+        let job_id = if action == v1::ScheduleAction::Backfill { Vec::new() } else { request.job_id };
+        Ok(v1::ControlScheduleResponse { schedule, job_id })
     }
 
     pub(super) async fn list_ticks_here(self, request: v1::ListTicksRequest) -> Result<v1::ListTicksResponse, Error> {
@@ -403,6 +401,33 @@ impl FleetService {
         };
         preview(&plan, &ticks, &request.local_zone)
     }
+}
+
+/// The command that gives a schedule the `plan` of `request`; `None` if the `existing` one has it.
+fn put_command(
+    reader: &StateReader,
+    request: &v1::PutScheduleRequest,
+    existing: Option<&Schedule>,
+    plan: SchedulePlan,
+    definition: Content,
+) -> Result<Option<ScheduleCommand>, Error> {
+    if existing.is_some_and(|existing| existing.plan == plan && (existing.is_deployed || !request.deployed)) {
+        return Ok(None);
+    }
+    let now = SystemClock.now();
+    let next = next_after(reader, &request.name, &plan, existing.map_or(now, |existing| existing.created_at), now)?;
+    if existing.is_none_or(|existing| !existing.plan.has_same_ticks(&plan)) {
+        check_has_tick(&plan, next)?;
+    }
+    Ok(Some(ScheduleCommand::Put {
+        name: request.name.clone(),
+        id: Uuid::new_v4().as_u128(),
+        plan,
+        definition,
+        next: next.filter(|_| existing.is_none_or(|existing| !existing.is_paused)),
+        is_new: request.create,
+        is_deployed: request.deployed,
+    }))
 }
 
 /// Whether `request` with `spec` repeats the creation or deployment of a schedule with `known`, which then keeps its
@@ -473,32 +498,6 @@ fn definition_of(reader: &StateReader, spec: &JobSpec) -> Result<Content, Error>
 fn find(reader: &StateReader, name: &str) -> Result<Schedule, Error> {
     let found = schedules::schedule(reader, name).map_err(read_failed)?;
     found.ok_or_else(|| not_found("schedule", name).with_next_step("Run `fleetctl schedule list` for all schedules."))
-}
-
-/// `input` as stored, if it is JSON and not too large.
-fn checked_input(input: &[u8]) -> Result<Payload, Error> {
-    let refused = |message: String| Error::new(ErrorKind::InvalidInput, message);
-    let (length, bound) = (input.len(), limits::INPUT_BYTES_MAX);
-    if length > bound {
-        return Err(refused(format!("the input has {length} bytes, at most {bound} are allowed")));
-    }
-    serde_json::from_slice::<serde::de::IgnoredAny>(input)
-        .map_err(|error| refused(format!("the input is not JSON: {error}")))?;
-    Ok(Payload::from(input.to_vec()))
-}
-
-fn occurrence(occurrence: &Occurrence, timing: &Timing) -> v1::Occurrence {
-    let (result, job_id, missed) = match &occurrence.result {
-        OccurrenceResult::Started(job) => ("started", job.as_bytes().to_vec(), 0),
-        OccurrenceResult::Pending => ("pending", Vec::new(), 0),
-        OccurrenceResult::Overlapped => ("overlapped", Vec::new(), 0),
-        OccurrenceResult::Missed { count } => ("missed", Vec::new(), *count),
-        OccurrenceResult::LimitReached => ("limit-reached", Vec::new(), 0),
-        OccurrenceResult::Refused => ("refused", Vec::new(), 0),
-    };
-    // For an event, `tick` is its place.
-    let tick_ms = if matches!(timing, Timing::On { .. }) { 0 } else { occurrence.tick };
-    v1::Occurrence { tick_ms, at_ms: occurrence.at.0, result: result.to_owned(), job_id, missed }
 }
 
 #[cfg(test)]

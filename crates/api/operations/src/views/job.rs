@@ -30,6 +30,9 @@ pub struct Job {
     pub queue: Option<String>,
     pub reference: Option<String>,
     pub schedule: Option<String>,
+    /// The time for which a schedule has started it, or the job that it retries. Absent for other jobs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scheduled_at: Option<String>,
     pub not_before: Option<String>,
     pub deadline: Option<String>,
     pub failures: u32,
@@ -98,6 +101,7 @@ impl From<&v1::Job> for Job {
             queue: text(&job.queue),
             reference: text(&job.reference),
             schedule: text(&job.schedule),
+            scheduled_at: time(job.scheduled_ms),
             not_before: time(job.not_before_ms),
             deadline: time(job.deadline_ms),
             failures: job.failures,
@@ -218,6 +222,9 @@ pub struct SubmittedJob {
     /// Present and true if no job was added, because this earlier one has the reference.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub existing: Option<bool>,
+    /// Reasons to expect that the job fails. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
     /// What a retry with a correction keeps and runs.
     #[serde(skip)]
     pub plan: Option<Box<RetryPlan>>,
@@ -226,7 +233,7 @@ pub struct SubmittedJob {
 impl From<&v1::SubmitResponse> for SubmittedJob {
     fn from(response: &v1::SubmitResponse) -> Self {
         let job_id = job_id(&response.job_id).unwrap_or_default();
-        Self { job_id, existing: response.existing.then_some(true), plan: None }
+        Self { job_id, existing: response.existing.then_some(true), warnings: response.warnings.clone(), plan: None }
     }
 }
 

@@ -29,6 +29,64 @@ pub struct Schedule {
     pub changed_at: Option<String>,
     /// The caller that gave it its workflow; `null` if that was before the upgrade.
     pub principal: Option<String>,
+    /// Its latest backfill; `null` if it had none.
+    pub backfill: Option<Backfill>,
+    /// The latest job in `recent` that has ended.
+    pub last_job_id: Option<String>,
+    /// The state of that job, such as `completed` or `failed`.
+    pub last_result: Option<String>,
+    /// The latest release of its workflow, if that has a higher version than the one that it runs.
+    pub newer_version: Option<String>,
+    /// Why it does not run the latest release although it follows it; `null` in lists.
+    pub follow_error: Option<String>,
+    /// Whether it starts the jobs of the trigger with the same name.
+    pub of_trigger: bool,
+}
+
+/// Past times of a schedule whose jobs start one after the other.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct Backfill {
+    /// Number of jobs that it has started.
+    pub started: u32,
+    /// Number of times without a job yet.
+    pub waiting: u32,
+    /// The oldest of these times.
+    pub next: Option<String>,
+    /// The newest of these times.
+    pub last: Option<String>,
+}
+
+impl From<&v1::Backfill> for Backfill {
+    fn from(backfill: &v1::Backfill) -> Self {
+        let v1::Backfill { started, waiting, next_ms, last_ms } = *backfill;
+        Self { started, waiting, next: time(next_ms), last: time(last_ms) }
+    }
+}
+
+impl Schedule {
+    /// Its settings that may not mean what their author expects.
+    pub fn notes(&self) -> Vec<String> {
+        let mut notes = notes(self.plan.cron.as_deref());
+        let losing = self.plan.overlap.as_deref().filter(|overlap| matches!(*overlap, "skip" | "cancel-previous"));
+        if let Some(overlap) = losing.filter(|_| self.plan.catch_up.as_deref() == Some("all")) {
+            notes.push(format!(
+                "missed times are due at once, so the overlap `{overlap}` lets only one of their jobs finish; \
+                 the overlap `queue` runs all of them"
+            ));
+        }
+        notes.extend(self.version_note());
+        notes
+    }
+
+    /// A note if it does not run the latest release of its workflow, and will not by itself.
+    fn version_note(&self) -> Option<String> {
+        let workflow = self.workflow.as_deref().unwrap_or_default();
+        if let Some(error) = &self.follow_error {
+            return Some(format!("the schedule keeps {workflow} and cannot follow the latest release: {error}"));
+        }
+        let newer = self.newer_version.as_ref().filter(|_| !self.plan.follow_latest)?;
+        Some(format!("the schedule keeps {workflow}, but the latest release is {newer}"))
+    }
 }
 
 /// The settings of a schedule.
@@ -53,6 +111,8 @@ pub struct Plan {
     pub ends_at: Option<String>,
     pub max_runs: Option<u64>,
     pub calendar: Value,
+    /// Whether it runs the latest release of its workflow, also after later deployments.
+    pub follow_latest: bool,
 }
 
 impl From<v1::SchedulePlan> for Plan {
@@ -76,6 +136,7 @@ impl From<v1::SchedulePlan> for Plan {
             ends_at: plan.ends_ms.and_then(time),
             max_runs: plan.runs_max,
             calendar: json(plan.calendar),
+            follow_latest: plan.follow_latest.unwrap_or_default(),
         }
     }
 }
@@ -122,6 +183,12 @@ impl From<&v1::Schedule> for Schedule {
             recent: all(&schedule.recent),
             created_at: time(schedule.created_ms),
             changed_at: time(schedule.changed_ms),
+            backfill: schedule.backfill.as_ref().map(Backfill::from),
+            last_job_id: job_id(&schedule.last_job_id),
+            last_result: text(&schedule.last_result),
+            newer_version: text(&schedule.newer_version),
+            follow_error: text(&schedule.follow_error),
+            of_trigger: schedule.of_trigger,
         }
     }
 }
@@ -158,7 +225,7 @@ pub fn notes(cron: Option<&str>) -> Vec<String> {
 impl From<&v1::PutScheduleResponse> for PutSchedule {
     fn from(response: &v1::PutScheduleResponse) -> Self {
         let schedule = response.schedule.as_ref().map(Schedule::from);
-        let notes = notes(schedule.as_ref().and_then(|schedule| schedule.plan.cron.as_deref()));
+        let notes = schedule.as_ref().map(Schedule::notes).unwrap_or_default();
         Self { result: response.result.clone(), schedule, notes }
     }
 }
@@ -267,6 +334,12 @@ mod tests {
             running: vec![vec![1; 16]],
             site: "plant-07".to_owned(),
             principal: "user ann".to_owned(),
+            backfill: Some(v1::Backfill { started: 1, waiting: 2, next_ms: 1_000, last_ms: 2_000 }),
+            last_job_id: vec![1; 16],
+            last_result: "failed".to_owned(),
+            newer_version: String::new(),
+            follow_error: String::new(),
+            of_trigger: false,
         }
     }
 
@@ -294,6 +367,7 @@ mod tests {
             "endsAt": null,
             "maxRuns": null,
             "calendar": { "days": "mon-fri" },
+            "followLatest": false,
             "nextAt": "1970-01-01T00:00:03.000Z",
             "running": [JOB],
             "started": 7,
@@ -312,6 +386,12 @@ mod tests {
             "createdAt": "1970-01-01T00:00:01.000Z",
             "changedAt": "1970-01-01T00:00:02.000Z",
             "principal": "user ann",
+            "backfill": { "started": 1, "waiting": 2, "next": "1970-01-01T00:00:01.000Z", "last": "1970-01-01T00:00:02.000Z" },
+            "lastJobId": JOB,
+            "lastResult": "failed",
+            "newerVersion": null,
+            "followError": null,
+            "ofTrigger": false,
         })
     }
 
@@ -354,5 +434,15 @@ mod tests {
         for notes in [PutSchedule::from(&put).notes, Ticks::new(&v1::ListTicksResponse::default(), Some(cron)).notes] {
             assert!(notes.concat().contains("Tuesday to Saturday in Fleet, but Monday to Friday"), "{notes:?}");
         }
+    }
+
+    #[test]
+    fn overlap_that_loses_missed_times_gets_a_note() {
+        let count = |overlap: &str, catch_up: &str| {
+            let plan = Plan { overlap: text(overlap), catch_up: text(catch_up), ..Plan::default() };
+            Schedule { plan, ..Schedule::default() }.notes().len()
+        };
+        assert_eq!([count("skip", "all"), count("cancel-previous", "all")], [1, 1]);
+        assert_eq!([count("queue", "all"), count("allow", "all"), count("skip", "last")], [0, 0, 0]);
     }
 }

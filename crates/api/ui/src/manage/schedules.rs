@@ -5,13 +5,12 @@ mod words;
 
 use fleet_core::Error;
 use fleet_operations::schedules::{self, Preview, Which};
-use fleet_operations::views::schedule::notes;
 use fleet_operations::views::{Schedule, Ticks, time_ms};
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
 pub(super) use self::actions::ACTIONS;
-use self::actions::{CHANGE, CREATE, DELETE, PAUSE, RESUME, RUN};
+use self::actions::{BACKFILL, CANCEL_BACKFILL, CHANGE, CREATE, DELETE, PAUSE, RESUME, RUN};
 use super::{answer, latest_jobs, milliseconds_or_nothing, workflow_link};
 use crate::action::Look;
 use crate::fields::plain;
@@ -32,14 +31,36 @@ fn next_time(visit: &Visit, schedule: &Schedule) -> Markup {
     time::relative(time_ms(&schedule.next_at), visit.now_ms())
 }
 
+/// The version of the workflow that `schedule` runs, and whether that is the latest.
+pub(crate) fn version(schedule: &Schedule) -> Markup {
+    let own = schedule.workflow.as_deref().and_then(|workflow| workflow.split_once(':')).unwrap_or_default().1;
+    html! {
+        (text::name(own))
+        @if let Some(newer) = &schedule.newer_version {
+            " " span.state.waiting { "latest is " (text::name(newer)) }
+        } @else if schedule.plan.follow_latest {
+            span.quiet { ", follows the latest" }
+        }
+    }
+}
+
+fn last_result(schedule: &Schedule) -> Markup {
+    html! { @if let Some(result) = &schedule.last_result { (state::badge(result)) } }
+}
+
 pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
-    let found = visit.read(schedules::LIST, schedules::Page { page: visit.query("page").to_owned(), limit: 0 }).await?;
+    let mut found =
+        visit.read(schedules::LIST, schedules::Page { page: visit.query("page").to_owned(), limit: 0 }).await?;
+    // The list of triggers has these.
+    found.schedules.retain(|schedule| !schedule.of_trigger);
     let (rows, state_of) = (&found.schedules, |schedule: &Schedule| words::state(schedule, visit.now_ms()));
     let columns = vec![
         Column::new("Schedule", "name", |row: &Schedule| json!(row.name)),
         Column::new("Workflow", "workflow", |row: &Schedule| json!(row.workflow)).hidden(),
+        Column::new("Version", "newerVersion", |row: &Schedule| json!(row.newer_version)).cell(version).wide(),
         Column::new("When", "when", |row: &Schedule| json!(words::when(&row.plan))).wide(),
         Column::state("State", "state", |row| json!(state_of(row))).wide(),
+        Column::new("Last job", "lastResult", |row: &Schedule| json!(row.last_result)).cell(last_result),
         Column::number("Skipped", "skipped", |row: &Schedule| json!(row.skipped)).wide(),
         Column::number("Missed", "missed", |row: &Schedule| json!(row.missed)).wide(),
         Column::time("Next", "nextAt", &visit, |row: &Schedule| json!(row.next_at)).cell(|row| match state_of(row) {
@@ -58,8 +79,10 @@ pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
         .link(|schedule| visit.to("/schedules").below(&schedule.name))
         .next(found.next.as_deref())
         .empty(notice::empty("No job is scheduled", next_step, CREATE.button(&visit, &[], Look::Plain)));
-    let notable = ["paused", "late"].map(|state| (rows.iter().filter(|row| state_of(row) == state).count(), state));
-    let title = answer(rows.len(), "schedule", &notable);
+    let notable =
+        ["paused", "late", "behind"].map(|state| (rows.iter().filter(|row| state_of(row) == state).count(), state));
+    let failing = rows.iter().filter(|row| row.last_result.as_deref().map(state::tone) == Some("faulted")).count();
+    let title = answer(rows.len(), "schedule", &[notable.as_slice(), &[(failing, "failing")]].concat());
     let is_partial = found.next.is_some() || !visit.query("page").is_empty();
     let details = html! { @if is_partial { span.quiet { "in this part of the list" } } };
     let content = html! {
@@ -81,6 +104,7 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let buttons = html! {
         (CHANGE.button(&visit, &fixed, Look::Main))
         (RUN.button(&visit, &fixed, Look::Plain))
+        @if schedule.plan.cron.is_some() || schedule.plan.every_ms.is_some() { (BACKFILL.button(&visit, &fixed, Look::Plain)) }
         (switch(&visit, &schedule, Look::Plain))
         (DELETE.button(&visit, &fixed, Look::Plain))
     };
@@ -88,8 +112,8 @@ pub(super) async fn one(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (parts::heading(&format!("Schedule {name}"), details, buttons))
         (problem(&visit, &schedule, state))
-        @for note in notes(schedule.plan.cron.as_deref()) {
-            (notice::warning(html! { "Check the days of this schedule" }, text::message(&note), html! {}))
+        @for note in schedule.notes() {
+            (notice::warning(html! { "Check the settings of this schedule" }, text::message(&note), html! {}))
         }
         div.columns {
             div.stack { (parts::sheet("Latest times", recent(&visit, &schedule))) (latest) }
@@ -107,6 +131,10 @@ fn problem(visit: &Visit, schedule: &Schedule, state: &str) -> Markup {
         "paused" => {
             (html! { "The schedule starts no jobs until it is resumed" }, "Times during the pause are skipped.")
         }
+        "behind" => (
+            html! { "The schedule catches up on times since " (next_time(visit, schedule)) },
+            "Each time starts its job after the earlier ones. Pause and resume the schedule to skip them.",
+        ),
         "late" => (
             html! { "A job was due " (next_time(visit, schedule)) " and has not started" },
             "The site's leader starts scheduled jobs. Check the site with `fleetctl doctor`.",
@@ -120,6 +148,13 @@ fn recent(visit: &Visit, schedule: &Schedule) -> Markup {
     let [started, skipped, missed] = [schedule.started, schedule.skipped, schedule.missed].map(text::number);
     html! {
         p.quiet { "So far: " (started) " started, " (skipped) " skipped, " (missed) " missed." }
+        @if let Some(backfill) = schedule.backfill.as_ref().filter(|backfill| backfill.waiting > 0) {
+            p {
+                "Backfill: " (backfill.started) " started, " (backfill.waiting) " waiting, from "
+                (time::exact(time_ms(&backfill.next))) " to " (time::exact(time_ms(&backfill.last))) ". "
+                (CANCEL_BACKFILL.button(visit, &[("schedule", &schedule.name)], Look::Small))
+            }
+        }
         ul.list {
             @for occurrence in &schedule.recent {
                 @let (state, remark) = words::outcome(occurrence);
@@ -163,6 +198,8 @@ fn settings(visit: &Visit, schedule: &Schedule) -> Markup {
     html! {
         (parts::facts([
             ("Workflow", workflow_link(visit, workflow)),
+            ("Version", version(schedule)),
+            ("Last job", last_result(schedule)),
             ("Principal", member(&json!(schedule.principal))),
             ("Cron", code(&json!(plan.cron))),
             ("Events", code(&plan.on)),
@@ -177,6 +214,9 @@ fn settings(visit: &Visit, schedule: &Schedule) -> Markup {
             ("Ends", time::exact(time_ms(&plan.ends_at))),
             ("Most jobs", member(&json!(plan.max_runs))),
         ]))
+        @if schedule.of_trigger {
+            p.hint { "This schedule starts the jobs of " a href=(visit.to("/triggers").below(&schedule.name)) { "its trigger" } "." }
+        }
         @if schedule.deployed {
             p.hint { "The workflow defines this schedule. Deploying a newer version replaces changes that are made here." }
         }

@@ -5,8 +5,8 @@ mod settings;
 use clap::{Args, Subcommand};
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_operations::Operation;
-use fleet_operations::schedules::{self, Change, New, Page, Preview, Settings};
-use fleet_operations::views::schedule::Tick;
+use fleet_operations::schedules::{self, Change, New, Page, Preview, Range, Settings};
+use fleet_operations::views::schedule::{Backfill, Tick};
 use fleet_operations::views::{ControlledSchedule, PutSchedule, Schedule, Schedules};
 use fleet_operations::workflows::Source;
 use serde_json::Value;
@@ -18,16 +18,17 @@ use crate::render;
 use crate::session::Session;
 use crate::table::Column;
 
-use settings::{SettingFlags, timing};
+use settings::{SettingFlags, checked_moment, moment, timing};
 
 /// Columns of the list.
-const COLUMNS: [Column; 6] = [
+const COLUMNS: [Column; 7] = [
     Column::name("NAME"),
     Column::text("STARTS JOBS"),
     Column::whole("NEXT UTC"),
     Column::whole("STATE").hidden(1),
-    Column::whole("MISSED").hidden(3),
-    Column::name("WORKFLOW").hidden(2),
+    Column::whole("LAST JOB").hidden(2),
+    Column::whole("MISSED").hidden(4),
+    Column::name("WORKFLOW").hidden(3),
 ];
 
 /// Columns of the next times.
@@ -78,6 +79,19 @@ pub(crate) enum Command {
     Resume(Which),
     /// Start a job now
     Trigger(Which),
+    /// Start a job for each time of a past range, one after the other
+    ///
+    /// Times that had a job get another one. A job reads its time from `$workflow.scheduledAt`.
+    Backfill {
+        /// The schedule
+        #[command(flatten)]
+        which: Which,
+        /// The times
+        #[command(flatten)]
+        range: RangeFlags,
+    },
+    /// Start no further jobs of a backfill
+    CancelBackfill(Which),
     /// Delete a schedule; its jobs continue
     Delete {
         /// The schedule
@@ -111,6 +125,20 @@ pub(crate) struct Which {
     /// Site of the schedule [default: the site of the endpoint]
     #[arg(long)]
     site: Option<String>,
+}
+
+/// A past range.
+#[derive(Debug, Args)]
+pub(crate) struct RangeFlags {
+    /// Start jobs for the times from this one on, such as 2026-12-01
+    #[arg(long, value_parser = checked_moment, value_name = "TIME")]
+    from: String,
+    /// Start no jobs for the times from this one on [default: now]
+    #[arg(long, value_parser = checked_moment, value_name = "TIME")]
+    to: Option<String>,
+    /// Time zone of times without an offset, such as Europe/Berlin [default: that of this machine]
+    #[arg(long, alias = "zone", value_name = "ZONE")]
+    timezone: Option<String>,
 }
 
 impl Which {
@@ -154,6 +182,12 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             Ok(())
         }
         Command::Trigger(which) => control(session, &which, schedules::TRIGGER).await.map(drop),
+        Command::Backfill { which, range } => backfill(session, which, range).await,
+        Command::CancelBackfill(which) => {
+            control(session, &which, schedules::CANCEL_BACKFILL).await?;
+            render::say(&render::one_line(&format!("Schedule {} starts no further jobs for past times.", which.name)));
+            Ok(())
+        }
         Command::Delete { which, yes } => {
             confirm(yes, &format!("Delete schedule {}?", which.name))?;
             control(session, &which, schedules::DELETE).await?;
@@ -165,6 +199,27 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             preview(session, site.as_deref(), Preview { schedule, settings, count, local_zone: local_zone() }).await
         }
     }
+}
+
+async fn backfill(session: &Session, Which { name, site }: Which, flags: RangeFlags) -> Result<(), Failure> {
+    let zone = flags.timezone.as_deref();
+    let from = moment("--from", &flags.from, zone)?;
+    let to = flags.to.map(|to| moment("--to", &to, zone)).transpose()?;
+    let controlled = session.run(schedules::BACKFILL, site.as_deref(), Range { schedule: name, from, to }).await?;
+    render::data(session.format, &controlled, String::new)?;
+    let Schedule { name, paused, backfill, .. } = controlled.schedule.unwrap_or_default();
+    let progress = backfill.as_ref().map(progress).unwrap_or_default();
+    render::say(&render::one_line(&format!("Backfill of schedule {name}: {progress}.")));
+    render::say(&render::one_line(&match paused {
+        true => format!("The schedule is paused. Its jobs start after `fleetctl schedule resume {name}`."),
+        false => format!("Run `fleetctl schedule get {name}` for its progress."),
+    }));
+    Ok(())
+}
+
+fn progress(backfill: &Backfill) -> String {
+    let times = backfill.next.as_ref().zip(backfill.last.as_ref()).map(|(next, last)| format!(" ({next} to {last})"));
+    format!("{} started, {} waiting{}", backfill.started, backfill.waiting, times.unwrap_or_default())
 }
 
 /// Creates the schedule `name`, or changes the existing one.
@@ -240,8 +295,9 @@ async fn list(session: &Session, site: Option<&str>) -> Result<(), Failure> {
                 timing(&schedule.plan),
                 render::minute(schedule.next_at.as_deref()),
                 state(schedule).to_owned(),
+                last_result(schedule),
                 schedule.missed.to_string(),
-                schedule.workflow.clone().unwrap_or_default(),
+                workflow(schedule),
             ]
         });
         render::columns(&COLUMNS, rows)
@@ -261,22 +317,38 @@ fn state(schedule: &Schedule) -> &'static str {
     }
 }
 
+fn workflow(schedule: &Schedule) -> String {
+    let workflow = schedule.workflow.clone().unwrap_or_default();
+    match &schedule.newer_version {
+        Some(newer) => format!("{workflow} (latest: {newer})"),
+        None if schedule.plan.follow_latest => format!("{workflow} (follows)"),
+        None => workflow,
+    }
+}
+
+fn last_result(schedule: &Schedule) -> String {
+    schedule.last_result.as_deref().map(fleet_operations::words::state).unwrap_or_default()
+}
+
 fn details(schedule: &Schedule) -> String {
     let plan = schedule.plan.clone();
     let json = |value: &Value| if value.is_null() { String::new() } else { value.to_string() };
     let mut rows = vec![
         ("name", schedule.name.clone()),
-        ("workflow", schedule.workflow.clone().unwrap_or_default()),
+        ("workflow", workflow(schedule)),
+        ("not following", schedule.follow_error.clone().unwrap_or_default()),
         ("principal", schedule.principal.clone().unwrap_or_default()),
         ("starts jobs", timing(&plan)),
         ("state", state(schedule).to_owned()),
         ("next job", next_time(schedule).unwrap_or_default()),
+        ("last job", last_result(schedule)),
         ("input", json(&plan.input)),
         ("queue", plan.queue.unwrap_or_default()),
         ("overlap", plan.overlap.unwrap_or_default()),
         ("catch up", plan.catch_up.unwrap_or_default()),
         ("calendar", json(&plan.calendar)),
         ("jobs", format!("{} started, {} skipped, {} missed", schedule.started, schedule.skipped, schedule.missed)),
+        ("backfill", schedule.backfill.as_ref().map(progress).unwrap_or_default()),
     ];
     rows.retain(|(_, value)| !value.is_empty());
     let recent = schedule.recent.iter().map(|one| {

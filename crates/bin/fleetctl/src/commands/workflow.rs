@@ -103,7 +103,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             start.check_manual(&read)?;
             let plan = start.plan(session).await?;
             let files: Vec<Vec<u8>> = read.into_iter().map(|(_, bytes)| bytes).collect();
-            let deployed = deploy(session, files.clone()).await?;
+            let mut deployed = deploy(session, files.clone()).await?;
+            // These schedules get the new version below.
+            for one in deployed.workflows.iter_mut().filter(|_| plan.is_some()) {
+                one.pinned_schedules.retain(|name| name != without_version(&one.workflow));
+            }
             print_deployed(session, &deployed)?;
             match plan {
                 Some(plan) => schedule(session, &plan, &deployed.workflows, files).await,
@@ -247,6 +251,13 @@ fn print_deployed(session: &Session, all: &DeployedWorkflows) -> Result<(), Fail
     for one in deployed {
         if let Some(change) = one.schedule.as_ref().filter(|change| *change != "unchanged") {
             render::say(&render::one_line(&format!("Schedule of {}: {change}.", one.workflow)));
+        }
+        if !one.pinned_schedules.is_empty() {
+            let (workflow, names) = (&one.workflow, one.pinned_schedules.join(", "));
+            render::say(&render::one_line(&format!(
+                "These schedules or triggers keep a version before {workflow}: {names}."
+            )));
+            render::say("Run `fleetctl schedule set NAME --follow-latest` to let one follow the latest release.");
         }
     }
     let failure = |one: &DeployedWorkflow| Some(format!("{}: {}", one.workflow, one.schedule_error.as_ref()?));

@@ -2,11 +2,11 @@
 
 use fleet_core::{Digest, JobId, NodeId, Timestamp};
 use fleet_store::record::{
-    Content, EventPlace, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger, WebhookOptions,
+    Content, EventPlace, JobSpec, QueueRules, Resolution, SchedulePlan, SeenFile, Terms, Trigger, WebhookOptions,
 };
 use serde::{Deserialize, Serialize};
 
-use super::{Publication, Submission};
+use super::{CONTINUE_VERSION, Publication, Submission, TEAMS_VERSION};
 
 /// A command about queues and their jobs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,7 +49,7 @@ pub enum QueueCommand {
         /// The decision.
         resolution: Resolution,
     },
-    /// Like `Put`, and replaces the namespaces whose jobs the queue accepts.
+    /// Like `Put`, and replaces the namespaces whose jobs the queue accepts, and whether they hold their key.
     PutLimited {
         /// Its name.
         name: String,
@@ -59,6 +59,8 @@ pub enum QueueCommand {
         is_new: bool,
         /// The namespaces, sorted. Empty: all.
         namespaces: Vec<String>,
+        /// Whether its jobs hold their key from their start to their end.
+        holds_keys: bool,
     },
     /// Like `Resolve`, and frees the reference of the job, so that its item can be added again.
     ResolveAndFree {
@@ -141,6 +143,56 @@ pub enum ScheduleCommand {
         /// The jobs to start: the place of the last event of each, and its input.
         jobs: Vec<(EventPlace, Content)>,
     },
+    /// Starts a job for each of some past times, one after the other. Refused while times of another backfill wait. A repeat
+    /// changes nothing.
+    Backfill {
+        /// Its name.
+        name: String,
+        /// Id of the request.
+        id: u128,
+        /// The times, oldest first.
+        times: Vec<Timestamp>,
+    },
+    /// Drops the times of a backfill that have no job yet.
+    CancelBackfill {
+        /// Its name.
+        name: String,
+    },
+    /// Sets whether a schedule follows the latest release of its workflow.
+    Follow {
+        /// Its name.
+        name: String,
+        /// Whether it does.
+        follows: bool,
+    },
+    /// Gives a schedule that follows its workflow another version of it. Refused if it has another definition than `from`.
+    ChangeVersion {
+        /// Its name.
+        name: String,
+        /// Digest of the definition that it had.
+        from: Digest,
+        /// The specification of its jobs from now on.
+        spec: JobSpec,
+        /// Their definition, JSON.
+        definition: Content,
+    },
+}
+
+impl ScheduleCommand {
+    /// The version that introduced this command.
+    pub(super) fn version(&self) -> u32 {
+        match self {
+            Self::Put { .. }
+            | Self::Pause { .. }
+            | Self::Delete { .. }
+            | Self::Trigger { .. }
+            | Self::Tick { .. }
+            | Self::Events { .. } => CONTINUE_VERSION,
+            Self::Backfill { .. } | Self::CancelBackfill { .. } | Self::Follow { .. } | Self::ChangeVersion { .. } => {
+                TEAMS_VERSION
+            }
+        }
+    }
 }
 
 /// A command about triggers.

@@ -6,9 +6,10 @@
 //! Invariants: a schedule has a row in `TICKS` exactly while it has a next tick, and rows in `EVENT_SCHEDULES` exactly
 //! while it waits for events. It counts as a user of its definition, so the definition stays.
 
+mod backfills;
 mod starting;
 
-pub(super) use starting::{is_replaced, job_ended};
+pub(super) use starting::{inherit_time, is_replaced, job_ended};
 
 use fleet_core::limits::{QUEUE_JOBS_MAX, QUEUES_MAX, SCHEDULED_JOBS_MAX, SCHEDULES_MAX};
 use fleet_core::{JobId, Timestamp};
@@ -18,7 +19,7 @@ use fleet_store::record::{
     Content, DEFAULT_QUEUE, EventPlace, JobState, OccurrenceCounts, OccurrenceResult, Overlap, QueueRules, Schedule,
     SchedulePlan, Timing,
 };
-use fleet_store::state::tables::{EVENT_SCHEDULES, SCHEDULES, TICKS};
+use fleet_store::state::tables::{BACKFILLS, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULES, TICKS};
 use fleet_store::state::{events, queues, schedules};
 
 use super::Event;
@@ -58,10 +59,12 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
                 return Err(ManagedObject::Schedule.changed(name).into());
             }
             let schedule = Schedule { next: *next, ..known.clone() };
-            match starts {
-                true => start_tick(scope, name, &known, schedule, *tick),
-                false => miss(scope, name, &known, schedule, *tick, *missed),
-            }
+            let outcome = match starts {
+                true => start_tick(scope, name, &known, schedule, *tick)?,
+                false => miss(scope, name, &known, schedule, *tick, *missed)?,
+            };
+            backfills::advance(scope, name)?;
+            Ok(outcome)
         }
         ScheduleCommand::Events { name, id, from, upto, jobs } => {
             let known = load(scope, name)?;
@@ -70,6 +73,17 @@ pub(super) fn apply(scope: &mut Scope<'_, '_>, command: &ScheduleCommand) -> Res
             }
             check_room(scope, jobs.len())?;
             start_for_events(scope, name, &known, *upto, jobs)
+        }
+        ScheduleCommand::Backfill { name, id, times } => backfills::begin(scope, name, *id, times),
+        ScheduleCommand::CancelBackfill { name } => backfills::cancel(scope, name),
+        ScheduleCommand::Follow { name, follows } => follow(scope, name, *follows),
+        ScheduleCommand::ChangeVersion { name, from, spec, definition } => {
+            let known = load(scope, name)?;
+            if known.plan.spec.definition != *from || !schedules::follows(scope.transaction, name)? {
+                return Err(ManagedObject::Schedule.changed(name).into());
+            }
+            let plan = SchedulePlan { spec: spec.clone(), ..known.plan.clone() };
+            put(scope, name, Schedule { plan, ..known }, definition, false)
         }
     }
 }
@@ -171,6 +185,16 @@ fn next_without_jobs(
     Ok(next.filter(|_| !waits))
 }
 
+/// Sets whether the leader gives a schedule each latest release of its workflow.
+fn follow(scope: &mut Scope<'_, '_>, name: &str, follows: bool) -> Result<Outcome, Halt> {
+    load(scope, name)?;
+    match follows {
+        true => scope.transaction.put(&FOLLOWING_SCHEDULES, &name.to_owned(), &())?,
+        false => drop(scope.transaction.remove(&FOLLOWING_SCHEDULES, &name.to_owned())?),
+    }
+    Ok(Outcome::Done)
+}
+
 /// Pauses or resumes a schedule. Ticks and events of the pause are skipped.
 fn pause(scope: &mut Scope<'_, '_>, name: &str, is_paused: bool, next: Option<Timestamp>) -> Result<Outcome, Halt> {
     let known = load(scope, name)?;
@@ -184,6 +208,7 @@ fn pause(scope: &mut Scope<'_, '_>, name: &str, is_paused: bool, next: Option<Ti
         note(&mut schedule, tick, scope.now, OccurrenceResult::Overlapped);
     }
     save(scope, name, Some(&known), schedule)?;
+    backfills::advance(scope, name)?;
     Ok(Outcome::Done)
 }
 
@@ -195,6 +220,8 @@ fn delete(scope: &mut Scope<'_, '_>, name: &str, only_deployed: bool) -> Result<
     };
     index(scope, name, Some(&known), None)?;
     scope.transaction.remove(&SCHEDULES, &name.to_owned())?;
+    scope.transaction.remove(&BACKFILLS, &name.to_owned())?;
+    scope.transaction.remove(&FOLLOWING_SCHEDULES, &name.to_owned())?;
     definitions::release(scope, known.plan.spec.definition)?;
     scope.release_blob(&known.plan.input)?;
     scope.emit(Event::SchedulesChanged);

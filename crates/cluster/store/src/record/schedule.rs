@@ -92,11 +92,31 @@ impl SchedulePlan {
         self.starts_at.is_none_or(|start| start <= now) && self.ends_at.is_none_or(|end| now < end)
     }
 
+    /// Whether the jobs of both plans have the same definition and input.
+    pub fn has_same_jobs(&self, other: &Self) -> bool {
+        let for_events = |plan: &Self| matches!(plan.timing, Timing::On { .. });
+        (self.spec.definition, &self.input, for_events(self))
+            == (other.spec.definition, &other.input, for_events(other))
+    }
+
     /// Whether both plans have the same ticks.
     pub fn has_same_ticks(&self, other: &Self) -> bool {
         (&self.timing, &self.calendar, self.starts_at, self.ends_at)
             == (&other.timing, &other.calendar, other.starts_at, other.ends_at)
     }
+}
+
+/// The latest backfill of a schedule: past times whose jobs start one after the other.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Backfill {
+    /// Random id of its request. The ids of its jobs depend on it, so a time that had a job gets another one.
+    pub id: u128,
+    /// The times without a job yet, oldest first.
+    pub waiting: Vec<Timestamp>,
+    /// Number of jobs that it has started.
+    pub started: u32,
+    /// The last of them.
+    pub job: Option<JobId>,
 }
 
 /// When jobs of a schedule start.

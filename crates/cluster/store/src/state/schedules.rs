@@ -3,8 +3,10 @@
 use fleet_core::{JobId, Timestamp};
 
 use super::queue;
-use super::tables::{EVENT_SCHEDULES, SCHEDULED_JOBS, SCHEDULES, TICKS};
-use crate::record::Schedule;
+use super::tables::{
+    BACKFILLS, EVENT_SCHEDULES, FOLLOWING_SCHEDULES, SCHEDULED_JOBS, SCHEDULED_TIMES, SCHEDULES, TICKS,
+};
+use crate::record::{Backfill, Schedule};
 use crate::{Error, StateRead};
 
 /// The schedule with this name.
@@ -22,6 +24,27 @@ pub fn list(state: &impl StateRead, after: Option<&str>, limit: usize) -> Result
 pub fn running(state: &impl StateRead, name: &str, limit: usize) -> Result<Vec<JobId>, Error> {
     let rows = state.scan(&SCHEDULED_JOBS, &name.to_owned(), None, limit)?;
     Ok(rows.into_iter().map(|((_, job), ())| job).collect())
+}
+
+/// The latest backfill of the schedule with this name.
+pub fn backfill(state: &impl StateRead, name: &str) -> Result<Option<Backfill>, Error> {
+    state.get(&BACKFILLS, &name.to_owned())
+}
+
+/// Whether the schedule with this name follows the latest release of its workflow.
+pub fn follows(state: &impl StateRead, name: &str) -> Result<bool, Error> {
+    Ok(state.get(&FOLLOWING_SCHEDULES, &name.to_owned())?.is_some())
+}
+
+/// The names of at most `limit` such schedules.
+pub fn following(state: &impl StateRead, limit: usize) -> Result<Vec<String>, Error> {
+    let rows = state.scan(&FOLLOWING_SCHEDULES, &(), None, limit)?;
+    Ok(rows.into_iter().map(|(name, ())| name).collect())
+}
+
+/// The time for which a schedule has started `job`, or the job that it retries.
+pub fn time_of(state: &impl StateRead, job: JobId) -> Result<Option<Timestamp>, Error> {
+    state.get(&SCHEDULED_TIMES, &job)
 }
 
 /// At most `limit` ticks that are due at `now`, earliest first, with the names of their schedules.

@@ -5,7 +5,7 @@ use fleet_core::{Digest, GroupId, JobId, NodeId, Timestamp};
 use crate::StateTable;
 use crate::codec::Record;
 use crate::record::{
-    AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, BlobUse, Content, DefinitionUse,
+    AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, Backfill, BlobUse, Content, DefinitionUse,
     DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog, EventOrigin, EventPlace, FailedAttempt, Job,
     JobSpec, JournalRecord, KeptEvent, Keyring, Listening, Move, NodeRecord, Origin, Outgoing, Parent, Peer, Policy,
     PolicyKey, Queue, QueueCounters, QueueNamespaces, Redemption, RemovedSite, Resolution, Schedule, SeenFile, Serial,
@@ -121,6 +121,14 @@ pub const TICKS: StateTable<(Timestamp, String), ()> = StateTable::new(71, "tick
 pub const SCHEDULED_JOBS: StateTable<(String, JobId), ()> = StateTable::new(72, "scheduled_jobs");
 /// Schedules that wait for events, by (type, name). An empty type stands for all.
 pub const EVENT_SCHEDULES: StateTable<(String, String), ()> = StateTable::new(73, "event_schedules");
+/// The times for which schedules have started jobs. A retry has the time of the job that it retries.
+pub const SCHEDULED_TIMES: StateTable<JobId, Timestamp> = StateTable::new(74, "scheduled_times");
+/// The latest backfill of each schedule, by its name.
+pub const BACKFILLS: StateTable<String, Backfill> = StateTable::new(75, "backfills");
+/// The queues whose jobs hold their key from their start to their end, by name.
+pub const KEY_HOLDING_QUEUES: StateTable<String, ()> = StateTable::new(76, "key_holding_queues");
+/// The schedules that follow the latest release of their workflow, by name.
+pub const FOLLOWING_SCHEDULES: StateTable<String, ()> = StateTable::new(77, "following_schedules");
 /// Triggers, by name.
 pub const TRIGGERS: StateTable<String, Trigger> = StateTable::new(80, "triggers");
 /// Files that triggers have reported, by (id of the trigger, node or zeros, digest of the path).
@@ -321,6 +329,14 @@ impl Record for FailedAttempt {
 
 impl Record for Resolution {
     const NAME: &'static str = "resolution";
+}
+
+impl Record for Timestamp {
+    const NAME: &'static str = "time";
+}
+
+impl Record for Backfill {
+    const NAME: &'static str = "backfill";
 }
 
 impl Record for Schedule {

@@ -44,6 +44,7 @@ pub(super) fn job() -> v1::Job {
         principal: text("user ann"),
         continues_ms: 8_000,
         approval_title: text("Pay?"),
+        scheduled_ms: 0,
     }
 }
 
@@ -187,6 +188,7 @@ pub(super) fn deployed() -> v1::DeployedWorkflow {
         is_new: true,
         schedule: text("created"),
         schedule_error: text("e"),
+        pinned_schedules: Vec::new(),
     }
 }
 

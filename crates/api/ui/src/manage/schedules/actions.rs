@@ -12,7 +12,6 @@ const MORE_SETTINGS: &[&str] = &[
     "afterMs",
     "at",
     "on",
-    "input",
     "overlap",
     "catchUp",
     "catchUpWithinMs",
@@ -27,7 +26,7 @@ const MORE_SETTINGS: &[&str] = &[
 
 pub(super) const CREATE: Action = Action {
     fixable: &["workflow"],
-    fields: &["name", "workflow", "cron", "zone", "everyMs"],
+    fields: &["name", "workflow", "followLatest", "cron", "zone", "everyMs", "input"],
     more_fields: MORE_SETTINGS,
     keywords,
     ..Action::new(
@@ -39,7 +38,7 @@ pub(super) const CREATE: Action = Action {
     )
 };
 pub(super) const CHANGE: Action = Action {
-    fields: &["cron", "zone", "everyMs", "workflow"],
+    fields: &["cron", "zone", "everyMs", "workflow", "followLatest", "input"],
     more_fields: MORE_SETTINGS,
     keywords,
     current: Some(&Current(schedules::GET, |schedule, _| with_local_times(schedule))),
@@ -66,6 +65,19 @@ pub(super) const RUN: Action = Action::new(
     }),
     ["Run now", "Start a job now", "The job is submitted"],
 );
+pub(super) const BACKFILL: Action = Action {
+    fields: &["from", "to"],
+    ..Action::new(
+        "schedule_backfill",
+        &schedules::BACKFILL,
+        ["Backfill", "Start jobs for past times", "The jobs start one after the other"],
+    )
+};
+pub(super) const CANCEL_BACKFILL: Action = Action::new(
+    "schedule_cancel_backfill",
+    &schedules::CANCEL_BACKFILL,
+    ["Cancel the backfill", "Cancel the backfill", "The backfill starts no further jobs"],
+);
 pub(super) const DELETE: Action = Action {
     reversal: Reversal::Final("The schedule starts no more jobs. Those that it has started continue."),
     ..Action::new(
@@ -74,7 +86,8 @@ pub(super) const DELETE: Action = Action {
         ["Delete", "Delete the schedule", "The schedule is deleted"],
     )
 };
-pub(in crate::manage) const ACTIONS: &[Action] = &[CREATE, CHANGE, PAUSE, RESUME, RUN, DELETE];
+pub(in crate::manage) const ACTIONS: &[Action] =
+    &[CREATE, CHANGE, PAUSE, RESUME, RUN, BACKFILL, CANCEL_BACKFILL, DELETE];
 
 /// The values for the form, which shows times in the zone of the schedule.
 fn with_local_times(mut schedule: Schedule) -> Value {
@@ -91,6 +104,10 @@ fn keywords() -> Value {
     json!({
         "required": ["workflow"],
         "workflow": workflow_field("A deployed workflow"),
+        "followLatest": {
+            "title": "Follow the latest release",
+            "description": "Otherwise the schedule keeps its version of the workflow when a newer one is deployed.",
+        },
         "cron": {
             "title": "At these times",
             "description": "A cron expression: minute, hour, day, month, weekday. `0 9 * * MON-FRI` is 9:00 on working days.",

@@ -70,6 +70,9 @@ pub(crate) struct SettingFlags {
     /// Stop after this many jobs; 0 removes the limit
     #[arg(long, value_name = "NUMBER")]
     max_runs: Option<u64>,
+    /// Run the latest release of the workflow, also after later deployments [default: keep the version]
+    #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true", value_name = "BOOLEAN")]
+    follow_latest: Option<bool>,
 }
 
 impl SettingFlags {
@@ -78,8 +81,8 @@ impl SettingFlags {
         let input = self.input.map(|input| read_flag("input", workflow, &input)).transpose()?;
         let calendar = self.calendar.map(|calendar| read_flag("calendar", workflow, &calendar)).transpose()?;
         let zone = self.timezone.as_deref();
-        let (at, starts_at, ends_at) =
-            (moment("--at", self.at, zone)?, moment("--start", self.start, zone)?, moment("--end", self.end, zone)?);
+        let time = |flag: &str, text: Option<String>| text.map(|text| moment(flag, &text, zone)).transpose();
+        let (at, starts_at, ends_at) = (time("--at", self.at)?, time("--start", self.start)?, time("--end", self.end)?);
         Ok(Settings {
             every_ms: self.every.map(milliseconds),
             cron: self.cron,
@@ -98,24 +101,23 @@ impl SettingFlags {
             ends_at,
             max_runs: self.max_runs,
             calendar,
+            follow_latest: self.follow_latest,
         })
     }
 }
 
 /// Checks the form of a time. It stays text, because its meaning depends on `--timezone`.
-fn checked_moment(text: &str) -> Result<String, String> {
+pub(super) fn checked_moment(text: &str) -> Result<String, String> {
     parse_moment(text).map(|_| text.to_owned())
 }
 
 /// The time in `flag`. Without an offset it is in `zone`, or else in the time zone of this machine.
-fn moment(flag: &str, text: Option<String>, zone: Option<&str>) -> Result<Option<Moment>, Error> {
-    let Some(text) = text else { return Ok(None) };
+pub(super) fn moment(flag: &str, text: &str, zone: Option<&str>) -> Result<Moment, Error> {
     let ms = match zone {
-        Some(zone) => parse_moment_in(&text, fleet_schedule::time_zone(zone)?),
-        None => parse_moment(&text),
+        Some(zone) => parse_moment_in(text, fleet_schedule::time_zone(zone)?),
+        None => parse_moment(text),
     };
-    ms.map(|ms| Some(Moment(Timestamp(ms))))
-        .map_err(|advice| invalid(format!("`{flag} {text}` is not valid; {advice}")))
+    ms.map(|ms| Moment(Timestamp(ms))).map_err(|advice| invalid(format!("`{flag} {text}` is not valid; {advice}")))
 }
 
 /// The type of an event, or a strategy as JSON.
