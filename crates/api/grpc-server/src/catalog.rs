@@ -74,12 +74,15 @@ impl CatalogService {
             let file = file.map_err(|error| at_file(error, position, count))?;
             let name = self.intake.check(&file).await.map_err(|error| at_file(error, position, count))?;
             self.fleet.check_deployment(&name, &file).await.map_err(|error| at_file(error, position, count))?;
-            let schedule = scheduling::read(&file).await.map_err(|error| at_file(error, position, count))?;
-            if let Some(schedule) = &schedule {
-                self.fleet.check_file_input(&file, schedule).await.map_err(|error| at_file(error, position, count))?;
-            }
-            schedules.push(schedule);
+            schedules.push(scheduling::read(&file).await.map_err(|error| at_file(error, position, count))?);
             files.push((name, file));
+        }
+        let known = self.catalog.workflows(None);
+        for (position, ((name, file), schedule)) in files.iter().zip(&schedules).enumerate() {
+            let others = known.iter().map(|row| &row.name).chain(files.iter().map(|(other, _)| other));
+            if let Some(schedule) = schedule.as_ref().filter(|_| scheduling::is_highest(name, others)) {
+                self.fleet.check_file_input(file, schedule).await.map_err(|error| at_file(error, position, count))?;
+            }
         }
         let deployed = self.catalog.deploy(files).await?;
         let rows = self.catalog.workflows(None);

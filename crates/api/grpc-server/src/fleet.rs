@@ -17,6 +17,7 @@ mod voters;
 
 use std::ops::Deref;
 use std::sync::Arc;
+use std::time::Duration;
 
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock};
 use fleet_http_server::{Base, FactsSource, HealthStatus};
@@ -48,6 +49,9 @@ use super::files::{Files, LocalFiles};
 use super::jobs::Jobs;
 use super::output::ProcessOutput;
 use super::{Events, convert, live, removal};
+
+/// How long a submit waits for its warnings.
+const WARNING_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// Runs the checks of `doctor`. The argument is true if another node collects the results, and wants only this node's.
 pub type RunDoctor = Arc<dyn Fn(bool) -> BoxFuture<'static, Vec<Check>> + Send + Sync>;
@@ -207,7 +211,11 @@ impl FleetService {
 
     /// The reasons to expect that `job` fails.
     async fn warnings(&self, job: &JobRequest) -> Result<Vec<String>, Error> {
-        let problem = self.intake.input_problem(&job.definition, &job.input).await?;
+        // The job checks its input itself, so a slow check must not delay it.
+        let problem = match self.intake.input_problem(&job.definition, &job.input, WARNING_WAIT_MAX).await {
+            Err(error) if error.kind == ErrorKind::Unavailable => None,
+            checked => checked?,
+        };
         let warning = |problem| format!("the job will fail, because its input does not match the schema: {problem}");
         Ok(problem.map(warning).into_iter().collect())
     }

@@ -128,7 +128,7 @@ impl Call {
             Method::FleetListTicks => self.schedule(&self.request::<v1::ListTicksRequest>()?.schedule).await.map(drop),
             Method::FleetPutTrigger => self.file(&self.request::<v1::PutTriggerRequest>()?.workflow).await.map(drop),
             Method::FleetSubscribe => self.site(&self.request::<v1::SubscribeRequest>()?.site),
-            Method::CatalogDeploy => self.deploy(self.request()?).await,
+            Method::CatalogDeploy => return self.deploy(self.request()?).await,
             Method::CatalogGetWorkflow => self.namespace(&self.request::<v1::GetWorkflowRequest>()?.namespace),
             Method::CatalogDeleteWorkflow => self.delete_workflow(self.request()?).await,
             // A new method must not pass without its check.

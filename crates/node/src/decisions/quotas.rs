@@ -142,7 +142,10 @@ impl Quotas {
     /// Forgets which queues hold keys, and their resting jobs.
     pub fn forget_keys(&mut self) {
         self.resting.clear();
-        self.queues.values_mut().for_each(|quota| quota.holds_keys = false);
+        for quota in self.queues.values_mut() {
+            quota.holds_keys = false;
+            quota.resting_by_key.clear();
+        }
     }
 
     /// Whether any queue holds keys.

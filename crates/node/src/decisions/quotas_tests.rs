@@ -66,6 +66,10 @@ fn resting_job_holds_its_key_only_if_the_queue_says_so() {
     quotas.rest(job(1), QUEUE, "key 0");
     quotas.hold_keys(QUEUE, false);
     assert_eq!(rule(&quotas, &class(0), 0), None);
+    quotas.hold_keys(QUEUE, true);
+    quotas.rest(job(1), QUEUE, "key 0");
+    quotas.forget_keys();
+    assert_eq!(rule(&quotas, &class(0), 0), None);
 }
 
 #[test]

@@ -87,10 +87,10 @@ pub fn past_ticks(schedule: &Schedule, from: Timestamp, to: Timestamp, limit: us
             return Err(Error::new(ErrorKind::InvalidInput, "only a cron expression or an interval has past times"));
         }
     };
-    let to = schedule.pending.map(Timestamp).or(schedule.next).map_or(to, |open| open.min(to));
+    let to = schedule.next.map_or(to, |next| next.min(to));
     let recurrence = within_limits(recurrence, plan)?.between(Some(from), Some(to));
     let ticks = std::iter::successors(recurrence.next_after(Timestamp(0)), |tick| recurrence.next_after(*tick));
-    Ok(ticks.take(limit).collect())
+    Ok(ticks.filter(|tick| Some(tick.0) != schedule.pending).take(limit).collect())
 }
 
 /// Whether the due tick of `schedule` must stay due, because the state machine would skip it while `running` jobs of the
@@ -287,6 +287,8 @@ mod tests {
         assert_eq!(past(&hourly, HOUR + 5, 3 * HOUR + 5), [HOUR + 5, 2 * HOUR + 5], "the end is excluded");
         assert_eq!(past(&hourly, 23 * HOUR, 2 * DAY), [23 * HOUR + 5], "the next tick starts its own job");
         assert_eq!(past(&hourly, HOUR, DAY).len(), 4);
+        let stuck = Schedule { pending: Some(22 * HOUR + 5), ..hourly };
+        assert_eq!(past(&stuck, 21 * HOUR, DAY), [21 * HOUR + 5, 23 * HOUR + 5], "only the waiting tick is left out");
         let daily = SchedulePlan {
             calendar: r#"{"days": "mon-fri"}"#.to_owned(),
             starts_at: Some(Timestamp(30 * DAY)),

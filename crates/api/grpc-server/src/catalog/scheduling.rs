@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fleet_core::{Error, ErrorKind, SiteName};
-use fleet_node::catalog::{WorkflowRow, latest};
+use fleet_node::catalog::{WorkflowRow, latest, order};
 use fleet_protocol::pb::v1;
 use fleet_site_access::{not_found, read_failed};
 use fleet_store::record::WorkflowName;
@@ -42,6 +42,11 @@ pub(crate) fn versions<'a>(rows: &'a [WorkflowRow], name: &WorkflowName) -> &'a 
     let start = rows.partition_point(|row| unversioned(&row.name) < unversioned(name));
     let end = rows.partition_point(|row| unversioned(&row.name) <= unversioned(name));
     rows.get(start..end).unwrap_or_default()
+}
+
+/// Whether none of the `others` is a higher version of the workflow `name`. The schedule of a lower one has no effect.
+pub(super) fn is_highest<'a>(name: &WorkflowName, mut others: impl Iterator<Item = &'a WorkflowName>) -> bool {
+    !others.any(|other| unversioned(other) == unversioned(name) && order(other, name).is_lt())
 }
 
 /// Whether `name` is the latest of `versions`.

@@ -17,7 +17,7 @@ use fleet_site_access::forward::answer;
 use fleet_site_access::{check_gate, not_found, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::schedule::SCHEDULES_QUEUE;
-use fleet_store::record::{Content, DEFAULT_QUEUE, JobSpec, Schedule, SchedulePlan, Timing, WorkflowName};
+use fleet_store::record::{CatchUp, Content, DEFAULT_QUEUE, JobSpec, Schedule, SchedulePlan, Timing, WorkflowName};
 use fleet_store::state::{jobs, queues, schedules};
 use prost::Message;
 use tonic::{Request, Response};
@@ -415,7 +415,13 @@ fn put_command(
         return Ok(None);
     }
     let now = SystemClock.now();
-    let next = next_after(reader, &request.name, &plan, existing.map_or(now, |existing| existing.created_at), now)?;
+    // The ticks that wait to be caught up exist only as a next tick in the past.
+    let catches_up = |known: &&Schedule| plan.catch_up == CatchUp::All && known.plan.timing == plan.timing;
+    let waiting = existing.filter(catches_up).and_then(|known| known.next).filter(|next| *next <= now);
+    let next = match waiting.filter(|_| !matches!(plan.timing, Timing::After(_))) {
+        Some(tick) => next_tick(&plan, tick, Timestamp(tick.0.saturating_sub(1)))?,
+        None => next_after(reader, &request.name, &plan, existing.map_or(now, |existing| existing.created_at), now)?,
+    };
     if existing.is_none_or(|existing| !existing.plan.has_same_ticks(&plan)) {
         check_has_tick(&plan, next)?;
     }

@@ -77,7 +77,7 @@ impl Call {
         self.namespace(workflow)
     }
 
-    pub(super) async fn deploy(&self, request: v1::DeployRequest) -> Result<(), Error> {
+    pub(super) async fn deploy(&self, request: v1::DeployRequest) -> Answer {
         for file in &request.files {
             let Some(targets) = self.file(file).await? else { continue };
             self.own_namespace(&targets.workflow)?;
@@ -89,7 +89,12 @@ impl Call {
                 .and_then(|last| last.site)
                 .map_or(Ok(()), |site| self.site(&site))?;
         }
-        Ok(())
+        // The schedules of a namespace can be in queues and at sites that the scope hides.
+        let hides_schedules = !self.scope.queues.is_empty() || !self.scope.sites.is_empty();
+        self.edited(&self.message, |response: &mut v1::DeployResponse| {
+            response.workflows.iter_mut().filter(|_| hides_schedules).for_each(|one| one.pinned_schedules.clear());
+        })
+        .await
     }
 
     /// Accepted jobs may run the latest version of the workflow later. So the version that becomes the latest must be in the

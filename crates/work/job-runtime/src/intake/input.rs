@@ -13,15 +13,18 @@ use super::{Intake, refused};
 const KEY: &[u8] = br#""schema""#;
 /// Most checks at once. A schema can take arbitrarily long, and a check cannot be stopped.
 pub(super) const CHECKS_AT_ONCE: usize = 2;
-/// After this time, only the job checks its input.
-const CHECKED_WITHIN: Duration = Duration::from_secs(1);
 
 impl Intake {
-    /// Why a job of `definition` would fail with `input` before its first task, if its schema says so in time.
+    /// Why a job of `definition` would fail with `input` before its first task, if its schema says so.
     ///
     /// # Errors
-    /// `InvalidInput` if the input is not JSON.
-    pub async fn input_problem(&self, definition: &Payload, input: &Payload) -> Result<Option<String>, Error> {
+    /// `Unavailable` if the check takes longer than `within`.
+    pub async fn input_problem(
+        &self,
+        definition: &Payload,
+        input: &Payload,
+        within: Duration,
+    ) -> Result<Option<String>, Error> {
         if !definition.as_slice().windows(KEY.len()).any(|part| part == KEY) {
             return Ok(None);
         }
@@ -32,8 +35,10 @@ impl Intake {
             if !workflow.has_input_schema() {
                 return Ok(None);
             }
-            let input = serde_json::from_slice(input.as_slice())
-                .map_err(|error| refused(format!("the input is not JSON: {error}")))?;
+            let input = match serde_json::from_slice(input.as_slice()) {
+                Ok(input) => input,
+                Err(error) => return Ok(Some(format!("it cannot be read: {error}"))),
+            };
             on_big_stack(|| workflow.input_problem(&input)).map_err(|source| failed().with_source(source))
         };
         let checked = async {
@@ -45,7 +50,8 @@ impl Intake {
             });
             done.await.map_err(|source| failed().with_source(source))?
         };
-        tokio::time::timeout(CHECKED_WITHIN, checked).await.unwrap_or(Ok(None))
+        let late = |_| Error::new(ErrorKind::Unavailable, "the check of the input against its schema takes too long");
+        tokio::time::timeout(within, checked).await.map_err(late)?
     }
 }
 
@@ -69,7 +75,10 @@ mod tests {
         });
         let (definition, intake) =
             (definition.to_string(), Intake::new(SiteName::default(), InterpreterPort::default()));
-        intake.input_problem(&Payload::from(definition.into_bytes()), &Payload::from(input)).await.expect("it is JSON")
+        intake
+            .input_problem(&Payload::from(definition.into_bytes()), &Payload::from(input), Duration::from_secs(60))
+            .await
+            .expect("it is checked")
     }
 
     #[tokio::test]

@@ -1,5 +1,7 @@
 //! Checks the input of a schedule, so that no schedule starts only jobs that fail.
 
+use std::time::Duration;
+
 use fleet_core::{Error, ErrorKind, limits};
 use fleet_protocol::pb::v1;
 use fleet_store::record::{Content, Payload, SchedulePlan, Timing};
@@ -7,6 +9,9 @@ use fleet_store::record::{Content, Payload, SchedulePlan, Timing};
 use super::{WorkflowSchedule, job_request};
 use crate::contents::Contents;
 use crate::fleet::FleetService;
+
+/// The time for a check. It is shorter than the deadline of forwarded requests.
+const CHECKED_WITHIN: Duration = Duration::from_secs(8);
 
 /// `input` as stored, if it is JSON and not too large.
 pub(super) fn checked(input: &[u8]) -> Result<Payload, Error> {
@@ -28,7 +33,8 @@ impl FleetService {
         }
         let contents = Contents::new(self.site.clone());
         let (definition, input) = (contents.read(definition).await?, contents.read(plan.input.clone()).await?);
-        let next_step = "Give the schedule a matching `--input`.";
+        let next_step =
+            "Give the schedule a matching `--input`. For the input of another version, name that with `--workflow`.";
         self.check_input(&definition.into(), &input.into()).await.map_err(|error| error.with_next_step(next_step))
     }
 
@@ -44,7 +50,7 @@ impl FleetService {
     }
 
     async fn check_input(&self, definition: &Payload, input: &Payload) -> Result<(), Error> {
-        let Some(problem) = self.intake.input_problem(definition, input).await? else { return Ok(()) };
+        let Some(problem) = self.intake.input_problem(definition, input, CHECKED_WITHIN).await? else { return Ok(()) };
         let message = format!("the input of the schedule does not match the workflow's schema: {problem}");
         Err(Error::new(ErrorKind::InvalidInput, message))
     }

@@ -12,7 +12,7 @@ use fleet_store::state::tables::{BACKFILLS, SCHEDULED_JOBS};
 use fleet_store::{Error, StateRead};
 
 use super::starting::{Cause, Start, accept_or_note, note};
-use super::{load, save};
+use super::{check_room, load, save};
 use crate::command::{ManagedObject, Outcome};
 use crate::fsm::scope::{Halt, Scope};
 
@@ -24,6 +24,7 @@ pub(super) fn begin(scope: &mut Scope<'_, '_>, name: &str, id: u128, times: &[Ti
         Some(known) if !known.waiting.is_empty() => return Err(ManagedObject::Schedule.changed(name).into()),
         known => known.and_then(|known| known.job),
     };
+    check_room(scope, 1)?;
     scope.transaction.put(&BACKFILLS, &name.to_owned(), &Backfill { id, waiting: times.to_vec(), started: 0, job })?;
     advance(scope, name)?;
     Ok(Outcome::Done)

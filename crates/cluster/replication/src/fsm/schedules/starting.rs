@@ -46,7 +46,7 @@ pub(super) fn begin(
     // request.
     let is_full = start.cause == Cause::Tick && earlier as u64 >= SCHEDULED_JOBS_MAX;
     let overlap = match schedule.plan.overlap {
-        // A backfill neither costs the schedule a tick nor loses a job to one.
+        // A tick waits for the job of a backfill. It is not skipped for it, and does not cancel it.
         Overlap::Skip | Overlap::CancelPrevious if earlier > 0 && backfills::has_job(scope, name)? => Overlap::Queue,
         overlap => overlap,
     };
