@@ -78,7 +78,7 @@ impl CatalogService {
             files.push((name, file));
         }
         let known = self.catalog.workflows(None);
-        for (position, ((name, file), schedule)) in files.iter().zip(&schedules).enumerate() {
+        for (position, ((name, file), schedule)) in (1..).zip(files.iter().zip(&schedules)) {
             let others = known.iter().map(|row| &row.name).chain(files.iter().map(|(other, _)| other));
             if let Some(schedule) = schedule.as_ref().filter(|_| scheduling::is_highest(name, others)) {
                 self.fleet.check_file_input(file, schedule).await.map_err(|error| at_file(error, position, count))?;

@@ -101,6 +101,7 @@ async fn check(sources: Arc<Sources>, inner: Transport, scope: Scope, request: R
         Method::FleetDecideApproval => call.decide_approval().await,
         Method::FleetListQueues => call.list_queues().await,
         Method::FleetListSchedules => call.list_schedules().await,
+        Method::CatalogDeploy => call.deploy(call.request()?).await,
         Method::CatalogListWorkflows => call.list_workflows().await,
         _ => {
             call.check_request(method).await?;
@@ -128,7 +129,6 @@ impl Call {
             Method::FleetListTicks => self.schedule(&self.request::<v1::ListTicksRequest>()?.schedule).await.map(drop),
             Method::FleetPutTrigger => self.file(&self.request::<v1::PutTriggerRequest>()?.workflow).await.map(drop),
             Method::FleetSubscribe => self.site(&self.request::<v1::SubscribeRequest>()?.site),
-            Method::CatalogDeploy => return self.deploy(self.request()?).await,
             Method::CatalogGetWorkflow => self.namespace(&self.request::<v1::GetWorkflowRequest>()?.namespace),
             Method::CatalogDeleteWorkflow => self.delete_workflow(self.request()?).await,
             // A new method must not pass without its check.

@@ -44,15 +44,19 @@ async fn only_operators_are_served_over_http() {
         stream.read_to_string(&mut answer).await.unwrap();
         answer
     };
-    for path in ["/events", "/hooks/orders"] {
+    // Only a webhook knows whether it is public, so it receives the refusal together with the request.
+    for (path, unknown, refused) in [("/events", "401", "403"), ("/hooks/orders", "200", "200")] {
         let answer = ask(path, Some(fleet.admin_issued_at(fleet.now).1)).await;
         assert!(answer.starts_with("HTTP/1.1 200") && answer.ends_with("response for an operator"), "{answer}");
         let answer = ask(path, None).await;
         let reason = format!("{path} requires an operator's credential");
-        assert!(answer.starts_with("HTTP/1.1 401") && answer.contains(&reason), "{answer}");
+        assert!(answer.starts_with(&format!("HTTP/1.1 {unknown}")) && answer.contains(&reason), "{answer}");
         let answer = ask(path, Some(fleet.node().1)).await;
         let reason = format!("may not call {path}");
-        assert!(answer.starts_with("HTTP/1.1 403") && answer.contains(&reason), "a node is not an operator: {answer}");
+        assert!(
+            answer.starts_with(&format!("HTTP/1.1 {refused}")) && answer.contains(&reason),
+            "a node is not an operator: {answer}"
+        );
     }
 }
 

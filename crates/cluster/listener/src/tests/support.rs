@@ -146,7 +146,14 @@ pub(super) fn start(fleet: &Fleet, setup: Setup) -> Node {
     let (sender, actors) = mpsc::channel(8);
     let client =
         Routes::new(Answering::<0>(Arc::clone(&setup.answer))).add_service(Answering::<1>(Arc::clone(&setup.answer)));
-    let http = axum::Router::new().fallback(|| async { "response for an operator" });
+    let http =
+        axum::Router::new().fallback(async |request: axum::extract::Request| match request
+            .extensions()
+            .get::<fleet_http_server::hooks::Stranger>(
+        ) {
+            Some(stranger) => format!("response for a stranger: {}", stranger.0.message),
+            None => "response for an operator".to_owned(),
+        });
     let keys = KeyVerifier::new(known, certificate.clone(), Arc::new(NoUsers), setup.policy);
     let peer = Routes::new(Answering::<2>(setup.answer));
     let services = Services { client, http, peer, actors: sender, keys, audit: None };
