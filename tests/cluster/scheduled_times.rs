@@ -57,6 +57,23 @@ async fn all_missed_times_run_one_after_the_other() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn new_end_of_a_schedule_keeps_its_waiting_times() {
+    let (_cluster, operator) = start("waiting-times", 1, "--cron @yearly").await;
+    for command in ["queue create q", "queue pause q", "schedule set s --queue q --every 1s --catch-up all"] {
+        operator.must(&words(command)).await;
+    }
+    let next = async || text(&operator.json(&words("schedule get s")).await["nextAt"]);
+    let waiting = until("a time to wait for three seconds", JOB_BOUND, || async {
+        let next = next().await;
+        let limit = SystemClock.now().saturating_sub(std::time::Duration::from_secs(3)).to_string();
+        if next < limit { Ok(next) } else { Err(next) }
+    })
+    .await;
+    operator.must(&words("schedule set s --end 2090-01-01")).await;
+    assert_eq!(next().await, waiting);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn job_and_its_retries_read_the_scheduled_time() {
     let (cluster, operator) = start("scheduled-at", 1, "--every 1s --max-runs 1").await;
     let job = completed(&operator, 1).await.remove(0);

@@ -203,7 +203,7 @@ async fn forms_backfill_a_schedule_and_let_it_follow() {
     visitor.until_shown("/schedules", "state completed\">completed").await;
     operator.until_accepted(&["schedule", "set", "s", "--follow-latest"]).await;
     assert!(visitor.page("/workflows/examples/hello").await.contains("follows the latest"));
-    visitor.press(path, "schedule_set", &[("followLatest", "")]).await;
+    visitor.press(path, "schedule_set", &[("followLatest", "false")]).await;
     assert_eq!(schedule().await["followLatest"], false);
 
     visitor.press(path, "schedule_pause", &[]).await;

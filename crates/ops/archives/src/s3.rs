@@ -184,10 +184,17 @@ impl Folder {
     async fn silence(&self) -> Error {
         loop {
             sleep(PROBE_EVERY).await;
-            let probe = Request::new(Method::HEAD, self.bucket.head_bucket(Some(&self.credentials)));
-            // A refusal is a response too.
-            if timeout(PROBE_TIME, probe.send(&self.client)).await.is_err() {
-                return unresponsive();
+            let probe = async |delay: Duration| {
+                sleep(delay).await;
+                let request = Request::new(Method::HEAD, self.bucket.head_bucket(Some(&self.credentials)));
+                // A refusal is a response too.
+                drop(request.send(&self.client).await);
+            };
+            // One stalled connection is no outage, so a second request follows on another.
+            tokio::select! {
+                () = probe(Duration::ZERO) => {}
+                () = probe(PROBE_TIME / 2) => {}
+                () = sleep(PROBE_TIME) => return unresponsive(),
             }
         }
     }

@@ -183,7 +183,7 @@ fn share_ends_with_the_next_change_of_its_policy() {
 #[test]
 fn commands_and_rows_of_teams_keep_their_bytes() {
     let share = [1, 2, 1, 5];
-    let limited = [[0x2c, 5, 1, b'q'].as_slice(), &[0; 17], &[1, 1, 1, b'a']].concat();
+    let limited = [[0x2c, 5, 1, b'q'].as_slice(), &[0; 17], &[1, 1, 1, b'a', 0]].concat();
     let policy = [[0x30, 5, 1, b'a', 1, b'*', 0, 0].as_slice(), &share].concat();
     let freeing = [[0x2c, 6, 16].as_slice(), job_id(1).as_bytes(), &[1, 1, b'a', 7, 0]].concat();
     for (action, end) in [(limit(&["a"], true), limited), (with_share(), policy), (discard_and_free(1), freeing)] {

@@ -56,3 +56,25 @@ async fn silent_server_is_reported_within_a_minute() {
     let stored = tokio::time::timeout(Duration::from_secs(60), store(&storage, 1, 100)).await;
     assert_fails(stored.expect("it ends within a minute of the paused clock"), "does not respond");
 }
+
+#[tokio::test]
+#[ignore = "slow: waits for the second check of the server"]
+async fn one_stalled_connection_ends_no_transfer() {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    let server = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let storage = open(server.local_addr().unwrap().port(), SECRET_KEY);
+    let serve = async {
+        let (mut listing, _) = server.accept().await.unwrap();
+        let (_stalled, _second) = (server.accept().await.unwrap(), server.accept().await.unwrap());
+        assert!(listing.read(&mut [0; 4096]).await.unwrap() > 0);
+        let body = "<ListBucketResult></ListBucketResult>";
+        let response = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+        listing.write_all(response.as_bytes()).await.unwrap();
+        std::future::pending().await
+    };
+    tokio::select! {
+        listed = storage.list() => assert_eq!(listed.unwrap(), []),
+        () = serve => {}
+    }
+}
