@@ -1,4 +1,4 @@
-//! Old archives that cannot be deleted.
+//! Old archives that are damaged, or cannot be deleted.
 
 use std::fs;
 
@@ -53,4 +53,23 @@ async fn node_that_may_not_delete_keeps_all_archives() {
         Operator::at(cluster.nodes[0].endpoint()).must(&["backup", "create"]).await;
     }
     assert_eq!(archives(&folder).len(), 2);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn damaged_archive_displaces_no_good_one() {
+    let mut cluster = Cluster::new("backup-damaged", 4);
+    let folder = cluster.root().join("backups");
+    let config = cluster.write_config(&json!({ "backup": { "to": folder, "keep": 2, "encrypt": false } }).to_string());
+    cluster.add_node(&["--config", &config]).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    operator.must(&["backup", "create"]).await;
+    operator.must(&["backup", "create"]).await;
+    let [good, damaged] = archives(&folder).try_into().expect("two archives");
+    fs::File::options().write(true).open(&damaged).and_then(|file| file.set_len(500)).expect("it is writable");
+    assert!(operator.run(&["backup", "verify"]).await.stderr.contains("damaged"));
+
+    operator.must(&["backup", "create"]).await;
+    assert!(good.exists(), "it is one of the two newest good archives");
+    operator.must(&["backup", "create"]).await;
+    assert!(!good.exists() && !damaged.exists() && archives(&folder).len() == 2);
 }

@@ -104,6 +104,11 @@ pub(crate) fn all(site: &Site) -> Result<Vec<Stored<Record>>, Error> {
     Ok(records)
 }
 
+/// The same without their documents, whose `name` is the id and would hide the name of the archive.
+pub(crate) fn values(site: &Site) -> Result<Vec<Record>, Error> {
+    Ok(all(site)?.into_iter().map(|known| known.value).collect())
+}
+
 /// Writes `record`. Deletes the oldest records, and those of the archives in `deleted`. A failure is only logged.
 pub(crate) async fn save(site: &Site, record: &Record, deleted: &[String]) {
     let saving = async {

@@ -87,7 +87,7 @@ impl Worker {
 
     /// Deletes all but the newest archives that failed their trial. Otherwise each further attempt would leave one.
     async fn delete_failed(&self, storage: &Storage, newest: &Record) -> Result<(), Error> {
-        let mut failed = records::all(&self.context.site)?;
+        let mut failed = records::values(&self.context.site)?;
         failed.retain(|record| {
             let is_here = record.place == storage.place_of(&record.name).to_string();
             is_here && record.error.is_some() && record.origin() == newest.origin()
@@ -110,7 +110,7 @@ impl Worker {
     async fn delete_expired(&self, storage: &Storage, newest: &Record, deleted: &mut Vec<String>) -> Result<(), Error> {
         let settings = (self.context.settings)();
         let Some(verified) = ArchiveName::parse(&newest.name).filter(|_| settings.deletes_old) else { return Ok(()) };
-        let known = records::all(&self.context.site)?;
+        let known = records::values(&self.context.site)?;
         let is_bad =
             |name: &ArchiveName| known.iter().any(|record| !record.is_good() && record.name == name.to_string());
         let (archives, _): (Vec<ArchiveName>, Vec<u64>) = storage.list().await?.into_iter().unzip();

@@ -59,7 +59,10 @@ impl Worker {
         if records.is_empty() && settings.schedule.is_none() {
             return Ok(None);
         }
-        let newest = records.iter().find(|record| record.is_good()).map_or(self.started_at, |record| record.started_at);
+        // An export must not hide that the schedule stores nothing.
+        let counts = |record: &Record| settings.schedule.is_none() || record.origin() != Some(Origin::Exported);
+        let newest = records.iter().find(|record| record.is_good() && counts(record));
+        let newest = newest.map_or(self.started_at, |record| record.started_at);
         // The caller of an export has seen its failure.
         let last = records.iter().find(|record| record.ended_at.is_some() && record.origin() != Some(Origin::Exported));
         Ok(Some((
