@@ -130,6 +130,16 @@ impl Alerting {
         errors.retain(|error| settings.receivers.iter().all(|one| one.name != error.name));
         errors.iter().for_each(|error| batch.changes.delete(error));
         batch.commit("delete notifications").await?;
+        for notice in orphans.iter().take(DELETIONS_MAX) {
+            let receiver = notice.name.split('/').next().unwrap_or_default();
+            super::sending::count(receiver, "dropped");
+            tracing::warn!(
+                receiver,
+                id = notice.id,
+                title = notice.title,
+                "notification of a removed receiver dropped"
+            );
+        }
         Ok(orphans.len() <= DELETIONS_MAX)
     }
 }

@@ -134,6 +134,6 @@ impl Alerting {
     }
 }
 
-fn count(receiver: &str, result: &'static str) {
+pub(super) fn count(receiver: &str, result: &'static str) {
     counter!("fleet_notifications_total", "receiver" => receiver.to_owned(), "result" => result).increment(1);
 }
