@@ -142,6 +142,10 @@ async fn robot_reads_both_kv_versions_with_an_approle() {
     vault.run(&["lease", "revoke", "-sync", "-prefix", "auth/approle/login"]);
     assert_eq!(used(&operator, "shop", "db").await.as_deref(), Ok("SECOND"));
     logins(2).await;
+    let doctor = async || operator.run(&["doctor", "-o", "json"]).await.stdout;
+    assert!(doctor().await.contains("cannot read: closed\""), "a missing secret is no fault of the server");
     drop(vault);
     assert_fails(used(&operator, "shop", "db").await, "errors/communication");
+    let report = doctor().await;
+    assert!(report.contains("cannot read: closed, db") || report.contains("cannot read: db, closed"), "{report}");
 }

@@ -68,6 +68,7 @@ impl DiagnosticsService {
         let own = self.here(move |local| {
             let (pending, metrics) = (local.config().pending.unwrap_or_default(), local.metrics());
             let mut checks = vec![operations::configuration(&pending), operations::log_outputs(&metrics)];
+            checks.extend(operations::vault(&metrics));
             if leads {
                 checks.push(operations::alerts(&metrics));
                 checks.extend(operations::backups(&metrics));

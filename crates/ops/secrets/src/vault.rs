@@ -56,6 +56,9 @@ impl SecretService for Vault {
                 error
             });
             count_read("vault", &value);
+            // A missing secret is a response of a working server.
+            let is_failing = value.as_ref().is_err_and(|error| error.kind != ErrorKind::NotFound);
+            metrics::gauge!("fleet_vault_failing", "secret" => name.to_owned()).set(u8::from(is_failing));
             value
         })
     }

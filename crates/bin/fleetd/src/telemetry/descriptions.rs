@@ -108,6 +108,7 @@ pub(super) const DESCRIPTIONS: &[(&str, &str)] = &[
     ("fleet_stream_lag", "Pending events of the active schedule that is furthest behind, counted up to 10,000"),
     ("fleet_task_events_dropped_total", "Events about tasks that the site did not accept in time"),
     ("fleet_up", "1 if the store and the group of this node run; 0 while `/health` reports `unhealthy`"),
+    ("fleet_vault_failing", "1 if the last request to Vault for this `secret` was refused or got no response"),
     ("fleet_webhook_requests_total", "Requests to webhooks by HTTP `status`; 429 means that senders are too fast"),
     ("job_queue_depth", "Queued jobs of the site"),
     ("memory_usage_percent", "Used share of the machine's memory or of the container's limit, without the page cache"),

@@ -46,6 +46,14 @@ pub fn log_outputs(metrics: &str) -> Check {
     check("log outputs", "all outputs accept lines", outputs.map(|outputs| (format!("failing: {outputs}"), next_step)))
 }
 
+/// Whether Vault has served the last request for each secret, from the `metrics` of a node. No check before the first one.
+pub fn vault(metrics: &str) -> Option<Check> {
+    samples(metrics, "fleet_vault_failing").next()?;
+    let next_step = "The error of the failed job has the cause. Check the server, its seal and the node's login.";
+    let finding = failing(metrics, "fleet_vault_failing").map(|names| (format!("cannot read: {names}"), next_step));
+    Some(check("vault", "the last requests were served", finding))
+}
+
 /// Whether the last backup has succeeded and is recent, from the `metrics` of the leader. No check without backups.
 pub fn backups(metrics: &str) -> Option<Check> {
     let gauge = |name| samples(metrics, name).next().map(|(_, value)| value);
