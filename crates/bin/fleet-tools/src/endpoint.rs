@@ -203,7 +203,7 @@ fn read_options(url: &Url, further: &[&str]) -> Result<BTreeMap<String, String>,
 }
 
 /// Whether an `sslmode` turns TLS on or off.
-fn tls_of_mode(mode: &str) -> Option<bool> {
+pub(crate) fn tls_of_mode(mode: &str) -> Option<bool> {
     match mode {
         "disable" | "disabled" => Some(false),
         "allow" | "prefer" | "preferred" => None,

@@ -7,7 +7,7 @@
 use fleet_tool_server::{Failure, FailureKind};
 use tokio_postgres::config::ChannelBinding;
 
-use crate::endpoint::{self, BAD_CERTIFICATE, Endpoint, SSL_MODE, describe};
+use crate::endpoint::{self, BAD_CERTIFICATE, Endpoint, SSL_MODE, describe, tls_of_mode};
 
 const SCHEMES: [(&str, u16); 4] = [("postgres", 5432), ("postgresql", 5432), ("mysql", 3306), ("mariadb", 3306)];
 const CHANNEL_BINDING: &str = "channel_binding";
@@ -19,8 +19,8 @@ pub(super) struct Login<'a> {
     pub(super) verify: Option<bool>,
 }
 
-/// What is checked of the server's certificate.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// What is checked of the server's certificate, from the most to the least.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Check {
     AuthorityAndName,
     Authority,
@@ -68,6 +68,23 @@ impl Server {
             ));
         }
         Ok(Self { endpoint, check, channel_binding })
+    }
+
+    /// Whether a connection to this server has all the protection that a call with `login` for `wanted` asks for. Defaults ask
+    /// for nothing, so a call in a transaction need not repeat the arguments of `begin`.
+    pub(super) fn satisfies(&self, wanted: &Self, login: Login<'_>) -> bool {
+        let mode = wanted.endpoint.option(SSL_MODE);
+        let binds = wanted.channel_binding == ChannelBinding::Require;
+        let has_authority = login.endpoint.ca_file.is_some();
+        let checks = has_authority || login.verify == Some(true) || mode.is_some_and(|mode| mode.starts_with("verify"));
+        let encrypts = login.endpoint.tls.or(mode.and_then(tls_of_mode)).is_some() || login.verify.is_some();
+        if !wanted.endpoint.uses_tls || !(encrypts || checks || binds) {
+            return true;
+        }
+        self.endpoint.uses_tls
+            && (!checks || self.check <= wanted.check)
+            && (!has_authority || self.endpoint.ca_file == wanted.endpoint.ca_file)
+            && (!binds || self.channel_binding == ChannelBinding::Require)
     }
 
     pub(super) fn is_postgres(&self) -> bool {

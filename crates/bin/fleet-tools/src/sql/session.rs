@@ -62,6 +62,14 @@ impl Session {
                     "this database has a transaction of another `user`; call `commit` or `rollback` first",
                 ));
             }
+            let open = transaction.connection.as_ref().map(|connection| &connection.target);
+            if let (Some(Target::Server(open)), Target::Server(wanted)) = (open, &target)
+                && !open.satisfies(wanted, login)
+            {
+                return Err(Failure::invalid(
+                    "the transaction of this database lacks the TLS settings of this call; give them to `begin` too",
+                ));
+            }
             return transaction.run(statement, rows, deadline);
         }
         let mut connection =

@@ -51,6 +51,14 @@ impl Probe {
         self.fails("sslmode=verify-full", json!({"verify": false}), INVALID, "contradicts");
         self.fails("", json!({"verify": false, "caFile": "ca.pem"}), INVALID, "contradicts");
         self.fails("", json!({"verify": false, "password": "wrong"}), DENIED, "robot");
+        let mut begin = self.arguments("", json!({"verify": false}));
+        begin.as_object_mut().expect("an object").remove("sql");
+        self.client.call("begin", begin);
+        self.encrypts("", json!({}));
+        self.encrypts("sslmode=require", json!({}));
+        self.fails("sslmode=verify-full", json!({}), INVALID, "lacks the TLS settings");
+        self.fails("", json!({"caFile": "ca.pem"}), INVALID, "lacks the TLS settings");
+        self.client.call("rollback", json!({}));
     }
 
     /// `authority` has signed the server's certificate, which lacks the name in the URL.
