@@ -71,6 +71,11 @@ async fn new_end_of_a_schedule_keeps_its_waiting_times() {
     .await;
     operator.must(&words("schedule set s --end 2090-01-01")).await;
     assert_eq!(next().await, waiting);
+    let changed = operator.json(&words("schedule set s --every 1h")).await;
+    assert_eq!(
+        changed["notes"][0],
+        format!("the times that waited since {waiting} are dropped; a backfill can run them")
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -101,4 +106,34 @@ async fn backfill_runs_each_time_once_when_its_leader_dies() {
     assert_eq!(jobs.iter().map(|job| text(&job["scheduledAt"])).collect::<Vec<_>>(), expected);
     let backfill = operator.json(&words("schedule get s")).await["backfill"].take();
     assert_eq!(["started", "waiting"].map(|count| backfill[count].as_u64()), [12, 0].map(Some));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backfill_means_the_days_of_its_schedule() {
+    let (_cluster, operator) = start("backfill-zone", 1, "--cron @yearly --timezone Pacific/Kiritimati").await;
+    operator.must(&words("schedule backfill s --from 2020-01-01 --to 2021-01-01")).await;
+    assert_eq!(completed(&operator, 1).await[0]["scheduledAt"], "2019-12-31T10:00:00.000Z");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn settings_without_an_effect_get_a_note_or_a_refusal() {
+    let (cluster, operator) = start("schedule-notes", 1, "--cron @yearly --timezone Asia/Tokyo").await;
+    operator.must(&["queue", "create", "q", "--key", "${ .customer }", "--per-key", "1"]).await;
+    for (settings, note) in [
+        ("--queue q", "have no key"),
+        ("--every 24h", "name Asia/Tokyo again"),
+        (r#"--calendar {"days":"mon-fri"}"#, "calendar is in UTC"),
+        ("--catch-up-within 20s", "over a minute late"),
+    ] {
+        let changed = operator.json(&words(&format!("schedule set s {settings}"))).await;
+        assert!(changed["notes"].to_string().contains(note), "{settings}: {changed}");
+    }
+    let file = cluster.root().join("typed.yaml");
+    let create = format!("schedule create typed {} --on shop.paid", file.display());
+    for (kind, code) in [("object", 2), ("array, minItems: 1", 0)] {
+        std::fs::write(&file, format!("{WORKFLOW}\ninput: {{schema: {{document: {{type: {kind}}}}}}}"))
+            .expect("it is writable");
+        let created = operator.run(&words(&create)).await;
+        assert_eq!(created.code, Some(code), "{created:?}");
+    }
 }

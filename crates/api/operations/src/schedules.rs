@@ -180,7 +180,20 @@ async fn create(calls: Calls, new: New) -> Result<PutSchedule, Error> {
 async fn put(calls: &Calls, request: v1::PutScheduleRequest) -> Result<PutSchedule, Error> {
     let (name, must_follow) =
         (request.name.clone(), request.plan.as_ref().is_some_and(v1::SchedulePlan::follow_latest));
-    let put = PutSchedule::from(&calls.fleet(FleetClient::put_schedule, request).await?);
+    let asked = request.plan.clone().unwrap_or_default();
+    // Notes are only advice, and the caller may lack the right to read schedules or queues.
+    let before = if request.create { None } else { get(calls.clone(), Which { schedule: name.clone() }).await.ok() };
+    let mut put = PutSchedule::from(&calls.fleet(FleetClient::put_schedule, request).await?);
+    if let Some(schedule) = &put.schedule {
+        put.notes.extend(schedule.change_notes(before.as_ref(), asked.zone.as_deref()));
+    }
+    if let Some(queue) = asked.queue.filter(|queue| !queue.is_empty()) {
+        let found = calls.fleet(FleetClient::list_queues, v1::ListQueuesRequest { name: queue.clone() }).await;
+        let has_key = |queue: &v1::Queue| queue.rules.as_ref().is_some_and(|rules| rules.key.is_some());
+        if found.is_ok_and(|found| found.queues.iter().any(has_key)) {
+            put.notes.push(format!("jobs of a schedule have no key, so the limit per key of `{queue}` does not apply"));
+        }
+    }
     if must_follow && !put.schedule.as_ref().is_some_and(|schedule| schedule.plan.follow_latest) {
         return Err(outdated(&format!("schedule `{name}` has the other settings but keeps its version")));
     }

@@ -84,7 +84,7 @@ impl Fleet for FleetService {
         retry_job(RetryJobRequest) -> SubmitResponse = |here, r| here.retry_here(r);
         add_jobs(AddJobsRequest) -> AddJobsResponse = |here, r| here.add_jobs_here(r);
         preview_retries(ChangeJobsRequest) -> ChangeJobsResponse = |here, r| here.change_jobs_here(r, Purpose::Preview);
-        put_schedule(PutScheduleRequest) -> PutScheduleResponse = |here, r| here.put_schedule_here(r);
+        put_schedule(PutScheduleRequest) -> PutScheduleResponse = |here, r| here.put_schedule_of_client(r);
         control_schedule(ControlScheduleRequest) -> ControlScheduleResponse = |here, r| here.control_schedule_here(r);
         put_trigger(PutTriggerRequest) -> Trigger = |here, r| Box::pin(here.put_trigger_here(r));
         control_trigger(ControlTriggerRequest) -> Trigger = |here, r| here.control_trigger_here(r);

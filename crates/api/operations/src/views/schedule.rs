@@ -74,7 +74,31 @@ impl Schedule {
                  the overlap `queue` runs all of them"
             ));
         }
+        if self.plan.catch_up_within_ms.is_some_and(|within| within < 60_000) {
+            notes.push("a time counts as missed only when it is over a minute late".to_owned());
+        }
+        if self.plan.cron.is_none() && self.plan.calendar.as_object().is_some_and(|parts| !parts.contains_key("zone")) {
+            notes.push("its calendar is in UTC; set it together with a time zone to change that".to_owned());
+        }
         notes.extend(self.version_note());
+        notes
+    }
+
+    /// What a change from `before` has lost, if its request named this `zone`.
+    pub(crate) fn change_notes(&self, before: Option<&Self>, zone: Option<&str>) -> Vec<String> {
+        let mut notes = Vec::new();
+        let had_zone = before.and_then(|before| before.plan.zone.as_deref());
+        let keeps_zone = self.plan.cron.is_some() || !self.plan.calendar.is_null();
+        if let Some(zone) = zone.or(had_zone).filter(|zone| !keeps_zone && !matches!(*zone, "" | "UTC")) {
+            notes.push(format!("only a cron expression or a calendar keeps a time zone; name {zone} again with those"));
+        }
+        let times = |plan: &Plan| (plan.cron.clone(), plan.zone.clone(), plan.every_ms, plan.catch_up.clone());
+        let was_catching_up =
+            |before: &&Self| before.plan.catch_up.as_deref() == Some("all") && times(&before.plan) != times(&self.plan);
+        let oldest = before.filter(was_catching_up).and_then(|before| before.next_at.as_ref());
+        if let Some(oldest) = oldest.filter(|oldest| Some(*oldest) <= self.changed_at.as_ref()) {
+            notes.push(format!("the times that waited since {oldest} are dropped; a backfill can run them"));
+        }
         notes
     }
 

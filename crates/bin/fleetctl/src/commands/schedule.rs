@@ -136,7 +136,7 @@ pub(crate) struct RangeFlags {
     /// Start no jobs for the times from this one on [default: now]
     #[arg(long, value_parser = checked_moment, value_name = "TIME")]
     to: Option<String>,
-    /// Time zone of times without an offset, such as Europe/Berlin [default: that of this machine]
+    /// Time zone of times without an offset, such as Europe/Berlin [default: that of the cron expression, else of this machine]
     #[arg(long, alias = "zone", value_name = "ZONE")]
     timezone: Option<String>,
 }
@@ -202,14 +202,24 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
 }
 
 async fn backfill(session: &Session, Which { name, site }: Which, flags: RangeFlags) -> Result<(), Failure> {
-    let zone = flags.timezone.as_deref();
+    // A date means the day of the schedule, or a daily job would run for the day before or after it.
+    let zone = match flags.timezone {
+        Some(zone) => Some(zone),
+        None => {
+            session.run(schedules::GET, site.as_deref(), schedules::Which { schedule: name.clone() }).await?.plan.zone
+        }
+    };
+    let zone = zone.as_deref();
     let from = moment("--from", &flags.from, zone)?;
     let to = flags.to.map(|to| moment("--to", &to, zone)).transpose()?;
     let controlled = session.run(schedules::BACKFILL, site.as_deref(), Range { schedule: name, from, to }).await?;
     render::data(session.format, &controlled, String::new)?;
-    let Schedule { name, paused, backfill, .. } = controlled.schedule.unwrap_or_default();
+    let Schedule { name, paused, backfill, plan, .. } = controlled.schedule.unwrap_or_default();
     let progress = backfill.as_ref().map(progress).unwrap_or_default();
-    render::say(&render::one_line(&format!("Backfill of schedule {name}: {progress}.")));
+    let counted =
+        plan.max_runs.map(|runs| format!("these jobs count toward the {runs} runs after which the schedule ends"));
+    let text = render::one_line(&format!("Backfill of schedule {name}: {progress}."));
+    render::say(&with_notes(text, counted.as_slice()));
     render::say(&render::one_line(&match paused {
         true => format!("The schedule is paused. Its jobs start after `fleetctl schedule resume {name}`."),
         false => format!("Run `fleetctl schedule get {name}` for its progress."),

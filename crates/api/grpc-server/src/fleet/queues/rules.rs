@@ -120,12 +120,14 @@ pub(super) fn namespaces(name: &str, asked: &[String], clear: &[String]) -> Resu
     Ok(Some(namespaces))
 }
 
-/// Whether a queue with `rules` holds keys after a request. It stops to when it loses its limit per key.
+/// Whether a queue with `rules` holds keys after a request.
 pub(super) fn holds_keys(rules: &QueueRules, asked: Option<bool>, known: bool) -> Result<bool, Error> {
-    if asked == Some(true) && rules.per_key_max.is_none() {
-        return Err(refused("holding a key requires a limit per key").with_next_step("Add `--per-key 1`."));
+    let holds = asked.unwrap_or(known);
+    if holds && rules.per_key_max.is_none() {
+        let next_step = "Add `--per-key 1`, or `--hold-key=false`.";
+        return Err(refused("holding a key requires a limit per key").with_next_step(next_step));
     }
-    Ok(asked.unwrap_or(known) && rules.per_key_max.is_some())
+    Ok(holds)
 }
 
 /// Refuses `rules` whose workflow is outside the `namespaces` of their queue.
@@ -396,7 +398,7 @@ mod tests {
         let (limited, free) = (QueueRules { per_key_max: Some(1), ..QueueRules::default() }, QueueRules::default());
         let holds = |rules, asked, known| holds_keys(rules, asked, known).ok();
         assert_eq!([holds(&limited, Some(true), false), holds(&limited, None, true)], [Some(true); 2]);
-        assert_eq!([holds(&limited, Some(false), true), holds(&free, None, true)], [Some(false); 2]);
-        assert_eq!(holds(&free, Some(true), false), None);
+        assert_eq!([holds(&limited, Some(false), true), holds(&free, Some(false), true)], [Some(false); 2]);
+        assert_eq!([holds(&free, Some(true), false), holds(&free, None, true)], [None; 2]);
     }
 }

@@ -38,6 +38,30 @@ impl FleetService {
         self.check_input(&definition.into(), &input.into()).await.map_err(|error| error.with_next_step(next_step))
     }
 
+    /// Stores a client's schedule, unless it is for events and its workflow takes no list. The schedule of a trigger is not
+    /// checked, because a webhook can pass its body instead.
+    pub(in crate::fleet) async fn put_schedule_of_client(
+        self,
+        request: v1::PutScheduleRequest,
+    ) -> Result<v1::PutScheduleResponse, Error> {
+        if request.create && !request.workflow.is_empty() && request.plan.as_ref().is_some_and(|plan| plan.on.is_some())
+        {
+            // The creation itself reports an invalid workflow.
+            if let Ok(job) = self.intake.take(job_request(request.workflow.clone())).await {
+                let problem = self.intake.input_problem(&job.definition, &Payload::from("[]"), CHECKED_WITHIN).await?;
+                if let Some(problem) = problem.filter(|problem| problem.contains("is not of type")) {
+                    let message = format!(
+                        "set schedule `{}`: its jobs get a list of events, which the workflow's schema refuses: {problem}",
+                        request.name
+                    );
+                    let next_step = "Give the input schema the type `array`.";
+                    return Err(Error::new(ErrorKind::InvalidInput, message).with_next_step(next_step));
+                }
+            }
+        }
+        self.put_schedule_here(request).await
+    }
+
     /// Refuses a workflow `file` whose own `schedule` would make every job fail.
     pub(crate) async fn check_file_input(&self, file: &[u8], schedule: &WorkflowSchedule) -> Result<(), Error> {
         if schedule.settings.on.is_some() {
