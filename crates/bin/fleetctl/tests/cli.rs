@@ -130,7 +130,7 @@ fn help_lists_every_command() {
         ("job", "list get watch logs files journal definition cancel recall retry pause resume export"),
         ("queue", "create list get set pause resume delete add"),
         ("deadletter", "list get retry discard resolve"),
-        ("schedule", "create list get set pause resume trigger delete preview"),
+        ("schedule", "create list get set pause resume trigger backfill cancel-backfill delete preview"),
         ("trigger", "create list get set enable disable delete"),
         ("approval", "list get grant deny"),
         ("node", "list get drain resume wait restart verify isolate remove"),
