@@ -124,7 +124,7 @@ pub(super) fn namespaces(name: &str, asked: &[String], clear: &[String]) -> Resu
 pub(super) fn holds_keys(rules: &QueueRules, asked: Option<bool>, known: bool) -> Result<bool, Error> {
     let holds = asked.unwrap_or(known);
     if holds && rules.per_key_max.is_none() {
-        let next_step = "Add `--per-key 1`, or `--hold-key=false`.";
+        let next_step = "Add `--per-key 1`, or turn `--hold-key` off.";
         return Err(refused("holding a key requires a limit per key").with_next_step(next_step));
     }
     Ok(holds)
