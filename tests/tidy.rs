@@ -50,6 +50,11 @@ const EDGES: &[(&str, &[&str])] = &[
     ("job-runtime", &["core", "protocol", "workflow", "effects", "store", "node", "import"]),
     ("site-access", &["core", "protocol", "store", "membership", "replication", "node", "trust"]),
     ("sites", &["core", "protocol", "store", "replication", "node", "trust", "site-access"]),
+    ("service-spec", &["core"]),
+    ("compose", &["core", "service-spec", "workflow"]),
+    ("planner", &["core", "service-spec"]),
+    ("balancer", &["core", "service-spec"]),
+    ("service-host", &["core", "service-spec", "balancer", "effects"]),
     ("grpc-server", SERVICES_USE),
     ("alerts", OPERATIONS_USE),
     ("archives", &["core"]),
@@ -242,7 +247,7 @@ fn root() -> &'static Path {
 }
 
 /// The folders in `crates`, from the lowest layer to the highest. Each holds crates, except `node`, which is one.
-const LAYERS: [&str; 9] = ["base", "language", "cluster", "node", "work", "api", "ops", "bin", "testing"];
+const LAYERS: [&str; 10] = ["base", "language", "cluster", "node", "work", "services", "api", "ops", "bin", "testing"];
 
 /// The folders of all crates.
 fn crates() -> Vec<PathBuf> {

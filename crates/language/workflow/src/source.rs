@@ -139,6 +139,14 @@ pub fn parse(bytes: &[u8]) -> Result<Tree, SyntaxError> {
     parse_text(&plain(bytes)?)
 }
 
+/// Parses a file of another program, such as a Compose file. YAML keeps its scalars as they were typed, so `1.10` and `0123` are
+/// texts, and `<<` is an ordinary key.
+pub fn parse_literally(bytes: &[u8]) -> Result<Tree, SyntaxError> {
+    check_size(bytes, "the file", MAX_BYTES)?;
+    let text = plain(bytes)?;
+    if text.trim().is_empty() || is_json(&text) { parse_text(&text) } else { yaml::parse_as(&text, true) }
+}
+
 /// Parses a job definition: the JSON of an accepted file.
 pub fn parse_definition(json: &[u8]) -> Result<Tree, SyntaxError> {
     check_size(json, "the definition", MAX_DEFINITION_BYTES)?;

@@ -53,6 +53,10 @@ pub struct Options {
     pub reserved: ReservedFolders,
     /// The user that runs processes and reads `file` URIs; this process's own if absent.
     pub user: Option<Account>,
+    /// The most that each process or container may use.
+    pub limits: crate::Limits,
+    /// The services of the site, and the breakers for hosts.
+    pub targets: Option<Arc<dyn crate::Targets>>,
     /// Sources of secrets, in order of precedence. `allowed` contains the secrets that effects may use (`secret:NAME`,
     /// `secret:*`).
     pub secrets: Vec<Arc<dyn SecretProvider>>,
@@ -111,6 +115,8 @@ impl Default for Options {
             marks_requests: false,
             reserved: ReservedFolders::default(),
             user: None,
+            limits: crate::Limits::default(),
+            targets: None,
             secrets: Vec::new(),
             secret_services: Vec::new(),
             secret_guard: None,

@@ -17,6 +17,7 @@ pub(crate) mod public_client;
 pub(crate) mod request;
 mod response;
 mod rpc;
+pub(crate) mod targets;
 pub(crate) mod tls;
 mod token;
 
@@ -44,6 +45,7 @@ use request::{Form, Prepared};
 use response::HttpResponse;
 use rpc::AwaitedResponse;
 pub(crate) use rpc::{Post, Reply};
+use targets::{Attempt, Targets};
 use tls::TlsClient;
 use token::Tokens;
 
@@ -55,6 +57,7 @@ pub(crate) struct HttpClient {
     nearby: Nearby,
     own_headers: Arc<HeaderMap>,
     tokens: Tokens,
+    targets: Option<Arc<dyn Targets>>,
 }
 
 /// The purpose of a request.
@@ -100,8 +103,9 @@ impl HttpClient {
         let nearby = Nearby::new(allowed_hosts.clone(), options.nearby_files, proxies.clone());
         let mark = (HeaderName::from_static(JOB_HEADER), HeaderValue::from_static("1"));
         let own_headers: HeaderMap = options.marks_requests.then_some(mark).into_iter().collect();
-        let clients = Clients::new(tls, &proxies, &allowed_hosts, &nearby, &own_headers)?;
-        Ok(Self { clients, allowed_hosts, nearby, own_headers: Arc::new(own_headers), tokens: Tokens::default() })
+        let clients = Clients::new(tls, &proxies, &allowed_hosts, &nearby, &own_headers, options.targets.as_ref())?;
+        let (own_headers, targets) = (Arc::new(own_headers), options.targets.clone());
+        Ok(Self { clients, allowed_hosts, nearby, own_headers, tokens: Tokens::default(), targets })
     }
 
     /// The headers of every request. A workflow can change their values, but cannot remove them.
@@ -229,6 +233,7 @@ impl HttpClient {
         if let Some(body) = &prepared.body {
             builder = builder.body(body.clone());
         }
+        let attempt = self.targets.as_deref().map(|targets| Attempt::begin(targets, &prepared.url)).transpose()?;
         let mut response = builder.send().await.map_err(|error| {
             if let Some(refusal) = Refusal::behind(&error) {
                 return refusal.to_error_object();
@@ -237,6 +242,7 @@ impl HttpClient {
             prepared.failed(title, error)
         })?;
         let (url, status, headers) = (response.url().clone(), response.status(), response.headers().clone());
+        attempt.into_iter().for_each(|attempt| attempt.end(status));
         let received = SystemClock.now();
         let mut body = BytesMut::new();
         let mut awaited = prepared.awaits.map(AwaitedResponse::new);

@@ -21,10 +21,11 @@ use tokio::signal::unix::{SignalKind, signal};
 pub use account::Account;
 pub(crate) use account::as_user;
 pub(crate) use alarm::Alarm;
+pub use cgroup::Limits;
 pub(crate) use launch::{LAUNCH_WORD, exec_program, find_program};
 pub(crate) use lock::{Lock, try_exclusive};
 pub(crate) use tokio::net::unix::pipe;
-pub(crate) use tree::{ExitStatus, Tree};
+pub(crate) use tree::{ExitStatus, Terms, Tree};
 
 /// This executable, even if its file was replaced.
 pub(crate) const THIS_EXECUTABLE: &str = "/proc/self/exe";
@@ -51,7 +52,7 @@ pub(crate) async fn run(
 ) -> io::Result<bool> {
     let mut command = tokio::process::Command::new(program);
     match user {
-        Some(_) => command = launch::command(Path::new(program), environment, user, Path::new(""))?.into(),
+        Some(_) => command = launch::command(Path::new(program), environment, &launch::Setup::of(user))?.into(),
         None => {
             command.env_clear().envs(environment.iter().cloned());
         }

@@ -12,6 +12,7 @@ mod live;
 mod outcome;
 mod plan;
 mod server_process;
+pub mod supervised;
 mod tool_server;
 
 use std::collections::BTreeMap;

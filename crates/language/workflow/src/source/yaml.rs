@@ -27,11 +27,17 @@ struct Reading {
     /// The anchor of each open array and object; 0 if it has none.
     open_anchors: Vec<usize>,
     documents: usize,
+    /// Whether scalars other than null stay texts, and merge keys are left to the reader.
+    is_literal: bool,
 }
 
 pub(super) fn parse(text: &str) -> Result<Tree, SyntaxError> {
-    let mut reading =
-        Reading { builder: Builder::new(), anchors: BTreeMap::new(), open_anchors: Vec::new(), documents: 0 };
+    parse_as(text, false)
+}
+
+pub(super) fn parse_as(text: &str, is_literal: bool) -> Result<Tree, SyntaxError> {
+    let (builder, anchors) = (Builder::new(), BTreeMap::new());
+    let mut reading = Reading { builder, anchors, open_anchors: Vec::new(), documents: 0, is_literal };
     let mut parser = Parser::new_from_str(text);
     while let Some(next) = parser.next_event() {
         let (event, span) = next.map_err(|error| {
@@ -118,7 +124,7 @@ impl Reading {
             self.builder.note(position, cause);
         }
         if self.builder.wants_key() {
-            if text == "<<" && style == ScalarStyle::Plain {
+            if text == "<<" && style == ScalarStyle::Plain && !self.is_literal {
                 self.builder
                     .note(position, "merge keys (`<<`) are not supported; write out the merged keys".to_owned());
             }
@@ -129,6 +135,8 @@ impl Reading {
             return self.builder.key(text.to_owned(), position);
         }
         let content = match resolve(text, style, tag) {
+            Ok(Content::Null) => Content::Null,
+            _ if self.is_literal && tag.is_none() => Content::Text(text.to_owned()),
             Ok(content) => content,
             Err(message) => return Err(self.builder.error(position, message)),
         };

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use fleet_core::BootInstant;
 use serde::{Deserialize, Serialize};
 
-use crate::platform::Account;
+use crate::platform::{Account, Limits};
 
 /// Version of the frames.
 const VERSION: u8 = 1;
@@ -31,6 +31,8 @@ pub(crate) enum ToGuard {
     Input(String),
     /// Close the child's standard input.
     CloseInput,
+    /// Ask the child to stop, with the signal of this name.
+    Signal(String),
     /// Kill the child and its descendants.
     End,
 }
@@ -62,6 +64,10 @@ pub(crate) struct Launch {
     pub(crate) output_bytes_max: usize,
     /// End of the lease.
     pub(crate) lease_end: BootInstant,
+    /// The most that it may use.
+    pub(crate) limits: Limits,
+    /// Whether it has a lower priority than the node.
+    pub(crate) is_background: bool,
     /// Its user; that of the guard if absent.
     pub(crate) user: Option<Account>,
     /// Removes what the child leaves besides its processes.
@@ -126,6 +132,8 @@ pub(crate) enum Ending {
     Exited(i32),
     /// A signal from another process killed it.
     Signalled(i32),
+    /// It exceeded its limit of memory.
+    OutOfMemory,
     /// It could not be started.
     NotStarted(String),
     /// It exceeded the limit of this stream, which is its result.

@@ -13,7 +13,7 @@ use super::link::{self, Orders, Reports};
 use super::protocol::{Ending, FromGuard, Launch, Script, Stream, ToGuard};
 use super::removal;
 use super::state::GuardState;
-use crate::platform::{self, Account, Alarm, ExitStatus, Lock, Tree, pipe};
+use crate::platform::{self, Account, Alarm, ExitStatus, Lock, Terms, Tree, pipe};
 
 /// Timeout for sending the last report. The guard still holds its lock then, although nothing runs any more.
 const LAST_REPORT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -112,8 +112,8 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
     let mut terminations = platform::termination_requests()?;
     let alarm = Alarm::at(state.lease_end())?;
     let (program, work_dir) = (&prepared.program, launch.work_dir.as_deref());
-    let (environment, user) = (&launch.environment, launch.user.as_ref());
-    let started = Tree::start(program, &prepared.arguments, environment, user, work_dir, launch.captures);
+    let terms = Terms { user: launch.user.as_ref(), limits: launch.limits, is_background: launch.is_background };
+    let started = Tree::start(program, &prepared.arguments, &launch.environment, terms, work_dir, launch.captures);
     let (mut tree, streams) = match started {
         Ok(started) => started,
         Err(error) => return Ok(Ending::NotStarted(format!("cannot start `{}`: {error}", program.display()))),
@@ -131,15 +131,13 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
                 }
                 Some(ToGuard::Input(text)) => input.add(text.as_bytes()),
                 Some(ToGuard::CloseInput) => input.close(),
+                Some(ToGuard::Signal(name)) => tree.ask_to_stop(&name),
                 Some(ToGuard::End) => state.end(Ending::Asked),
                 Some(ToGuard::Start(_)) | None => state.end(Ending::StarterGone),
             },
             () = alarm.fired() => state.check_lease(SystemClock.boot_now()),
             _ = terminations.recv() => state.end(Ending::Asked),
-            status = tree.exited() => state.end(match status? {
-                ExitStatus::Exited(code) => Ending::Exited(code),
-                ExitStatus::Signalled(signal) => Ending::Signalled(signal),
-            }),
+            status = tree.exited() => state.end(ending_of(status?)),
             () = input.write_some(), if input.is_pending() => {}
             () = stdout.ready(), if stdout.is_open() && reports.has_room() => stdout.take(&mut state, reports),
             () = stderr.ready(), if stderr.is_open() && reports.has_room() => stderr.take(&mut state, reports),
@@ -162,6 +160,14 @@ async fn watch(launch: Launch, prepared: Prepared, orders: &mut Orders, reports:
         }
     }
     Ok(state.ending().cloned().unwrap_or(Ending::Asked))
+}
+
+fn ending_of(status: ExitStatus) -> Ending {
+    match status {
+        ExitStatus::Exited(code) => Ending::Exited(code),
+        ExitStatus::Signalled(signal) => Ending::Signalled(signal),
+        ExitStatus::OutOfMemory => Ending::OutOfMemory,
+    }
 }
 
 /// The child's standard input and the data that it has not read yet.

@@ -9,6 +9,7 @@ use reqwest::{Client, ClientBuilder, Url, redirect};
 use super::hosts::{self, Refusal};
 use super::nearby::Nearby;
 use super::proxy::Proxies;
+use super::targets::{Resolver, Targets};
 use super::tls::TlsClient;
 use crate::error::Error;
 
@@ -42,12 +43,17 @@ impl Clients {
         allowed_hosts: &Arc<[String]>,
         nearby: &Nearby,
         own_headers: &HeaderMap,
+        targets: Option<&Arc<dyn Targets>>,
     ) -> Result<Self, Error> {
         let tls = tls.config(&["h2", "http/1.1"]);
         let builder = |policy: redirect::Policy, proxy: reqwest::Proxy| {
             // With a proxy setting, reqwest parses each URL again.
             let has_proxy = proxies.http.is_some() || proxies.https.is_some();
             let builder = if has_proxy { Client::builder().proxy(proxy) } else { Client::builder().no_proxy() };
+            let builder = match targets {
+                Some(targets) => builder.dns_resolver(Resolver(Arc::clone(targets))),
+                None => builder,
+            };
             builder
                 .tls_backend_preconfigured(tls.clone())
                 .redirect(policy)
@@ -66,9 +72,12 @@ impl Clients {
             redirects(move |previous, url| hosts::check(&hosts, url).and_then(|()| hosts::check_origin(previous, url)));
         let hosts = allowed_hosts.clone();
         Ok(Self {
-            direct: build(builder(redirect::Policy::none(), proxies.for_calls()))?,
-            redirecting: build(builder(redirects(move |_, url| hosts::check(&hosts, url)), proxies.for_calls()))?,
-            staying: build(builder(within, proxies.for_calls()))?,
+            direct: build(builder(redirect::Policy::none(), proxies.for_calls(targets)))?,
+            redirecting: build(builder(
+                redirects(move |_, url| hosts::check(&hosts, url)),
+                proxies.for_calls(targets),
+            ))?,
+            staying: build(builder(within, proxies.for_calls(targets)))?,
             fetching: build(builder(fetched, proxies.for_files()).dns_resolver(nearby.clone()))?,
         })
     }

@@ -26,7 +26,7 @@ const EXCERPT_BYTES_MAX: usize = 200;
 /// If the certificates cannot be read.
 pub fn node_client(files: TlsFiles, proxies: Proxies) -> Result<Client, Error> {
     let builder = Client::builder()
-        .proxy(Arc::new(proxies).for_calls())
+        .proxy(Arc::new(proxies).for_calls(None))
         .tls_backend_preconfigured(TlsClient::with_files(&[], files)?.config(&["h2", "http/1.1"]))
         .redirect(redirect::Policy::none());
     builder.build().map_err(Error::HttpClient)

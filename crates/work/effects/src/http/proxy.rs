@@ -19,6 +19,7 @@ use ipnet::IpNet;
 use reqwest::Url;
 
 use super::nearby;
+use super::targets::Targets;
 
 /// The end of the names under which the client connects to a proxy for a file. No such name exists in DNS (RFC 6761).
 const FILE_SUFFIX: &str = ".file-proxy.invalid";
@@ -104,9 +105,12 @@ impl Proxies {
     }
 
     /// The setting of a client for calls.
-    pub(super) fn for_calls(self: &Arc<Self>) -> reqwest::Proxy {
-        let proxies = Arc::clone(self);
-        reqwest::Proxy::custom(move |url| proxies.of(url).map(|proxy| proxy.0.clone()))
+    pub(super) fn for_calls(self: &Arc<Self>, targets: Option<&Arc<dyn Targets>>) -> reqwest::Proxy {
+        let (proxies, targets) = (Arc::clone(self), targets.cloned());
+        let is_service = move |url: &Url| {
+            targets.as_ref().zip(url.host_str()).is_some_and(|(all, host)| all.service(host).is_some())
+        };
+        reqwest::Proxy::custom(move |url| proxies.of(url).filter(|_| !is_service(url)).map(|proxy| proxy.0.clone()))
     }
 
     /// The setting of a client for files. Its resolver must use [`Self::file_proxy`].

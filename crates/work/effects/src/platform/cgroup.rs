@@ -1,52 +1,164 @@
-//! A control group (v2) around one child. It can kill all processes in it atomically. Without permission to create one,
-//! the guard uses the process tree only.
+//! Control groups around one child. One of version 2 can kill all processes in it atomically. Both versions can limit them.
+//!
+//! Without limits, a group is optional: the guard then uses the process tree only. With limits, a child never runs without
+//! its groups.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
-/// Mount point of version 2.
+use serde::{Deserialize, Serialize};
+
+/// Mount point of version 2, and the folder with those of version 1.
 const MOUNT: &str = "/sys/fs/cgroup";
+/// The period in which processor time is counted, microseconds.
+const PERIOD_US: u64 = 100_000;
+/// The least quota that the kernel accepts, microseconds.
+const QUOTA_US_MIN: u64 = 1_000;
 
-/// The control group of one guard. Removed when dropped, if it is empty.
-#[derive(Debug)]
-pub(crate) struct Cgroup {
-    directory: PathBuf,
+/// The most that a child and its descendants may use together. 0 means no limit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Limits {
+    /// Thousandths of a processor.
+    pub millicores: u64,
+    /// Bytes of memory, including swap.
+    pub memory_bytes: u64,
 }
 
-impl Cgroup {
-    /// A new group below this process's own group, if possible.
-    pub(crate) fn create() -> Option<Self> {
-        let mount = Path::new(MOUNT);
-        if !mount.join("cgroup.controllers").exists() {
-            return None;
+impl Limits {
+    /// The options that set them for a container of Docker or podman.
+    pub fn options(self) -> Vec<String> {
+        let Self { millicores, memory_bytes } = self;
+        let options = [
+            (millicores > 0).then(|| format!("--cpus={}.{:03}", millicores / 1_000, millicores % 1_000)),
+            (memory_bytes > 0).then(|| format!("--memory={memory_bytes}")),
+            (memory_bytes > 0).then(|| format!("--memory-swap={memory_bytes}")),
+        ];
+        options.into_iter().flatten().collect()
+    }
+
+    fn quota_us(self) -> u64 {
+        (self.millicores.saturating_mul(PERIOD_US) / 1_000).max(QUOTA_US_MIN)
+    }
+}
+
+/// The control groups of one guard. Removed when dropped, if they are empty.
+#[derive(Debug, Default)]
+pub(crate) struct Cgroups(Vec<PathBuf>);
+
+impl Cgroups {
+    /// New groups with `limits`, near those of this process.
+    pub(crate) fn create(limits: Limits) -> io::Result<Self> {
+        let own = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+        let created = Self::create_in(Path::new(MOUNT), &own, limits);
+        if limits == Limits::default() {
+            return Ok(created.unwrap_or_default());
         }
-        let own = fs::read_to_string("/proc/self/cgroup").ok()?;
-        let directory = mount.join(own_path(&own)?).join(format!("fleet-guard-{}", std::process::id()));
-        fs::create_dir(&directory).ok()?;
-        Some(Self { directory })
+        created.map_err(|error| {
+            io::Error::other(format!(
+                "its limits need a control group, and {error}; run the node as root, or with `Delegate=yes` in its unit"
+            ))
+        })
     }
 
-    /// A process joins the group by writing `0` to this file.
-    pub(crate) fn join_file(&self) -> PathBuf {
-        self.directory.join("cgroup.procs")
+    fn create_in(mount: &Path, own: &str, limits: Limits) -> io::Result<Self> {
+        let mut groups = Self::default();
+        if mount.join("cgroup.controllers").exists() {
+            let parent = parent_with(mount, &mount.join(own_path(own, "")?), limits)?;
+            let group = groups.add(&parent)?;
+            if limits.millicores > 0 {
+                write(&group, "cpu.max", &format!("{} {PERIOD_US}", limits.quota_us()))?;
+            }
+            if limits.memory_bytes > 0 {
+                write(&group, "memory.max", &limits.memory_bytes.to_string())?;
+                write_if_present(&group, "memory.swap.max", "0")?;
+            }
+            return Ok(groups);
+        }
+        if limits.millicores > 0 {
+            let group = groups.add(&mount.join("cpu").join(own_path(own, "cpu")?))?;
+            write(&group, "cpu.cfs_period_us", &PERIOD_US.to_string())?;
+            write(&group, "cpu.cfs_quota_us", &limits.quota_us().to_string())?;
+        }
+        if limits.memory_bytes > 0 {
+            let group = groups.add(&mount.join("memory").join(own_path(own, "memory")?))?;
+            write(&group, "memory.limit_in_bytes", &limits.memory_bytes.to_string())?;
+            write_if_present(&group, "memory.memsw.limit_in_bytes", &limits.memory_bytes.to_string())?;
+        }
+        Ok(groups)
     }
 
-    /// Kills all processes in the group.
+    fn add(&mut self, parent: &Path) -> io::Result<PathBuf> {
+        let group = parent.join(format!("fleet-guard-{}", std::process::id()));
+        // A guard with this process id may have been killed.
+        let _ = fs::remove_dir(&group);
+        fs::create_dir(&group).map_err(|error| refused("created", &group, &error))?;
+        self.0.push(group.clone());
+        Ok(group)
+    }
+
+    /// A process joins the groups by writing `0` to these files.
+    pub(crate) fn join_files(&self) -> Vec<PathBuf> {
+        self.0.iter().map(|group| group.join("cgroup.procs")).collect()
+    }
+
+    /// Kills all processes in a group of version 2.
     pub(crate) fn kill(&self) {
-        // Kernels before 5.14 do not have this file. The guard also kills the process tree.
-        let _ = fs::write(self.directory.join("cgroup.kill"), "1");
+        for group in &self.0 {
+            // Kernels before 5.14 do not have this file. The guard also kills the process tree.
+            let _ = write_if_present(group, "cgroup.kill", "1");
+        }
+    }
+
+    /// Whether the kernel has killed a process in them for lack of memory.
+    pub(crate) fn has_run_out_of_memory(&self) -> bool {
+        let files =
+            self.0.iter().flat_map(|group| ["memory.events", "memory.oom_control"].map(|name| group.join(name)));
+        let has_kills =
+            |text: String| text.lines().any(|line| line.strip_prefix("oom_kill ").is_some_and(|kills| kills != "0"));
+        files.filter_map(|file| fs::read_to_string(file).ok()).any(has_kills)
     }
 }
 
-impl Drop for Cgroup {
+impl Drop for Cgroups {
     fn drop(&mut self) {
-        let _ = fs::remove_dir(&self.directory);
+        for group in &self.0 {
+            let _ = fs::remove_dir(group);
+        }
     }
 }
 
-/// The path of the version 2 group in the text of `/proc/self/cgroup`, relative to the mount.
-fn own_path(text: &str) -> Option<&str> {
-    text.lines().find_map(|line| line.strip_prefix("0::/"))
+/// The group of version 2 whose children can have `limits`. A group with processes cannot pass controllers on, unless it is the
+/// root. So the children are usually beside the `own` group.
+fn parent_with(mount: &Path, own: &Path, limits: Limits) -> io::Result<PathBuf> {
+    if limits == Limits::default() {
+        return Ok(own.to_owned());
+    }
+    let parent = own.parent().filter(|parent| parent.starts_with(mount)).unwrap_or(own);
+    let needed = [(limits.millicores, "+cpu"), (limits.memory_bytes, "+memory")];
+    let needed: Vec<&str> = needed.into_iter().filter(|(limit, _)| *limit > 0).map(|(_, word)| word).collect();
+    write(parent, "cgroup.subtree_control", &needed.join(" ")).map(|()| parent.to_owned())
+}
+
+fn write(group: &Path, name: &str, value: &str) -> io::Result<()> {
+    let file = group.join(name);
+    fs::write(&file, value).map_err(|error| refused("written", &file, &error))
+}
+
+fn write_if_present(group: &Path, name: &str, value: &str) -> io::Result<()> {
+    if group.join(name).exists() { write(group, name, value) } else { Ok(()) }
+}
+
+fn refused(verb: &str, path: &Path, error: &io::Error) -> io::Error {
+    io::Error::other(format!("{} cannot be {verb} ({error})", path.display()))
+}
+
+/// The path of the group with `controller` in the text of `/proc/self/cgroup`, relative to its mount. Version 2 names none.
+fn own_path<'a>(text: &'a str, controller: &str) -> io::Result<&'a str> {
+    let path = text.lines().find_map(|line| {
+        let (controllers, path) = line.split_once(':')?.1.split_once(":/")?;
+        controllers.split(',').any(|one| one == controller).then_some(path)
+    });
+    path.ok_or_else(|| io::Error::other(format!("this system has no such controller as `{controller}`")))
 }
 
 #[cfg(test)]
@@ -54,9 +166,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn own_group_is_read_from_the_version_2_line() {
-        assert_eq!(own_path("5:cpu:/x\n0::/system.slice/fleetd.service\n"), Some("system.slice/fleetd.service"));
-        assert_eq!(own_path("0::/\n"), Some(""));
-        assert_eq!(own_path("5:cpu:/x\n"), None);
+    fn own_group_is_read_for_each_version() {
+        let text = "5:cpu,cpuacct:/x\n4:cpuset:/y\n0::/system.slice/fleetd.service\n";
+        assert_eq!(own_path(text, "").unwrap(), "system.slice/fleetd.service");
+        assert_eq!(own_path(text, "cpu").unwrap(), "x");
+        assert_eq!(own_path("0::/\n", "").unwrap(), "");
+        assert!(own_path(text, "memory").is_err());
+    }
+
+    #[test]
+    fn limited_group_of_version_2_is_beside_the_own_one() {
+        let mount = tempfile::tempdir().unwrap();
+        fs::create_dir_all(mount.path().join("fleetd.service/node")).unwrap();
+        fs::write(mount.path().join("cgroup.controllers"), "cpu memory").unwrap();
+        let limits = Limits { millicores: 250, memory_bytes: 4_096 };
+        let groups = Cgroups::create_in(mount.path(), "0::/fleetd.service/node\n", limits).unwrap();
+        let read = |name: &str| fs::read_to_string(groups.0[0].join(name)).unwrap();
+        assert_eq!(groups.0[0].parent(), Some(mount.path().join("fleetd.service").as_path()));
+        assert_eq!(
+            ["cpu.max", "memory.max", "../cgroup.subtree_control"].map(read),
+            ["25000 100000", "4096", "+cpu +memory"]
+        );
     }
 }

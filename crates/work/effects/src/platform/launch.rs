@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use rustix::process::{Signal, getpid, getppid, nice, set_parent_process_death_signal};
+use serde::{Deserialize, Serialize};
 
 use super::THIS_EXECUTABLE;
 use super::account::{self, Account};
@@ -27,15 +28,30 @@ const CANNOT_RUN: u8 = 127;
 /// as `LD_PRELOAD` would give to the job.
 const VARIABLE_PREFIX: &str = "FLEET_LAUNCH_";
 
-/// The command that runs `program` through the launch step, as `user`. `cgroup` is the file for joining a cgroup, or empty.
-pub(super) fn command(
-    program: &Path,
-    environment: &[(String, String)],
-    user: Option<&Account>,
-    cgroup: &Path,
-) -> io::Result<Command> {
+/// What the launch step does before the program runs.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Setup {
+    /// The user of the program.
+    pub(super) user: Option<Account>,
+    /// The files for joining control groups.
+    pub(super) groups: Vec<PathBuf>,
+    /// Whether these groups have limits, so that the program must not run outside of them.
+    pub(super) is_limited: bool,
+    /// Whether the program gets a lower priority than the node.
+    pub(super) is_background: bool,
+}
+
+impl Setup {
+    /// The setup that only changes the user and the priority.
+    pub(super) fn of(user: Option<&Account>) -> Self {
+        Self { user: user.cloned(), groups: Vec::new(), is_limited: false, is_background: true }
+    }
+}
+
+/// The command that runs `program` through the launch step.
+pub(super) fn command(program: &Path, environment: &[(String, String)], setup: &Setup) -> io::Result<Command> {
     let mut command = Command::new(THIS_EXECUTABLE);
-    command.arg(LAUNCH_WORD).arg(getpid().to_string()).arg(cgroup).arg(serde_json::to_string(&user)?).arg(program);
+    command.arg(LAUNCH_WORD).arg(getpid().to_string()).arg(serde_json::to_string(setup)?).arg(program);
     command.env_clear().envs(environment.iter().map(|(name, value)| (format!("{VARIABLE_PREFIX}{name}"), value)));
     Ok(command)
 }
@@ -43,10 +59,10 @@ pub(super) fn command(
 /// Executes a program. The arguments are those of [`command`], followed by the program's own. Returns only if this fails.
 pub(crate) fn exec_program(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
     let mut next = || arguments.next();
-    let (Some(guard), Some(cgroup), Some(user), Some(program)) = (next(), next(), next(), next()) else {
+    let (Some(guard), Some(setup), Some(program)) = (next(), next(), next()) else {
         return ExitCode::from(CANNOT_RUN);
     };
-    let error = match prepare(&guard, &cgroup, &user) {
+    let error = match prepare(&guard, &setup) {
         Ok(()) => {
             let own = |(name, value): (OsString, OsString)| {
                 Some((name.to_str()?.strip_prefix(VARIABLE_PREFIX)?.to_owned(), value))
@@ -59,14 +75,19 @@ pub(crate) fn exec_program(mut arguments: impl Iterator<Item = OsString>) -> Exi
     ExitCode::from(CANNOT_RUN)
 }
 
-fn prepare(guard: &OsStr, cgroup: &OsStr, user: &OsStr) -> io::Result<()> {
-    // These three may be denied; safety does not depend on them.
-    let _ = nice(NICENESS);
-    let _ = fs::write("/proc/self/oom_score_adj", OUT_OF_MEMORY_SCORE);
-    if !cgroup.is_empty() {
-        let _ = fs::write(cgroup, "0");
+fn prepare(guard: &OsStr, setup: &OsStr) -> io::Result<()> {
+    let Setup { user, groups, is_limited, is_background } = serde_json::from_slice(setup.as_encoded_bytes())?;
+    // These may be denied; safety does not depend on them.
+    if is_background {
+        let _ = nice(NICENESS);
     }
-    match serde_json::from_slice::<Option<Account>>(user.as_encoded_bytes())? {
+    let _ = fs::write("/proc/self/oom_score_adj", OUT_OF_MEMORY_SCORE);
+    let joined = groups.iter().try_for_each(|group| fs::write(group, "0"));
+    if is_limited {
+        joined
+            .map_err(|error| io::Error::other(format!("it cannot join the control group with its limits: {error}")))?;
+    }
+    match user {
         Some(user) => user.assume_for_good()?,
         None => account::drop_right_to_switch()?,
     }

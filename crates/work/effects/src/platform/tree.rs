@@ -18,7 +18,7 @@ use rustix::io::Errno;
 use rustix::process::{Pid, Signal, WaitOptions, getpid, kill_process, kill_process_group, set_child_subreaper, wait};
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::cgroup::Cgroup;
+use super::cgroup::{Cgroups, Limits};
 use super::{Account, launch};
 
 /// Most rounds of stopping processes before killing them.
@@ -33,6 +33,19 @@ pub(crate) enum ExitStatus {
     Exited(i32),
     /// Killed by this signal.
     Signalled(i32),
+    /// It failed after the kernel had killed it or a descendant for exceeding their limit of memory.
+    OutOfMemory,
+}
+
+/// The terms on which a child runs.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Terms<'a> {
+    /// Its user.
+    pub(crate) user: Option<&'a Account>,
+    /// Its limits.
+    pub(crate) limits: Limits,
+    /// Whether it has a lower priority than the node.
+    pub(crate) is_background: bool,
 }
 
 /// This process's ends of the child's three streams.
@@ -52,8 +65,11 @@ pub(crate) struct Tree {
     child: Pid,
     /// Set when the child was reaped. After that, another process may have its id.
     status: Option<ExitStatus>,
+    /// Whether it was asked to stop.
+    is_stopping: bool,
+    has_memory_limit: bool,
     exits: tokio::signal::unix::Signal,
-    cgroup: Option<Cgroup>,
+    cgroups: Cgroups,
 }
 
 impl Tree {
@@ -62,16 +78,17 @@ impl Tree {
         program: &Path,
         arguments: &[OsString],
         environment: &[(String, String)],
-        user: Option<&Account>,
+        Terms { user, limits, is_background }: Terms<'_>,
         work_dir: Option<&Path>,
         captures: bool,
     ) -> io::Result<(Self, Streams)> {
         set_child_subreaper(Some(getpid()))?;
         let exits = signal(SignalKind::child())?;
-        let cgroup = Cgroup::create();
+        let cgroups = Cgroups::create(limits)?;
         let output = || if captures { Stdio::piped() } else { Stdio::null() };
-        let join_file = cgroup.as_ref().map(Cgroup::join_file).unwrap_or_default();
-        let mut command = launch::command(program, environment, user, &join_file)?;
+        let (groups, is_limited) = (cgroups.join_files(), limits != Limits::default());
+        let setup = launch::Setup { user: user.cloned(), groups, is_limited, is_background };
+        let mut command = launch::command(program, environment, &setup)?;
         command.args(arguments).stdin(Stdio::piped()).stdout(output()).stderr(output()).process_group(0);
         if let Some(work_dir) = work_dir {
             command.current_dir(work_dir);
@@ -82,7 +99,17 @@ impl Tree {
             stdout: child.stdout.take().map(OwnedFd::from),
             stderr: child.stderr.take().map(OwnedFd::from),
         };
-        Ok((Self { child: Pid::from_child(&child), status: None, exits, cgroup }, streams))
+        Ok((
+            Self {
+                child: Pid::from_child(&child),
+                status: None,
+                is_stopping: false,
+                has_memory_limit: limits.memory_bytes > 0,
+                exits,
+                cgroups,
+            },
+            streams,
+        ))
     }
 
     /// The id of the child and of its process group.
@@ -90,12 +117,32 @@ impl Tree {
         self.child.as_raw_nonzero().get()
     }
 
-    /// Completes when the child itself has exited. Also reaps orphans.
+    /// Sends the signal called `name` to the child's process group. An unknown name means `SIGTERM`.
+    pub(crate) fn ask_to_stop(&mut self, name: &str) {
+        let signal = match name {
+            "SIGHUP" => Signal::HUP,
+            "SIGINT" => Signal::INT,
+            "SIGQUIT" => Signal::QUIT,
+            "SIGKILL" => Signal::KILL,
+            "SIGUSR1" => Signal::USR1,
+            "SIGUSR2" => Signal::USR2,
+            "SIGWINCH" => Signal::WINCH,
+            _ => Signal::TERM,
+        };
+        self.is_stopping = true;
+        if self.status.is_none() {
+            let _ = kill_process_group(self.child, signal);
+        }
+    }
+
+    /// Completes when the child itself has exited, and after [`Self::ask_to_stop`] its descendants too. Also reaps orphans.
     pub(crate) async fn exited(&mut self) -> io::Result<ExitStatus> {
         loop {
-            self.reap()?;
-            if let Some(status) = self.status {
-                return Ok(status);
+            let is_any_left = self.reap()?;
+            if let Some(status) = self.status.filter(|_| !(self.is_stopping && is_any_left)) {
+                let may_have_run_out = self.has_memory_limit && status != ExitStatus::Exited(0);
+                let has_run_out = may_have_run_out && self.cgroups.has_run_out_of_memory();
+                return Ok(if has_run_out { ExitStatus::OutOfMemory } else { status });
             }
             self.exits.recv().await;
         }
@@ -107,7 +154,7 @@ impl Tree {
         loop {
             self.kill();
             if !self.reap()? {
-                self.cgroup = None;
+                self.cgroups = Cgroups::default();
                 return Ok(());
             }
             // A killed process takes a moment to exit. Processes of other users cannot be killed, so the pause grows.
@@ -137,9 +184,7 @@ impl Tree {
     }
 
     fn kill(&self) {
-        if let Some(cgroup) = &self.cgroup {
-            cgroup.kill();
-        }
+        self.cgroups.kill();
         if self.status.is_none() {
             let _ = kill_process_group(self.child, Signal::KILL);
         }

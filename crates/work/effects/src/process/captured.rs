@@ -41,6 +41,11 @@ impl Captured {
         &self.bytes
     }
 
+    /// Takes the output so far, for a reader that keeps up with it.
+    pub(super) fn take(&mut self) -> Vec<u8> {
+        std::mem::take(&mut self.bytes)
+    }
+
     /// Takes the output, with `mask` applied before the last cut, which could split a secret.
     pub(super) fn finish(&mut self, mask: &Mask) -> Output {
         mask.bytes(&mut self.bytes);

@@ -16,6 +16,7 @@ use super::outcome::{Decode, log_tail};
 use super::plan::{EffectIdentity, environment, wrong};
 use crate::effects::Options;
 use crate::guard::protocol::{Ending, Launch, Removal};
+use crate::platform::Limits;
 
 /// Removes an old container with the name, pulls the image if necessary, then executes the client: `engine name pull
 /// image option… image argument…`.
@@ -86,6 +87,7 @@ pub(super) fn launch(
     let own = variables.iter().filter(|(name, _)| !configures_client(name)).map(|(name, _)| name.clone());
     let own = own.chain(for_container.iter().map(|(name, value)| format!("{name}={value}")));
     arguments.extend(own.map(|variable| format!("--env={variable}")));
+    arguments.extend(options.limits.options());
     arguments.extend(mappings("--publish", &container.ports)?);
     arguments.extend(mappings("--volume", &container.volumes)?);
     if container.command.is_some() {
@@ -114,6 +116,8 @@ pub(super) fn launch(
         results: super::plan::results(request.returns),
         output_bytes_max: fleet_core::limits::PROCESS_OUTPUT_BYTES_MAX,
         lease_end,
+        limits: Limits::default(),
+        is_background: true,
         user: options.user.clone(),
         removal: Some(Removal {
             program: engine,
@@ -140,7 +144,7 @@ fn name_of(key: &str, wanted: Option<&str>) -> String {
 }
 
 /// Whether a variable with this name would configure the client itself.
-fn configures_client(name: &str) -> bool {
+pub(super) fn configures_client(name: &str) -> bool {
     let name = name.to_ascii_uppercase();
     CLIENT_PREFIXES.iter().any(|beginning| name.starts_with(beginning))
         || name.ends_with("_PROXY")

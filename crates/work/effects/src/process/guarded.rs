@@ -94,6 +94,16 @@ impl Guarded {
         let _ = self.order(&ToGuard::CloseInput).await;
     }
 
+    /// Asks the child to stop, with the signal called `name`.
+    pub(crate) async fn signal(&mut self, name: &str) {
+        let _ = self.order(&ToGuard::Signal(name.to_owned())).await;
+    }
+
+    /// The id of the child, once it has started.
+    pub(crate) fn process_id(&self) -> Option<i32> {
+        self.process_id
+    }
+
     /// Makes the guard kill the child and its descendants.
     pub(crate) async fn end(&mut self) {
         let _ = self.order(&ToGuard::End).await;

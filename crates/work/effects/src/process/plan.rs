@@ -57,6 +57,8 @@ pub(crate) fn launch_server(
         results: vec![Stream::Stdout],
         output_bytes_max: PROCESS_OUTPUT_BYTES_MAX,
         lease_end,
+        limits: options.limits,
+        is_background: true,
         user: options.user.clone(),
         removal: None,
     })
@@ -99,6 +101,8 @@ pub(crate) fn launch(
         results: results(request.returns),
         output_bytes_max: PROCESS_OUTPUT_BYTES_MAX,
         lease_end,
+        limits: options.limits,
+        is_background: true,
         user: options.user.clone(),
         removal: None,
     })

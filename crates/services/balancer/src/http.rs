@@ -1,0 +1,182 @@
+//! Balances HTTP/1 by request. Bodies are streamed, and a connection that is upgraded, as for a WebSocket, becomes a tunnel.
+//!
+//! A request goes to another replica only if that is safe: it was not sent, or it has no body and its method changes nothing.
+
+mod headers;
+
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::{Either, Empty, Full};
+use hyper::body::{Body, Frame, Incoming, SizeHint};
+use hyper::client::conn::http1::{SendRequest, handshake};
+use hyper::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER};
+use hyper::upgrade::OnUpgrade;
+use hyper::{Method, Request, Response, StatusCode};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use tokio::net::TcpStream;
+
+use crate::pool::{Pool, Pools, Search};
+use crate::target::Claim;
+
+/// The time for which a client may be idle, or take for the head of a request.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(75);
+/// Replicas that may break off one request. A request that crashes them must not reach all.
+const BREAKS_MAX: usize = 2;
+
+type Outbound = Request<Either<Incoming, Empty<Bytes>>>;
+type Reply = Response<Either<Relayed, Full<Bytes>>>;
+/// A connection to a replica.
+pub(crate) type Sender = SendRequest<Either<Incoming, Empty<Bytes>>>;
+
+/// Serves the requests of one connection.
+pub(crate) async fn serve(stream: TcpStream, client: SocketAddr, pools: Pools) {
+    let client = HeaderValue::try_from(client.ip().to_string()).unwrap_or(HeaderValue::from_static("unknown"));
+    let shared = Arc::new((client, pools));
+    let service = hyper::service::service_fn(move |request| {
+        let shared = Arc::clone(&shared);
+        async move { Ok::<_, Infallible>(answer(request, &shared.0, &shared.1).await) }
+    });
+    let mut builder = hyper::server::conn::http1::Builder::new();
+    builder.timer(TokioTimer::new()).header_read_timeout(CLIENT_TIMEOUT);
+    // A client that breaks off or sends nonsense has had its response.
+    let _ = builder.serve_connection(TokioIo::new(stream), service).with_upgrades().await;
+}
+
+async fn answer(mut request: Request<Incoming>, client: &HeaderValue, pools: &Pools) -> Reply {
+    if request.method() == Method::CONNECT {
+        return own(StatusCode::METHOD_NOT_ALLOWED, "This port does not accept CONNECT.".to_owned(), None);
+    }
+    let Some(pool) = Pool::of(pools, headers::host(&request)) else {
+        return own(StatusCode::NOT_FOUND, "No service at this port has this host name.".to_owned(), None);
+    };
+    let tally = Arc::clone(&pool.tally);
+    if let Err(wait) = tally.admit() {
+        let text = format!("The circuit breaker of service {} is open.", pool.service);
+        return own(StatusCode::SERVICE_UNAVAILABLE, text, Some(wait));
+    }
+    let upgrade = headers::forward(&mut request, client).then(|| hyper::upgrade::on(&mut request));
+    let reply = exchange(request, upgrade, Search::new(pools, pool)).await;
+    tally.record(!reply.status().is_server_error());
+    reply
+}
+
+/// Sends `request` to a replica that takes it.
+async fn exchange(request: Request<Incoming>, upgrade: Option<OnUpgrade>, mut search: Search<'_>) -> Reply {
+    let (head, body) = request.into_parts();
+    let is_repeatable = body.is_end_stream() && head.method.is_safe();
+    let (spare, mut unsent): (_, Option<Outbound>) = match is_repeatable {
+        true => (Some(head), None),
+        false => (None, Some(Request::from_parts(head, Either::Left(body)))),
+    };
+    let mut breaks = 0;
+    while let Some(claim) = search.next().await {
+        let reused = claim.reuse();
+        let is_new = reused.is_none();
+        let Some(mut sender) = (if is_new { Box::pin(connect(&claim)).await } else { reused }) else {
+            search.pass_over(&claim);
+            continue;
+        };
+        let again = || spare.clone().map(|head| Request::from_parts(head, Either::Right(Empty::new())));
+        let Some(request) = unsent.take().or_else(again) else { break };
+        let mut error = match sender.try_send_request(request).await {
+            Ok(response) => return relay(response, upgrade, claim, sender, &search.pool),
+            Err(error) => error,
+        };
+        unsent = error.take_message();
+        // A replica may close an idle connection at any time, and a client may break off its body.
+        if is_new && !error.error().is_user() {
+            claim.failed(|| true);
+            search.pass_over(&claim);
+            breaks += 1;
+        }
+        if breaks >= BREAKS_MAX || unsent.is_none() && !is_repeatable {
+            let text = format!("A replica of service {} did not respond: {}.", search.pool.service, error.into_error());
+            return own(StatusCode::BAD_GATEWAY, text, None);
+        }
+    }
+    let text = format!("Service {} has no healthy replica.", search.pool.service);
+    own(StatusCode::SERVICE_UNAVAILABLE, text, Some(Duration::from_secs(1)))
+}
+
+async fn connect(claim: &Claim) -> Option<Sender> {
+    let (sender, connection) = handshake(TokioIo::new(claim.connect().await.ok()?)).await.ok()?;
+    // Its errors reach the request or the body that they concern.
+    tokio::spawn(connection.with_upgrades());
+    Some(sender)
+}
+
+/// The `response` of a replica for the client.
+fn relay(
+    mut response: Response<Incoming>,
+    upgrade: Option<OnUpgrade>,
+    claim: Claim,
+    sender: Sender,
+    pool: &Pool,
+) -> Reply {
+    if response.status().is_server_error() {
+        pool.blame(&claim);
+    } else {
+        claim.succeeded();
+    }
+    if let Some(client) = upgrade.filter(|_| response.status() == StatusCode::SWITCHING_PROTOCOLS) {
+        tokio::spawn(tunnel(client, hyper::upgrade::on(&mut response), claim));
+        return response.map(|_| Either::Right(Full::default()));
+    }
+    let sender = headers::backward(&mut response).then_some(sender);
+    response.map(|body| Either::Left(Relayed { body, claim, sender }))
+}
+
+async fn tunnel(client: OnUpgrade, replica: OnUpgrade, _claim: Claim) {
+    if let (Ok(client), Ok(replica)) = (client.await, replica.await) {
+        // The protocol in the tunnel notices a broken end.
+        let _ = tokio::io::copy_bidirectional(&mut TokioIo::new(client), &mut TokioIo::new(replica)).await;
+    }
+}
+
+/// A response of the balancer itself.
+fn own(status: StatusCode, text: String, retry_after: Option<Duration>) -> Reply {
+    let mut response = Response::new(Either::Right(Full::from(text + "\n")));
+    *response.status_mut() = status;
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; charset=utf-8"));
+    response.headers_mut().extend(retry_after.map(|wait| (RETRY_AFTER, HeaderValue::from(wait.as_secs().max(1)))));
+    response
+}
+
+/// The body of a response. Its request is open until the body is dropped.
+pub(crate) struct Relayed {
+    body: Incoming,
+    claim: Claim,
+    /// Its connection, if that can serve another request.
+    sender: Option<Sender>,
+}
+
+impl Body for Relayed {
+    type Data = Bytes;
+    type Error = hyper::Error;
+
+    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<hyper::Result<Frame<Bytes>>>> {
+        Pin::new(&mut self.body).poll_frame(context)
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}
+
+impl Drop for Relayed {
+    fn drop(&mut self) {
+        if let Some(sender) = self.sender.take() {
+            self.claim.keep(sender);
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! One port of one replica: its open requests, its failures, and its idle connections.
+
+use std::collections::VecDeque;
+use std::io;
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use fleet_core::{Clock, SystemClock};
+use fleet_service_spec::routes::Backend;
+use tokio::net::TcpStream;
+use tokio::sync::Notify;
+
+use crate::http::Sender;
+use crate::lock;
+
+/// Time for opening a connection. The nodes of a site are close to each other, and this allows one lost packet.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// The failures in a row that eject a replica.
+const FAILURES_MAX: u32 = 5;
+/// The length of the first ejection. Each further one is this much longer, up to ten times.
+const EJECTION: Duration = Duration::from_secs(30);
+/// Idle connections that are kept.
+const IDLE_MAX: usize = 256;
+/// The time for which an idle connection is used. Servers close theirs after two seconds or more, and a request that meets this
+/// moment cannot always be repeated.
+const IDLE_FOR: Duration = Duration::from_secs(1);
+
+/// A backend and its state.
+pub(crate) struct Target {
+    pub(crate) backend: Backend,
+    open: AtomicUsize,
+    is_removed: AtomicBool,
+    drained: Arc<Notify>,
+    failures: AtomicU32,
+    ejections: AtomicU32,
+    /// The end of its ejection on the boot clock, milliseconds; 0 if it has none.
+    ejected_until: AtomicU64,
+    idle: Mutex<VecDeque<(Sender, Instant)>>,
+}
+
+/// One open request or connection.
+pub(crate) struct Claim(Arc<Target>);
+
+impl Target {
+    pub(crate) fn new(backend: Backend, drained: Arc<Notify>) -> Self {
+        Self {
+            backend,
+            open: AtomicUsize::new(0),
+            is_removed: AtomicBool::new(false),
+            drained,
+            failures: AtomicU32::new(0),
+            ejections: AtomicU32::new(0),
+            ejected_until: AtomicU64::new(0),
+            idle: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn open(&self) -> usize {
+        self.open.load(Ordering::SeqCst)
+    }
+
+    /// Refuses further claims.
+    pub(crate) fn remove(&self) {
+        self.is_removed.store(true, Ordering::SeqCst);
+        lock(&self.idle).clear();
+    }
+
+    /// Counts a request, unless the target was removed. It counts first, so a removal either sees the request or prevents it.
+    pub(crate) fn claim(self: &Arc<Self>) -> Option<Claim> {
+        self.open.fetch_add(1, Ordering::SeqCst);
+        Some(Claim(Arc::clone(self))).filter(|_| !self.is_removed.load(Ordering::SeqCst))
+    }
+
+    pub(crate) fn is_ejected(&self) -> bool {
+        let until = self.ejected_until.load(Ordering::Relaxed);
+        until != 0 && Duration::from_millis(until) > SystemClock.boot_now().0
+    }
+
+    pub(crate) fn succeeded(&self) {
+        if self.failures.load(Ordering::Relaxed) > 0 {
+            self.failures.store(0, Ordering::Relaxed);
+            self.ejections.store(0, Ordering::Relaxed);
+            self.ejected_until.store(0, Ordering::Relaxed);
+        }
+    }
+
+    /// Counts a failure, and ejects the target if it has had too many and `may_eject` agrees.
+    pub(crate) fn failed(&self, may_eject: impl FnOnce() -> bool) {
+        let failures = self.failures.fetch_add(1, Ordering::Relaxed).saturating_add(1);
+        if failures >= FAILURES_MAX && !self.is_ejected() && may_eject() {
+            let ejections = self.ejections.fetch_add(1, Ordering::Relaxed).saturating_add(1).min(10);
+            let until = SystemClock.boot_now().0 + EJECTION * ejections;
+            self.ejected_until.store(until.as_millis() as u64, Ordering::Relaxed);
+        }
+    }
+
+    /// Opens a connection. A node that does not respond is ejected at once, because each further attempt would wait as long.
+    pub(crate) async fn connect(&self) -> io::Result<TcpStream> {
+        let connected = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(self.backend.address.as_str())).await;
+        let connected = connected.unwrap_or_else(|_| {
+            self.failures.store(FAILURES_MAX, Ordering::Relaxed);
+            Err(io::ErrorKind::TimedOut.into())
+        });
+        let stream = connected.inspect_err(|_| self.failed(|| true))?;
+        stream.set_nodelay(true).map(|()| stream)
+    }
+
+    /// An idle connection that is ready for a request.
+    pub(crate) fn reuse(&self) -> Option<Sender> {
+        let mut idle = lock(&self.idle);
+        while idle.front().is_some_and(|(sender, since)| sender.is_closed() || since.elapsed() >= IDLE_FOR) {
+            idle.pop_front();
+        }
+        let ready = idle.iter().position(|(sender, _)| sender.is_ready())?;
+        idle.remove(ready).map(|(sender, _)| sender)
+    }
+
+    /// Keeps a connection for a later request.
+    pub(crate) fn keep(&self, sender: Sender) {
+        let mut idle = lock(&self.idle);
+        if !sender.is_closed() && idle.len() < IDLE_MAX && !self.is_removed.load(Ordering::SeqCst) {
+            idle.push_back((sender, Instant::now()));
+        }
+    }
+}
+
+impl std::ops::Deref for Claim {
+    type Target = Target;
+
+    fn deref(&self) -> &Target {
+        &self.0
+    }
+}
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        if self.0.open.fetch_sub(1, Ordering::SeqCst) == 1 && self.0.is_removed.load(Ordering::SeqCst) {
+            self.0.drained.notify_one();
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! The balancer on loopback, between clients and replicas that the tests play by hand.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use fleet_balancer::Balancer;
+use fleet_service_spec::breaker::Rule;
+use fleet_service_spec::routes::{Backend, Route, Routes};
+use fleet_service_spec::{Protocol, ReplicaId};
+use futures_util::{SinkExt, StreamExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Notify;
+
+async fn listener() -> (TcpListener, SocketAddr) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
+    let address = listener.local_addr().expect("it is bound");
+    (listener, address)
+}
+
+fn routes(address: SocketAddr, protocol: Protocol, replicas: &[SocketAddr]) -> Routes {
+    let backend =
+        |replica: &SocketAddr| Backend { replica: ReplicaId(replica.port().into()), address: replica.to_string() };
+    let (service, backends) = ("web".parse().expect("it is a name"), replicas.iter().map(backend).collect());
+    Routes {
+        listeners: [(address, vec![Route { service, protocol, hosts: Vec::new(), backends }])].into(),
+        ..Routes::default()
+    }
+}
+
+async fn start(protocol: Protocol, replicas: &[SocketAddr]) -> (Balancer, SocketAddr, Arc<Notify>) {
+    let (address, drained) = (listener().await.1, Arc::new(Notify::new()));
+    let mut balancer = Balancer::new(false, Arc::clone(&drained));
+    balancer.set(&routes(address, protocol, replicas));
+    (balancer, address, drained)
+}
+
+async fn send(address: SocketAddr, method: &str) -> TcpStream {
+    let mut stream = TcpStream::connect(address).await.expect("it listens");
+    let request = format!("{method} / HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: 2\r\n\r\nhi");
+    stream.write_all(request.as_bytes()).await.expect("it is open");
+    stream
+}
+
+async fn read_until(stream: &mut TcpStream, end: &str) -> String {
+    let mut text = String::new();
+    while !text.ends_with(end) {
+        text.push(stream.read_u8().await.expect("it is open").into());
+    }
+    text
+}
+
+#[tokio::test]
+async fn request_passes_a_dead_replica_and_delays_the_drain() {
+    let ((replica, alive), dead) = (listener().await, listener().await.1);
+    let (mut balancer, address, drained) = start(Protocol::Http, &[dead, alive]).await;
+    let mut client = send(address, "POST").await;
+    let mut served = replica.accept().await.unwrap().0;
+    assert!(read_until(&mut served, "\r\n\r\nhi").await.contains("x-forwarded-for: 127.0.0.1\r\n"));
+    served.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nok").await.unwrap();
+    read_until(&mut client, "\r\n\r\nok").await;
+    balancer.set(&routes(address, Protocol::Http, &[]));
+    assert_eq!(balancer.state().draining, [ReplicaId(alive.port().into())].into());
+    served.write_all(b"ay").await.unwrap();
+    read_until(&mut client, "ay").await;
+    drained.notified().await;
+    assert!(balancer.state().draining.is_empty());
+}
+
+#[tokio::test]
+async fn post_is_not_repeated_and_an_open_breaker_refuses() {
+    let (replica, alive) = listener().await;
+    let (mut balancer, address, _) = start(Protocol::Http, &[alive]).await;
+    let mut client = send(address, "POST").await;
+    read_until(&mut replica.accept().await.unwrap().0, "\r\n\r\nhi").await;
+    assert_eq!(read_until(&mut client, "\r\n").await, "HTTP/1.1 502 Bad Gateway\r\n");
+    let breakers = [("web".parse().unwrap(), Rule { is_open: true, ..Rule::default() })].into();
+    balancer.set(&Routes { breakers, ..routes(address, Protocol::Http, &[alive]) });
+    let head = read_until(&mut send(address, "GET").await, "\r\n\r\n").await;
+    assert!(head.starts_with("HTTP/1.1 503") && head.contains("retry-after: 30\r\n"), "{head}");
+}
+
+#[tokio::test]
+async fn websocket_becomes_a_tunnel() {
+    let (replica, alive) = listener().await;
+    let (_balancer, address, _) = start(Protocol::Http, &[alive]).await;
+    let client = tokio_tungstenite::client_async("ws://a/", TcpStream::connect(address).await.unwrap());
+    let (client, served) =
+        tokio::join!(client, async { tokio_tungstenite::accept_async(replica.accept().await.unwrap().0).await });
+    let mut client = client.unwrap().0;
+    client.send("hello".into()).await.unwrap();
+    assert_eq!(served.unwrap().next().await.unwrap().unwrap(), "hello".into());
+}
+
+#[tokio::test]
+async fn connection_names_its_client_and_a_taken_port_is_reported() {
+    let (replica, alive) = listener().await;
+    let (_balancer, address, drained) = start(Protocol::Proxy, &[alive]).await;
+    let port = TcpStream::connect(address).await.unwrap().local_addr().unwrap().port();
+    let line = read_until(&mut replica.accept().await.unwrap().0, "\r\n").await;
+    assert_eq!(line, format!("PROXY TCP4 127.0.0.1 127.0.0.1 {port} {}\r\n", address.port()));
+    let mut other = Balancer::new(false, drained);
+    other.set(&routes(address, Protocol::Tcp, &[]));
+    assert!(other.state().unbound[&address].1.contains("in use"));
+}

@@ -1,0 +1,147 @@
+//! Reads the files that declare services: Compose files, and the three JSON files of the container runbook. Pure.
+//!
+//! Invariant: every key is applied, gets a notice, or is refused, each with its line. A key gets only a notice if the service
+//! does what its author meant without it.
+
+mod deploy;
+mod extension;
+mod interpolation;
+mod ports;
+mod program;
+mod reader;
+pub mod runbook;
+mod service;
+mod storage;
+mod words;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, check_name};
+
+use reader::{Field, Reader};
+
+/// The file with variables beside a Compose file.
+pub const VARIABLES_FILE: &str = ".env";
+
+/// What a file can refer to.
+pub trait Surroundings {
+    /// The value of a variable of the person who deploys.
+    fn variable(&mut self, name: &str) -> Option<String>;
+
+    /// The text of a file, by its path as the Compose file writes it. `None` if it does not exist.
+    ///
+    /// # Errors
+    /// The reason why it cannot be read.
+    fn file(&mut self, path: &str) -> Result<Option<String>, String>;
+}
+
+/// Surroundings that were collected elsewhere and sent with a file.
+#[derive(Clone, Debug, Default)]
+pub struct Given {
+    /// The variables.
+    pub variables: BTreeMap<String, String>,
+    /// The files.
+    pub files: BTreeMap<String, String>,
+}
+
+impl Surroundings for Given {
+    fn variable(&mut self, name: &str) -> Option<String> {
+        self.variables.get(name).cloned()
+    }
+
+    fn file(&mut self, path: &str) -> Result<Option<String>, String> {
+        Ok(self.files.get(path).cloned())
+    }
+}
+
+/// A notice or an error.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Problem {
+    /// Its line, from 1.
+    pub line: u32,
+    /// The key and what is the matter with it.
+    pub message: String,
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "line {}: {}", self.line, self.message)
+    }
+}
+
+/// The content of a valid file with its notices, or its errors. Both are in the order of their lines.
+pub type Outcome<Content> = Result<(Content, Vec<Problem>), Vec<Problem>>;
+
+/// The choices of the person who deploys.
+#[derive(Clone, Debug, Default)]
+pub struct Options {
+    /// The namespace. Without it, the `name` of the file applies.
+    pub namespace: Option<String>,
+    /// The profiles whose services are deployed too.
+    pub profiles: Vec<String>,
+}
+
+/// Reads a Compose file. Each service comes after those that it depends on.
+///
+/// # Errors
+/// All errors of the file.
+pub fn read(file: &[u8], options: &Options, surroundings: &mut dyn Surroundings) -> Outcome<Vec<Declared>> {
+    Reader::read(file, Some(surroundings), |reader, root| {
+        let mut top = reader.map(root);
+        let named =
+            top.take("name").and_then(|field| reader.parse(&field, |name| check_name(name).map(|()| name.to_owned())));
+        let namespace = options.namespace.clone().or(named).unwrap_or_else(|| DEFAULT_NAMESPACE.to_owned());
+        top.skip("version");
+        reader.notice_of(&mut top, "networks", "networks do not isolate: every service can reach all others");
+        let shared = storage::Shared::read(reader, &mut top);
+        let http_port = extension::http_port(reader, &mut top);
+        let file = service::File { namespace, shared, http_port };
+        let (mut services, mut left_out) = (Vec::new(), BTreeSet::new());
+        let declared = top.take("services").map(|field| reader.entries(&field)).unwrap_or_default();
+        if declared.is_empty() {
+            reader.error(root, "the file has no `services`");
+        }
+        for (name, field) in declared {
+            match service::read(reader, &file, &name, &field, &options.profiles) {
+                Some(service) => services.push((service, field)),
+                None => drop(left_out.insert(name)),
+            }
+        }
+        if services.is_empty() && !reader.has_errors() {
+            reader.error(root, "every service has a profile that is not selected");
+        }
+        reader.finish(top);
+        in_order(reader, services, &left_out)
+    })
+}
+
+/// `services`, each after its dependencies. Those that are `left_out` were declared, but have errors or another profile.
+fn in_order(
+    reader: &mut Reader<'_>,
+    mut waiting: Vec<(Declared, Field<'_>)>,
+    left_out: &BTreeSet<String>,
+) -> Vec<Declared> {
+    let names: BTreeSet<_> = waiting.iter().map(|(service, _)| service.name.clone()).collect();
+    for (service, field) in &waiting {
+        let missing = service.depends_on.iter().map(|one| &one.service).filter(|name| !names.contains(name));
+        for name in missing.filter(|name| !left_out.contains(name.short())) {
+            reader.error(field, format!("it depends on `{}`, which the file does not have", name.short()));
+        }
+    }
+    let mut ordered: Vec<Declared> = Vec::new();
+    while let Some((_, first)) = waiting.first() {
+        let is_waiting = |name| waiting.iter().any(|(other, _)| other.name == name);
+        match waiting
+            .iter()
+            .position(|(service, _)| !service.depends_on.iter().any(|one| is_waiting(one.service.clone())))
+        {
+            Some(ready) => ordered.push(waiting.remove(ready).0),
+            None => {
+                reader.error(first, "its `depends_on` leads into a circle");
+                break;
+            }
+        }
+    }
+    ordered
+}

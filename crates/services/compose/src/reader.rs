@@ -1,0 +1,292 @@
+//! Reads values from the tree of a file, and collects errors and notices with their lines.
+//!
+//! A value with an error becomes `None`, and reading continues, so that one attempt shows all errors.
+
+use std::collections::BTreeMap;
+
+use fleet_workflow::source::{self, Content, Member, Node};
+
+use crate::{Outcome, Problem, Surroundings, VARIABLES_FILE, interpolation, words};
+
+/// A value and its place.
+#[derive(Clone)]
+pub(crate) struct Field<'a> {
+    pub(crate) node: &'a Node,
+    line: u32,
+    /// Such as `services.web.ports`.
+    path: String,
+}
+
+impl<'a> Field<'a> {
+    pub(crate) fn is_map(&self) -> bool {
+        matches!(self.node.content, Content::Object(_))
+    }
+
+    pub(crate) fn is_list(&self) -> bool {
+        matches!(self.node.content, Content::Array(_))
+    }
+
+    pub(crate) fn is_null(&self) -> bool {
+        self.node.content == Content::Null
+    }
+
+    fn member(&self, member: &'a Member) -> Self {
+        let path = if self.path.is_empty() { member.key.clone() } else { format!("{}.{}", self.path, member.key) };
+        Self { node: &member.value, line: member.position.line, path }
+    }
+}
+
+/// A mapping whose keys are taken one by one. [`Reader::finish`] refuses the rest.
+#[derive(Default)]
+pub(crate) struct Map<'a> {
+    left: Vec<(String, Field<'a>)>,
+    /// The keys that were asked for, as suggestions.
+    known: Vec<&'static str>,
+}
+
+impl<'a> Map<'a> {
+    /// The value of `key`, unless it is absent or null.
+    pub(crate) fn take(&mut self, key: &'static str) -> Option<Field<'a>> {
+        self.known.push(key);
+        let position = self.left.iter().position(|(name, _)| name == key)?;
+        Some(self.left.remove(position).1).filter(|field| !field.is_null())
+    }
+
+    /// Accepts a key that means nothing.
+    pub(crate) fn skip(&mut self, key: &'static str) {
+        self.take(key);
+    }
+}
+
+/// The state of reading one file.
+pub(crate) struct Reader<'s> {
+    /// Without them, texts have no variables.
+    surroundings: Option<&'s mut dyn Surroundings>,
+    /// The variables in [`VARIABLES_FILE`].
+    defaults: BTreeMap<String, String>,
+    errors: Vec<Problem>,
+    notices: Vec<Problem>,
+}
+
+impl<'s> Reader<'s> {
+    /// Parses `file`, and reads its content with `read`.
+    pub(crate) fn read<Content>(
+        file: &[u8],
+        surroundings: Option<&'s mut dyn Surroundings>,
+        read: impl FnOnce(&mut Self, &Field<'_>) -> Content,
+    ) -> Outcome<Content> {
+        let problem = |error: source::SyntaxError| Problem { line: error.position.line, message: error.message };
+        let tree = source::parse_literally(file).map_err(|error| vec![problem(error)])?;
+        let errors = tree.errors.into_iter().map(problem).collect();
+        let mut reader = Self { surroundings, defaults: BTreeMap::new(), errors, notices: Vec::new() };
+        let root = Field { node: &tree.root, line: 1, path: String::new() };
+        reader.defaults = reader.variables_in(&root, VARIABLES_FILE, false).into_iter().collect();
+        let content = read(&mut reader, &root);
+        for problems in [&mut reader.errors, &mut reader.notices] {
+            problems.sort();
+            problems.dedup();
+        }
+        if reader.errors.is_empty() { Ok((content, reader.notices)) } else { Err(reader.errors) }
+    }
+
+    fn problem(field: &Field<'_>, text: &str) -> Problem {
+        let message = if field.path.is_empty() { text.to_owned() } else { format!("{}: {text}", field.path) };
+        Problem { line: field.line, message }
+    }
+
+    pub(crate) fn error(&mut self, field: &Field<'_>, text: impl AsRef<str>) {
+        self.errors.push(Self::problem(field, text.as_ref()));
+    }
+
+    pub(crate) fn notice(&mut self, field: &Field<'_>, text: impl AsRef<str>) {
+        self.notices.push(Self::problem(field, text.as_ref()));
+    }
+
+    pub(crate) fn has_errors(&self) -> bool {
+        !self.errors.is_empty()
+    }
+
+    /// Accepts `key` with a notice.
+    pub(crate) fn notice_of(&mut self, map: &mut Map<'_>, key: &'static str, text: &str) {
+        map.take(key).into_iter().for_each(|field| self.notice(&field, text));
+    }
+
+    /// Refuses `key` with a reason.
+    pub(crate) fn refuse(&mut self, map: &mut Map<'_>, key: &'static str, text: &str) {
+        map.take(key).into_iter().for_each(|field| self.error(&field, text));
+    }
+
+    /// Refuses the keys that nobody has taken. Those that begin with `x-` belong to other programs.
+    pub(crate) fn finish(&mut self, map: Map<'_>) {
+        for (key, field) in map.left.iter().filter(|(key, _)| !key.starts_with("x-") || key == "x-fleet") {
+            let similar =
+                map.known.iter().find(|known| strsim::damerau_levenshtein(known, key) <= 2.min(key.len() / 3));
+            let hint = similar.map(|known| format!("; did you mean `{known}`?")).unwrap_or_default();
+            self.error(field, format!("Fleet does not support this key{hint}"));
+        }
+    }
+
+    /// The members of a mapping, with those that it merges.
+    pub(crate) fn entries<'a>(&mut self, field: &Field<'a>) -> Vec<(String, Field<'a>)> {
+        let Content::Object(members) = &field.node.content else {
+            if !field.is_null() {
+                self.error(field, "expected a mapping");
+            }
+            return Vec::new();
+        };
+        let (merges, own): (Vec<_>, Vec<_>) = members.iter().partition(|member| member.key == "<<");
+        let mut entries: Vec<_> = own.into_iter().map(|member| (member.key.clone(), field.member(member))).collect();
+        for merge in merges {
+            let sources = if let Content::Array(nodes) = &merge.value.content {
+                nodes
+            } else {
+                std::slice::from_ref(&merge.value)
+            };
+            for node in sources {
+                let merged = self.entries(&Field { node, line: merge.position.line, path: field.path.clone() });
+                let new: Vec<_> =
+                    merged.into_iter().filter(|(key, _)| entries.iter().all(|(own, _)| own != key)).collect();
+                entries.extend(new);
+            }
+        }
+        entries
+    }
+
+    pub(crate) fn map<'a>(&mut self, field: &Field<'a>) -> Map<'a> {
+        Map { left: self.entries(field), known: Vec::new() }
+    }
+
+    /// Reads the mapping at `key` with `read`, and refuses its other keys.
+    pub(crate) fn section<'a, T>(
+        &mut self,
+        map: &mut Map<'a>,
+        key: &'static str,
+        read: impl FnOnce(&mut Self, &mut Map<'a>) -> T,
+    ) -> Option<T> {
+        let mut section = self.map(&map.take(key)?);
+        let value = read(self, &mut section);
+        self.finish(section);
+        Some(value)
+    }
+
+    /// The items of the list at `key`. A single value is a list of one.
+    pub(crate) fn items<'a>(&mut self, map: &mut Map<'a>, key: &'static str) -> Vec<Field<'a>> {
+        map.take(key).map(|field| Self::items_of(&field)).unwrap_or_default()
+    }
+
+    pub(crate) fn items_of<'a>(field: &Field<'a>) -> Vec<Field<'a>> {
+        let Content::Array(nodes) = &field.node.content else { return vec![field.clone()] };
+        nodes.iter().map(|node| Field { node, line: node.position.line, path: field.path.clone() }).collect()
+    }
+
+    /// A scalar as it was typed.
+    pub(crate) fn raw(&mut self, field: &Field<'_>) -> Option<String> {
+        let text = match &field.node.content {
+            Content::Text(text) => text.clone(),
+            Content::Number(number) => number.to_string(),
+            Content::Boolean(value) => value.to_string(),
+            Content::Null | Content::Array(_) | Content::Object(_) => {
+                self.error(field, format!("expected a text, but found {}", field.node.kind()));
+                return None;
+            }
+        };
+        if text.contains('\0') {
+            self.error(field, "a text cannot contain a NUL character");
+        }
+        Some(text)
+    }
+
+    /// A scalar with the values of its variables.
+    pub(crate) fn text(&mut self, field: &Field<'_>) -> Option<String> {
+        let raw = self.raw(field)?;
+        if self.surroundings.is_none() { Some(raw) } else { self.interpolate(field, &raw, &[]) }
+    }
+
+    /// `text` with the values of its variables. `own` are those that its file has set before.
+    fn interpolate(&mut self, field: &Field<'_>, text: &str, own: &[(String, String)]) -> Option<String> {
+        let mut unset = Vec::new();
+        let earlier = |name: &str| own.iter().rfind(|(known, _)| known == name).map(|(_, value)| value.clone());
+        let result =
+            interpolation::interpolate(text, &mut |name| self.variable(name).or_else(|| earlier(name)), &mut unset);
+        for name in unset {
+            self.notice(
+                field,
+                format!("the variable `{name}` is not set, so it is empty; write `$$` for a dollar sign"),
+            );
+        }
+        result.map_err(|problem| self.error(field, problem)).ok()
+    }
+
+    pub(crate) fn variable(&mut self, name: &str) -> Option<String> {
+        self.surroundings.as_mut()?.variable(name).or_else(|| self.defaults.get(name).cloned())
+    }
+
+    /// The text of the file at `path`, which `field` names.
+    pub(crate) fn file(&mut self, field: &Field<'_>, path: &str, is_required: bool) -> Option<String> {
+        let missing = || Err("it does not exist, or was not sent with this file".to_owned());
+        let found = match self.surroundings.as_mut()?.file(path) {
+            Ok(None) if is_required => missing(),
+            found => found,
+        };
+        found.map_err(|problem| self.error(field, format!("cannot read `{path}`: {problem}"))).ok()?
+    }
+
+    /// The variables in the file at `path`.
+    pub(crate) fn variables_in(&mut self, field: &Field<'_>, path: &str, is_required: bool) -> Vec<(String, String)> {
+        let text = self.file(field, path, is_required).unwrap_or_default();
+        let lines = words::assignments(&text)
+            .map_err(|(line, problem)| self.error(field, format!("`{path}`, line {line}: {problem}")));
+        let mut variables = Vec::new();
+        for (name, template) in lines.unwrap_or_default() {
+            let value = match template {
+                Some(template) => self.interpolate(field, &template, &variables),
+                None => self.variable(&name),
+            };
+            variables.extend(value.map(|value| (name, value)));
+        }
+        variables
+    }
+
+    /// A scalar in the form that `parse` reads.
+    pub(crate) fn parse<T>(&mut self, field: &Field<'_>, parse: impl FnOnce(&str) -> Result<T, String>) -> Option<T> {
+        parse(&self.text(field)?).map_err(|problem| self.error(field, problem)).ok()
+    }
+
+    /// The same for the value at `key`.
+    pub(crate) fn get<T>(
+        &mut self,
+        map: &mut Map<'_>,
+        key: &'static str,
+        parse: impl FnOnce(&str) -> Result<T, String>,
+    ) -> Option<T> {
+        self.parse(&map.take(key)?, parse)
+    }
+
+    /// The texts in the list at `key`.
+    pub(crate) fn texts(&mut self, map: &mut Map<'_>, key: &'static str) -> Vec<String> {
+        self.items(map, key).iter().filter_map(|item| self.text(item)).collect()
+    }
+
+    /// The names and values at `key`, from a mapping or from a list of `NAME=VALUE`.
+    pub(crate) fn pairs<'a>(
+        &mut self,
+        map: &mut Map<'a>,
+        key: &'static str,
+    ) -> Vec<(String, Option<String>, Field<'a>)> {
+        let Some(field) = map.take(key) else { return Vec::new() };
+        if field.is_map() {
+            let entries = self.entries(&field);
+            let pair = |(name, field): (String, Field<'a>)| {
+                (name, if field.is_null() { None } else { self.text(&field) }, field)
+            };
+            return entries.into_iter().map(pair).collect();
+        }
+        let pair = |item: Field<'a>| {
+            let text = self.text(&item)?;
+            let (name, value) =
+                text.split_once('=').map_or((text.as_str(), None), |(name, value)| (name, Some(value.to_owned())));
+            Some((name.to_owned(), value, item))
+        };
+        Self::items_of(&field).into_iter().filter_map(pair).collect()
+    }
+}

@@ -1,0 +1,210 @@
+//! Reads one service of a Compose file. Its modules read the groups of keys.
+
+use fleet_service_spec::{Check, Condition, Declared, Dependency, Probe, ServiceName, Spec, TEMPLATES};
+
+use crate::reader::{Field, Map, Reader};
+use crate::storage::Shared;
+use crate::{deploy, extension, ports, program, storage, words};
+
+/// What the services of a file share.
+pub(crate) struct File {
+    pub(crate) namespace: String,
+    pub(crate) shared: Shared,
+    /// The port at which services with Traefik's labels are published.
+    pub(crate) http_port: u16,
+}
+
+/// The service `name`; `None` if it has no valid name or none of the `profiles`.
+pub(crate) fn read(
+    reader: &mut Reader<'_>,
+    file: &File,
+    name: &str,
+    field: &Field<'_>,
+    profiles: &[String],
+) -> Option<Declared> {
+    let mut map = reader.map(field);
+    let own = reader.texts(&mut map, "profiles");
+    if !own.is_empty() && !own.iter().any(|profile| profiles.contains(profile)) {
+        reader.notice(field, format!("it is left out, because its profile `{}` is not selected", own[0]));
+        return None;
+    }
+    let name = ServiceName::new(&file.namespace, name).map_err(|problem| reader.error(field, problem)).ok()?;
+    let mut spec = Spec { program: program::read(reader, field, &mut map), ..Spec::default() };
+    environment(reader, &mut map, &mut spec);
+    spec.working_dir = reader.get(&mut map, "working_dir", storage::absolute);
+    spec.stop_signal = reader.get(&mut map, "stop_signal", signal);
+    spec.stop_grace_ms = reader.get(&mut map, "stop_grace_period", words::duration);
+    spec.check = reader.section(&mut map, "healthcheck", |reader, check| health_check(reader, field, check));
+    spec.aliases = aliases(reader, &mut map);
+    storage::read(reader, &mut map, &file.shared, &mut spec);
+    let mut labels = reader.pairs(&mut map, "labels");
+    let replicas = deploy::read(reader, &mut map, &mut spec, &mut labels);
+    let declared_protocols = ports::read(reader, &mut map, &mut spec);
+    ports::read_labels(reader, &labels, file.http_port, &mut spec);
+    ports::recognize_http(&mut spec, &declared_protocols);
+    let scaling = reader
+        .section(&mut map, "x-fleet", |reader, own| extension::read(reader, own, &mut spec, &declared_protocols))
+        .flatten();
+    let depends_on = dependencies(reader, &mut map, &file.namespace);
+    reader.notice_of(&mut map, "logging", "it is not applied: each node keeps 100 MB of a service's output");
+    reader.finish(map);
+    if let Some(problem) = contradiction(&spec, replicas) {
+        reader.error(field, problem);
+    }
+    let is_always_new = spec.container().is_some_and(|container| container.is_moving());
+    Some(Declared { name, spec, replicas, scaling, depends_on, is_always_new })
+}
+
+/// Why the settings of a service cannot work together.
+fn contradiction(spec: &Spec, replicas: Option<u32>) -> Option<String> {
+    let probes_port = spec.check.as_ref().is_some_and(|check| matches!(check.probe, Probe::Tcp | Probe::Http(_)));
+    let mut published: Vec<u16> = spec.ports.iter().filter_map(|port| port.published).collect();
+    published.sort_unstable();
+    if let Some(pair) = published.windows(2).find(|pair| pair[0] == pair[1]) {
+        return Some(format!("it publishes port {} twice", pair[0]));
+    }
+    let problem = match () {
+        () if spec.is_exclusive && (spec.placement.is_global || replicas > Some(1)) => {
+            "an exclusive service has one replica"
+        }
+        () if spec.is_exclusive && spec.update.stops_first == Some(false) => "an exclusive service cannot start first",
+        () if spec.placement.is_global && replicas.is_some() => "a global service has no number of replicas",
+        () if spec.update.canary.is_some() && spec.stops_first() => {
+            "a canary runs beside the previous version, so the service must start first and cannot be exclusive"
+        }
+        () if probes_port && spec.ports.is_empty() => "its check needs a port in `ports` or `expose`",
+        () if spec.container().is_none() && !spec.ports.is_empty() && spec.environment.contains_key("PORT") => {
+            "Fleet sets `PORT` for a process, because several replicas can share a node; remove it from `environment`"
+        }
+        () => return None,
+    };
+    Some(problem.to_owned())
+}
+
+/// Refuses the templates of Swarm that Fleet does not fill in.
+pub(crate) fn check_templates(text: &str) -> Result<String, String> {
+    let rest = TEMPLATES.iter().fold(text.to_owned(), |text, template| text.replace(template, "")).replace(' ', "");
+    if ["{{.Node.", "{{.Service.", "{{.Task."].iter().any(|start| rest.contains(start)) {
+        return Err(format!("Fleet fills in only these templates: {}", TEMPLATES.join(", ")));
+    }
+    Ok(text.to_owned())
+}
+
+fn environment(reader: &mut Reader<'_>, map: &mut Map<'_>, spec: &mut Spec) {
+    for item in reader.items(map, "env_file") {
+        let (mut path, mut is_required) = (None, true);
+        if item.is_map() {
+            let mut long = reader.map(&item);
+            path = reader.get(&mut long, "path", words::text);
+            is_required = reader.get(&mut long, "required", words::boolean).unwrap_or(true);
+            reader.finish(long);
+        }
+        let path = path.or_else(|| reader.text(&item)).unwrap_or_default();
+        spec.environment.extend(reader.variables_in(&item, &path, is_required));
+    }
+    variables(reader, map, "environment", spec);
+}
+
+/// Adds the variables at `key` to `spec`.
+pub(crate) fn variables(reader: &mut Reader<'_>, map: &mut Map<'_>, key: &'static str, spec: &mut Spec) {
+    for (name, value, field) in reader.pairs(map, key) {
+        match value.or_else(|| reader.variable(&name)).map(|value| check_templates(&value)) {
+            _ if name.is_empty() || name.contains(['=', '*']) || name.contains(char::is_whitespace) => {
+                reader.error(&field, "expected NAME=VALUE, with a name without spaces");
+            }
+            Some(Ok(value)) => drop(spec.environment.insert(name, value)),
+            Some(Err(problem)) => reader.error(&field, problem),
+            None => {
+                reader.notice(&field, format!("the variable `{name}` has no value, so the service does not get it"))
+            }
+        }
+    }
+}
+
+fn signal(text: &str) -> Result<String, String> {
+    const NAMES: [&str; 8] = ["TERM", "INT", "QUIT", "HUP", "KILL", "USR1", "USR2", "WINCH"];
+    let name = text.to_ascii_uppercase();
+    let name = name.strip_prefix("SIG").unwrap_or(&name);
+    NAMES
+        .contains(&name)
+        .then(|| format!("SIG{name}"))
+        .ok_or_else(|| format!("expected one of SIG{}", NAMES.join(", SIG")))
+}
+
+/// A check with the keys and the defaults of Docker.
+pub(crate) fn health_check(reader: &mut Reader<'_>, owner: &Field<'_>, map: &mut Map<'_>) -> Check {
+    let is_disabled = reader.get(map, "disable", words::boolean) == Some(true);
+    let test = map.take("test");
+    let mut command: Vec<String> =
+        test.iter().flat_map(Reader::items_of).filter_map(|item| reader.text(&item)).collect();
+    if test.as_ref().is_some_and(|test| !test.is_list()) {
+        command.insert(0, "CMD-SHELL".to_owned());
+    }
+    let probe = match command.split_first().map(|(kind, rest)| (kind.as_str(), rest)) {
+        _ if is_disabled => Probe::Running,
+        Some(("NONE", _)) => Probe::Running,
+        Some(("CMD", rest @ [_, ..])) => Probe::Command(rest.to_vec()),
+        Some(("CMD-SHELL", [line])) => Probe::Command(vec!["/bin/sh".to_owned(), "-c".to_owned(), line.clone()]),
+        _ => {
+            reader.error(
+                test.as_ref().unwrap_or(owner),
+                "a check needs `test`: a command, `[CMD, …]`, `[CMD-SHELL, LINE]` or `[NONE]`",
+            );
+            Probe::Running
+        }
+    };
+    // Docker reads 0 as the default.
+    let mut time = |key, default| reader.get(map, key, words::duration).filter(|ms| *ms > 0).unwrap_or(default);
+    let (interval_ms, timeout_ms, start_ms) =
+        (time("interval", 30_000), time("timeout", 30_000), time("start_period", 0));
+    let retries = reader.get(map, "retries", words::number(0..=10_000)).filter(|count| *count > 0).unwrap_or(3);
+    reader.notice_of(map, "start_interval", "it is not applied: a starting replica is checked at least every second");
+    Check { probe, interval_ms, timeout_ms, retries, start_ms: start_ms + u64::from(retries) * interval_ms }
+}
+
+/// The further names of a service, from `container_name` and its networks.
+fn aliases(reader: &mut Reader<'_>, map: &mut Map<'_>) -> Vec<String> {
+    let name = |text: &str| fleet_service_spec::check_name(text).map(|()| text.to_owned());
+    let mut aliases = Vec::new();
+    if let Some(field) = map.take("container_name") {
+        reader.notice(&field, "it is only a further name of the service, because each replica has its own");
+        aliases.extend(reader.parse(&field, name));
+    }
+    for (_, network) in
+        map.take("networks").filter(Field::is_map).map(|field| reader.entries(&field)).unwrap_or_default()
+    {
+        let mut network = reader.map(&network);
+        aliases.extend(reader.items(&mut network, "aliases").iter().filter_map(|item| reader.parse(item, name)));
+        reader.finish(network);
+    }
+    aliases
+}
+
+fn dependencies(reader: &mut Reader<'_>, map: &mut Map<'_>, namespace: &str) -> Vec<Dependency> {
+    const CONDITIONS: &[(&str, Condition)] = &[
+        ("service_started", Condition::Deployed),
+        ("service_healthy", Condition::Deployed),
+        ("service_completed_successfully", Condition::Exited),
+    ];
+    let Some(field) = map.take("depends_on") else { return Vec::new() };
+    let mut named = Vec::new();
+    if field.is_map() {
+        for (name, field) in reader.entries(&field) {
+            let mut long = reader.map(&field);
+            let condition =
+                reader.get(&mut long, "condition", words::one_of(CONDITIONS)).unwrap_or(Condition::Deployed);
+            let is_required = reader.get(&mut long, "required", words::boolean).unwrap_or(true);
+            reader.notice_of(&mut long, "restart", "it is not applied: a service does not restart with its dependency");
+            reader.finish(long);
+            named.push((name, if is_required { condition } else { Condition::Ended }));
+        }
+    } else {
+        named
+            .extend(Reader::items_of(&field).iter().filter_map(|item| Some((reader.text(item)?, Condition::Deployed))));
+    }
+    let dependency = |(name, condition): (String, Condition)| {
+        let service = ServiceName::new(namespace, &name).map_err(|problem| reader.error(&field, problem)).ok()?;
+        Some(Dependency { service, condition, pause_ms: 0 })
+    };
+    named.into_iter().filter_map(dependency).collect()
+}

@@ -1,0 +1,330 @@
+//! Turns declared services into versions and rollouts. A refusal changes nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use fleet_core::{Digest, Error, ErrorKind, Timestamp};
+use fleet_service_spec::routes::NUMBER_MAX;
+use fleet_service_spec::{Declared, Dependency, Port, Protocol, ServiceName, Spec};
+
+use crate::commands::{Request, check_count, check_policy};
+use crate::placement::{explain, mismatch};
+use crate::{Deployment, Outcome, Rollout, Service, Stage, State, Version, World, rollout};
+
+/// Most services of a site.
+const SERVICES_MAX: usize = 500;
+/// Most volumes that a site remembers. They must fit into the ledger.
+const VOLUMES_MAX: usize = 400;
+
+/// What a deployment does to a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Change {
+    /// It creates the service.
+    Create,
+    /// It replaces the replicas.
+    Update,
+    /// It changes only their number.
+    Scale,
+    /// Nothing.
+    Unchanged,
+}
+
+impl Change {
+    /// Its name in JSON.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Create => "create",
+            Self::Update => "update",
+            Self::Scale => "scale",
+            Self::Unchanged => "unchanged",
+        }
+    }
+}
+
+/// The plan for one service.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Planned {
+    /// The service.
+    pub name: ServiceName,
+    /// What happens to it.
+    pub change: Change,
+    /// The number of the deployment to wait for, if there is one.
+    pub deployment: Option<u32>,
+    /// What differs, for people.
+    pub details: Vec<String>,
+}
+
+impl State {
+    /// Deploys `services`, each with the digest of its version. Dependencies must come before the services that wait for them.
+    ///
+    /// # Errors
+    /// If a service cannot run at this site as it is declared.
+    pub fn deploy(
+        &mut self,
+        services: Vec<(Declared, Digest)>,
+        request: &Request,
+        world: &World,
+    ) -> Result<Vec<Planned>, Error> {
+        let (mut next, mut plans) = (self.clone(), Vec::new());
+        for (declared, digest) in services {
+            check_nodes(&declared, world)?;
+            let plan = next.deploy_one(declared, digest.to_string(), &plans, request)?;
+            plans.push(plan);
+        }
+        for service in plans.iter().filter_map(|plan| next.services.get(&plan.name)) {
+            next.check_ports_of(service, &next.current_spec(service))?;
+        }
+        next.check_limits()?;
+        *self = next;
+        Ok(plans)
+    }
+
+    fn deploy_one(
+        &mut self,
+        declared: Declared,
+        digest: String,
+        earlier: &[Planned],
+        request: &Request,
+    ) -> Result<Planned, Error> {
+        let Declared { name, spec, replicas, scaling, depends_on, is_always_new } = declared;
+        let known = self.services.remove(&name);
+        let change = if known.as_ref().is_none_or(|known| known.is_removed) { Change::Create } else { Change::Update };
+        let mut service = known.unwrap_or_else(|| Service::new(name.clone(), self.free_number(&name), request.now));
+        let repeated = service.history.last().filter(|last| request.is(&last.request)).map(|last| last.number);
+        let mut plan = Planned { name: name.clone(), change, deployment: repeated, details: Vec::new() };
+        if change == Change::Create {
+            // Its old replicas may still be stopping.
+            (service.is_removed, service.stable, service.scaling, service.count) = (false, None, None, 1);
+        }
+        if scaling.is_some() && scaling != service.scaling {
+            plan.details.extend(scaling.as_ref().map(|scaling| format!("scaling: {}", scaling.summary())));
+            service.scaling = scaling;
+        }
+        check_policy(&name, &spec, service.scaling.as_ref())?;
+        // A policy owns the number, unless the service is new.
+        let asked = replicas.filter(|_| service.scaling.is_none() || change == Change::Create).unwrap_or(service.count);
+        let count = service.scaling.as_ref().map_or(asked, |scaling| asked.clamp(scaling.min, scaling.max));
+        let count = if spec.placement.is_global { service.count } else { check_count(&name, &spec, count)? };
+        if count != service.count && change == Change::Update {
+            plan.details.push(format!("replicas: {} to {count}", service.count));
+        }
+        let last = service.history.last().filter(|_| change == Change::Update);
+        let is_on_its_way = last.is_some_and(|last| matches!(last.outcome, Outcome::Pending | Outcome::InProgress));
+        let is_running = last.is_some() && service.rollout.is_none();
+        let is_same = *self.current_spec(&service) == spec && !is_always_new;
+        if repeated.is_some() {
+            // The first attempt has done the work.
+        } else if is_same && (is_running || is_on_its_way && !request.is_emergency) {
+            plan.change = if count == service.count { Change::Unchanged } else { Change::Scale };
+            plan.deployment = last.filter(|_| is_on_its_way).map(|last| last.number);
+            service.set_count(count, request.now, &format!("{} deployed a file with that number", request.by));
+        } else {
+            let before = self.current_spec(&service);
+            plan.details.extend(if change == Change::Create {
+                vec![spec.summary()]
+            } else {
+                differences(&before, &spec)
+            });
+            plan.details.extend(spec.ports.iter().filter(|port| !before.ports.contains(port)).filter_map(offer));
+            let waits = self.waits(&name, depends_on, earlier)?;
+            self.specs.insert(digest.clone(), Arc::new(spec));
+            let version = service.add_version(digest);
+            let cause = if request.is_emergency { "emergency" } else { "deploy" };
+            plan.deployment = Some(self.roll(&mut service, version, cause, request, waits, Some(count)));
+        }
+        self.services.insert(name, service);
+        Ok(plan)
+    }
+
+    /// The dependencies of `name`, each with its deployment among the `earlier` ones of the same request.
+    fn waits(
+        &self,
+        name: &ServiceName,
+        all: Vec<Dependency>,
+        earlier: &[Planned],
+    ) -> Result<Vec<(Dependency, Option<u32>)>, Error> {
+        let wait = |dependency: Dependency| {
+            if self.services.get(&dependency.service).is_none_or(|other| other.is_removed) {
+                let message =
+                    format!("cannot deploy {name}: it depends on {}, which is not deployed", dependency.service);
+                return Err(
+                    Error::new(ErrorKind::FailedPrecondition, message).with_next_step("Deploy that service first.")
+                );
+            }
+            let plan = earlier.iter().find(|plan| plan.name == dependency.service);
+            Ok((dependency, plan.and_then(|plan| plan.deployment)))
+        };
+        all.into_iter().map(wait).collect()
+    }
+
+    /// Begins a deployment of `version`, and returns its number.
+    pub(crate) fn roll(
+        &self,
+        service: &mut Service,
+        version: u32,
+        cause: &str,
+        request: &Request,
+        waits: Vec<(Dependency, Option<u32>)>,
+        count: Option<u32>,
+    ) -> u32 {
+        let now = request.now;
+        let was_failing = service.stage() == Some(Stage::RollingBack);
+        service.end_deployment(if was_failing { Outcome::Failed } else { Outcome::Superseded }, now);
+        let number = service.history.last().map_or(1, |last| last.number + 1);
+        service.history.push(Deployment {
+            number,
+            version,
+            cause: cause.to_owned(),
+            by: request.by.clone(),
+            request: request.id.clone(),
+            started_at: now,
+            ended_at: None,
+            outcome: Outcome::Pending,
+            failure: None,
+        });
+        let (stage, is_hurried, must_wait) = (Stage::Waiting, request.is_emergency, !waits.is_empty());
+        service.rollout =
+            Some(Rollout { stage, is_hurried, progress_at: now, next_at: now, waits, count, count_before: None });
+        (service.current, service.secrets_at, service.routed_at) = (version, now, self.ledger.revision);
+        service.note(now, format!("Deployment {number} brings version {version} ({cause}, by {}).", request.by));
+        service.shorten_history();
+        if !must_wait {
+            rollout::begin(service, self, now);
+        }
+        number
+    }
+
+    /// A number that no service has. It follows from the name, so a stale address rarely leads to another service.
+    fn free_number(&self, name: &ServiceName) -> u16 {
+        let [high, low, ..] = Digest::of(name.as_str().as_bytes()).0;
+        let taken: BTreeSet<u16> = self.services.values().map(|service| service.number).collect();
+        let first = u16::from_be_bytes([high, low]) % NUMBER_MAX;
+        (0..NUMBER_MAX).map(|step| (first + step) % NUMBER_MAX + 1).find(|number| !taken.contains(number)).unwrap_or(1)
+    }
+
+    /// Refuses a published port of `spec` that another service than `own` has.
+    pub(crate) fn check_ports_of(&self, own: &Service, spec: &Spec) -> Result<(), Error> {
+        for other in self.services.values().filter(|other| !other.is_removed && other.name != own.name) {
+            for theirs in
+                other.versions_in_use().into_iter().flat_map(|version| self.spec(other, version).ports.clone())
+            {
+                let is_taken = |port: &&Port| port.published == theirs.published && !can_share(port, &theirs);
+                if let Some(number) = spec.ports.iter().find(is_taken).and_then(|port| port.published) {
+                    let message =
+                        format!("service {} cannot have port {number}: service {} has it", own.name, other.name);
+                    return Err(Error::new(ErrorKind::FailedPrecondition, message)
+                        .with_next_step("Choose another port, or give both services HTTP and different host names."));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn check_limits(&self) -> Result<(), Error> {
+        let mut volumes: BTreeSet<String> = self.ledger.volumes.keys().cloned().collect();
+        for service in self.services.values() {
+            volumes.extend(crate::placement::volume_keys(service, &self.current_spec(service)));
+        }
+        let message = match (self.services.len() > SERVICES_MAX, volumes.len() > VOLUMES_MAX) {
+            (true, _) => format!("a site has at most {SERVICES_MAX} services"),
+            (_, true) => format!("a site has at most {VOLUMES_MAX} volumes"),
+            _ => return Ok(()),
+        };
+        Err(Error::new(ErrorKind::FailedPrecondition, message))
+    }
+}
+
+impl Service {
+    fn new(name: ServiceName, number: u16, now: Timestamp) -> Self {
+        Self {
+            name,
+            number,
+            created_at: now,
+            count: 1,
+            current: 0,
+            stable: None,
+            versions: Vec::new(),
+            history: Vec::new(),
+            rollout: None,
+            replicas: Vec::new(),
+            scaling: None,
+            scaled_at: now,
+            moved_at: Timestamp::default(),
+            secrets_at: now,
+            routed_at: 0,
+            obstacle: None,
+            troubles: BTreeMap::new(),
+            incident_notes: Vec::new(),
+            notes: Vec::new(),
+            is_removed: false,
+        }
+    }
+
+    /// Adds a version whose content has the digest `spec`, and returns its number.
+    pub(crate) fn add_version(&mut self, spec: String) -> u32 {
+        let number = self.versions.last().map_or(1, |last| last.number + 1);
+        self.versions.push(Version { number, spec });
+        number
+    }
+}
+
+/// Only HTTP can share a port, with different host names.
+fn can_share(one: &Port, other: &Port) -> bool {
+    let is_same_audience =
+        one.hosts.iter().any(|host| other.hosts.contains(host)) || one.hosts.is_empty() && other.hosts.is_empty();
+    one.protocol == Protocol::Http
+        && other.protocol == Protocol::Http
+        && one.is_local == other.is_local
+        && !is_same_audience
+}
+
+/// Refuses a service that no node of the site may run. A lack of room may pass, so it is no reason.
+fn check_nodes(declared: &Declared, world: &World) -> Result<(), Error> {
+    let reserved = declared.spec.reservations;
+    let refusal = |node: &crate::Node| {
+        let capacity = node.report.as_ref().map(|report| report.capacity);
+        let is_small = capacity
+            .is_some_and(|has| has.millicores < reserved.millicores || has.memory_bytes < reserved.memory_bytes);
+        let reason = mismatch(&declared.spec, node)
+            .or_else(|| is_small.then(|| "it is smaller than the reservation".to_owned()))?;
+        Some((node.name.clone(), reason))
+    };
+    let Some(refusals) = world.nodes.values().map(refusal).collect::<Option<Vec<_>>>() else { return Ok(()) };
+    let message = format!("cannot deploy {}: {}", declared.name, explain(refusals.into_iter()));
+    Err(Error::new(ErrorKind::FailedPrecondition, message)
+        .with_next_step("Change the service, or the fleetd.yaml of a node."))
+}
+
+/// How a published port is offered.
+fn offer(port: &Port) -> Option<String> {
+    let hosts = if port.hosts.is_empty() { String::new() } else { format!(" for {}", port.hosts.join(", ")) };
+    Some(format!("port {} ({}){hosts}", port.published?, port.protocol.as_str()))
+}
+
+/// The parts in which two versions differ. Values of variables may be confidential, so only their names appear.
+fn differences(old: &Spec, new: &Spec) -> Vec<String> {
+    let names: BTreeSet<&String> = old.environment.keys().chain(new.environment.keys()).collect();
+    let changed: Vec<&str> = names
+        .into_iter()
+        .filter(|name| old.environment.get(*name) != new.environment.get(*name))
+        .map(String::as_str)
+        .collect();
+    let is_replaced = old.summary() != new.summary();
+    let parts = [
+        (is_replaced, format!("{} replaces {}", new.summary(), old.summary())),
+        (!changed.is_empty(), format!("environment: {}", changed.join(", "))),
+        (old.files != new.files, "configs".to_owned()),
+        (old.secrets != new.secrets, "secrets".to_owned()),
+        (old.mounts != new.mounts, "volumes".to_owned()),
+        (old.ports != new.ports, "ports".to_owned()),
+        (old.check != new.check, "health check".to_owned()),
+        ((old.limits, old.reservations) != (new.limits, new.reservations), "resources".to_owned()),
+        (old.placement != new.placement, "placement".to_owned()),
+    ];
+    let parts: Vec<String> = parts.into_iter().filter_map(|(differs, text)| differs.then_some(text)).collect();
+    match parts.is_empty() {
+        true if old == new => vec!["the same settings, with new replicas".to_owned()],
+        true => vec!["other settings".to_owned()],
+        false => parts,
+    }
+}

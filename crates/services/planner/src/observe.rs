@@ -1,0 +1,79 @@
+//! Takes the reports of the nodes into the state, and moves retired replicas to their end.
+
+use fleet_service_spec::host::Health;
+use fleet_service_spec::{ServiceName, Spec};
+
+use crate::contacts::LEASE;
+use crate::{DRAIN_MAX, Phase, Replica, Service, State, World};
+
+/// Updates the replicas of `service`.
+pub(crate) fn observe(service: &mut Service, state: &State, world: &World) {
+    let mut notes = Vec::new();
+    for mut replica in std::mem::take(&mut service.replicas) {
+        let spec = state.spec(service, replica.version);
+        let health = replica.health;
+        notes.extend(follow_report(&mut replica, &service.name, &spec, world));
+        if replica.health != health {
+            service.routed_at = state.ledger.revision;
+        }
+        if replica.is_active() && !world.nodes.contains_key(&replica.node) {
+            replica.enter(Phase::Stop, state.ledger.revision, world.now);
+        }
+        if replica.phase == Phase::Drain && is_drained(&replica, world) {
+            replica.enter(Phase::Stop, state.ledger.revision, world.now);
+        }
+        if replica.phase != Phase::Stop || !has_ended(&replica, &spec, world) {
+            service.replicas.push(replica);
+        }
+    }
+    notes.iter().for_each(|text| service.note(world.now, text));
+}
+
+/// Copies the report about `replica`. Returns a note if it is worth one.
+fn follow_report(replica: &mut Replica, service: &ServiceName, spec: &Spec, world: &World) -> Option<String> {
+    // An exclusive replica has stopped by itself before its node counts as lost.
+    let is_silent = |node: &crate::Node| node.is_lost() || spec.is_exclusive && node.silence >= LEASE;
+    let (before, mut has_restarted) = (replica.health, false);
+    let status = world.status(replica);
+    if world.nodes.get(&replica.node).is_none_or(is_silent) {
+        replica.health = Health::Lost;
+    } else if let Some(status) = status {
+        has_restarted = status.restarts != replica.restarts;
+        (replica.health, replica.restarts) = (status.health, status.restarts);
+        if !status.ports.is_empty() && status.ports != replica.ports {
+            replica.ports.clone_from(&status.ports);
+        }
+    }
+    if !replica.is_active() || replica.health == before && !has_restarted {
+        return None;
+    }
+    replica.since = world.now;
+    let place = format!("Replica {} on {}", replica.id.name(service), world.name(replica.node));
+    let failure = status.and_then(|status| status.failure.as_ref());
+    match (replica.health, failure) {
+        (Health::Lost, _) => Some(format!("{place} is lost: its node does not report.")),
+        (Health::Failed, Some(failure)) => Some(format!("{place} has failed: {}.", failure.reason)),
+        (_, Some(failure)) if has_restarted => Some(format!("{place} was restarted: {}.", failure.reason)),
+        (Health::Healthy, _) => Some(format!("{place} is healthy.")),
+        (Health::Exited, _) => Some(format!("{place} has exited with code 0.")),
+        (Health::Unhealthy, None) => Some(format!("{place} is unhealthy: {}", status?.detail)),
+        _ => None,
+    }
+}
+
+/// Whether no balancer can have a request for `replica` any more, or its time is over.
+fn is_drained(replica: &Replica, world: &World) -> bool {
+    let mut nodes = world.nodes.values().filter(|node| !node.is_lost());
+    replica.health == Health::Lost
+        || world.now.saturating_since(replica.since) >= DRAIN_MAX
+        || nodes.all(|node| node.drains.0 >= replica.revision && !node.drains.1.contains(&replica.id))
+}
+
+/// Whether a stopped replica can be forgotten. A node that returns stops every replica that it has no order for.
+fn has_ended(replica: &Replica, spec: &Spec, world: &World) -> bool {
+    let report = world.nodes.get(&replica.node).and_then(|node| node.report.as_ref());
+    if report.is_some_and(|report| report.revision >= replica.revision && !report.replicas.contains_key(&replica.id)) {
+        return true;
+    }
+    replica.health == Health::Lost && (!spec.is_exclusive || replica.revision <= world.settled)
+}

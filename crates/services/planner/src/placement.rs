@@ -1,0 +1,228 @@
+//! Selects the node for a replica: among those that fit, the one that spreads the service best, and then the emptiest.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fleet_core::NodeId;
+use fleet_service_spec::{Constraint, Resources, Spec};
+
+use crate::{Node, Service, State, World};
+
+/// A node that has been silent for this time gets no new replica.
+const FRESH: Duration = Duration::from_secs(3);
+/// The time for which placement waits for the first report of a node, so that it does not prefer the quickest nodes.
+const FIRST_REPORT: Duration = Duration::from_secs(1);
+
+/// What the replicas of all services have reserved on each node, and their number.
+pub(crate) struct Usage(BTreeMap<NodeId, (Resources, u32)>);
+
+impl Usage {
+    pub(crate) fn of(state: &State) -> Self {
+        let mut usage = Self(BTreeMap::new());
+        for service in state.services.values() {
+            for replica in &service.replicas {
+                usage.add(replica.node, state.spec(service, replica.version).reservations);
+            }
+        }
+        usage
+    }
+
+    pub(crate) fn add(&mut self, node: NodeId, reserved: Resources) {
+        let (used, count) = self.0.entry(node).or_default();
+        used.millicores += reserved.millicores;
+        used.memory_bytes += reserved.memory_bytes;
+        *count += 1;
+    }
+}
+
+/// Why `node` may never run `spec`.
+pub(crate) fn mismatch(spec: &Spec, node: &Node) -> Option<String> {
+    if let Some(word) = spec.missing_capability(&node.capabilities) {
+        return Some(match word.strip_prefix("secret:") {
+            Some(name) => format!("`robot.allow.secrets` lacks `{name}`"),
+            None => format!("`robot.allow.{word}` is off"),
+        });
+    }
+    spec.placement.constraints.iter().find_map(|constraint| match constraint {
+        Constraint::Tag(tag, wanted) => {
+            // Swarm's labels have values, and `gpu=true` is the usual way to write a tag.
+            let has = node.tags.iter().any(|own| own == tag || tag.strip_suffix("=true") == Some(own));
+            (has != *wanted).then(|| format!("the tag `{tag}` is {}", if has { "excluded" } else { "missing" }))
+        }
+        Constraint::Name(name, wanted) => {
+            ((node.name == *name) != *wanted).then(|| "a constraint excludes the name".to_owned())
+        }
+    })
+}
+
+/// Whether `node` should have a replica of the global service with `spec`.
+pub(crate) fn is_member(spec: &Spec, node: &Node) -> bool {
+    !node.is_draining && !node.is_lost() && mismatch(spec, node).is_none()
+}
+
+/// Whether a node is about to report for the first time.
+pub(crate) fn is_too_early(world: &World) -> bool {
+    world.nodes.values().any(|node| node.report.is_none() && node.silence < FIRST_REPORT)
+}
+
+/// The keys of the volumes that tie the replicas of `service` to one node.
+pub(crate) fn volume_keys(service: &Service, spec: &Spec) -> Vec<String> {
+    let volumes = spec.volumes().filter(|_| !spec.placement.is_global);
+    volumes.map(|volume| format!("{}/{volume}", service.name.namespace())).collect()
+}
+
+/// The search for nodes for replicas of one version.
+pub(crate) struct Search {
+    reservations: Resources,
+    per_node_max: u32,
+    candidates: Vec<Candidate>,
+    /// The replicas for each value of the tag over which they are spread.
+    spread: Vec<u32>,
+    /// The nodes that do not fit, with the reasons.
+    refusals: Vec<(NodeId, String)>,
+    /// Whether all replicas must be on the node of the first one.
+    is_tied: bool,
+}
+
+struct Candidate {
+    node: NodeId,
+    free: Resources,
+    /// The replicas of this version that stay.
+    own: u32,
+    all: u32,
+    /// The position of its tag's value in [`Search::spread`].
+    group: usize,
+    /// Whether a replica is leaving it because it fails there, or for balance.
+    is_avoided: bool,
+}
+
+impl Search {
+    /// The search for `spec`. `staying` has the node of each replica of that version that is not being replaced.
+    pub(crate) fn new(
+        service: &Service,
+        spec: &Spec,
+        staying: &[NodeId],
+        state: &State,
+        world: &World,
+        usage: &Usage,
+    ) -> Self {
+        let keys = volume_keys(service, spec);
+        let homes: Vec<_> = keys.iter().filter_map(|key| Some((key, *state.ledger.volumes.get(key)?))).collect();
+        let per_node_max = if spec.placement.is_global { 1 } else { spec.placement.per_node_max.unwrap_or(u32::MAX) };
+        let mut search = Self {
+            reservations: spec.reservations,
+            per_node_max,
+            candidates: Vec::new(),
+            spread: Vec::new(),
+            refusals: Vec::new(),
+            is_tied: !keys.is_empty(),
+        };
+        let mut values: Vec<Option<&str>> = Vec::new();
+        for (&id, node) in &world.nodes {
+            let elsewhere = homes.iter().find(|(_, home)| *home != id);
+            let refusal = match (elsewhere, &node.report) {
+                (Some((key, home)), _) => Some(format!("the volume {key} is on node {}", world.name(*home))),
+                _ if node.is_draining => Some("it is drained".to_owned()),
+                (_, Some(_)) if node.silence < FRESH => mismatch(spec, node),
+                _ => Some("it does not report".to_owned()),
+            };
+            if let Some(refusal) = refusal {
+                search.refusals.push((id, refusal));
+                continue;
+            }
+            let key = spec.placement.spread.as_deref();
+            let value = key.and_then(|key| node.tags.iter().find_map(|tag| tag.strip_prefix(key)?.strip_prefix('=')));
+            let group = values.iter().position(|known| *known == value).unwrap_or_else(|| {
+                values.push(value);
+                search.spread.push(0);
+                values.len() - 1
+            });
+            let own = staying.iter().filter(|own| **own == id).count() as u32;
+            search.spread[group] += own;
+            let (used, all) = usage.0.get(&id).copied().unwrap_or_default();
+            let capacity = node.report.as_ref().map(|report| report.capacity).unwrap_or_default();
+            let here = || service.replicas.iter().filter(|replica| replica.node == id);
+            // A replica that stops first leaves its room to its replacement.
+            let leaving = if spec.stops_first() { here().count() - own as usize } else { 0 } as u64;
+            let before =
+                here().next().map(|replica| state.spec(service, replica.version).reservations).unwrap_or_default();
+            let free = Resources {
+                millicores: (capacity.millicores + leaving * before.millicores).saturating_sub(used.millicores),
+                memory_bytes: (capacity.memory_bytes + leaving * before.memory_bytes).saturating_sub(used.memory_bytes),
+            };
+            let is_avoided = here().any(|replica| replica.is_moving);
+            search.candidates.push(Candidate { node: id, free, own, all, group, is_avoided });
+        }
+        search
+    }
+
+    /// Why `candidate` has no room for another replica.
+    fn lack(&self, candidate: &Candidate) -> Option<&'static str> {
+        if candidate.own >= self.per_node_max {
+            Some("it has all the replicas that one node may have")
+        } else if candidate.free.millicores < self.reservations.millicores {
+            Some("too little processor time is unreserved")
+        } else if candidate.free.memory_bytes < self.reservations.memory_bytes {
+            Some("too little memory is unreserved")
+        } else {
+            None
+        }
+    }
+
+    fn best(&self, is_wanted: impl Fn(NodeId) -> bool) -> Option<usize> {
+        let fitting =
+            self.candidates.iter().enumerate().filter(|(_, one)| self.lack(one).is_none() && is_wanted(one.node));
+        fitting
+            .min_by_key(|(_, one)| (one.is_avoided, self.spread[one.group], one.own, one.all))
+            .map(|(index, _)| index)
+    }
+
+    /// Takes the best node among those that are wanted.
+    pub(crate) fn take(&mut self, is_wanted: impl Fn(NodeId) -> bool) -> Option<NodeId> {
+        let index = self.best(is_wanted)?;
+        let best = &mut self.candidates[index];
+        best.free.millicores -= self.reservations.millicores;
+        best.free.memory_bytes -= self.reservations.memory_bytes;
+        (best.own, best.all) = (best.own + 1, best.all + 1);
+        self.spread[best.group] += 1;
+        let node = best.node;
+        if self.is_tied {
+            self.candidates.retain(|candidate| candidate.node == node);
+        }
+        Some(node)
+    }
+
+    /// Whether a node other than `node` has room.
+    pub(crate) fn has_other(&self, node: NodeId) -> bool {
+        self.best(|other| other != node).is_some()
+    }
+
+    /// A node from which a replica should move, because the best node has at least two fewer.
+    pub(crate) fn crowded(&self) -> Option<NodeId> {
+        let best = &self.candidates[self.best(|_| true)?];
+        let is_crowded = |one: &&Candidate| match one.group == best.group {
+            true => one.own >= best.own + 2,
+            false => one.own > 0 && self.spread[one.group] >= self.spread[best.group] + 2,
+        };
+        self.candidates.iter().filter(is_crowded).max_by_key(|one| one.own).map(|one| one.node)
+    }
+
+    /// Why no node has room.
+    pub(crate) fn obstacle(&self, world: &World) -> String {
+        let full = self.candidates.iter().filter_map(|one| Some((one.node, self.lack(one)?.to_owned())));
+        explain(full.chain(self.refusals.iter().cloned()).map(|(node, reason)| (world.name(node), reason)))
+    }
+}
+
+/// The reasons of nodes as one clause, with each reason once.
+pub(crate) fn explain(refusals: impl Iterator<Item = (String, String)>) -> String {
+    let mut nodes: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    refusals.for_each(|(node, reason)| nodes.entry(reason).or_default().push(node));
+    let parts = nodes.into_iter().take(4).map(|(reason, mut nodes)| {
+        nodes.sort();
+        let more = if nodes.len() > 3 { format!(" and {} more", nodes.len() - 3) } else { String::new() };
+        nodes.truncate(3);
+        format!("{}{more}: {reason}", nodes.join(", "))
+    });
+    format!("no node fits ({})", parts.collect::<Vec<_>>().join("; "))
+}

@@ -1,0 +1,239 @@
+//! The stages of a rollout: its wait for other services, its canary, its failure and rollback, and its end.
+
+use fleet_core::Timestamp;
+use fleet_service_spec::host::{Failure, Health};
+use fleet_service_spec::{Condition, Dependency};
+
+use crate::reconcile::{is_settled, wanted};
+use crate::trouble::FAILURES_MAX;
+use crate::{Outcome, Phase, Replica, Service, Stage, State, Trouble, World};
+
+/// Moves the rollout of `service` to its next stage, if that is due.
+pub(crate) fn advance(service: &mut Service, state: &State, world: &World) {
+    prove(service, state, world);
+    match service.stage() {
+        None | Some(Stage::Paused) => {}
+        Some(Stage::Waiting) => wait(service, state, world),
+        Some(stage) => match failure(service, state, world) {
+            Some(failure) => fail(service, state, world.now, failure),
+            None if matches!(stage, Stage::Canary | Stage::AwaitingPromotion) => watch_canary(service, state, world),
+            None => {}
+        },
+    }
+}
+
+/// Marks the replicas that have been healthy for long enough. Only a new version is watched.
+fn prove(service: &mut Service, state: &State, world: &World) {
+    let update = state.current_spec(service).update;
+    let is_watched = service.rollout.as_ref().is_some_and(|rollout| !rollout.is_hurried);
+    for replica in service.replicas.iter_mut().filter(|replica| !replica.is_proven && replica.phase == Phase::Run) {
+        let is_new = is_watched && replica.version == service.current;
+        let is_over = replica.health == Health::Exited || !is_new || world.ms_since(replica.since) >= update.watch_ms;
+        replica.is_proven = replica.health.is_good() && is_over;
+        if let Some(rollout) =
+            service.rollout.as_mut().filter(|_| replica.is_proven && replica.version == service.current)
+        {
+            rollout.progress_at = world.now;
+            rollout.next_at = Timestamp(world.now.0 + if is_new { update.delay_ms } else { 0 });
+        }
+    }
+}
+
+/// Begins the rollout when the services before it are ready, and gives it up when one of them has failed.
+fn wait(service: &mut Service, state: &State, world: &World) {
+    let is_given_up = service.history.last().is_some_and(|deployment| deployment.ended_at.is_some());
+    let Some(rollout) = service.rollout.as_ref().filter(|_| !is_given_up) else { return };
+    let deadline_ms = state.current_spec(service).update.deadline_ms;
+    let mut open = None;
+    for (dependency, deployment) in &rollout.waits {
+        match is_ready(dependency, *deployment, state, world) {
+            Ok(true) => {}
+            // A rollout has its own deadline.
+            Ok(false) if deployment.is_some() || world.ms_since(rollout.progress_at) < deadline_ms => {
+                open = Some(dependency)
+            }
+            Ok(false) => return give_up(service, world.now, &format!("{} did not become healthy", dependency.service)),
+            Err(reason) => return give_up(service, world.now, &reason),
+        }
+    }
+    if open.is_none() {
+        begin(service, state, world.now);
+    }
+}
+
+fn is_ready(dependency: &Dependency, deployment: Option<u32>, state: &State, world: &World) -> Result<bool, String> {
+    let name = &dependency.service;
+    let Some(other) = state.services.get(name).filter(|other| !other.is_removed) else {
+        return Err(format!("{name} was removed"));
+    };
+    let deployment = deployment.and_then(|number| other.history.iter().find(|known| known.number == number));
+    if let Some(deployment) = deployment {
+        let is_acceptable = match deployment.outcome {
+            Outcome::Failed | Outcome::RolledBack | Outcome::Superseded => dependency.condition == Condition::Ended,
+            _ => true,
+        };
+        if !is_acceptable {
+            return Err(format!("the deployment of {name} did not complete"));
+        }
+        if deployment.ended_at.is_none_or(|at| world.ms_since(at) < dependency.pause_ms) {
+            return Ok(false);
+        }
+    }
+    let has = |health: Health| other.replicas.iter().any(|replica| replica.health == health);
+    match dependency.condition {
+        Condition::Ended => Ok(true),
+        Condition::Exited if has(Health::Failed) => Err(format!("{name} has failed")),
+        Condition::Exited => {
+            Ok(other.rollout.is_none() && other.replicas.iter().all(|replica| replica.health == Health::Exited))
+        }
+        Condition::Deployed => Ok(other.healthy() > 0 || state.wanted(other, world) == 0),
+    }
+}
+
+/// Ends the wait of a rollout.
+pub(crate) fn begin(service: &mut Service, state: &State, now: Timestamp) {
+    let has_previous = service.stable.is_some_and(|stable| stable != service.current);
+    let has_canary = has_previous && state.current_spec(service).update.canary.is_some();
+    let Some(rollout) = &mut service.rollout else { return };
+    rollout.stage = if has_canary && !rollout.is_hurried { Stage::Canary } else { Stage::Rolling };
+    (rollout.progress_at, rollout.waits) = (now, Vec::new());
+    if let Some(count) = rollout.count.take().filter(|count| *count != service.count) {
+        rollout.count_before = Some(std::mem::replace(&mut service.count, count));
+    }
+    if let Some(deployment) = service.history.last_mut() {
+        deployment.outcome = Outcome::InProgress;
+    }
+}
+
+/// Ends a deployment that never began.
+fn give_up(service: &mut Service, now: Timestamp, reason: &str) {
+    service.note(now, format!("Version {} is not deployed, because {reason}.", service.current));
+    if let Some(deployment) = service.history.last_mut() {
+        deployment.failure = Some(Failure { reason: reason.to_owned(), ..Failure::default() });
+    }
+    service.end_deployment(Outcome::Failed, now);
+    // A new service keeps waiting, so nothing of it starts before its next deployment.
+    if let Some(stable) = service.stable {
+        (service.current, service.rollout) = (stable, None);
+    }
+}
+
+/// Why the current version does not work.
+fn failure(service: &Service, state: &State, world: &World) -> Option<Failure> {
+    let rollout = service.rollout.as_ref()?;
+    let new = || service.replicas.iter().filter(|replica| replica.version == service.current && replica.is_active());
+    let about = |replica: &Replica, failure: Failure| {
+        let (name, node) = (replica.id.name(&service.name), world.name(replica.node));
+        Failure { reason: format!("replica {name} on {node} failed: {}", failure.reason), ..failure }
+    };
+    let crashed = new().find_map(|replica| {
+        let status = world.status(replica).filter(|_| replica.health != Health::Lost)?;
+        let is_timeout = status.failures > 0 && status.failure.as_ref().is_some_and(|failure| failure.is_timeout);
+        let has_failed = is_timeout || status.failures >= FAILURES_MAX || status.health == Health::Failed;
+        has_failed.then(|| about(replica, status.failure.clone().unwrap_or_default()))
+    });
+    let spec = state.current_spec(service);
+    let patience_ms = spec.update.deadline_ms.saturating_add(spec.update.watch_ms).saturating_add(spec.update.delay_ms);
+    let is_late = rollout.stage != Stage::AwaitingPromotion && world.ms_since(rollout.progress_at) >= patience_ms;
+    crashed.or_else(|| {
+        let time = fleet_core::time::age(std::time::Duration::from_millis(spec.update.deadline_ms));
+        let stuck = new().find(|replica| !replica.health.is_good()).filter(|_| is_late);
+        let late = Failure { reason: format!("it did not become healthy within {time}"), ..Failure::default() };
+        match stuck.map(|replica| (replica, world.status(replica))) {
+            Some((replica, Some(status))) => {
+                Some(about(replica, status.failure.clone().unwrap_or(Failure { check: status.detail.clone(), ..late })))
+            }
+            _ if is_late => {
+                let cause = service.obstacle.as_ref().map(|obstacle| format!(": {obstacle}")).unwrap_or_default();
+                Some(Failure { reason: format!("it made no progress for {time}{cause}"), ..late })
+            }
+            _ => None,
+        }
+    })
+}
+
+/// Brings the previous version back. Without one, or if that fails too, the rollout pauses.
+fn fail(service: &mut Service, state: &State, now: Timestamp, failure: Failure) {
+    let (failed, was_rolling_back) = (service.current, service.stage() == Some(Stage::RollingBack));
+    let rolls_back = state.current_spec(service).update.rolls_back;
+    let previous = service.stable.filter(|stable| *stable != failed && rolls_back);
+    let action = match previous {
+        Some(previous) => format!("Rolling back to version {previous}."),
+        None if service.stable.is_none() => "There is no earlier version, so its replicas keep restarting.".to_owned(),
+        None => "The rollout is paused until the next deployment or rollback.".to_owned(),
+    };
+    let text = format!("Version {failed} does not work, because {}. {action}", failure.reason);
+    service.report(Trouble::FailedDeployment, now, &text);
+    if let Some(deployment) = service.history.last_mut().filter(|_| !was_rolling_back) {
+        (deployment.outcome, deployment.failure) = (Outcome::RollingBack, Some(failure));
+    }
+    let Some(rollout) = &mut service.rollout else { return };
+    let Some(previous) = previous else {
+        rollout.stage = Stage::Paused;
+        return service.end_deployment(Outcome::Failed, now);
+    };
+    (rollout.stage, rollout.is_hurried) = (Stage::RollingBack, true);
+    (rollout.progress_at, rollout.next_at) = (now, now);
+    service.count = rollout.count_before.take().unwrap_or(service.count);
+    service.current = previous;
+}
+
+/// Waits until the canaries are proven, and then for their promotion.
+fn watch_canary(service: &mut Service, state: &State, world: &World) {
+    let spec = state.current_spec(service);
+    let Some(canary) = spec.update.canary else { return };
+    let is_proven = |replica: &&Replica| {
+        replica.version == service.current && replica.is_proven && replica.health.is_good() && replica.is_active()
+    };
+    let are_proven = service.replicas.iter().filter(is_proven).count()
+        >= wanted(service, &spec, world).min(canary.replicas as usize);
+    let Some(rollout) = service.rollout.as_mut().filter(|_| are_proven) else { return };
+    if rollout.stage == Stage::Canary {
+        (rollout.stage, rollout.progress_at) = (Stage::AwaitingPromotion, world.now);
+        service.note(world.now, format!("The canary of version {} is healthy.", service.current));
+    } else if canary.promote_after_ms.is_some_and(|after| world.ms_since(rollout.progress_at) >= after) {
+        (rollout.stage, rollout.progress_at) = (Stage::Rolling, world.now);
+        service.note(world.now, format!("Version {} is promoted, because its canary stayed healthy.", service.current));
+    }
+}
+
+/// Ends the rollout when the service has only healthy replicas of its current version, and all nodes offer them.
+pub(crate) fn complete(service: &mut Service, state: &State, world: &World) {
+    let (spec, stage) = (state.current_spec(service), service.stage());
+    let count = wanted(service, &spec, world);
+    let is_done = |replica: &Replica| {
+        replica.version == service.current
+            && replica.is_proven
+            && replica.health.is_good()
+            && is_settled(replica, &spec, world)
+    };
+    // A first version can recover after its deployment has failed.
+    let may_end =
+        matches!(stage, Some(Stage::Rolling | Stage::RollingBack)) || stage == Some(Stage::Paused) && count > 0;
+    // A global service without a node has not shown that its version works.
+    let is_untried = spec.placement.is_global && count == 0;
+    if !may_end || is_untried || service.replicas.len() != count || !service.replicas.iter().all(is_done) {
+        return;
+    }
+    let reports = || world.nodes.values().filter(|node| !node.is_lost()).map(|node| (node, node.report.as_deref()));
+    if reports().any(|(_, report)| report.is_none_or(|report| report.revision < service.routed_at)) {
+        return;
+    }
+    let problem = reports().find_map(|(node, report)| Some((&node.name, report?.problems.get(&service.name)?)));
+    match (problem, stage) {
+        (Some((node, problem)), Some(Stage::Rolling)) => {
+            let failure = Failure { reason: format!("node {node} {problem}"), ..Failure::default() };
+            return fail(service, state, world.now, failure);
+        }
+        (Some(_), Some(Stage::Paused)) => return,
+        _ => {}
+    }
+    let outcome = if stage == Some(Stage::RollingBack) { Outcome::RolledBack } else { Outcome::Completed };
+    service.end_deployment(outcome, world.now);
+    (service.stable, service.rollout) = (Some(service.current), None);
+    let text = format!("All replicas run version {}.", service.current);
+    if !service.recover(Trouble::FailedDeployment, world.now, &text) {
+        service.note(world.now, text);
+    }
+    service.shorten_history();
+}

@@ -1,0 +1,5 @@
+//! The planner, with nodes that follow their orders.
+
+mod rollouts;
+mod scaling;
+mod site;

@@ -1,0 +1,183 @@
+//! Rollouts, rollbacks, drains and lost nodes.
+
+use fleet_planner::{Change, Stage, Trouble};
+use fleet_service_spec::host::Health;
+use fleet_service_spec::{Canary, Condition, Declared, Dependency, Mount, Source};
+
+use crate::site::{Site, name, node, service};
+
+fn running(declared: &Declared) -> Site {
+    let mut site = Site::new(3);
+    site.deploy(std::slice::from_ref(declared)).expect("it fits");
+    site.run(10, |_| {});
+    assert_eq!(site.result(declared.name.short()).1, "completed");
+    site
+}
+
+/// Checks that every node routes to at least `count` replicas, and only to those that run.
+fn serves(count: usize) -> impl FnMut(&Site) {
+    move |site| {
+        for route in site.machines.values().flat_map(|machine| machine.orders.routes.listeners.values().flatten()) {
+            let status = |id| site.machines.values().find_map(|machine| machine.running.get(id));
+            let statuses: Vec<_> =
+                route.backends.iter().map(|backend| status(&backend.replica).expect("it runs")).collect();
+            assert!(statuses.iter().filter(|status| status.health == Health::Healthy).count() >= count, "{route:?}");
+        }
+    }
+}
+
+#[test]
+fn rolling_update_keeps_its_capacity_and_spread() {
+    let mut site = running(&service("web", "one", 6));
+    assert_eq!(site.deploy(&[service("web", "one", 6)]).unwrap()[0].change, Change::Unchanged);
+    site.deploy(&[service("web", "two", 6)]).unwrap();
+    site.run(20, serves(6));
+    assert_eq!(site.result("web").1, "in_progress", "each replica is watched for 5 s");
+    site.elect();
+    site.run(30, serves(6));
+    assert_eq!(site.result("web"), (vec![2; 6], "completed"));
+    assert!(site.machines.values().all(|machine| machine.running.len() == 2));
+}
+
+#[test]
+fn failed_version_rolls_back_and_keeps_the_old_replicas() {
+    let mut site = running(&service("web", "one", 3));
+    let before = site.get("web").replicas.clone();
+    site.deploy(&[service("web", "crash", 3)]).unwrap();
+    site.run(10, serves(3));
+    assert_eq!((site.result("web").1, &site.get("web").replicas), ("rolled_back", &before));
+    assert_eq!(site.get("web").history[1].failure.as_ref().unwrap().exit_code, Some(3));
+    let notes: Vec<_> = site.get("web").incident_notes.iter().map(|note| (note.trouble, note.is_recovery)).collect();
+    assert_eq!(notes, [(Trouble::FailedDeployment, false), (Trouble::FailedDeployment, true)]);
+}
+
+#[test]
+fn replica_stops_after_its_last_request_or_after_30_s() {
+    for (seconds, is_finished) in [(1, true), (12, false)] {
+        let mut site = running(&service("web", "one", 1));
+        let (id, request) = (site.get("web").replicas[0].id, site.request());
+        site.machine(node(2)).busy.insert(id);
+        site.state.scale(&name("web"), 0, &request).unwrap();
+        site.run(20, |site| assert_eq!(site.processes(), 1));
+        site.machine(node(2)).busy.retain(|_| !is_finished);
+        site.run(seconds, |_| {});
+        assert_eq!(site.processes(), 0);
+    }
+}
+
+#[test]
+fn canary_waits_for_its_promotion() {
+    let (mut site, mut next) = (running(&service("web", "one", 2)), service("web", "two", 2));
+    next.spec.update.canary = Some(Canary { replicas: 1, promote_after_ms: None });
+    site.deploy(&[next]).unwrap();
+    site.run(700, serves(2));
+    assert_eq!((site.get("web").stage(), site.result("web").0), (Some(Stage::AwaitingPromotion), vec![1, 1, 2]));
+    let request = site.request();
+    site.state.promote(&name("web"), &request).unwrap();
+    site.run(15, serves(2));
+    assert_eq!(site.result("web"), (vec![2, 2], "completed"));
+    let request = site.request();
+    site.state.roll_back(&name("web"), "", &request).unwrap();
+    site.run(3, serves(2));
+    assert_eq!(site.result("web"), (vec![1, 1], "completed"));
+}
+
+#[test]
+fn service_is_not_deployed_after_a_failed_dependency() {
+    let (mut site, mut web) = (Site::new(3), service("web", "one", 1));
+    web.depends_on.push(Dependency { service: name("db"), condition: Condition::Deployed, pause_ms: 0 });
+    site.deploy(&[service("db", "crash", 1), web.clone()]).unwrap();
+    site.run(20, |site| assert!(site.get("web").replicas.is_empty()));
+    assert_eq!([site.result("db").1, site.result("web").1], ["failed"; 2]);
+    site.deploy(&[service("db", "one", 1), web]).unwrap();
+    site.run(20, |site| assert!(site.get("web").replicas.is_empty() || site.result("db").1 == "completed"));
+    assert_eq!([site.result("db").1, site.result("web").1], ["completed"; 2]);
+}
+
+#[test]
+fn drained_node_is_emptied_and_filled_again() {
+    let mut site = running(&service("web", "one", 3));
+    site.world.nodes.get_mut(&node(0)).unwrap().is_draining = true;
+    site.run(5, serves(3));
+    assert!(site.machine(node(0)).running.is_empty());
+    site.world.nodes.get_mut(&node(0)).unwrap().is_draining = false;
+    site.run(40, serves(3));
+    assert!(site.machines.values().all(|machine| machine.running.len() == 1));
+}
+
+#[test]
+fn replica_waits_for_the_node_of_its_volume() {
+    let mut db = service("db", "one", 1);
+    db.spec.mounts.push(Mount { source: Source::Volume("data".into()), target: "data".into(), is_read_only: false });
+    let mut site = running(&db);
+    let replica = site.get("db").replicas[0].clone();
+    site.machine(replica.node).is_cut_off = true;
+    site.run(60, |site| assert_eq!(site.get("db").replicas.len(), 1));
+    assert!(site.get("db").obstacle.as_ref().unwrap().contains("the volume default/data is on node"));
+    site.machine(replica.node).is_cut_off = false;
+    site.run(2, |_| {});
+    assert_eq!(
+        (site.get("db").replicas[0].id, site.get("db").healthy(), &site.get("db").obstacle),
+        (replica.id, 1, &None)
+    );
+}
+
+#[test]
+fn refused_deployment_changes_nothing() {
+    let [mut one, mut other] = ["one", "other"].map(|short| service(short, "run", 1));
+    (one.spec.ports[0].published, other.spec.ports[0].published) = (Some(8080), Some(8080));
+    let mut site = Site::new(1);
+    assert!(site.deploy(&[one, other]).unwrap_err().message.contains("port 8080"));
+    assert!(site.state.services.is_empty());
+}
+
+/// Deploys, cuts nodes off and elects leaders at random. Afterwards all replicas must have one version.
+fn survives_faults(shape: fn(&mut Declared), count: usize, check: fn(&Site)) {
+    for seed in 1..=100_u64 {
+        let mut random = seed;
+        let mut below = |limit: u64| {
+            random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            (random >> 33) % limit
+        };
+        let version = |command: &str| {
+            let mut declared = service("web", command, count as u32);
+            shape(&mut declared);
+            declared
+        };
+        let mut site = running(&version("first"));
+        for turn in 0..20 {
+            match below(6) {
+                0 => drop(site.deploy(&[version(&format!("version {turn}"))]).expect("it fits")),
+                1 => drop(site.deploy(&[version("crash")]).expect("it fits")),
+                2 => site.elect(),
+                _ => site.machine(node(below(3) as u8)).is_cut_off ^= true,
+            }
+            site.run(below(20), check);
+        }
+        site.machines.values_mut().for_each(|machine| machine.is_cut_off = false);
+        site.run(90, check);
+        let web = site.get("web");
+        let found = (site.result("web").0, web.healthy(), site.processes(), web.stage());
+        assert_eq!(found, (vec![web.current; count], count, count, None), "seed {seed}: {:#?}", web.notes);
+    }
+}
+
+#[test]
+fn rollouts_end_on_one_version_despite_faults() {
+    survives_faults(|_| {}, 4, |_| {});
+}
+
+#[test]
+fn rollouts_that_stop_first_end_despite_faults() {
+    survives_faults(|declared| declared.spec.update.stops_first = Some(true), 4, |_| {});
+}
+
+#[test]
+fn global_rollouts_end_despite_faults() {
+    survives_faults(|declared| declared.spec.placement.is_global = true, 3, |_| {});
+}
+
+#[test]
+fn exclusive_service_never_runs_twice() {
+    survives_faults(|declared| declared.spec.is_exclusive = true, 1, |site| assert!(site.processes() <= 1));
+}

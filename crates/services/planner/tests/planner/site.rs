@@ -1,0 +1,187 @@
+//! A site in memory. Its hosts follow the real orders, and its leader has the real timing.
+//!
+//! A replica is healthy one tick after its start, unless its command is `crash`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use fleet_core::{BootInstant, Digest, Error, NodeId, Timestamp};
+use fleet_planner::autoscale::Autoscaler;
+use fleet_planner::contacts::{Contacts, Lease};
+use fleet_planner::orders::{Here, orders};
+use fleet_planner::{Node, NodeReport, Planned, Request, Service, State, World, step};
+use fleet_service_spec::host::{Failure, Health, Orders, ReplicaStatus};
+use fleet_service_spec::{Declared, Port, Program, ReplicaId, Resources, ServiceName, Spec};
+
+const TICK_MS: u64 = 250;
+
+#[derive(Default)]
+pub(crate) struct Machine {
+    pub(crate) is_cut_off: bool,
+    pub(crate) orders: Orders,
+    pub(crate) running: BTreeMap<ReplicaId, ReplicaStatus>,
+    /// The replicas for which its balancer has an open request.
+    pub(crate) busy: BTreeSet<ReplicaId>,
+    lease: Lease,
+}
+
+pub(crate) struct Site {
+    pub(crate) state: State,
+    pub(crate) world: World,
+    pub(crate) machines: BTreeMap<NodeId, Machine>,
+    contacts: Contacts,
+    autoscaler: Autoscaler,
+}
+
+pub(crate) fn node(number: u8) -> NodeId {
+    NodeId::from_bytes([number; 16])
+}
+
+pub(crate) fn name(text: &str) -> ServiceName {
+    text.parse().expect("it is a name")
+}
+
+pub(crate) fn service(short: &str, command: &str, replicas: u32) -> Declared {
+    let (program, ports) =
+        (Program::Process { command: vec![command.to_owned()] }, vec![Port { target: 80, ..Port::default() }]);
+    let spec = Spec { program, ports, ..Spec::default() };
+    Declared {
+        name: name(short),
+        spec,
+        replicas: Some(replicas),
+        scaling: None,
+        depends_on: Vec::new(),
+        is_always_new: false,
+    }
+}
+
+impl Site {
+    pub(crate) fn new(count: u8) -> Self {
+        let one = |number| {
+            (node(number), Node { name: format!("n{number}"), capabilities: vec!["shell".into()], ..Node::default() })
+        };
+        let world = World { now: Timestamp(1_000_000), nodes: (0..count).map(one).collect(), ..World::default() };
+        let machines = (0..count).map(|number| (node(number), Machine::default())).collect();
+        let contacts = Contacts::new(BootInstant(Duration::from_millis(world.now.0)));
+        let mut site = Self { state: State::default(), world, machines, contacts, autoscaler: Autoscaler::default() };
+        site.tick();
+        site
+    }
+
+    fn instant(&self) -> BootInstant {
+        BootInstant(Duration::from_millis(self.world.now.0))
+    }
+
+    /// A new leader knows only the state.
+    pub(crate) fn elect(&mut self) {
+        (self.contacts, self.autoscaler) = (Contacts::new(self.instant()), Autoscaler::default());
+        self.world.nodes.values_mut().for_each(|node| (node.report, node.drains) = (None, Default::default()));
+    }
+
+    pub(crate) fn request(&mut self) -> Request {
+        self.state.ledger.revision += 1;
+        Request { by: "test".into(), now: self.world.now, ..Request::default() }
+    }
+
+    pub(crate) fn deploy(&mut self, services: &[Declared]) -> Result<Vec<Planned>, Error> {
+        let with_digest =
+            |one: &Declared| (one.clone(), Digest::of(&serde_json::to_vec(&one.spec).expect("it is JSON")));
+        let request = self.request();
+        self.state.deploy(services.iter().map(with_digest).collect(), &request, &self.world)
+    }
+
+    pub(crate) fn get(&self, short: &str) -> &Service {
+        self.state.find(short).expect("it exists")
+    }
+
+    pub(crate) fn machine(&mut self, id: NodeId) -> &mut Machine {
+        self.machines.get_mut(&id).expect("it exists")
+    }
+
+    /// The replicas that have a process, on all machines.
+    pub(crate) fn processes(&self) -> usize {
+        let has_process = |status: &&ReplicaStatus| matches!(status.health, Health::Starting | Health::Healthy);
+        self.machines.values().flat_map(|machine| machine.running.values()).filter(has_process).count()
+    }
+
+    pub(crate) fn tick(&mut self) {
+        self.world.now.0 += TICK_MS;
+        let (now, revision) = (self.instant(), self.state.ledger.revision);
+        let hosts: BTreeMap<_, _> = self.world.nodes.iter().map(|(id, node)| (*id, node.name.clone())).collect();
+        for (id, machine) in &mut self.machines {
+            if !machine.is_cut_off {
+                machine.lease.granted(revision, now);
+                let here = Here {
+                    node: *id,
+                    listen: [0; 4].into(),
+                    hosts: hosts.clone(),
+                    lease_end: machine.lease.end(revision),
+                };
+                machine.orders = orders(&self.state, &here);
+            }
+            machine.follow(now);
+            let node = self.world.nodes.get_mut(id).expect("it is a member");
+            if !machine.is_cut_off {
+                let capacity = Resources { millicores: 4_000, memory_bytes: 1 << 30 };
+                node.report = Some(Arc::new(NodeReport {
+                    revision,
+                    capacity,
+                    replicas: machine.running.clone(),
+                    ..NodeReport::default()
+                }));
+                node.drains = (revision, machine.busy.clone());
+                self.contacts.heard(*id, now);
+            }
+            node.silence = self.contacts.silence(*id, now);
+        }
+        self.world.settled = self.contacts.settled(revision, now);
+        let mut next = self.state.clone();
+        next.ledger.revision += 1;
+        self.autoscaler.scale(&mut next, &self.world);
+        step(&mut next, &self.world);
+        if next.services != self.state.services {
+            self.state = next;
+        }
+    }
+
+    /// Runs for `seconds`, and calls `check` after each tick.
+    pub(crate) fn run(&mut self, seconds: u64, mut check: impl FnMut(&Self)) {
+        for _ in 0..seconds * 1_000 / TICK_MS {
+            self.tick();
+            check(self);
+        }
+    }
+
+    /// The versions of the replicas of a service, and the outcome of its last deployment.
+    pub(crate) fn result(&self, short: &str) -> (Vec<u32>, &'static str) {
+        let service = self.get(short);
+        let outcome = service.history.last().expect("it was deployed").outcome.as_str();
+        (service.replicas.iter().map(|replica| replica.version).collect(), outcome)
+    }
+}
+
+impl Machine {
+    fn follow(&mut self, now: BootInstant) {
+        self.running.retain(|id, _| self.orders.replicas.contains_key(id));
+        for (id, order) in &self.orders.replicas {
+            let status = self.running.entry(*id).or_default();
+            status.ports = BTreeMap::from([(80, 10_000 + id.0 as u16)]);
+            status.health = match status.health {
+                _ if !order.may_start => Health::Prepared,
+                _ if order.lease_end.is_some_and(|end| end <= now) => Health::Pending,
+                Health::Starting if order.spec.summary() == "crash" => {
+                    (status.failures, status.restarts) = (status.failures + 1, status.restarts + 1);
+                    status.failure = Some(Failure {
+                        reason: "it exited with code 3".into(),
+                        exit_code: Some(3),
+                        ..Failure::default()
+                    });
+                    Health::Unhealthy
+                }
+                Health::Starting | Health::Healthy => Health::Healthy,
+                _ => Health::Starting,
+            };
+        }
+    }
+}

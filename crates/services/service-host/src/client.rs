@@ -1,0 +1,96 @@
+//! The node's side: starts the host, and calls it.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use fleet_service_spec::host::{Orders, Report};
+
+use crate::protocol::{Call, Reply, Settings, receive, send};
+use crate::{HOST_WORD, platform};
+
+/// Time for a host to start, and to reply.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// The pause between two attempts to reach a host that starts or stops.
+const LOOK_EVERY: Duration = Duration::from_millis(2);
+/// The file with the host's standard error.
+const ERRORS_FILE: &str = "host.log";
+
+/// The host with one directory, whether it runs or not.
+#[derive(Clone, Debug)]
+pub struct Host {
+    directory: PathBuf,
+}
+
+impl Host {
+    /// The host of the node with this data directory.
+    pub fn of(data_dir: &Path) -> Self {
+        let directory = data_dir.join("services");
+        Self { directory: std::path::absolute(&directory).unwrap_or(directory) }
+    }
+
+    /// Its directory. It exists once the node has had a service.
+    pub fn directory(&self) -> &Path {
+        &self.directory
+    }
+
+    /// The processors of this machine in thousandths, and its memory in bytes.
+    pub fn capacity() -> fleet_service_spec::Resources {
+        let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u64);
+        fleet_service_spec::Resources { millicores: cores * 1_000, memory_bytes: platform::memory_bytes() }
+    }
+
+    /// Makes it follow `orders`. If it does not run, it is started, unless it would have nothing to do.
+    ///
+    /// # Errors
+    /// If it cannot be started, or does not reply.
+    pub async fn order(&self, settings: &Settings, orders: &Orders) -> io::Result<Report> {
+        let call = Call::Order(Box::new((settings.clone(), orders.clone())));
+        if let Some(reply) = self.call(&call).await? {
+            return Ok(reply.report);
+        }
+        if !crate::serving::has_work(orders) {
+            return Ok(Report { revision: orders.revision, ..Report::default() });
+        }
+        platform::create_private_dir(&self.directory)?;
+        let errors = self.directory.join(ERRORS_FILE);
+        let mut host = platform::start_host(HOST_WORD, &self.directory, std::fs::File::create(&errors)?)?;
+        let deadline = tokio::time::Instant::now() + PATIENCE;
+        while host.try_wait()?.is_none() && tokio::time::Instant::now() < deadline {
+            if let Some(reply) = self.call(&call).await? {
+                return Ok(reply.report);
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+        Err(io::Error::other(format!("it does not start: {}", std::fs::read_to_string(errors)?.trim())))
+    }
+
+    /// Waits up to a second for a report of another `generation`, and returns it with its own. `None` if the host does not run.
+    ///
+    /// # Errors
+    /// If it does not reply.
+    pub async fn watch(&self, generation: u64) -> io::Result<Option<(u64, Report)>> {
+        Ok(self.call(&Call::Watch(generation)).await?.map(|reply| (reply.generation, reply.report)))
+    }
+
+    /// Stops its replicas, and waits until it has exited. Returns whether it was running.
+    ///
+    /// # Errors
+    /// If it does not reply.
+    pub async fn stop(&self) -> io::Result<bool> {
+        let was_running = self.call(&Call::Stop).await?.is_some();
+        while was_running && platform::Lock::take(&self.directory)?.is_none() {
+            tokio::time::sleep(10 * LOOK_EVERY).await;
+        }
+        Ok(was_running)
+    }
+
+    async fn call(&self, call: &Call) -> io::Result<Option<Reply>> {
+        let exchange = async {
+            let Some(mut stream) = platform::connect(&self.directory).await? else { return Ok(None) };
+            send(&mut stream, call).await?;
+            receive(&mut stream).await.map(Some)
+        };
+        tokio::time::timeout(PATIENCE, exchange).await.unwrap_or_else(|_| Err(io::Error::other("it does not reply")))
+    }
+}

@@ -1,0 +1,73 @@
+//! What all replicas of a host share: its directory, the settings of its node, and the way to run a program.
+
+use std::path::{Path, PathBuf};
+
+use fleet_core::Digest;
+use fleet_effects::supervised::{Event, Start, Supervisor};
+use fleet_effects::{BaseEnvironment, Options};
+
+use crate::Settings;
+
+/// Most bytes of a program's output that are kept.
+const OUTPUT_BYTES_MAX: usize = 16 << 10;
+
+/// The surroundings of replicas.
+pub(crate) struct Context {
+    pub(crate) directory: PathBuf,
+    pub(crate) settings: Settings,
+    pub(crate) supervisor: Supervisor,
+    /// Tells the containers and images of this host from those of other hosts with the same engine.
+    pub(crate) id: String,
+}
+
+impl Context {
+    pub(crate) fn new(directory: &Path, settings: Settings) -> Self {
+        let [path, home, lang] = settings.environment.clone();
+        let supervisor = Supervisor::new(Options {
+            environment: BaseEnvironment { path, home, lang },
+            engine_variables: settings.engine_variables.clone(),
+            user: settings.user.clone(),
+            reserved: settings.reserved.clone(),
+            guard_dir: Some(directory.to_owned()),
+            ..Options::default()
+        });
+        let id = Digest::of(directory.as_os_str().as_encoded_bytes()).to_string()[..8].to_owned();
+        Self { directory: directory.to_owned(), settings, supervisor, id }
+    }
+
+    /// The folder for the files of replicas and for the volumes of processes. Another user cannot enter the data directory.
+    pub(crate) fn files(&self) -> PathBuf {
+        self.supervisor
+            .other_home()
+            .map_or_else(|| self.directory.clone(), |home| home.join(format!("fleet-{}", self.id)))
+    }
+
+    /// Runs a program to its end, and returns its standard output. The error has its end and all its output.
+    pub(crate) async fn run(&self, start: Start) -> Result<String, String> {
+        let mut process = self.supervisor.start(start).await.map_err(|error| error.to_string())?;
+        let mut texts = [String::new(), String::new()];
+        loop {
+            match process.next().await {
+                Event::Started(_) => {}
+                Event::Output(parts) => {
+                    let open = texts.iter_mut().zip(parts).filter(|(text, _)| text.len() < OUTPUT_BYTES_MAX);
+                    open.for_each(|(text, part)| text.push_str(&part));
+                }
+                Event::Ended(exit) => {
+                    let [stdout, stderr] = texts;
+                    if exit.code == Some(0) {
+                        return Ok(stdout);
+                    }
+                    let end = exit.code.map_or(exit.reason, |code| format!("exit code {code}"));
+                    let output = format!("{} {}", stderr.trim(), stdout.trim());
+                    return Err(if output.trim().is_empty() { end } else { format!("{end}: {}", output.trim()) });
+                }
+            }
+        }
+    }
+
+    /// Runs the client of the container engine.
+    pub(crate) async fn engine(&self, arguments: &[&str]) -> Result<String, String> {
+        self.run(self.supervisor.engine(arguments).await?).await
+    }
+}

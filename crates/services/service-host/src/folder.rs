@@ -1,0 +1,114 @@
+//! The folder of one replica, with its configs, its secrets and links to its volumes.
+//!
+//! A process runs in it, and finds each file at its target. A container gets each file mounted. The values of secrets are in a
+//! folder in memory, so no disk has them.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use fleet_service_spec::host::Order;
+use fleet_service_spec::{ReplicaId, Source};
+
+use crate::context::Context;
+use crate::platform;
+
+/// The link in a folder that leads to its secrets.
+const SECRETS_LINK: &str = ".fleet-secrets";
+const SECRETS_PREFIX: &str = "fleet-secrets-";
+/// The file that a container has as `/etc/hosts`.
+const HOSTS_FILE: &str = "hosts";
+
+/// The path of the folder of `replica`.
+pub(crate) fn path(context: &Context, replica: ReplicaId) -> PathBuf {
+    context.files().join("replicas").join(replica.0.to_string())
+}
+
+/// Creates the folder anew. Returns its files, each with its target.
+pub(crate) fn create(context: &Context, replica: ReplicaId, order: &Order) -> io::Result<Vec<(PathBuf, String)>> {
+    let (folder, spec) = (path(context, replica), &order.spec);
+    for mount in &spec.mounts {
+        let Source::Path(source) = &mount.source else { continue };
+        let named = |error: io::Error| io::Error::other(format!("cannot use {source}: {error}"));
+        // An engine would create a missing folder, and the replica would start without its data.
+        context
+            .supervisor
+            .check_folder(Path::new(source))
+            .and_then(|()| fs::symlink_metadata(source))
+            .map_err(named)?;
+    }
+    context.supervisor.as_user(|| {
+        delete(&folder)?;
+        platform::create_private_dir(&folder)?;
+        let mut files = Vec::new();
+        for (number, file) in spec.files.iter().enumerate() {
+            let path = folder.join(format!(".fleet-config-{number}"));
+            platform::write_readable(&path, &file.content, file.is_program)?;
+            files.push((path, file.target.clone()));
+        }
+        if spec.secrets.iter().any(|secret| !secret.is_variable) {
+            let secrets = tempfile::Builder::new().prefix(SECRETS_PREFIX).tempdir_in(platform::IN_MEMORY)?;
+            let private = secrets.path().join("values");
+            platform::create_private_dir(&private)?;
+            platform::symlink(secrets.keep(), folder.join(SECRETS_LINK))?;
+            for secret in spec.secrets.iter().filter(|secret| !secret.is_variable) {
+                let value = order.secrets.0.get(&secret.name).ok_or_else(|| io::Error::other("a secret is missing"))?;
+                platform::write_readable(&private.join(&secret.name), value, false)?;
+                files.push((private.join(&secret.name), secret.target.clone()));
+            }
+        }
+        if spec.container().is_none() {
+            link(context, &folder, order, &files)?;
+        }
+        Ok(files)
+    })
+}
+
+/// Puts the `files` and the volumes of a process at their targets.
+fn link(context: &Context, folder: &Path, order: &Order, files: &[(PathBuf, String)]) -> io::Result<()> {
+    let mut links = files.to_vec();
+    for mount in &order.spec.mounts {
+        let source = match &mount.source {
+            Source::Path(path) => PathBuf::from(path),
+            Source::Volume(name) => context.files().join("volumes").join(order.service.namespace()).join(name),
+            Source::Temporary => continue,
+        };
+        if matches!(mount.source, Source::Volume(_)) {
+            platform::create_private_dir(&source)?;
+        }
+        links.push((source, mount.target.clone()));
+    }
+    for (source, target) in links {
+        let link = folder.join(target);
+        link.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| platform::symlink(source, link))?;
+    }
+    Ok(())
+}
+
+/// Writes the hosts file of a container, and returns its path. It keeps the file, so a running container sees the change.
+pub(crate) fn write_hosts(context: &Context, replica: ReplicaId, text: &str) -> io::Result<PathBuf> {
+    let file = path(context, replica).join(HOSTS_FILE);
+    context.supervisor.as_user(|| platform::write_readable(&file, text, false)).map(|()| file)
+}
+
+/// Deletes the folder of `replica`, or with `None` those of all replicas.
+pub(crate) fn remove(context: &Context, replica: Option<ReplicaId>) -> io::Result<()> {
+    context.supervisor.as_user(|| match replica {
+        Some(replica) => delete(&path(context, replica)),
+        None => fs::read_dir(context.files().join("replicas"))
+            .into_iter()
+            .flatten()
+            .try_for_each(|entry| delete(&entry?.path())),
+    })
+}
+
+fn delete(folder: &Path) -> io::Result<()> {
+    let is_own = |path: &PathBuf| {
+        path.parent() == Some(Path::new(platform::IN_MEMORY))
+            && path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(SECRETS_PREFIX))
+    };
+    let secrets = fs::read_link(folder.join(SECRETS_LINK)).ok().filter(is_own);
+    secrets.iter().map(PathBuf::as_path).chain([folder]).try_for_each(|folder| match fs::remove_dir_all(folder) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    })
+}

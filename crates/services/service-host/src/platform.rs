@@ -1,0 +1,158 @@
+//! Operating system interfaces: sessions, Unix sockets, locks, modes of files, `/proc`. Linux only.
+
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, Write};
+use std::os::fd::AsRawFd;
+use std::os::linux::net::SocketAddrExt;
+pub(crate) use std::os::unix::fs::symlink;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+pub(crate) use tokio::net::{UnixListener, UnixStream};
+use tokio::signal::unix::{SignalKind, signal};
+
+/// A folder whose files stay in memory.
+pub(crate) const IN_MEMORY: &str = "/dev/shm";
+/// The clock ticks per second in `/proc`, on every architecture that Fleet supports.
+const TICKS_PER_SECOND: u64 = 100;
+const SOCKET: &str = "host.sock";
+const LOCK: &str = "host.pid";
+
+/// Starts a host. It is this executable, even if its file was replaced.
+pub(crate) fn start_host(word: &str, directory: &Path, errors: File) -> io::Result<tokio::process::Child> {
+    let mut command = tokio::process::Command::new("/proc/self/exe");
+    command.arg0("fleet-services").arg(word).arg(directory).env_clear().current_dir("/");
+    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(errors).spawn()
+}
+
+/// Leaves the session of the node, so that no signal for it arrives here, and allows as many connections as possible.
+pub(crate) fn detach() -> io::Result<()> {
+    rustix::process::setsid()?;
+    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
+    // Replicas inherit the limit, and some programs loop over all possible descriptors.
+    let current = Some(maximum.unwrap_or(u64::MAX).min(1 << 16));
+    Ok(setrlimit(Resource::Nofile, Rlimit { current, maximum })?)
+}
+
+/// Completes at `SIGTERM`.
+pub(crate) fn termination() -> io::Result<impl Future<Output = ()>> {
+    let mut signals = signal(SignalKind::terminate())?;
+    Ok(async move {
+        signals.recv().await;
+    })
+}
+
+/// The address of the socket in an open directory. Its real path may be longer than an address can be.
+fn socket_in(directory: &File) -> PathBuf {
+    PathBuf::from(format!("/proc/self/fd/{}/{SOCKET}", directory.as_raw_fd()))
+}
+
+/// Listens in `directory`, whose [`Lock`] this process holds.
+pub(crate) fn listen(directory: &Path) -> io::Result<UnixListener> {
+    let _ = fs::remove_file(directory.join(SOCKET));
+    UnixListener::bind(socket_in(&File::open(directory)?))
+}
+
+/// Connects to the host in `directory`; `None` if none listens.
+pub(crate) async fn connect(directory: &Path) -> io::Result<Option<UnixStream>> {
+    let connected = async { UnixStream::connect(socket_in(&File::open(directory)?)).await };
+    match connected.await {
+        Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused) => Ok(None),
+        connected => connected.map(Some),
+    }
+}
+
+/// The right to be the host of a directory. Its file has the id of that process.
+pub(crate) struct Lock(File, PathBuf);
+
+impl Lock {
+    /// Takes it; `None` if another process has it.
+    pub(crate) fn take(directory: &Path) -> io::Result<Option<Self>> {
+        let path = directory.join(LOCK);
+        let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path)?;
+        match file.try_lock() {
+            Ok(()) => Ok(Some(Self(file, path))),
+            Err(fs::TryLockError::WouldBlock) => Ok(None),
+            Err(fs::TryLockError::Error(error)) => Err(error),
+        }
+    }
+
+    pub(crate) fn sign(&mut self) -> io::Result<()> {
+        self.0.set_len(0)?;
+        writeln!(self.0, "{}", std::process::id())
+    }
+
+    /// Whether its file was deleted or moved. No node can reach this host then.
+    pub(crate) fn is_orphaned(&self) -> bool {
+        match (fs::metadata(&self.1), self.0.metadata()) {
+            (Ok(named), Ok(own)) => named.ino() != own.ino(),
+            (Err(error), _) => error.kind() == io::ErrorKind::NotFound,
+            (Ok(_), Err(_)) => false,
+        }
+    }
+}
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        // Another process may get this id.
+        let _ = self.0.set_len(0);
+    }
+}
+
+/// Keeps all hosts of this machine from giving `port` to another replica, also while its replica does not listen.
+pub(crate) fn reserve(port: u16) -> io::Result<Reservation> {
+    let name = std::os::unix::net::SocketAddr::from_abstract_name(format!("fleet-port-{port}"))?;
+    std::os::unix::net::UnixDatagram::bind_addr(&name)
+}
+
+/// See [`reserve`].
+pub(crate) type Reservation = std::os::unix::net::UnixDatagram;
+
+pub(crate) fn create_private_dir(path: &Path) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(path)
+}
+
+/// Writes a file that every user of a container can read. Its folder keeps the users of the machine out.
+pub(crate) fn write_readable(path: &Path, content: &str, is_program: bool) -> io::Result<()> {
+    fs::write(path, content)?;
+    fs::set_permissions(path, fs::Permissions::from_mode(if is_program { 0o755 } else { 0o644 }))
+}
+
+/// The memory of this machine, bytes.
+pub(crate) fn memory_bytes() -> u64 {
+    let info = rustix::system::sysinfo();
+    (info.totalram as u64).saturating_mul(info.mem_unit.into())
+}
+
+/// A process of this machine.
+pub(crate) struct Process {
+    pub(crate) id: i32,
+    pub(crate) parent: i32,
+    /// Its processor time, with that of the children that it has reaped, milliseconds.
+    pub(crate) busy_ms: u64,
+    pub(crate) resident_kib: u64,
+}
+
+/// All processes.
+pub(crate) fn processes() -> Vec<Process> {
+    let read = |entry: fs::DirEntry| {
+        let id = entry.file_name().to_str()?.parse().ok()?;
+        let stat = fs::read_to_string(entry.path().join("stat")).ok()?;
+        // The name in parentheses may contain any character. The state follows it, as field 3 of `proc(5)`.
+        let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_ascii_whitespace().collect();
+        let field = |number: usize| fields.get(number - 3)?.parse::<u64>().ok();
+        let ticks = field(14)? + field(15)? + field(16)? + field(17)?;
+        let parent = i32::try_from(field(4)?).ok()?;
+        Some(Process { id, parent, busy_ms: ticks * 1_000 / TICKS_PER_SECOND, resident_kib: field(24)? * 4 })
+    };
+    fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(read).collect()
+}
+
+/// The share of the process `id` in the machine's memory, KiB: a page that several processes use counts once for all of them.
+/// `None` for a process of another user.
+pub(crate) fn proportional_kib(id: i32) -> Option<u64> {
+    let text = fs::read_to_string(format!("/proc/{id}/smaps_rollup")).ok()?;
+    text.lines().find_map(|line| line.strip_prefix("Pss:")?.trim().strip_suffix("kB")?.trim().parse().ok())
+}

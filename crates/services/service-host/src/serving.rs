@@ -1,0 +1,345 @@
+//! The main loop of a host: takes calls, keeps one task for each replica, routes to the healthy ones, and reports.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::TcpListener;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use std::{fs, io};
+
+use fleet_balancer::Balancer;
+use fleet_core::{Clock, SystemClock};
+use fleet_effects::supervised::Start;
+use fleet_service_spec::host::{Health, Order, Orders, ReplicaStatus, Report, Sample};
+use fleet_service_spec::routes::{Backend, CONTAINER_NETWORK, Routes, container_address, is_for_containers};
+use fleet_service_spec::{ReplicaId, ServiceName};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
+use tokio::task::{JoinHandle, JoinSet};
+
+use crate::context::Context;
+use crate::platform::{self, Lock, UnixListener, UnixStream};
+use crate::protocol::{Call, Reply, receive, send};
+use crate::replica::{Duty, Runner};
+use crate::sampling::Sampler;
+use crate::{Settings, folder, images, lock, logs};
+
+const TICK: Duration = Duration::from_secs(1);
+const SAMPLE_EVERY: Duration = Duration::from_secs(2);
+/// Ticks between two attempts to remove images and containers whose removal has failed.
+const TIDY_EVERY: u64 = 60;
+/// The longest wait for the guards of an earlier host.
+const TAKEOVER: Duration = Duration::from_secs(60);
+
+/// A call that changes the host, and the way to say that it was applied.
+type Applying = (Call, oneshot::Sender<()>);
+
+/// Whether `orders` need a host.
+pub(crate) fn has_work(orders: &Orders) -> bool {
+    !orders.replicas.is_empty() || !orders.routes.listeners.is_empty() || !orders.kept_images.is_empty()
+}
+
+/// Runs the host of `directory` to its end.
+pub(crate) async fn serve(directory: PathBuf) -> io::Result<()> {
+    let mut own = Lock::take(&directory)?.ok_or_else(|| io::Error::other("the previous host is still stopping"))?;
+    own.sign()?;
+    let mut terminated = Box::pin(platform::termination()?);
+    let ((sender, mut calls), replies) = (mpsc::channel::<Applying>(1), watch::Sender::new(Reply::default()));
+    tokio::spawn(accept(platform::listen(&directory)?, sender, replies.subscribe()));
+    let Ok(Some((Call::Order(first), applied))) = tokio::time::timeout(TAKEOVER, calls.recv()).await else {
+        return Ok(());
+    };
+    let mut host = Serving::begin(directory, first.0, replies).await?;
+    host.follow(first.1).await;
+    let (mut ticks, mut count, changed) = (tokio::time::interval(TICK), 0, Arc::clone(&host.changed));
+    let mut applied = Some(applied);
+    while !host.is_done() {
+        host.refresh();
+        applied.take().into_iter().for_each(|applied| applied.send(()).unwrap_or_default());
+        tokio::select! {
+            Some((call, done)) = calls.recv() => {
+                match call {
+                    Call::Order(new) if !host.is_stopping => {
+                        host.adopt(new.0);
+                        host.follow(new.1).await;
+                    }
+                    Call::Stop => host.stop(),
+                    Call::Order(_) | Call::Watch(_) => {}
+                }
+                applied = Some(done);
+            }
+            () = changed.notified() => {}
+            () = &mut terminated, if !host.is_stopping => host.stop(),
+            _ = ticks.tick() => {
+                count += 1;
+                host.tick(count % TIDY_EVERY == 0);
+                if own.is_orphaned() {
+                    host.stop();
+                }
+            }
+        }
+    }
+    // The node and its `stop` wait for this reply.
+    host.refresh();
+    applied.into_iter().for_each(|applied| applied.send(()).unwrap_or_default());
+    tokio::time::sleep(Duration::from_millis(50)).await;
+    Ok(())
+}
+
+async fn accept(listener: UnixListener, calls: mpsc::Sender<Applying>, replies: watch::Receiver<Reply>) {
+    loop {
+        match listener.accept().await {
+            // The node notices a call that has failed.
+            Ok((stream, _)) => drop(tokio::spawn(answer(stream, calls.clone(), replies.clone()))),
+            Err(_) => tokio::time::sleep(TICK / 10).await,
+        }
+    }
+}
+
+async fn answer(
+    mut stream: UnixStream,
+    calls: mpsc::Sender<Applying>,
+    mut replies: watch::Receiver<Reply>,
+) -> io::Result<()> {
+    match receive(&mut stream).await? {
+        Call::Watch(seen) => drop(tokio::time::timeout(TICK, replies.wait_for(|reply| reply.generation != seen)).await),
+        call => {
+            let (done, applied) = oneshot::channel();
+            calls.send((call, done)).await.map_err(|_| io::Error::other("the host ends"))?;
+            applied.await.map_err(io::Error::other)?;
+        }
+    }
+    let reply = replies.borrow().clone();
+    send(&mut stream, &reply).await
+}
+
+/// A replica's task.
+struct Running {
+    service: ServiceName,
+    duty: watch::Sender<Duty>,
+    status: Arc<Mutex<ReplicaStatus>>,
+    /// Closed when the task has ended.
+    ended: oneshot::Receiver<()>,
+}
+
+/// The state of a host.
+struct Serving {
+    context: Arc<Context>,
+    orders: Orders,
+    replicas: BTreeMap<ReplicaId, Running>,
+    logs: BTreeMap<ServiceName, Arc<Mutex<logs::Writer>>>,
+    balancer: Balancer,
+    /// The routes that the balancer has.
+    routes: Routes,
+    /// Why the addresses of services in containers are not on this machine.
+    network_problem: Option<String>,
+    changed: Arc<Notify>,
+    replies: watch::Sender<Reply>,
+    /// The first processes of the replicas, and their latest samples.
+    roots: watch::Sender<BTreeMap<ReplicaId, i32>>,
+    samples: watch::Receiver<BTreeMap<ReplicaId, Sample>>,
+    tidying: Option<JoinHandle<()>>,
+    /// Whether the orders have changed since images and logs were last tidied.
+    is_untidy: bool,
+    is_stopping: bool,
+    _tasks: JoinSet<()>,
+}
+
+impl Serving {
+    async fn begin(directory: PathBuf, settings: Settings, replies: watch::Sender<Reply>) -> io::Result<Self> {
+        let (context, changed) = (Arc::new(Context::new(&directory, settings)), Arc::new(Notify::new()));
+        context.supervisor.take_over(TAKEOVER).await.map_err(io::Error::other)?;
+        // A folder that stays is deleted when its replica starts, or reported then.
+        let _ = folder::remove(&context, None);
+        let (roots, sampled, mut tasks) = (watch::Sender::default(), watch::Sender::default(), JoinSet::new());
+        let samples = sampled.subscribe();
+        tasks.spawn(sample(roots.subscribe(), sampled));
+        Ok(Self {
+            balancer: Balancer::new(context.settings.shares_ports, Arc::clone(&changed)),
+            context,
+            orders: Orders::default(),
+            replicas: BTreeMap::new(),
+            logs: BTreeMap::new(),
+            routes: Routes::default(),
+            network_problem: None,
+            changed,
+            replies,
+            roots,
+            samples,
+            tidying: None,
+            is_untidy: true,
+            is_stopping: false,
+            _tasks: tasks,
+        })
+    }
+
+    fn adopt(&mut self, settings: Settings) {
+        if settings != self.context.settings {
+            self.context = Arc::new(Context::new(&self.context.directory, settings));
+        }
+    }
+
+    async fn follow(&mut self, orders: Orders) {
+        let has_containers =
+            |orders: &Orders| orders.routes.listeners.keys().any(|address| is_for_containers(*address));
+        if has_containers(&orders) && !has_containers(&self.orders) {
+            self.network_problem = self.add_network().await.err();
+        }
+        self.is_untidy |= orders.kept_images != self.orders.kept_images;
+        self.orders = orders;
+    }
+
+    /// Makes the addresses of services in containers local addresses of this machine.
+    async fn add_network(&self) -> Result<(), String> {
+        if TcpListener::bind((container_address(1), 0)).is_ok() {
+            return Ok(());
+        }
+        let command = ["ip", "route", "replace", "local", CONTAINER_NETWORK, "dev", "lo"].map(str::to_owned).to_vec();
+        let line = command.join(" ");
+        let environment = vec![("PATH".to_owned(), "/usr/sbin:/usr/bin:/sbin:/bin".to_owned())];
+        // It needs the rights of the node, not those of the replicas.
+        let context = Context::new(&self.context.directory, Settings { user: None, ..self.context.settings.clone() });
+        let added = context.run(Start { command, environment, ..Start::default() }).await;
+        added.map(drop).map_err(|error| format!("needs `{line}` as root ({error})"))
+    }
+
+    /// Stops all replicas, but keeps their images and logs.
+    fn stop(&mut self) {
+        self.is_stopping = true;
+        self.orders = Orders { revision: self.orders.revision, ..Orders::default() };
+    }
+
+    fn is_done(&self) -> bool {
+        let is_tidy = !self.is_untidy && self.tidying.as_ref().is_none_or(JoinHandle::is_finished);
+        self.replicas.is_empty() && (self.is_stopping || is_tidy && !has_work(&self.orders))
+    }
+
+    /// Applies the orders to the replicas, their health to the routes, and both to the report.
+    fn refresh(&mut self) {
+        self.replicas.retain(|_, running| running.ended.try_recv() == Err(oneshot::error::TryRecvError::Empty));
+        let statuses: BTreeMap<_, _> =
+            self.replicas.iter().map(|(id, running)| (*id, lock(&running.status).clone())).collect();
+        let mut routes = self.orders.routes.clone();
+        let is_up = |backend: &Backend| {
+            let has_port = |status: &ReplicaStatus| {
+                status.ports.values().any(|port| backend.address.ends_with(&format!(":{port}")))
+            };
+            let is_healthy = |status: &ReplicaStatus| status.health == Health::Healthy && has_port(status);
+            !self.orders.replicas.contains_key(&backend.replica)
+                || statuses.get(&backend.replica).is_some_and(is_healthy)
+        };
+        routes.listeners.values_mut().flatten().for_each(|route| route.backends.retain(is_up));
+        if routes != self.routes {
+            self.balancer.set(&routes);
+            self.routes = routes;
+        }
+        self.direct();
+        self.report();
+    }
+
+    /// Tells each replica its duty.
+    fn direct(&mut self) {
+        let leaving = self.replicas.iter().filter(|(id, _)| !self.orders.replicas.contains_key(id));
+        let leaving: BTreeSet<ServiceName> = leaving.map(|(_, running)| running.service.clone()).collect();
+        for (id, order) in &self.orders.replicas {
+            let running = self.replicas.entry(*id).or_insert_with(|| {
+                let log = self.logs.entry(order.service.clone());
+                let log = log.or_insert_with(|| {
+                    Arc::new(Mutex::new(logs::Writer::new(&self.context.directory, &order.service)))
+                });
+                let duty = watch::Sender::new(Some((Order { may_start: false, ..order.clone() }, Arc::default())));
+                let (status, changed, (alive, ended)) = (Arc::default(), Arc::clone(&self.changed), oneshot::channel());
+                let runner = Runner::new(
+                    Arc::clone(&self.context),
+                    *id,
+                    duty.subscribe(),
+                    (Arc::clone(&status), Arc::clone(&changed)),
+                    Arc::clone(log),
+                );
+                tokio::spawn(async move {
+                    Box::pin(runner.run()).await;
+                    drop(alive);
+                    changed.notify_one();
+                });
+                Running { service: order.service.clone(), duty, status, ended }
+            });
+            let mut order = order.clone();
+            // The leader has forgotten a replica on a node that was lost, but that replica may still have the volume.
+            order.may_start &= !(order.spec.stops_first() && leaving.contains(&order.service));
+            let names = Arc::new(self.orders.names.get(order.service.namespace()).cloned().unwrap_or_default());
+            running.duty.send_if_modified(|duty| replace(duty, Some((order, names))));
+        }
+        for (_, running) in self.replicas.iter().filter(|(id, _)| !self.orders.replicas.contains_key(id)) {
+            running.duty.send_if_modified(|duty| replace(duty, None));
+        }
+    }
+
+    fn report(&self) {
+        let replicas: BTreeMap<_, _> =
+            self.replicas.iter().map(|(id, running)| (*id, lock(&running.status).clone())).collect();
+        self.roots.send_replace(replicas.iter().filter_map(|(id, status)| Some((*id, status.process_id?))).collect());
+        let mut balancing = self.balancer.state();
+        for (address, (_, problem)) in &mut balancing.unbound {
+            if let Some(cause) = self.network_problem.as_ref().filter(|_| is_for_containers(*address)) {
+                problem.clone_from(cause);
+            }
+        }
+        let report =
+            Report { revision: self.orders.revision, replicas, samples: self.samples.borrow().clone(), balancing };
+        self.replies.send_if_modified(|reply| {
+            let essence = |report: &Report| {
+                (report.revision, report.balancing.draining.clone(), report.balancing.unbound.clone())
+            };
+            let is_new = essence(&report) != essence(&reply.report) || report.replicas != reply.report.replicas;
+            *reply = Reply { generation: reply.generation + u64::from(is_new), report };
+            is_new
+        });
+    }
+
+    /// Retries the addresses that were taken, and removes what no service needs any more.
+    fn tick(&mut self, is_due: bool) {
+        if !self.balancer.state().unbound.is_empty() {
+            self.balancer.set(&self.routes);
+        }
+        let is_busy = self.tidying.as_ref().is_some_and(|task| !task.is_finished());
+        let is_settled = self.replicas.keys().all(|id| self.orders.replicas.contains_key(id));
+        if self.is_stopping || is_busy || !is_settled || !(self.is_untidy || is_due) {
+            return;
+        }
+        let named =
+            self.orders.names.iter().flat_map(|(namespace, names)| names.keys().map(move |name| (namespace, name)));
+        let mut kept: BTreeSet<ServiceName> =
+            named.filter_map(|(namespace, name)| ServiceName::new(namespace, name).ok()).collect();
+        kept.extend(self.replicas.values().map(|running| running.service.clone()));
+        self.logs.retain(|service, _| kept.contains(service));
+        for entry in fs::read_dir(logs::root(&self.context.directory)).into_iter().flatten().flatten() {
+            if kept.iter().all(|service| entry.file_name() != *logs::folder_name(service)) {
+                // The next attempt comes in a minute.
+                let _ = fs::remove_dir_all(entry.path());
+            }
+        }
+        let (context, unused) = (Arc::clone(&self.context), images::unused(&self.context, &self.orders.kept_images));
+        self.is_untidy = false;
+        self.tidying = Some(tokio::spawn(async move {
+            context.supervisor.remove_due(SystemClock.now()).await;
+            images::prune(&context, unused).await;
+        }));
+    }
+}
+
+/// Sets `place`, and returns whether that changed it.
+fn replace<T: PartialEq>(place: &mut T, value: T) -> bool {
+    std::mem::replace(place, value) != *place
+}
+
+/// Samples the replicas with these `roots` for ever.
+async fn sample(roots: watch::Receiver<BTreeMap<ReplicaId, i32>>, samples: watch::Sender<BTreeMap<ReplicaId, Sample>>) {
+    let mut sampler = Sampler::default();
+    loop {
+        tokio::time::sleep(SAMPLE_EVERY).await;
+        let roots = roots.borrow().clone();
+        let measure = move || (if roots.is_empty() { BTreeMap::new() } else { sampler.sample(&roots) }, sampler);
+        let Ok((measured, same)) = tokio::task::spawn_blocking(measure).await else { return };
+        samples.send_replace(measured);
+        sampler = same;
+    }
+}

@@ -1,0 +1,30 @@
+//! The types on which the parts of services agree. Pure.
+//!
+//! ```text
+//! Compose file ── Declared ──► planner ── Orders ──► host ── Routes ──► balancer
+//!                                 ▲                    │
+//!                                 └─── ReplicaStatus ──┘
+//! ```
+//!
+//! All of them are stored or cross a process boundary as JSON. A host outlives an upgrade of its node, so later releases may only
+//! add optional fields.
+
+pub mod breaker;
+pub mod host;
+mod name;
+pub mod routes;
+mod scaling;
+mod spec;
+
+pub use name::{DEFAULT_NAMESPACE, ReplicaId, ServiceName, check_name};
+pub use scaling::{QueueTarget, Scaling, ScalingRule};
+pub use spec::{
+    Canary, Check, Condition, Constraint, Container, Declared, Dependency, File, Mount, Placement, Port, Probe,
+    Program, Protocol, Resources, Restart, SecretUse, Source, Spec, Update,
+};
+
+/// The templates of Swarm that a host fills in, in variables and the host name.
+pub const TEMPLATES: [&str; 4] = ["{{.Node.Hostname}}", "{{.Service.Name}}", "{{.Task.ID}}", "{{.Task.Name}}"];
+
+/// Most replicas of one service. Its state must fit into one document.
+pub const REPLICAS_MAX: u32 = 200;
