@@ -150,6 +150,13 @@ robot:
   # The user that runs the processes and tools of jobs, so that they cannot read the files of the node: a name, or the numbers
   # `USER:GROUP`. It needs the setup in docs/operations/job-user.md. Default: the user of fleetd.
   user: null
+  # The most that each shell command, script and container of a job may use, with its children. Processes need a control group
+  # that the node may write; without one, their tasks fail.
+  limits:
+    # Processors, such as 0.5. Default: no limit.
+    cpus: null
+    # Memory, such as 512M or 2G. Default: no limit.
+    memory: null
   # Certificates for connections of jobs to servers: HTTP, gRPC, OAuth and message brokers. Changed files are used from the next
   # connection on, without a restart.
   tls:
@@ -164,6 +171,10 @@ robot:
   # Hosts to call without the proxy: names (with their subdomains), addresses, networks such as 10.0.0.0/8, or `*`. Default: the
   # variable NO_PROXY. Loopback and link-local addresses are always called directly.
   no-proxy: null
+
+services:
+  # The address at which this node offers the published ports of services. Default: that of `node.listen`.
+  listen: null
 
 store:
   # Below this free disk space, in bytes, the node refuses new work.

@@ -65,6 +65,23 @@ const EDGES: &[(&str, &[&str])] = &[
     ("maintenance", OPERATIONS_USE),
     ("monitor", OPERATIONS_USE),
     ("secrets", OPERATIONS_USE),
+    (
+        "services",
+        &[
+            "core",
+            "protocol",
+            "store",
+            "replication",
+            "node",
+            "trust",
+            "site-access",
+            "effects",
+            "service-spec",
+            "compose",
+            "planner",
+            "service-host",
+        ],
+    ),
     ("fleetd", FLEETD_USES),
     (
         "fleetctl",
@@ -79,6 +96,7 @@ const EDGES: &[(&str, &[&str])] = &[
             "rest",
             "diagram",
             "import",
+            "compose",
             "batch",
         ],
     ),
@@ -139,6 +157,9 @@ const BACKUP_USES: &[&str] = &[
 
 /// The daemon wires all others together.
 const FLEETD_USES: &[&str] = &[
+    "compose",
+    "service-host",
+    "services",
     "core",
     "protocol",
     "workflow",
@@ -169,6 +190,7 @@ const FLEETD_USES: &[&str] = &[
 ];
 
 const GRPC_USERS: &[&str] = &[
+    "services",
     "protocol",
     "effects",
     "trust",

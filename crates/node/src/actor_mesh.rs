@@ -1,8 +1,8 @@
 //! Links between the nodes of a site, for calls about their current state. Remote actors (ractor_cluster) use streams
 //! provided by the daemon.
 //!
-//! The only request asks for the status of a node, which is then more recent than gossip. Nothing durable or large uses
-//! these links, and nothing between sites. Without any link the fleet keeps working and only responds slower.
+//! They carry the status of a node, which is then more recent than gossip, and the live data of services. Nothing durable
+//! uses these links, and nothing between sites. Without any link the fleet keeps working and only responds slower.
 //!
 //! Streams come only from [`Dialer`] or [`Links::accept`] and are authenticated by certificates. Every other connection
 //! to ractor_cluster is closed immediately. Links follow gossip: the node with the lower id dials. A link to a node
@@ -19,7 +19,7 @@ mod stream;
 mod tests;
 
 pub use handle::{Links, LinksConfig};
-pub use message::{LinkResponse, NodeStatus, Request};
+pub use message::{LinkResponse, NodeStatus, Request, Retired};
 pub use stream::LinkStream;
 
 use futures_util::future::BoxFuture;

@@ -18,6 +18,7 @@ pub(super) async fn slots_busy(links: &Links, own: NodeId) -> BTreeMap<NodeId, u
     let asked = nodes.into_iter().map(|node| async move {
         match links.ask(node, Request::Status, PATIENCE).await {
             Ok(LinkResponse::Status(status)) => Some((node, status.slots_busy)),
+            Ok(LinkResponse::Services(_)) => None,
             Err(error) => {
                 tracing::debug!(%node, %error, "cannot read a node's live status");
                 None

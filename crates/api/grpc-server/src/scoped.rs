@@ -103,6 +103,19 @@ async fn check(sources: Arc<Sources>, inner: Transport, scope: Scope, request: R
         Method::FleetListSchedules => call.list_schedules().await,
         Method::CatalogDeploy => call.deploy(call.request()?).await,
         Method::CatalogListWorkflows => call.list_workflows().await,
+        Method::ServicesDeployServices => {
+            call.within(|request: &mut v1::DeployServicesRequest| &mut request.within).await
+        }
+        Method::ServicesListServices => call.within(|request: &mut v1::ListServicesRequest| &mut request.within).await,
+        Method::ServicesControlService => {
+            call.within(|request: &mut v1::ControlServiceRequest| &mut request.within).await
+        }
+        Method::ServicesSetScaling => call.within(|request: &mut v1::SetScalingRequest| &mut request.within).await,
+        Method::ServicesGetServiceLogs => {
+            call.within(|request: &mut v1::GetServiceLogsRequest| &mut request.within).await
+        }
+        Method::ServicesSetBreaker => call.within(|request: &mut v1::SetBreakerRequest| &mut request.within).await,
+        Method::ServicesListBreakers => call.within(|request: &mut v1::ListBreakersRequest| &mut request.within).await,
         _ => {
             call.check_request(method).await?;
             Ok(call.pass(&call.message).await)
@@ -135,6 +148,23 @@ impl Call {
             _ if method.rules().scoping == Scoping::ByObject => Err(self.scope.refusal(method.rules().action)),
             _ => Ok(()),
         }
+    }
+
+    /// Limits a request about services to the namespaces of the scope. Only the leader knows which ones its names and files mean.
+    async fn within<Asked: Message + Default>(&self, within: fn(&mut Asked) -> &mut Vec<String>) -> Answer {
+        // Services belong to no queue.
+        if self.scope.namespaces.is_empty() && !self.scope.queues.is_empty() {
+            return Err(self.scope.refusal("every service"));
+        }
+        let mut request = self.request::<Asked>()?;
+        let namespaces = within(&mut request);
+        namespaces.iter().try_for_each(|name| {
+            self.require(!name.contains('/') && self.scope.has_namespace(name), "namespace", name)
+        })?;
+        if namespaces.is_empty() {
+            namespaces.clone_from(&self.scope.namespaces);
+        }
+        Ok(self.pass(&request.encode_to_vec()).await)
     }
 
     fn request<Asked: Message + Default>(&self) -> Result<Asked, Error> {

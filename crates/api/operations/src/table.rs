@@ -20,6 +20,8 @@ fn collect() -> Vec<AnyOperation> {
         crate::schedules::all(),
         crate::triggers::all(),
         crate::approvals::all(),
+        crate::services::all(),
+        crate::breakers::all(),
         crate::events::all(),
         crate::alerts::all(),
         crate::incidents::all(),

@@ -28,6 +28,7 @@ pub mod report;
 pub mod retry;
 pub mod schedule;
 pub mod secret;
+pub mod service;
 pub mod site;
 pub mod status;
 pub mod token;
@@ -65,6 +66,9 @@ pub use report::{Report, SecurityReport, growth};
 pub use retry::{RetryPlan, RetryPlans};
 pub use schedule::{ControlledSchedule, PutSchedule, Schedule, Schedules, Ticks};
 pub use secret::{Secret, Secrets};
+pub use service::{
+    Breaker, Breakers, ScaledServices, Service, ServiceHistory, ServiceLogs, ServicePlan, ServicePlans, Services,
+};
 pub use site::{Recovery, RemovedSite, Site, Sites};
 pub use status::{Check, Checks, Overview, Status, Version};
 pub use token::{CreatedToken, RevokedToken, Token, Tokens};

@@ -9,6 +9,7 @@ mod job;
 mod maintenance;
 mod request;
 mod route;
+mod services;
 mod table;
 
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! The pages for queues, schedules, triggers, nodes, sites and access.
+//! The pages for queues, schedules, triggers, services, nodes, sites and access.
 
 pub(crate) mod alerts;
 mod audit;
@@ -16,6 +16,7 @@ mod nodes;
 mod queues;
 pub(crate) mod schedules;
 mod secrets;
+mod services;
 mod settings;
 mod sites;
 mod triggers;
@@ -45,6 +46,8 @@ pub(crate) fn routes() -> Routes {
         .route("/schedules/{name}", show(schedules::one))
         .route("/triggers", show(triggers::list))
         .route("/triggers/{name}", show(triggers::one))
+        .route("/services", show(services::list))
+        .route("/services/{namespace}/{name}", show(services::one::page))
         .route("/alerts", show(alerts::page))
         .route("/incidents", show(incidents::list))
         .route("/incidents/{incident}", show(incidents::one))
@@ -66,7 +69,8 @@ pub(crate) fn routes() -> Routes {
 }
 
 pub(crate) fn actions() -> Vec<Action> {
-    let work = [queues::ACTIONS, schedules::ACTIONS, triggers::ACTIONS, nodes::ACTIONS, sites::ACTIONS];
+    let work =
+        [queues::ACTIONS, schedules::ACTIONS, triggers::ACTIONS, services::ACTIONS, nodes::ACTIONS, sites::ACTIONS];
     let access =
         [audit::ACTIONS, node_logs::ACTIONS, settings::ACTIONS, keys::ACTIONS, secrets::ACTIONS, users::ACTIONS];
     let operations =

@@ -24,11 +24,13 @@ const WITH_SECRET: &[&str] = &[
     ".fleet.v1.LogInResponse",
     ".fleet.v1.SetSecretRequest",
     ".fleet.v1.RotateSecretRequest",
+    ".fleet.v1.DeployServicesRequest",
     ".fleet.peer.v1.OpenSecretResponse",
+    ".fleet.peer.v1.OpenReplicaSecretsResponse",
 ];
 /// Requests whose first text is a secret, which no log may have.
 const SECRET_FIRST: [&str; 1] = [".fleet.v1.JoinRequest"];
-const FILES: [&str; 22] = [
+const FILES: [&str; 24] = [
     "fleet/v1/fleet.proto",
     "fleet/v1/approval.proto",
     "fleet/v1/file.proto",
@@ -47,10 +49,12 @@ const FILES: [&str; 22] = [
     "fleet/v1/maintenance.proto",
     "fleet/v1/monitor.proto",
     "fleet/v1/secrets.proto",
+    "fleet/v1/services.proto",
     "fleet/peer/v1/peer.proto",
     "fleet/peer/v1/catalog.proto",
     "fleet/peer/v1/site.proto",
     "fleet/peer/v1/secrets.proto",
+    "fleet/peer/v1/services.proto",
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {

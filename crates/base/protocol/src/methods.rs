@@ -230,6 +230,14 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::SecretsListSecrets, read("secret.list").by_nodes().remote()),
     (Method::SecretsDeleteSecret, change("secret.delete").by_nodes().remote().proven().mutating()),
 
+    // Services
+    (Method::ServicesDeployServices, change("service.deploy").by_nodes().remote().idempotent().scoped()),
+    (Method::ServicesListServices, read("service.list").by_nodes().remote().scoped()),
+    (Method::ServicesControlService, change("service.control").by_nodes().remote().idempotent().scoped()),
+    (Method::ServicesSetScaling, change("service.autoscale").by_nodes().remote().idempotent().scoped()),
+    (Method::ServicesGetServiceLogs, read("service.logs").by_nodes().remote().scoped()),
+    (Method::ServicesSetBreaker, change("breaker.set").by_nodes().remote().idempotent().scoped()),
+    (Method::ServicesListBreakers, read("breaker.list").by_nodes().remote().scoped()),
     // Between nodes
     (Method::PeerGroup, node("peer.group")),
     (Method::PeerHeartbeats, node("peer.heartbeats")),
@@ -249,6 +257,9 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::SitesDeliver, node("link.deliver")),
     (Method::SitesGetKnownSites, node("link.list")),
     (Method::SecretValuesOpenSecret, node("secret.open")),
+    (Method::ReplicasReportReplicas, node("replica.report")),
+    (Method::ReplicasOpenReplicaSecrets, node("secret.open")),
+    (Method::ReplicasAskAboutReplicas, node("replica.ask")),
 ];
 
 // A missing or misplaced row does not compile.

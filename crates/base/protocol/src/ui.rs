@@ -25,6 +25,7 @@ pub const SECTIONS: &[&str] = &[
     "queues",
     "schedules",
     "secrets",
+    "services",
     "settings",
     "sites",
     "triggers",

@@ -112,6 +112,10 @@ pub(crate) enum Command {
     /// List, grant and deny approvals
     #[command(subcommand)]
     Approval(approval::Command),
+    /// Deploy, roll back and scale long-running services
+    Service(crate::commands::service::Flags),
+    /// Open and close circuit breakers for services and for hosts that workflows call
+    Breaker(crate::commands::breaker::Flags),
     /// Publish, list and subscribe to events
     #[command(subcommand)]
     Event(event::Command),

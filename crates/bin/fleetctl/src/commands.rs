@@ -6,6 +6,7 @@ pub(crate) mod approval;
 pub(crate) mod audit;
 pub(crate) mod backup;
 pub(crate) mod bootstrap;
+pub(crate) mod breaker;
 pub(crate) mod checklist;
 mod completion;
 pub(crate) mod config;
@@ -35,6 +36,7 @@ pub(crate) mod schedule;
 mod scope;
 pub(crate) mod secret;
 mod selection;
+pub(crate) mod service;
 pub(crate) mod site;
 mod status;
 pub(crate) mod store;
@@ -68,6 +70,9 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Explain(flags) => explain::run(&flags, format),
         Command::Workflow(workflow::Command::Convert(flags)) => workflow::converting::run(&flags, format),
         Command::Config(config::Command::Lint { file }) => config::lint(file.as_deref(), format),
+        Command::Service(service::Flags { command: service::Command::Validate(flags), .. }) if flags.is_offline() => {
+            service::files::validate(&flags, format)
+        }
         Command::Version { all: false } => version::run(format),
         Command::Completion { shell } => completion::run(shell),
         online => {
@@ -80,6 +85,8 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
                 Command::Schedule(command) => schedule::run(&session, command).await,
                 Command::Trigger(command) => trigger::run(&session, command).await,
                 Command::Approval(command) => approval::run(&session, command).await,
+                Command::Service(command) => Box::pin(service::run(&session, command)).await,
+                Command::Breaker(flags) => breaker::run(&session, flags).await,
                 Command::Event(command) => event::run(&session, command).await,
                 Command::Alert(flags) => alert::run(&session, flags).await,
                 Command::Incident(flags) => incident::run(&session, flags).await,

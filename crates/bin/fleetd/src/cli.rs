@@ -27,6 +27,8 @@ pub enum Command {
     Join(JoinFlags),
     /// Check that the node with these settings is ready; exit code 1 if it is not.
     Ready(NodeFlags),
+    /// Stop the replicas and the balancer of the node with these settings. They keep running when only the node stops.
+    StopServices(NodeFlags),
     /// Restore a site from a backup into an empty data directory, after all its machines were lost.
     Restore(RestoreFlags),
     /// Start three nodes, kill the one that runs a job, and show that another node finishes the job.

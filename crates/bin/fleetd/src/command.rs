@@ -51,6 +51,15 @@ fn execute(command: Command) -> Result<ExitCode, Error> {
             run_node((configuration, settings), (flags.seeds, flags.token, flags.token_file))
         }
         Command::Ready(flags) => crate::probe::check_ready(resolve(&flags)?.http).map(|()| ExitCode::SUCCESS),
+        Command::StopServices(flags) => {
+            let were_running = runtime("fleet-services")?.block_on(daemon::stop_services(&resolve(&flags)?))?;
+            crate::terminal::say(if were_running {
+                "The services have stopped."
+            } else {
+                "This node runs no services."
+            });
+            Ok(ExitCode::SUCCESS)
+        }
         Command::Restore(mut flags) => {
             flags.dry_run |= flags.node.check;
             let settings = resolve(&flags.node)?;

@@ -20,7 +20,7 @@ pub use start::tool_servers::with_tools;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fleet_core::{Error, SystemClock};
+use fleet_core::{Error, ErrorKind, SystemClock};
 use fleet_grpc_server::TASK_EVENTS_WAITING_MAX;
 use fleet_job_runtime::{EffectsPort, Intake, InterpreterPort, Workflows};
 use fleet_listener::{Listener, RunningListener, Runtimes};
@@ -75,8 +75,29 @@ async fn run(
     match ended {
         // The caller executes the program file again.
         Ok(End::Restart) if around.process.program.is_restarting() => Ok(End::Stopped),
+        // Other nodes have taken over its replicas.
+        Ok(End::Expelled) => stop_host(&around.settings).await.map(|_| End::Expelled),
         ended => ended,
     }
+}
+
+/// Stops the replicas and the balancer of a node that does not run. Returns whether they were running.
+///
+/// # Errors
+/// If the node runs, because it would start them again; if their process does not reply.
+pub async fn stop_services(settings: &Settings) -> Result<bool, Error> {
+    if !settings.data_dir.is_dir() {
+        return Err(Error::new(ErrorKind::NotFound, format!("{} is no data directory", settings.data_dir.display())));
+    }
+    let _locked = DataDir::open(&settings.data_dir).map_err(|error| {
+        error.with_next_step("Stop the node first. To move its replicas instead, run `fleetctl node drain`.")
+    })?;
+    stop_host(settings).await
+}
+
+async fn stop_host(settings: &Settings) -> Result<bool, Error> {
+    let stopped = fleet_service_host::Host::of(&settings.data_dir).stop().await;
+    stopped.map_err(|source| Error::new(ErrorKind::Unavailable, "stop the process for services").with_source(source))
 }
 
 /// Inputs of one run of the node.
@@ -109,7 +130,8 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
     let trust = TrustKeeper::new(identity.node_id, enrolled.sealing_key, tls.trust.validity.clone());
     let interpreter = InterpreterPort::default();
     let workflows = Workflows::new(catalog.clone(), Intake::new(identity.site.clone(), interpreter.clone()));
-    let effects = start::parts::open_effects(settings, directory, &site, &trust, workflows).await?;
+    let services = fleet_services::Local::open(site.clone(), directory.path())?;
+    let effects = start::parts::open_effects(settings, directory, &site, &trust, workflows, services.clone()).await?;
     let (gossip_keys, seeds) = (watch::Sender::new(identity.keyring()), tasks::seeds::configured(settings, beginning));
     let (sites, home) = sites::between_sites::links(&site, &membership, &identity, &tls.trust, seeds);
     let (task_events, told) = mpsc::channel(TASK_EVENTS_WAITING_MAX);
@@ -121,7 +143,8 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
         task_events,
     };
     let node = start::parts::start_node(peer, settings, &identity, boot, outside).await?;
-    let links = tasks::actor_mesh::start(settings.actor_links, &identity, &site, &node, &membership, peer).await;
+    let answerer = tasks::actor_mesh::answerer(&identity, &site, &node, Arc::clone(&services));
+    let links = tasks::actor_mesh::start(settings.actor_links, &identity, &site, answerer, &membership, peer).await;
     let (restart, mut restarts) = watch::channel(false);
     let parts = Parts {
         site,
@@ -137,6 +160,7 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
         logs: effects.port.logs().clone(),
         files: effects.port.files().clone(),
         functions: effects.functions.clone(),
+        local_services: services,
         links,
         links_wanted: settings.actor_links,
         sites,

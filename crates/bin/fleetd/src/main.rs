@@ -10,5 +10,5 @@ fn main() -> ExitCode {
     if let Some(code) = fleet_effects::guard::main(std::env::args_os()) {
         return code;
     }
-    fleetd::command::run()
+    fleet_service_host::main(std::env::args_os()).unwrap_or_else(fleetd::command::run)
 }

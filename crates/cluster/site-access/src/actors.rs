@@ -2,6 +2,7 @@
 //!
 //! Only for live values. Nothing may depend on the delivery of these messages.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use aws_lc_rs::hmac;
@@ -53,12 +54,16 @@ pub struct NodeAnswerer {
     site: Site,
     node: Node,
     started: Instant,
+    services: Arc<ServiceAnswerer>,
 }
+
+/// Answers the questions about this node's replicas.
+pub type ServiceAnswerer = dyn Fn(Vec<u8>) -> BoxFuture<'static, Result<Vec<u8>, Error>> + Send + Sync;
 
 impl NodeAnswerer {
     /// Responds for the node named `name`, which has just started.
-    pub fn new(name: String, site: Site, node: Node) -> Self {
-        Self { name, site, node, started: Instant::now() }
+    pub fn new(name: String, site: Site, node: Node, services: Arc<ServiceAnswerer>) -> Self {
+        Self { name, site, node, started: Instant::now(), services }
     }
 
     async fn status(&self) -> Result<NodeStatus, Error> {
@@ -85,6 +90,7 @@ impl LinkRequestHandler for NodeAnswerer {
         async move {
             match request {
                 Request::Status => Ok(LinkResponse::Status(Box::new(here.status().await?))),
+                Request::Services(question) => Ok(LinkResponse::Services((here.services)(question).await?)),
             }
         }
         .boxed()

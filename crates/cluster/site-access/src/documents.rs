@@ -16,6 +16,9 @@ use serde::de::DeserializeOwned;
 
 use crate::{Site, check_gate, read_failed};
 
+/// The kind and name of the document that a site has from its restore until its release.
+pub const RESTORE_KEY: (&str, &str) = ("restore", "site");
+
 /// A type that is stored as a document. Later releases may only add optional fields.
 pub trait Document: Serialize + DeserializeOwned {
     /// The kind, part of the stored key: never change it.

@@ -2,6 +2,7 @@
 //! signs certificates with it. At the first site the authority is the fleet's root; every other site has its own.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fleet_core::{Error, ErrorKind, NodeId, Timestamp};
@@ -82,6 +83,14 @@ impl TrustKeeper {
     /// The public key with which secrets are sealed for this node.
     pub fn public_key(&self) -> [u8; PUBLIC_KEY_BYTES] {
         self.shared.sealing_key.public_key()
+    }
+
+    /// Opens what was sealed for this node in `context`.
+    ///
+    /// # Errors
+    /// If it was sealed for another node or context, or was changed.
+    pub fn open(&self, sealed: &[u8], context: &[u8]) -> Result<impl Deref<Target = Vec<u8>> + use<>, Error> {
+        self.shared.sealing_key.open(sealed, context)
     }
 
     /// The first rows of a site's trust: the certificates of the root and of the site's authority, and the authority's key,

@@ -17,7 +17,7 @@ mod peers;
 pub mod revoked;
 mod site;
 
-pub use actors::{ActorDialer, NodeAnswerer, cookie};
+pub use actors::{ActorDialer, NodeAnswerer, ServiceAnswerer, cookie};
 pub use catalog::CatalogPort;
 pub use link::{LinkPort, pump};
 pub use memory::StoreMemory;

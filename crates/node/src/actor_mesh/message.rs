@@ -10,11 +10,21 @@ use fleet_core::{Error, ErrorKind, NodeId};
 /// The only format so far.
 const FORMAT: Format = Format::extensible("a message of another node", 1);
 
-/// A request to another node. Releases know four more after `Status`, which they never send; a new one must skip their numbers.
+/// A request to another node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Request {
     /// The node's status.
     Status,
+    /// Keeps a number that releases know and never send.
+    Retired1(Retired),
+    /// The same.
+    Retired2(Retired),
+    /// The same.
+    Retired3(Retired),
+    /// The same.
+    Retired4(Retired),
+    /// A question about the node's replicas of services, which `fleet-services` encodes.
+    Services(Vec<u8>),
 }
 
 /// The response to a [`Request`].
@@ -22,7 +32,19 @@ pub enum Request {
 pub enum LinkResponse {
     /// To [`Request::Status`].
     Status(Box<NodeStatus>),
+    /// Keeps a number that releases know and never send.
+    Retired1(Retired),
+    /// The same.
+    Retired2(Retired),
+    /// The same.
+    Retired3(Retired),
+    /// To [`Request::Services`].
+    Services(Vec<u8>),
 }
+
+/// The content of a message that cannot exist.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Retired {}
 
 /// The current status of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

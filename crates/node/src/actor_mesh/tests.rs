@@ -33,7 +33,7 @@ fn fresh_pair() -> (NodeId, NodeId) {
 struct Named(&'static str, Arc<Pipes>);
 
 impl LinkRequestHandler for Named {
-    fn answer(&self, Request::Status: Request) -> BoxFuture<'static, Result<LinkResponse, Error>> {
+    fn answer(&self, _: Request) -> BoxFuture<'static, Result<LinkResponse, Error>> {
         let status = NodeStatus { name: self.0.to_owned(), ..NodeStatus::default() };
         let other = self.1.next_response.lock().unwrap().take();
         other.unwrap_or_else(|| async { Ok(LinkResponse::Status(Box::new(status))) }.boxed())

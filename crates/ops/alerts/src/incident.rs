@@ -55,7 +55,7 @@ impl State {
 pub struct Entry {
     /// Its time.
     pub at: Timestamp,
-    /// The name of a state, or `note`, `alert`, `recovery`, `escalated`.
+    /// The name of a state, or `note`, `alert`, `action`, `recovery`, `escalated`.
     pub kind: String,
     /// Its author.
     pub by: String,
@@ -96,6 +96,24 @@ pub struct Incident {
     pub entries: u64,
     /// The first entry and the latest ones.
     pub timeline: Vec<Entry>,
+    /// Whether [findings](Finding) with its title belong to it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_automatic: bool,
+}
+
+/// What another area has found or done about a trouble.
+#[derive(Clone, Debug)]
+pub struct Finding {
+    /// Identifies it, so that a repeat adds nothing.
+    pub id: String,
+    /// The title of the incident, which identifies the trouble.
+    pub title: String,
+    /// The severity of a new incident.
+    pub severity: &'static str,
+    /// What happened, or the action that was taken.
+    pub text: String,
+    /// Whether the trouble is over.
+    pub is_recovery: bool,
 }
 
 impl Document for Incident {
@@ -129,6 +147,7 @@ impl Incident {
             alerts: BTreeSet::new(),
             entries: 1,
             timeline: vec![Entry { kind: State::Open.words().0.to_owned(), ..entry }],
+            is_automatic: false,
         })
     }
 
@@ -236,6 +255,31 @@ pub(crate) fn for_alert(known: &[Incident], alert: &Alert, now: Timestamp) -> Op
     };
     incident.alerts.insert(alert.key());
     Some(incident)
+}
+
+/// The incident after `finding`; `None` if it changes none. The incident ends with its trouble, unless somebody works on it.
+///
+/// # Errors
+/// As [`Incident::open`].
+pub(crate) fn after_finding(known: &[Incident], finding: Finding, now: Timestamp) -> Result<Option<Incident>, Error> {
+    let Finding { id, title, severity, text, is_recovery } = finding;
+    if known.iter().any(|incident| incident.knows(&id)) {
+        return Ok(None);
+    }
+    let entry =
+        Entry { request_id: id, ..Entry::automatic(if is_recovery { "recovery" } else { "action" }, text, now) };
+    let current =
+        known.iter().rev().find(|incident| incident.is_automatic && incident.title == title && !incident.is_over());
+    let Some(mut incident) = current.cloned() else {
+        let open = || Incident::open(known, title, Level::parse(severity).unwrap_or(Level::Sev2), String::new(), entry);
+        return Ok((!is_recovery).then(open).transpose()?.map(|new| Incident { is_automatic: true, ..new }));
+    };
+    incident.add(entry);
+    if is_recovery && incident.state == State::Open {
+        incident.state = State::Resolved;
+        incident.add(Entry::automatic(State::Resolved.words().0, "The trouble is over.".to_owned(), now));
+    }
+    Ok(Some(incident))
 }
 
 /// The incident of an `alert` that is resolved. It ends with its last alert, unless somebody works on it.

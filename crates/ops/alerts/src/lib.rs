@@ -27,4 +27,5 @@ mod template;
 mod text;
 
 pub use alerting::{Alerting, Host};
+pub use incident::Finding;
 pub use service::service;

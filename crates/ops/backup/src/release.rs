@@ -28,12 +28,12 @@ pub(crate) struct Restore {
 }
 
 impl Document for Restore {
-    const KIND: &'static str = "restore";
+    const KIND: &'static str = documents::RESTORE_KEY.0;
 }
 
 impl Restore {
     /// The name of the only one.
-    pub(crate) const NAME: &'static str = "site";
+    pub(crate) const NAME: &'static str = documents::RESTORE_KEY.1;
 
     /// The restore of `site`, if it is not released.
     pub(crate) fn of(site: &Site) -> Result<Option<v1::SiteRestore>, Error> {

@@ -13,4 +13,4 @@ mod service;
 pub use pause::watch_pause;
 pub use program::Program;
 pub use restart::restart_on_request;
-pub use service::MaintenanceService;
+pub use service::{Leaving, MaintenanceService};

@@ -31,8 +31,12 @@ pub(crate) fn unreached(node: &NodeRecord, error: Error) -> Error {
     }
 }
 
-/// Counts the jobs that are assigned to a node, on the leader.
-pub(crate) async fn load(site: &Site, request: v1::NamedNode) -> Result<v1::NodeLoad, Error> {
+/// Counts the jobs that are assigned to a node and the replicas that leave it, on the leader.
+pub(crate) async fn load(
+    site: &Site,
+    leaving: &crate::service::Leaving,
+    request: v1::NamedNode,
+) -> Result<v1::NodeLoad, Error> {
     let state = site.current_reader().await?;
     let node = find(site, &request.node)?;
     let mut count = 0;
@@ -48,7 +52,8 @@ pub(crate) async fn load(site: &Site, request: v1::NamedNode) -> Result<v1::Node
             }
         }
     }
-    Ok(v1::NodeLoad { node: node.profile.name, jobs: count })
+    let replicas = if node.standing == NodeStanding::Active { 0 } else { leaving(node.id)? };
+    Ok(v1::NodeLoad { node: node.profile.name, jobs: count, replicas })
 }
 
 /// Isolates a node, on the leader.

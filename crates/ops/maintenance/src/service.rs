@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fleet_checks::verify::{Observed, judge};
-use fleet_core::{Clock, Error, SystemClock, Timestamp};
+use fleet_core::{Clock, Error, NodeId, SystemClock, Timestamp};
 use fleet_http_server::FactsSource;
 use fleet_node::Node;
 use fleet_protocol::check::messages;
@@ -32,12 +32,22 @@ pub struct MaintenanceService {
     pub(crate) started: Timestamp,
     actors: Node,
     health: Arc<dyn FactsSource>,
+    leaving: Arc<Leaving>,
 }
+
+/// Counts the replicas of services that are still moving away from a drained node.
+pub type Leaving = dyn Fn(NodeId) -> Result<u32, Error> + Send + Sync;
 
 impl MaintenanceService {
     /// The service of a node that is starting.
-    pub fn new(site: Site, actors: Node, health: Arc<dyn FactsSource>, program: Program) -> Self {
-        Self { site, program, started: SystemClock.now(), actors, health }
+    pub fn new(
+        site: Site,
+        actors: Node,
+        health: Arc<dyn FactsSource>,
+        program: Program,
+        leaving: Arc<Leaving>,
+    ) -> Self {
+        Self { site, program, started: SystemClock.now(), actors, health, leaving }
     }
 
     /// The report of `node`, which may be this one.
@@ -98,7 +108,8 @@ impl Maintenance for MaintenanceService {
     }
 
     async fn get_node_load(&self, request: Request<v1::NamedNode>) -> Reply<v1::NodeLoad> {
-        answer(&self.site, request, |request| nodes::load(&self.site, request), Client::get_node_load).await
+        answer(&self.site, request, |request| nodes::load(&self.site, &*self.leaving, request), Client::get_node_load)
+            .await
     }
 
     async fn get_node_checks(&self, request: Request<v1::NamedNode>) -> Reply<v1::RunDoctorResponse> {

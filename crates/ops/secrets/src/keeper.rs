@@ -1,6 +1,6 @@
 //! Reads and changes the site's secrets, on the leader.
 
-use fleet_core::{Clock, Error, ErrorKind, JobId, NodeId, SystemClock};
+use fleet_core::{Clock, Error, ErrorKind, JobId, NodeId, SystemClock, Timestamp};
 use fleet_protocol::pb::v1;
 use fleet_site_access::documents::{self, Changes, Document, Stored};
 use fleet_site_access::keeper::TrustKeeper;
@@ -98,6 +98,24 @@ impl SecretKeeper {
         self.cipher(&state)?.decrypt(name, &secret.namespaces, &secret.encrypted).map(Some)
     }
 
+    /// The last change of the secret `name`, from this node's copy of the state.
+    ///
+    /// # Errors
+    /// If it does not exist, or the services of `namespace` may not use it.
+    pub fn changed_at(&self, namespace: &str, name: &str) -> Result<Timestamp, Error> {
+        Ok(for_service(&self.site.reader()?, namespace, name)?.changed_at)
+    }
+
+    /// Its value. The caller has checked that this node leads, and who receives the value.
+    ///
+    /// # Errors
+    /// The same, and if it cannot be decrypted.
+    pub fn open_for_service(&self, namespace: &str, name: &str) -> Result<String, Error> {
+        let state = self.site.reader()?;
+        let secret = for_service(&state, namespace, name)?;
+        self.cipher(&state)?.decrypt(name, &secret.namespaces, &secret.encrypted)
+    }
+
     /// The names of the secrets that all namespaces may use, from this node's copy of the state.
     ///
     /// # Errors
@@ -142,6 +160,15 @@ fn existing(state: &StateReader, name: &str) -> Result<Stored<Secret>, Error> {
     rules::check_name(name)?;
     documents::get(state, name)?
         .ok_or_else(|| not_found("secret", name).with_next_step("Run `fleetctl secret list` for all."))
+}
+
+fn for_service(state: &StateReader, namespace: &str, name: &str) -> Result<Stored<Secret>, Error> {
+    let missing = || not_found("secret", name).with_next_step(format!("Store it with `fleetctl secret set {name}`."));
+    let secret = documents::get::<Secret>(state, name)?.ok_or_else(missing)?;
+    rules::check_namespace(namespace, &secret.namespaces, || {
+        format!("the namespace `{namespace}` may not use the secret `{name}`")
+    })?;
+    Ok(secret)
 }
 
 /// `job`, if a robot holds it.

@@ -73,10 +73,19 @@ pub struct HeldJob {
 pub fn check_use(robot: NodeId, job: Option<&HeldJob>, namespaces: &[String]) -> Result<(), Error> {
     let denied = |message: String| Error::new(ErrorKind::PermissionDenied, message);
     let job = job.filter(|job| job.holder == robot).ok_or_else(|| denied("this robot does not hold the job".into()))?;
-    if namespaces.iter().any(|namespace| namespace == ALL_NAMESPACES || *namespace == job.namespace) {
+    check_namespace(&job.namespace, namespaces, || format!("jobs of the namespace `{}` may not use it", job.namespace))
+}
+
+/// Checks that a secret with these `namespaces` is for `namespace`.
+pub(crate) fn check_namespace(
+    namespace: &str,
+    namespaces: &[String],
+    refusal: impl FnOnce() -> String,
+) -> Result<(), Error> {
+    if namespaces.iter().any(|own| own == ALL_NAMESPACES || own == namespace) {
         return Ok(());
     }
-    Err(denied(format!("jobs of the namespace `{}` may not use it", job.namespace))
+    Err(Error::new(ErrorKind::PermissionDenied, refusal())
         .with_next_step("`fleetctl secret list` shows its namespaces, and `fleetctl secret set` changes them."))
 }
 

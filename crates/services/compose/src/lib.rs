@@ -11,6 +11,7 @@ mod program;
 mod reader;
 pub mod runbook;
 mod service;
+mod sources;
 mod storage;
 mod words;
 
@@ -20,6 +21,8 @@ use std::fmt;
 use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, check_name};
 
 use reader::{Field, Reader};
+pub use sources::{Checked, Named, Sources};
+pub use words::{memory, processors};
 
 /// The file with variables beside a Compose file.
 pub const VARIABLES_FILE: &str = ".env";

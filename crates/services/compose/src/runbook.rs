@@ -12,16 +12,37 @@ use crate::{Outcome, deploy, extension, program, service, words};
 
 /// The key by which a manifest is recognized.
 const MANIFEST_KEY: &str = "deployment_order";
+/// The keys of an entry by which the two other files are recognized.
+const POLICY_KEYS: &[&str] = &["min_replicas", "max_replicas", "scale_up_threshold", "min", "max"];
+const CONFIG_KEYS: &[&str] =
+    &["replicas", "rolling_update_config", "health_check_config", "environment_variables", "resource_limits"];
 
 /// Finds a service by the name in a file. Returns its whole name and, if it exists, its current version.
 pub type Lookup<'a> = &'a dyn Fn(&str) -> Result<(ServiceName, Option<Spec>), String>;
 
-/// The service `name` with `image`.
-///
-/// # Errors
-/// If the names are invalid, or the service is a process.
-pub fn with_image(name: &str, image: &str, lookup: Lookup<'_>) -> Result<Declared, String> {
-    let (image, (name, current)) = (program::image(image)?, lookup(name)?);
+/// The kinds of files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Compose,
+    Manifest,
+    Config,
+    Policies,
+}
+
+/// The service `name` as it runs, with a new `image`.
+pub(crate) fn amended(name: &str, image: Option<&str>, lookup: Lookup<'_>) -> Result<Declared, String> {
+    let (name, current) = lookup(name)?;
+    let Some(image) = image.map(program::image).transpose()? else {
+        let spec = current.ok_or_else(|| format!("service {name} does not exist, so it needs an image"))?;
+        return Ok(Declared {
+            name,
+            spec,
+            replicas: None,
+            scaling: None,
+            depends_on: Vec::new(),
+            is_always_new: false,
+        });
+    };
     let program = Program::Container(Box::default());
     let mut spec = current.unwrap_or(Spec { program, ..Spec::default() });
     let Program::Container(container) = &mut spec.program else {
@@ -120,7 +141,7 @@ pub fn read_manifest(
             let field = entries.remove(position).1;
             let mut map = reader.map(&field);
             let image = reader.get(&mut map, "image_tag", words::text).ok_or_else(|| "it needs `image_tag`".to_owned());
-            let found = image.and_then(|image| with_image(&name, &image, lookup));
+            let found = image.and_then(|image| amended(&name, Some(&image), lookup));
             let Ok(mut service) = found.map_err(|problem| reader.error(&field, problem)) else { continue };
             configure(&mut service);
             amend(reader, &field, map, &mut service);
@@ -142,9 +163,45 @@ pub fn read_manifest(
     })
 }
 
-/// Whether `file` is a manifest, and no Compose file.
-pub fn is_manifest(file: &[u8]) -> bool {
-    fleet_workflow::source::parse_literally(file).is_ok_and(|tree| tree.root.get(MANIFEST_KEY).is_some())
+/// The kind of `file`. One that fits none counts as a Compose file, whose reader names its errors.
+pub(crate) fn kind_of(file: &[u8]) -> Kind {
+    let found = Reader::read(file, None, |reader, root| {
+        let mut keys = |field: &Field<'_>| Vec::from_iter(reader.entries(field).into_iter().map(|(key, _)| key));
+        let top = keys(root);
+        if top.iter().any(|key| key == MANIFEST_KEY) {
+            return Kind::Manifest;
+        }
+        if top.iter().any(|key| key == "services") {
+            return Kind::Compose;
+        }
+        let first = reader.entries(root).into_iter().next();
+        let inner = first.map(|(_, field)| reader.entries(&field)).unwrap_or_default();
+        let has = |known: &[&str]| inner.iter().any(|(key, _)| known.contains(&key.as_str()));
+        match (has(POLICY_KEYS), has(CONFIG_KEYS)) {
+            (true, _) => Kind::Policies,
+            (_, true) => Kind::Config,
+            _ => Kind::Compose,
+        }
+    });
+    found.map_or(Kind::Compose, |(kind, _)| kind)
+}
+
+/// Checks all entries of a `deployment-config.json`, and returns their names.
+pub(crate) fn check_config(file: &[u8], lookup: Lookup<'_>) -> Outcome<Vec<String>> {
+    Reader::read(file, None, |reader, root| {
+        let entries = reader.entries(root);
+        let check = |(name, field): (String, Field<'_>)| {
+            match amended(&name, Some("image"), lookup) {
+                Ok(mut service) => {
+                    let map = reader.map(&field);
+                    amend(reader, &field, map, &mut service);
+                }
+                Err(problem) => reader.error(&field, problem),
+            }
+            name
+        };
+        entries.into_iter().map(check).collect()
+    })
 }
 
 fn seconds(text: &str) -> Result<u64, String> {

@@ -48,12 +48,18 @@ pub(crate) fn duration(text: &str) -> Parsed<u64> {
 }
 
 /// A number of processors, in thousandths. 0 means no value.
-pub(crate) fn processors(text: &str) -> Parsed<u64> {
+///
+/// # Errors
+/// If it is no such number.
+pub fn processors(text: &str) -> Parsed<u64> {
     number(0.0..=4_096.0_f64)(text).map(|count| (count * 1_000.0 - 1e-6).ceil() as u64)
 }
 
 /// A size such as `512M` or `1.5gb`, in bytes. As in Docker, each unit is 1,024 times the previous one.
-pub(crate) fn memory(text: &str) -> Parsed<u64> {
+///
+/// # Errors
+/// If it is no such size.
+pub fn memory(text: &str) -> Parsed<u64> {
     let lower = text.trim().to_ascii_lowercase();
     let (digits, unit) = lower.split_at(lower.find(|sign: char| sign.is_ascii_alphabetic()).unwrap_or(lower.len()));
     let unit = unit.strip_suffix('b').unwrap_or(unit);

@@ -3,7 +3,11 @@
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_service_spec::{REPLICAS_MAX, Scaling, ServiceName, Spec};
 
+use crate::placement::volume_keys;
 use crate::{Outcome, Service, Stage, State};
+
+/// Most ports of all replicas of a service. They must fit into its document.
+const PORTS_MAX: usize = 1_000;
 
 /// The circumstances of a command.
 #[derive(Clone, Debug, Default)]
@@ -34,6 +38,9 @@ pub(crate) fn check_count(name: &ServiceName, spec: &Spec, count: u32) -> Result
         _ if spec.placement.is_global => "it is global, so it has one on each node".to_owned(),
         2.. if spec.is_exclusive => "it is exclusive".to_owned(),
         _ if count > REPLICAS_MAX => format!("the limit is {REPLICAS_MAX}"),
+        _ if count as usize * spec.ports.len() > PORTS_MAX => {
+            format!("all of them together may have at most {PORTS_MAX} ports")
+        }
         _ => return Ok(count),
     };
     Err(Error::new(ErrorKind::InvalidInput, format!("service {name} cannot have {count} replicas: {reason}")))
@@ -72,7 +79,16 @@ impl State {
     /// # Errors
     /// `NotFound`, or `InvalidInput` if several namespaces have the name.
     pub fn find(&self, wanted: &str) -> Result<&Service, Error> {
-        let mut found = self.services.values().filter(|one| [one.name.as_str(), one.name.short()].contains(&wanted));
+        self.find_among(wanted, |_| true)
+    }
+
+    /// The same among the services that are visible.
+    ///
+    /// # Errors
+    /// As [`State::find`].
+    pub fn find_among(&self, wanted: &str, is_visible: impl Fn(&ServiceName) -> bool) -> Result<&Service, Error> {
+        let visible = self.services.values().filter(|one| is_visible(&one.name));
+        let mut found = visible.filter(|one| [one.name.as_str(), one.name.short()].contains(&wanted));
         match (found.next(), found.next()) {
             (Some(only), None) => Ok(only),
             (Some(one), Some(other)) => {
@@ -241,13 +257,30 @@ impl State {
         })
     }
 
-    /// Stops all replicas, and then deletes the service. Its volumes stay.
-    pub fn remove(&mut self, name: &ServiceName, request: &Request) {
+    /// Stops all replicas, and then deletes the service. The data of its volumes stays, and so does their node unless it
+    /// `forgets_volumes`.
+    ///
+    /// # Errors
+    /// If it must forget a volume that another service has.
+    pub fn remove(&mut self, name: &ServiceName, forgets_volumes: bool, request: &Request) -> Result<(), Error> {
+        let volumes_of = |service: &Service| -> Vec<String> {
+            let specs = service.versions_in_use().into_iter().map(|version| self.spec(service, version));
+            specs.flat_map(|spec| volume_keys(service, &spec)).collect()
+        };
+        let forgotten = if forgets_volumes { volumes_of(self.find(name.as_str())?) } else { Vec::new() };
+        for other in self.services.values().filter(|other| other.name != *name && !other.is_removed) {
+            if let Some(volume) = volumes_of(other).iter().find(|volume| forgotten.contains(volume)) {
+                return Err(refused(format!("service {} has the volume {volume} too", other.name))
+                    .with_next_step("Remove that service first."));
+            }
+        }
+        self.ledger.volumes.retain(|volume, _| !forgotten.contains(volume));
         if let Some(service) = self.services.get_mut(name).filter(|service| !service.is_removed) {
             service.end_deployment(Outcome::Superseded, request.now);
             (service.is_removed, service.rollout) = (true, None);
             service.note(request.now, format!("The service is removed by {}.", request.by));
             self.ledger.breakers.remove(name.as_str());
         }
+        Ok(())
     }
 }

@@ -125,7 +125,13 @@ impl State {
             } else {
                 differences(&before, &spec)
             });
-            plan.details.extend(spec.ports.iter().filter(|port| !before.ports.contains(port)).filter_map(offer));
+            plan.details.extend(
+                spec.ports
+                    .iter()
+                    .filter(|port| !before.ports.contains(port))
+                    .filter_map(Port::offer)
+                    .map(|offer| format!("port {offer}")),
+            );
             let waits = self.waits(&name, depends_on, earlier)?;
             self.specs.insert(digest.clone(), Arc::new(spec));
             let version = service.add_version(digest);
@@ -293,12 +299,6 @@ fn check_nodes(declared: &Declared, world: &World) -> Result<(), Error> {
     let message = format!("cannot deploy {}: {}", declared.name, explain(refusals.into_iter()));
     Err(Error::new(ErrorKind::FailedPrecondition, message)
         .with_next_step("Change the service, or the fleetd.yaml of a node."))
-}
-
-/// How a published port is offered.
-fn offer(port: &Port) -> Option<String> {
-    let hosts = if port.hosts.is_empty() { String::new() } else { format!(" for {}", port.hosts.join(", ")) };
-    Some(format!("port {} ({}){hosts}", port.published?, port.protocol.as_str()))
 }
 
 /// The parts in which two versions differ. Values of variables may be confidential, so only their names appear.

@@ -29,6 +29,7 @@ pub use deploying::{Change, Planned};
 pub use state::{
     Deployment, IncidentNote, Ledger, Note, Outcome, Phase, Replica, Rollout, Service, Stage, State, Trouble, Version,
 };
+pub use trouble::FAILURES_MAX;
 pub use world::{Node, NodeReport, World};
 
 /// The longest wait for the requests of a replica that must stop.

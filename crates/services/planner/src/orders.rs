@@ -36,7 +36,9 @@ pub fn orders(state: &State, here: &Here) -> Orders {
         {
             orders.replicas.insert(replica.id, order(state, service, replica, here));
         }
-        orders.kept_images.extend(service.versions.iter().map(|version| image_key(service, version.number)));
+        let with_image =
+            service.versions.iter().filter(|version| state.spec(service, version.number).container().is_some());
+        orders.kept_images.extend(with_image.map(|version| image_key(service, version.number)));
     }
     let has_containers = orders.replicas.values().any(|order| order.spec.container().is_some());
     for service in state.services.values().filter(|service| !service.is_removed) {

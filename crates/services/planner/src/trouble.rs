@@ -9,7 +9,7 @@ use crate::reconcile::{MOVE_EVERY_MS, wanted};
 use crate::{IncidentNote, Phase, Service, Stage, State, Trouble, World};
 
 /// The failures in a row that make a crash loop.
-pub(crate) const FAILURES_MAX: u32 = 3;
+pub const FAILURES_MAX: u32 = 3;
 /// The time without a healthy replica after which a service is unavailable, milliseconds.
 const UNAVAILABLE_AFTER_MS: u64 = 30_000;
 /// The use of processor and memory above which the load is high, percent.

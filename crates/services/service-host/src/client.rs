@@ -49,7 +49,7 @@ impl Host {
         if let Some(reply) = self.call(&call).await? {
             return Ok(reply.report);
         }
-        if !crate::serving::has_work(orders) {
+        if !orders.has_work() {
             return Ok(Report { revision: orders.revision, ..Report::default() });
         }
         platform::create_private_dir(&self.directory)?;

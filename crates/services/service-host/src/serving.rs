@@ -33,11 +33,6 @@ const TAKEOVER: Duration = Duration::from_secs(60);
 /// A call that changes the host, and the way to say that it was applied.
 type Applying = (Call, oneshot::Sender<()>);
 
-/// Whether `orders` need a host.
-pub(crate) fn has_work(orders: &Orders) -> bool {
-    !orders.replicas.is_empty() || !orders.routes.listeners.is_empty() || !orders.kept_images.is_empty()
-}
-
 /// Runs the host of `directory` to its end.
 pub(crate) async fn serve(directory: PathBuf) -> io::Result<()> {
     let mut own = Lock::take(&directory)?.ok_or_else(|| io::Error::other("the previous host is still stopping"))?;
@@ -210,7 +205,7 @@ impl Serving {
 
     fn is_done(&self) -> bool {
         let is_tidy = !self.is_untidy && self.tidying.as_ref().is_none_or(JoinHandle::is_finished);
-        self.replicas.is_empty() && (self.is_stopping || is_tidy && !has_work(&self.orders))
+        self.replicas.is_empty() && (self.is_stopping || is_tidy && !self.orders.has_work())
     }
 
     /// Applies the orders to the replicas, their health to the routes, and both to the report.

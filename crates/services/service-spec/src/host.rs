@@ -26,6 +26,13 @@ pub struct Orders {
     pub kept_images: BTreeSet<String>,
 }
 
+impl Orders {
+    /// Whether they need a host.
+    pub fn has_work(&self) -> bool {
+        !self.replicas.is_empty() || !self.names.is_empty() || !self.kept_images.is_empty()
+    }
+}
+
 /// The addresses of a service on one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Addresses {

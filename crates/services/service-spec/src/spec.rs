@@ -201,6 +201,15 @@ pub struct Port {
     pub hosts: Vec<String>,
 }
 
+impl Port {
+    /// How it is published, for people.
+    pub fn offer(&self) -> Option<String> {
+        let hosts = if self.hosts.is_empty() { String::new() } else { format!(" for {}", self.hosts.join(", ")) };
+        let audience = if self.is_local { ", local" } else { "" };
+        Some(format!("{} ({}{audience}){hosts}", self.published?, self.protocol.as_str()))
+    }
+}
+
 /// How traffic is balanced.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

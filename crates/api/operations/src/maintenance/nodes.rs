@@ -55,10 +55,17 @@ pub(super) async fn wait(calls: Calls, wait: Wait) -> Result<NamedNode, Error> {
 }
 
 async fn idle(calls: &Calls, node: &str) -> Result<NamedNode, Error> {
-    let v1::NodeLoad { node, jobs } =
+    let v1::NodeLoad { node, jobs, replicas } =
         calls.fleet(MaintenanceClient::get_node_load, v1::NamedNode { node: node.to_owned() }).await?;
-    if jobs == 0 {
+    if jobs == 0 && replicas == 0 {
         return Ok(NamedNode { node });
+    }
+    if jobs == 0 {
+        return Err(Error::new(
+            ErrorKind::DeadlineExceeded,
+            format!("replicas of services are still leaving node {node}"),
+        )
+        .with_next_step("Wait longer, or look for the reason with `fleetctl service list`."));
     }
     let message = format!("node {node} still runs {jobs} job{}", if jobs == 1 { "" } else { "s" });
     Err(Error::new(ErrorKind::DeadlineExceeded, message)

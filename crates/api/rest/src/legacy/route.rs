@@ -29,6 +29,8 @@ pub(super) enum Mount {
     Ritual,
     /// The routes that runbooks call at a load balancer.
     Runbook,
+    /// Those that they call at a gateway.
+    Gateway,
 }
 
 impl Mount {
@@ -39,6 +41,7 @@ impl Mount {
             Self::Demon => &["/api", "/api/tenants/{tenant}"],
             Self::Ritual => &["/api/v1/rituals/{ritual}"],
             Self::Runbook => &["/api"],
+            Self::Gateway => &["", "/api"],
         }
     }
 

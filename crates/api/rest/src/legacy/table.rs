@@ -6,9 +6,9 @@ use fleet_protocol::methods::Method;
 
 use super::casare::{auth, dead_letters, jobs, keys, metrics, robots, schedules, workflows};
 use super::demon::{approvals, rituals, runs, streams};
-use super::maintenance;
-use super::route::Mount::{ByBody, Casare, Demon, Ritual, Runbook, Shadowed};
+use super::route::Mount::{ByBody, Casare, Demon, Gateway, Ritual, Runbook, Shadowed};
 use super::route::Route;
+use super::{maintenance, services};
 use fleet_operations::Verb::{Delete, Get, Post, Put};
 
 const REFRESH: (&str, &str) = ("a session cannot be extended", "Sign in again, or use an API key.");
@@ -82,6 +82,13 @@ fn collect() -> Vec<Route> {
         Route::new(Ritual, Post, "/runs/{job}/cancel", Method::FleetControlJob, rituals::cancel),
         Route::new(Runbook, Post, "/maintenance/enable", Method::MaintenanceStartPause, maintenance::enable),
         Route::new(Runbook, Post, "/maintenance/disable", Method::MaintenanceEndPause, maintenance::disable),
+        Route::new(Runbook, Get, "/services", Method::ServicesListServices, services::list),
+        Route::new(Runbook, Post, "/services", Method::ServicesControlService, services::scale),
+        Route::new(Runbook, Get, "/services/{service}/health", Method::ServicesListServices, services::health_of_one),
+        Route::new(Runbook, Get, "/health", Method::ServicesListServices, services::health),
+        Route::new(Runbook, Get, "/ops/metrics", Method::ServicesListServices, services::metrics),
+        Route::new(Gateway, Post, "/circuit-breaker/enable", Method::ServicesSetBreaker, services::open_breaker),
+        Route::new(Gateway, Post, "/circuit-breaker/disable", Method::ServicesSetBreaker, services::close_breaker),
         Route::missing(Post, "/auth/refresh", REFRESH),
         Route::missing(Post, "/workflows/upload", UPLOAD),
         Route::missing(Post, "/robots/register", REGISTRY),

@@ -2,7 +2,7 @@
 
 use fleet_operations::{
     Declaration, alerts, approvals, audit, backups, diagnostics, incidents, jobs, maintenance, monitor, nodes, queues,
-    schedules, secrets, sites, status, triggers, users, workflows,
+    schedules, secrets, services, sites, status, triggers, users, workflows,
 };
 use maud::{Markup, html};
 use serde_json::Map;
@@ -48,6 +48,7 @@ const MORE: [(&str, &[Section]); 4] = [
     (
         "Machines",
         &[
+            ("/services", "Services", &services::LIST.declaration, "v"),
             ("/nodes", "Nodes", &nodes::LIST.declaration, "n"),
             ("/sites", "Sites", &sites::LIST.declaration, "i"),
             ("/maintenance", "Maintenance", &maintenance::STATUS.declaration, "m"),

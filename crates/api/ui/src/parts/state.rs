@@ -6,13 +6,15 @@ use maud::{Markup, html};
 /// The class with the color and shape of a state of a job, task, approval, node, site, check or other object.
 pub(crate) fn tone(state: &str) -> &'static str {
     match state {
-        "running" | "assigned" | "stopping" | "transferring" | "acknowledged" | "mitigated" => "running",
+        "running" | "assigned" | "stopping" | "transferring" | "acknowledged" | "mitigated" | "starting"
+        | "in_progress" | "removing" => "running",
         "waiting" | "awaiting_approval" | "suspended" | "paused" | "open" | "draining" | "isolated" | "suspect"
-        | "silent" | "unheard" | "degraded" | "warn" | "held" | "skipped" | "missed" | "late" | "behind" => "waiting",
+        | "silent" | "unheard" | "degraded" | "warn" | "held" | "skipped" | "missed" | "late" | "behind"
+        | "rolling_back" => "waiting",
         "completed" | "granted" | "alive" | "healthy" | "ok" | "pass" | "active" | "started" | "valid" | "resolved"
-        | "reviewed" | "accepted" | "answered" => "completed",
+        | "reviewed" | "accepted" | "answered" | "exited" | "closed" => "completed",
         "failed" | "faulted" | "timed_out" | "dead_lettered" | "denied" | "expired" | "down" | "leaderless"
-        | "unhealthy" | "fail" | "firing" | "refused" => "faulted",
+        | "unhealthy" | "fail" | "firing" | "refused" | "lost" | "rolled_back" | "tripped" => "faulted",
         _ => "pending",
     }
 }

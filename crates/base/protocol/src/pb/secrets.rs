@@ -21,3 +21,16 @@ impl fmt::Debug for peer::OpenSecretResponse {
         f.debug_struct("OpenSecretResponse").finish_non_exhaustive()
     }
 }
+
+impl fmt::Debug for peer::OpenReplicaSecretsResponse {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("OpenReplicaSecretsResponse").finish_non_exhaustive()
+    }
+}
+
+/// Without the variables and files, which often have passwords.
+impl fmt::Debug for v1::DeployServicesRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("DeployServicesRequest").field("service", &self.service).finish_non_exhaustive()
+    }
+}

@@ -5,6 +5,7 @@ mod backup;
 pub(super) mod health;
 mod log;
 mod oidc;
+mod services;
 mod vault;
 
 use std::path::PathBuf;
@@ -77,6 +78,10 @@ pub struct FileConfig {
     pub secrets_dir: Option<PathBuf>,
     /// `robot.user`
     pub robot_user: Option<String>,
+    /// `robot.limits`
+    pub limits: fleet_effects::Limits,
+    /// `services.listen`
+    pub services_listen: Option<std::net::IpAddr>,
     /// `vault`
     pub vault: Option<fleet_secrets::vault::VaultSettings>,
     /// `robot.tls`
@@ -148,6 +153,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     config.alerts = alerts::read(top.section("alerts"));
     config.viewer = read_viewer(top.section("viewer"));
     read_robot(top.section("robot"), &mut config);
+    config.services_listen = services::read_listen(top.section("services"));
     config.vault = vault::read(top.section("vault"));
     let mut store = top.section("store");
     config.reserve_bytes = store.number("reserve-bytes", 0, u64::MAX);
@@ -195,6 +201,7 @@ fn read_robot(mut robot: Section<'_>, config: &mut FileConfig) {
     config.tools = read_tools(robot.section("tools"));
     config.secrets_dir = robot.string("secrets-dir").map(PathBuf::from);
     config.robot_user = robot.string("user");
+    config.limits = services::read_limits(robot.section("limits"));
     config.tls = read_tls(robot.section("tls"));
     if let Some(Err(problem)) = robot.string("proxy").map(|proxy| proxy.parse().map(|proxy| config.proxy = Some(proxy)))
     {

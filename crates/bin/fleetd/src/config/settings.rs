@@ -265,6 +265,10 @@ pub struct Settings {
     pub secrets_dir: PathBuf,
     /// The user that runs the processes and tools of jobs; `None`: the node's own.
     pub robot_user: Option<String>,
+    /// The most that each process, script and container of a job may use.
+    pub limits: fleet_effects::Limits,
+    /// The address of the published ports of services; `None`: that of `listen`.
+    pub services_listen: Option<std::net::IpAddr>,
     /// The secrets in HashiCorp Vault.
     pub vault: Option<fleet_secrets::vault::VaultSettings>,
     /// Files with certificates for connections of jobs.
@@ -353,6 +357,8 @@ impl Settings {
             tools: file.tools,
             secrets_dir: file.secrets_dir.unwrap_or_else(|| PathBuf::from(SECRETS_DIR)),
             robot_user: file.robot_user,
+            limits: file.limits,
+            services_listen: file.services_listen,
             vault: file.vault,
             tls: file.tls,
             proxy: file.proxy,

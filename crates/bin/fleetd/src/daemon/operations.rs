@@ -7,6 +7,7 @@ mod logs;
 mod maintenance;
 mod monitor;
 pub(super) mod secrets;
+mod services;
 
 use fleet_core::Error;
 use tokio::task::JoinSet;
@@ -27,12 +28,13 @@ pub(super) struct Operations {
 /// Starts all areas. A new site has no leader yet.
 pub(super) fn start(around: &Around, parts: &Parts) -> Result<Operations, Error> {
     let mut operations = Operations::default();
-    alerts::start(around, parts, &mut operations)?;
+    let alerting = alerts::start(around, parts, &mut operations);
     backup::start(around, parts, &mut operations)?;
     diagnostics::start(around, parts, &mut operations)?;
     logs::start(around, parts, &mut operations)?;
     maintenance::start(around, parts, &mut operations)?;
     monitor::start(around, parts, &mut operations)?;
     secrets::start(around, parts, &mut operations)?;
+    services::start(around, parts, alerting, &mut operations)?;
     Ok(operations)
 }

@@ -1,13 +1,13 @@
 //! Changes of documents that are committed together with their notifications.
 
-use fleet_core::Error;
+use fleet_core::{Clock, Error, SystemClock};
 use fleet_site_access::documents::{self, Changes, Document, Stored};
 use fleet_store::StateReader;
 use metrics::counter;
 use tokio::sync::MutexGuard;
 
 use super::Alerting;
-use crate::incident::{Incident, name_of};
+use crate::incident::{Finding, Incident, after_finding, name_of};
 use crate::limits::{INCIDENTS_MAX, OUTBOX_MAX};
 use crate::notice::Notice;
 
@@ -22,6 +22,21 @@ pub(crate) struct Batch<'a> {
 }
 
 impl Alerting {
+    /// Adds `finding` to its incident, on the leader. The receivers hear when it opens and when it ends.
+    ///
+    /// # Errors
+    /// `ResourceExhausted` if too many incidents are unresolved; those of a commit.
+    pub async fn record(&self, finding: Finding) -> Result<(), Error> {
+        let (mut batch, now) = (self.batch().await?, SystemClock.now());
+        let known = super::all::<Incident>(&batch.state)?;
+        let Some(incident) = after_finding(&known, finding, now)? else { return Ok(()) };
+        batch.put_incident(&known, &incident)?;
+        if incident.entries == 1 || incident.is_over() {
+            batch.notices.push(incident.notice(now));
+        }
+        batch.commit("change an incident").await.map(drop)
+    }
+
     /// Begins a command on the leader.
     pub(crate) async fn batch(&self) -> Result<Batch<'_>, Error> {
         let writing = self.writing.lock().await;

@@ -12,7 +12,7 @@ use super::{Around, Operations, Parts};
 use crate::daemon::health::process_status::ProcessStatus;
 use crate::daemon::start::process::Process;
 
-pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
+pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Arc<Alerting> {
     let mut settings = around.process.settings.subscribe();
     let (process, standing) = (around.process.clone(), parts.standing.clone());
     let host = Box::new(ThisNode { process, standing, membership: parts.membership.clone(), tls: OnceLock::new() });
@@ -20,12 +20,13 @@ pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations)
         Alerting::new(parts.site.clone(), parts.node.clone(), host, settings.borrow_and_update().alerts.clone());
     operations.services.add_service(fleet_alerts::service(Arc::clone(&alerting)));
     operations.tasks.spawn(Arc::clone(&alerting).run());
+    let configured = Arc::clone(&alerting);
     operations.tasks.spawn(async move {
         while settings.changed().await.is_ok() {
-            alerting.configure(&settings.borrow_and_update().alerts);
+            configured.configure(&settings.borrow_and_update().alerts);
         }
     });
-    Ok(())
+    alerting
 }
 
 struct ThisNode {

@@ -11,7 +11,9 @@ use super::{Around, Operations, Parts};
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
     let (site, program) = (&parts.site, &around.process.program);
     let health = Arc::new(parts.standing.clone());
-    let service = MaintenanceService::new(site.clone(), parts.node.clone(), health, program.clone());
+    let services = Arc::clone(&parts.local_services);
+    let leaving = Arc::new(move |node| services.replicas_leaving(node));
+    let service = MaintenanceService::new(site.clone(), parts.node.clone(), health, program.clone(), leaving);
     operations.services.add_service(MaintenanceServer::new(service));
     operations.tasks.spawn(watch_pause(site.clone()));
     operations.tasks.spawn(restart_on_request(site.clone(), program.clone(), parts.restart.clone()));

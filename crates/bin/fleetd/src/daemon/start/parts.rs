@@ -82,6 +82,8 @@ pub(crate) struct Parts {
     pub(crate) files: JobFiles,
     /// Passes calls of built-in functions from the robot to the services.
     pub(crate) functions: Functions,
+    /// This node's view of the services.
+    pub(crate) local_services: Arc<fleet_services::Local>,
     pub(crate) links: Option<Links>,
     /// Whether actor links are enabled.
     pub(crate) links_wanted: bool,
@@ -388,6 +390,7 @@ pub(crate) async fn open_effects(
     site: &Site,
     trust: &TrustKeeper,
     workflows: Workflows,
+    targets: Arc<dyn fleet_effects::Targets>,
 ) -> Result<OpenedEffects, Error> {
     let guard_dir = directory.path().join("guards");
     create_private_dir(&guard_dir)
@@ -421,6 +424,8 @@ pub(crate) async fn open_effects(
         work_dir: None,
         guard_dir: Some(guard_dir),
         detached_max: DETACHED_MAX,
+        limits: settings.limits,
+        targets: Some(targets),
         output: Some(Arc::new(logs.clone())),
         tools: settings.allow.servers.clone(),
         functions: Some(functions.clone()),

@@ -9,13 +9,21 @@ use fleet_listener::ActorLink;
 use fleet_membership::Membership;
 use fleet_node::Node;
 use fleet_node::actor_mesh::{LinkStream, Links, LinksConfig};
+use fleet_services::Local;
 use fleet_site_access::{ActorDialer, NodeAnswerer, Site, cookie};
 use fleet_trust::identity::Identity;
+use futures_util::FutureExt;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
 /// Time limit for the actors to stop.
 const STOP_GRACE: Duration = Duration::from_secs(1);
+
+/// The responses of this node.
+pub(crate) fn answerer(identity: &Identity, site: &Site, node: &Node, services: Arc<Local>) -> NodeAnswerer {
+    let services = Arc::new(move |question| Arc::clone(&services).answer(question).boxed());
+    NodeAnswerer::new(identity.name.clone(), site.clone(), node.clone(), services)
+}
 
 /// Starts the links on `runtime` if they are `wanted`. Without them the node has only gossip's data about others, so a
 /// failure is only logged.
@@ -23,7 +31,7 @@ pub(crate) async fn start(
     wanted: bool,
     identity: &Identity,
     site: &Site,
-    node: &Node,
+    answerer: NodeAnswerer,
     membership: &Membership,
     runtime: &Handle,
 ) -> Option<Links> {
@@ -31,7 +39,7 @@ pub(crate) async fn start(
         tracing::info!("actor links are disabled by actors.links: the status of other nodes comes from gossip");
         return None;
     }
-    match try_start(identity, site, node, membership, runtime).await {
+    match try_start(identity, site, answerer, membership, runtime).await {
         Ok(links) => Some(links),
         Err(error) => {
             tracing::warn!(error = %chain(&error), "no actor links: the status of other nodes comes from gossip");
@@ -43,7 +51,7 @@ pub(crate) async fn start(
 async fn try_start(
     identity: &Identity,
     site: &Site,
-    node: &Node,
+    answerer: NodeAnswerer,
     membership: &Membership,
     runtime: &Handle,
 ) -> Result<Links, Error> {
@@ -53,8 +61,7 @@ async fn try_start(
     let cookie = cookie(&secret, identity.fleet_id);
     let config = LinksConfig { node: identity.node_id, site: identity.site.clone(), cookie };
     let dialer = Arc::new(ActorDialer::new(site.peers().dialer().clone()));
-    let answerer = Arc::new(NodeAnswerer::new(identity.name.clone(), site.clone(), node.clone()));
-    let started = runtime.spawn(Links::start(config, membership.view(), dialer, answerer)).await;
+    let started = runtime.spawn(Links::start(config, membership.view(), dialer, Arc::new(answerer))).await;
     started.map_err(|source| Error::new(ErrorKind::Internal, "start the links to other nodes").with_source(source))?
 }
 

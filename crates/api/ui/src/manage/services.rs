@@ -1,0 +1,92 @@
+//! The list of services, with the circuit breakers.
+
+mod actions;
+mod charts;
+pub(super) mod one;
+
+use fleet_core::Error;
+use fleet_operations::views::{Breaker, Service};
+use fleet_operations::{Nothing, breakers, services};
+use maud::{Markup, html};
+use serde_json::json;
+
+pub(super) use self::actions::ACTIONS;
+use self::actions::{CLOSE_BREAKER, DEPLOY, OPEN_BREAKER};
+use crate::action::Look;
+use crate::address::Address;
+use crate::page::Page;
+use crate::parts::table::{Column, Table};
+use crate::parts::{self, notice, time};
+use crate::visit::Visit;
+
+/// How often a page is read again during a rollout and otherwise, milliseconds.
+const REFRESH_MS: (u32, u32) = (1_000, 5_000);
+
+fn refresh_ms(is_changing: bool) -> u32 {
+    if is_changing { REFRESH_MS.0 } else { REFRESH_MS.1 }
+}
+
+fn is_changing(service: &Service) -> bool {
+    service.rollout.is_some() || service.replicas.len() != service.wanted as usize || service.healthy != service.wanted
+}
+
+/// The page of `service`, which is `namespace/name`.
+fn address(visit: &Visit, service: &str) -> Address {
+    service.split('/').fold(visit.to("/services"), Address::below)
+}
+
+fn percent(value: Option<f64>) -> Markup {
+    html! { @if let Some(value) = value { (format!("{value:.0} %")) } }
+}
+
+pub(super) async fn list(visit: Visit) -> Result<Page, Error> {
+    let all = visit.read(services::LIST, services::Listing::default()).await?.services;
+    let breakers = visit.glance(breakers::LIST, Nothing {}).await.map(|found| found.breakers).unwrap_or_default();
+    let columns = vec![
+        Column::new("Service", "service", |row: &Service| json!(row.service)),
+        Column::state("Status", "status", |row: &Service| json!(row.status)),
+        Column::number("Replicas", "healthy", |row: &Service| json!(row.healthy))
+            .cell(|service| html! { (service.healthy) " of " (service.wanted) }),
+        Column::number("Version", "version", |row: &Service| json!(row.version)).wide(),
+        Column::number("Processor", "cpuPercent", |row: &Service| json!(row.load.cpu_percent))
+            .cell(|service| percent(service.load.cpu_percent))
+            .wide(),
+        Column::number("Memory", "memoryPercent", |row: &Service| json!(row.load.memory_percent))
+            .cell(|service| percent(service.load.memory_percent))
+            .wide(),
+        Column::new("Program", "program", |row: &Service| json!(row.program)).wide(),
+        Column::new("Problem", "problem", |row: &Service| json!(row.problem)).wide(),
+    ];
+    let hint = "A service keeps processes or containers running. Deploy a Compose file here, or with `fleetctl service deploy`.";
+    let table = Table::new(&visit, "services", columns)
+        .link(|service| address(&visit, &service.service))
+        .empty(notice::empty("No services yet", hint, html! {}));
+    let unwell = all.iter().filter(|service| service.problem.is_some()).count();
+    let title = super::answer(all.len(), "service", &[(unwell, "to look at")]);
+    let content = html! {
+        (parts::heading(&title, html! {}, DEPLOY.button(&visit, &[], Look::Main)))
+        section.sheet { (table.render(&all)) }
+        @if !breakers.is_empty() { (parts::sheet("Circuit breakers", breaker_table(&visit, &breakers))) }
+    };
+    Ok(Page::new("Services", content).following(None, refresh_ms(all.iter().any(is_changing))))
+}
+
+fn breaker_table(visit: &Visit, breakers: &[Breaker]) -> Markup {
+    let rule = |breaker: &Breaker| match breaker.failures {
+        Some(failures) => format!("after {failures} failures, for {}", time::took(breaker.open_ms)),
+        None => "by hand".to_owned(),
+    };
+    let columns = vec![
+        Column::new("Target", "target", |row: &Breaker| {
+            json!(if row.target == "*" { "all services" } else { &row.target })
+        }),
+        Column::state("State", "state", |row: &Breaker| json!(row.state)),
+        Column::new("Opens", "opens", move |row: &Breaker| json!(rule(row))).wide(),
+        Column::new("Tripped on", "trippedOn", |row: &Breaker| json!(row.tripped_on)).wide(),
+        Column::buttons(|breaker: &Breaker| {
+            let action = if breaker.state == "closed" { OPEN_BREAKER } else { CLOSE_BREAKER };
+            action.button(visit, &[(&breaker.kind, &breaker.target)], Look::Small)
+        }),
+    ];
+    Table::new(visit, "breakers", columns).brief().render(breakers)
+}

@@ -1,0 +1,79 @@
+//! The buttons that change services and breakers.
+
+use fleet_operations::views::{ServicePlan, ServicePlans};
+use fleet_operations::{breakers, services};
+use serde_json::{Value, json};
+
+use crate::action::{Action, Open, Reversal};
+use crate::address::Address;
+use crate::visit::Visit;
+
+pub(super) const DEPLOY: Action = Action {
+    fields: &["file"],
+    more_fields: &["namespace", "emergency"],
+    keywords,
+    ..Action::new(
+        "service_deploy",
+        &Open(services::DEPLOY, deployed),
+        ["Deploy", "Deploy a Compose file", "The rollout has begun"],
+    )
+};
+pub(super) const SCALE: Action = Action {
+    fields: &["replicas"],
+    ..Action::new("service_scale", &services::SCALE, ["Scale", "Scale the service", "The number of replicas is set"])
+};
+pub(super) const RESTART: Action = Action {
+    reversal: Reversal::Final("New replicas replace all current ones, one after another."),
+    ..Action::new("service_restart", &services::RESTART, ["Restart", "Restart the service", "The restart has begun"])
+};
+pub(super) const ROLL_BACK: Action = Action {
+    fixable: &["targetVersion"],
+    reversal: Reversal::Final("The earlier version replaces all replicas at once, without a canary."),
+    ..Action::new(
+        "service_rollback",
+        &services::ROLLBACK,
+        ["Roll back", "Roll the service back", "The rollback has begun"],
+    )
+};
+pub(super) const PROMOTE: Action = Action {
+    reversal: Reversal::Final("The version of the canary replaces all other replicas."),
+    ..Action::new("service_promote", &services::PROMOTE, ["Promote", "Promote the canary", "The rollout continues"])
+};
+pub(super) const REMOVE: Action = Action {
+    reversal: Reversal::Final("All replicas stop, and the history and the output are deleted. Volumes stay."),
+    ..Action::new(
+        "service_remove",
+        &Open(services::REMOVE, removed),
+        ["Remove", "Remove the service", "The service is being removed"],
+    )
+};
+pub(super) const OPEN_BREAKER: Action = Action {
+    fixable: &["service", "host"],
+    reversal: Reversal::Final("All requests are refused until somebody closes the breaker."),
+    ..Action::new("breaker_open", &breakers::OPEN, ["Open the breaker", "Open the breaker", "The breaker is open"])
+};
+pub(super) const CLOSE_BREAKER: Action = Action {
+    fixable: &["service", "host"],
+    ..Action::new(
+        "breaker_close",
+        &breakers::CLOSE,
+        ["Close the breaker", "Close the breaker", "The breaker is closed"],
+    )
+};
+pub(in crate::manage) const ACTIONS: &[Action] =
+    &[DEPLOY, SCALE, RESTART, ROLL_BACK, PROMOTE, REMOVE, OPEN_BREAKER, CLOSE_BREAKER];
+
+fn keywords() -> Value {
+    json!({ "file": { "format": "textarea", "title": "Compose file" }, "required": ["file"] })
+}
+
+fn deployed(visit: &Visit, plans: &ServicePlans) -> Address {
+    match plans.services.as_slice() {
+        [only] => super::address(visit, &only.service),
+        _ => visit.to("/services"),
+    }
+}
+
+fn removed(visit: &Visit, _: &ServicePlan) -> Address {
+    visit.to("/services")
+}

@@ -1,0 +1,194 @@
+//! Prints the plan of a change, follows its progress, and fails unless every service has reached what the plan says.
+
+use std::time::Duration;
+
+use fleet_core::{Error, ErrorKind};
+use fleet_operations::services::{self, Watching, Which};
+use fleet_operations::views::service::ReplicaFailure;
+use fleet_operations::views::{Service, ServicePlan, ServicePlans};
+use futures_util::future::try_join_all;
+use serde::Serialize;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use super::{At, WaitFlags};
+use crate::error::{Failure, report};
+use crate::render::{self, Format};
+
+/// How long a replica may lack a node before a change without a deployment has failed. A new leader knows no node at first.
+const OBSTACLE_PATIENCE: Duration = Duration::from_secs(5);
+/// How long the site may be without a leader.
+const LEADER_PATIENCE: Duration = Duration::from_secs(60);
+
+/// A plan with its result.
+#[derive(Serialize)]
+struct Outcome {
+    #[serde(flatten)]
+    plan: ServicePlan,
+    /// That of its deployment, or `planned`, `awaiting_promotion`.
+    status: String,
+    version: Option<u32>,
+    failure: Option<ReplicaFailure>,
+}
+
+#[derive(Serialize)]
+struct Outcomes {
+    services: Vec<Outcome>,
+    notices: Vec<String>,
+}
+
+pub(super) fn advise() -> Result<(), Error> {
+    crate::interruption::advise(
+        "The fleet continues by itself. See the progress with `fleetctl service list`.".to_owned(),
+    )
+}
+
+pub(super) async fn follow(at: At<'_>, plans: ServicePlans, wait: &WaitFlags) -> Result<(), Failure> {
+    let (ServicePlans { services, notices }, format) = (plans, at.session.format);
+    notices.iter().for_each(|notice| render::say(&format!("notice: {notice}")));
+    if format == Format::Table {
+        let rows = services.iter().map(|plan| vec![plan.service.clone(), plan.change.clone(), plan.details.join("; ")]);
+        render::line(&render::wrapped(&["SERVICE", "CHANGE", "DETAILS"], rows))?;
+    }
+    let planned = |plan| Outcome { plan, status: "planned".to_owned(), version: None, failure: None };
+    let has_canary = watch::Sender::new(false);
+    let services = match wait.detach {
+        true => services.into_iter().map(planned).collect(),
+        false => {
+            let all = try_join_all(services.into_iter().map(|plan| follow_one(at, plan, &has_canary)));
+            let late = |_| {
+                Error::new(ErrorKind::DeadlineExceeded, "the time for waiting is over")
+                    .with_next_step("The fleet continues by itself. See the progress with `fleetctl service list`.")
+            };
+            tokio::time::timeout(wait.timeout.unwrap_or(Duration::MAX), all).await.map_err(late)??
+        }
+    };
+    let outcomes = Outcomes { services, notices };
+    if format != Format::Table {
+        render::data(format, &outcomes, String::new)?;
+    }
+    let errors: Vec<Error> = outcomes.services.iter().filter_map(error_of).collect();
+    let has_failed = !errors.is_empty();
+    errors.into_iter().for_each(|error| _ = report(&error.into()));
+    if has_failed { Err(Failure::Printed(ErrorKind::FailedPrecondition)) } else { Ok(()) }
+}
+
+/// Prints the notes of one service until it has a result. `has_canary` says whether any service waits for a person.
+async fn follow_one(at: At<'_>, plan: ServicePlan, has_canary: &watch::Sender<bool>) -> Result<Outcome, Error> {
+    let (mut after_revision, mut last_note) = (None, plan.last_note);
+    let (mut heard_at, mut placed_at) = (Instant::now(), Instant::now());
+    loop {
+        let watching = Watching { which: Which::from(plan.service.as_str()), after_revision };
+        let service = match services::GET.call(at.session.calls_at(at.site, true)?, watching).await {
+            Err(error) if error.kind == ErrorKind::NotFound && plan.change == "remove" => {
+                render::say(&format!("{} is removed.", plan.service));
+                return Ok(Outcome { plan, status: "completed".to_owned(), version: None, failure: None });
+            }
+            Err(error) if error.kind.is_retryable() && heard_at.elapsed() < LEADER_PATIENCE => {
+                tokio::time::sleep(Duration::from_millis(200)).await;
+                continue;
+            }
+            service => service?,
+        };
+        for note in service.notes.iter().filter(|note| note.number > last_note) {
+            render::say(&format!("{}: {}", service.service, note.text));
+        }
+        (after_revision, heard_at) = (Some(service.revision), Instant::now());
+        last_note = service.notes.last().map_or(last_note, |note| note.number);
+        placed_at = if service.obstacle.is_none() { heard_at } else { placed_at };
+        has_canary.send_if_modified(|has| service.needs_promotion && !std::mem::replace(has, true));
+        let is_stuck = placed_at.elapsed() >= OBSTACLE_PATIENCE;
+        if let Some((status, failure)) = result(&plan, &service, is_stuck, *has_canary.borrow()) {
+            service
+                .warnings
+                .iter()
+                .for_each(|warning| render::say(&format!("warning: {}: {warning}", service.service)));
+            conclusion(&status, &service).iter().for_each(|text| render::say(text));
+            return Ok(Outcome { plan, status, version: Some(service.version), failure });
+        }
+    }
+}
+
+fn because(reason: impl Into<String>) -> Option<ReplicaFailure> {
+    Some(ReplicaFailure { reason: reason.into(), exit_code: None, check: None, log: Vec::new() })
+}
+
+/// The status and the failure of `plan`, once it has ended. Pure.
+fn result(
+    plan: &ServicePlan,
+    service: &Service,
+    is_stuck: bool,
+    has_canary: bool,
+) -> Option<(String, Option<ReplicaFailure>)> {
+    let failed = |failure| Some(("failed".to_owned(), failure));
+    if plan.change == "remove" {
+        return (service.status != "removing").then(|| ("superseded".to_owned(), None));
+    }
+    // A change of the number during a rollout ends with that rollout.
+    let running = service.history.first().filter(|last| last.ended_at.is_none()).map(|last| last.number);
+    if let Some(number) = plan.deployment.or(running) {
+        let Some(deployment) = service.history.iter().find(|one| one.number == number) else {
+            return Some(("superseded".to_owned(), None));
+        };
+        return match deployment.ended_at {
+            Some(_) => Some((deployment.status.clone(), deployment.failure.clone())),
+            None if service.needs_promotion => Some(("awaiting_promotion".to_owned(), None)),
+            None => (has_canary && deployment.status == "pending").then(|| (deployment.status.clone(), None)),
+        };
+    }
+    let is_reached = service.healthy == service.wanted && service.replicas.len() == service.wanted as usize;
+    match service.replicas.iter().find_map(|replica| Some((replica, replica.failure.clone()?))) {
+        _ if service.status == "removing" => Some(("superseded".to_owned(), None)),
+        _ if is_reached => Some(("completed".to_owned(), None)),
+        Some((replica, failure)) if replica.state != "healthy" => {
+            let reason = format!("replica {} on {} keeps failing: {}", replica.name, replica.node, failure.reason);
+            failed(Some(ReplicaFailure { reason, ..failure }))
+        }
+        _ if is_stuck => failed(because(format!("a replica waits, because {}", service.obstacle.as_deref()?))),
+        _ if service.rollout.as_deref() == Some("waiting") => failed(because("it waits for its next deployment")),
+        _ => None,
+    }
+}
+
+fn conclusion(status: &str, service: &Service) -> Option<String> {
+    let Service { service: name, version, healthy, .. } = service;
+    match status {
+        "completed" if service.status == "completed" => {
+            Some(format!("{name} has done its work with version {version}."))
+        }
+        "completed" => Some(format!(
+            "{name} runs version {version} with {healthy} healthy replica{}.",
+            if *healthy == 1 { "" } else { "s" }
+        )),
+        "awaiting_promotion" => Some(format!(
+            "{name} has a healthy canary. Continue with `fleetctl service promote {name}`, or `fleetctl service rollback {name}`."
+        )),
+        "pending" => Some(format!("{name} waits until the canary is promoted.")),
+        _ => None,
+    }
+}
+
+/// The exit code, the check's output and the last lines of a failure.
+pub(super) fn evidence(failure: &ReplicaFailure) -> String {
+    let mut lines = Vec::from_iter(failure.exit_code.map(|code| format!("exit code: {code}")));
+    lines.extend(failure.check.iter().map(|check| format!("check: {check}")));
+    if !failure.log.is_empty() {
+        lines.push("last lines:".to_owned());
+        lines.extend(failure.log.iter().map(|line| format!("  {line}")));
+    }
+    lines.iter().flat_map(|line| ["\n  ", line]).collect()
+}
+
+fn error_of(outcome: &Outcome) -> Option<Error> {
+    let name = &outcome.plan.service;
+    let what = match outcome.status.as_str() {
+        "rolled_back" => format!("{name} was rolled back to version {}", outcome.version.unwrap_or_default()),
+        "superseded" => format!("another request has changed {name} before this one was done"),
+        "failed" if outcome.plan.deployment.is_some() => format!("the deployment of {name} has failed"),
+        "failed" => format!("{name} does not have its replicas"),
+        _ => return None,
+    };
+    let why = outcome.failure.as_ref().map(|failure| format!(": {}{}", failure.reason, evidence(failure)));
+    let error = Error::new(ErrorKind::FailedPrecondition, what + &why.unwrap_or_default());
+    Some(error.with_next_step(format!("Run `fleetctl service get {name}` and `fleetctl service logs {name}`.")))
+}

@@ -1,0 +1,69 @@
+//! Connects `fleet-services` to the node.
+
+use std::sync::Arc;
+
+use fleet_alerts::{Alerting, Finding};
+use fleet_core::{Error, NodeId, Timestamp};
+use fleet_membership::Membership;
+use fleet_protocol::pb::peer::replicas_server::ReplicasServer;
+use fleet_protocol::pb::v1::services_server::ServicesServer;
+use fleet_secrets::SecretKeeper;
+use fleet_services::{Areas, IncidentEntry, Machine, Services};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+
+use super::{Around, Operations, Parts};
+use crate::daemon::start::job_rights;
+use crate::daemon::start::parts::environment;
+
+pub(super) fn start(
+    around: &Around,
+    parts: &Parts,
+    alerting: Arc<Alerting>,
+    operations: &mut Operations,
+) -> Result<(), Error> {
+    let secrets = SecretKeeper::new(parts.site.clone(), parts.trust.clone());
+    let areas = OtherAreas { secrets, alerting, membership: parts.membership.clone() };
+    let services = Services::new(Arc::clone(&parts.local_services), parts.links.clone(), Box::new(areas));
+    let (settings, environment) = (&around.settings, environment());
+    let host = fleet_service_host::Settings {
+        node: parts.identity.name.clone(),
+        host: String::new(),
+        listen: settings.services_listen.unwrap_or(settings.listen.ip()),
+        shares_ports: settings.dev,
+        environment: [environment.path, environment.home, environment.lang],
+        engine_variables: fleet_effects::engine_variables(std::env::vars_os()),
+        user: job_rights::user(settings)?,
+        reserved: job_rights::reserved_folders(settings)?,
+    };
+    let allowed = settings.allow.capabilities().into_iter().chain(settings.allow.secret_words()).collect();
+    operations.services.add_service(ServicesServer::new(services.clone()));
+    operations.services.add_service(ReplicasServer::new(services.clone()));
+    operations.tasks.spawn(services.run(Machine { settings: host, allowed, trust: parts.trust.clone() }));
+    Ok(())
+}
+
+struct OtherAreas {
+    secrets: SecretKeeper,
+    alerting: Arc<Alerting>,
+    membership: Membership,
+}
+
+impl Areas for OtherAreas {
+    fn secret_changed_at(&self, namespace: &str, name: &str) -> Result<Timestamp, Error> {
+        self.secrets.changed_at(namespace, name)
+    }
+
+    fn secret(&self, namespace: &str, name: &str) -> Result<String, Error> {
+        self.secrets.open_for_service(namespace, name)
+    }
+
+    fn add_to_incident(&self, entry: IncidentEntry) -> BoxFuture<'_, Result<(), Error>> {
+        let IncidentEntry { id, title, severity, text, is_recovery } = entry;
+        self.alerting.record(Finding { id, title, severity, text, is_recovery }).boxed()
+    }
+
+    fn is_alive(&self, node: NodeId) -> bool {
+        self.membership.current_view().is_active(node)
+    }
+}

@@ -1,0 +1,241 @@
+//! The agent of a node: gives the host its orders, and tells the leader what the host reports.
+//!
+//! A node whose host does not reply sends no report. So it counts as lost, and its replicas are replaced.
+
+mod secrets;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock};
+use fleet_planner::NodeReport;
+use fleet_planner::contacts::Lease;
+use fleet_planner::orders::{Here, orders};
+use fleet_protocol::pb::peer::ReportReplicasRequest;
+use fleet_protocol::pb::peer::replicas_client::ReplicasClient;
+use fleet_service_host::{Host, Settings};
+use fleet_service_spec::host::{Orders, Report};
+use fleet_service_spec::routes::is_for_containers;
+use fleet_site_access::keeper::TrustKeeper;
+use fleet_site_access::nodes;
+use tokio::sync::Notify;
+use tokio::time::Instant;
+
+use self::secrets::Secrets;
+use crate::stored::to_json;
+use crate::{Shared, gauges, lock};
+
+/// The longest time between two reports.
+const REPORT_EVERY: Duration = Duration::from_secs(1);
+/// The pause after a report that has not arrived.
+const REPORT_AGAIN_AFTER: Duration = Duration::from_millis(100);
+/// The time for a call to the leader.
+const PATIENCE: Duration = Duration::from_secs(2);
+
+/// The node on which an agent runs.
+pub struct Machine {
+    /// The settings of its host. The agent fills in its address.
+    pub settings: Settings,
+    /// The words of its `robot.allow`.
+    pub allowed: Vec<String>,
+    /// Seals the secrets of its replicas.
+    pub trust: TrustKeeper,
+}
+
+struct Agent<'a> {
+    shared: &'a Shared,
+    settings: Settings,
+    allowed: Vec<String>,
+    secrets: Secrets<'a>,
+    /// The lease for exclusive replicas, and the revision in the leader's last reply.
+    granted: Mutex<(Lease, Option<u64>)>,
+    /// Notified when the orders may have changed, although the state has not.
+    changed: Arc<Notify>,
+}
+
+/// The agent's knowledge of its host.
+#[derive(Default)]
+struct Contact {
+    /// The orders that the host follows.
+    sent: Option<(Settings, Orders)>,
+    generation: u64,
+}
+
+pub(crate) async fn run(shared: &Shared, Machine { settings, allowed, trust }: Machine) {
+    let changed = Arc::new(Notify::new());
+    let secrets = Secrets::new(shared, trust, Arc::clone(&changed));
+    let agent = Agent { shared, settings, allowed, secrets, granted: Mutex::default(), changed };
+    tokio::join!(agent.keep_host(), agent.keep_reporting(), agent.secrets.keep_fetching());
+}
+
+/// The host in `address`, which is `host:port`.
+pub(crate) fn host_in(address: &str) -> &str {
+    address.rsplit_once(':').map_or(address, |(host, _)| host)
+}
+
+/// The leader, if it is another node.
+fn other_leader(shared: &Shared) -> Result<Option<NodeId>, Error> {
+    match shared.site.other_leader() {
+        None if shared.site.group().serving_term().is_none() => {
+            Err(Error::new(ErrorKind::Unavailable, "the site has no leader"))
+        }
+        leader => Ok(leader),
+    }
+}
+
+impl Agent<'_> {
+    async fn keep_host(&self) {
+        let local = &self.shared.local;
+        let (mut snapshots, mut contact, mut problem) = (local.snapshot.subscribe(), Contact::default(), None);
+        loop {
+            snapshots.mark_unchanged();
+            let outcome = match self.direct(&mut contact).await {
+                Ok(()) => tokio::select! {
+                    _ = snapshots.changed() => Ok(()),
+                    () = self.changed.notified() => Ok(()),
+                    watched = self.watch(&mut contact) => watched,
+                },
+                Err(error) => Err(error),
+            };
+            let found = outcome.err().map(|error| fleet_core::error::chain(&error));
+            if let Some(error) = &found {
+                if found != problem {
+                    tracing::warn!(error, "this node runs and balances no new replicas");
+                }
+                contact = Contact::default();
+                local.report.send_replace(None);
+                tokio::time::sleep(REPORT_AGAIN_AFTER * if problem.is_some() { 10 } else { 1 }).await;
+            }
+            problem = found;
+        }
+    }
+
+    /// Sends the orders, if the host does not have them.
+    async fn direct(&self, contact: &mut Contact) -> Result<(), Error> {
+        let host = &self.shared.local.host;
+        let Some(wanted) = self.orders()?.filter(|wanted| contact.sent.as_ref() != Some(wanted)) else { return Ok(()) };
+        // After a crash, the store may be behind what the host already follows, until the log is applied again.
+        if contact.sent.is_none()
+            && let Some((generation, report)) = host.watch(u64::MAX).await.map_err(unreachable)?
+            && report.revision > wanted.1.revision
+            && lock(&self.granted).1.is_none_or(|confirmed| confirmed > wanted.1.revision)
+        {
+            contact.generation = generation;
+            self.publish(report);
+            return Ok(());
+        }
+        self.publish(host.order(&wanted.0, &wanted.1).await.map_err(unreachable)?);
+        self.secrets.keep_only(&wanted.1);
+        contact.sent = Some(wanted);
+        Ok(())
+    }
+
+    /// Waits for the next report of the host.
+    async fn watch(&self, contact: &mut Contact) -> Result<(), Error> {
+        let has_work = contact.sent.as_ref().map(|(_, orders)| orders.has_work());
+        let watched = self.shared.local.host.watch(contact.generation).await;
+        // A host without work exits, also in the middle of a call.
+        let watched = watched.or_else(|error| if has_work == Some(false) { Ok(None) } else { Err(unreachable(error)) });
+        if let Some((generation, report)) = watched? {
+            contact.generation = generation;
+            self.publish(report);
+            return Ok(());
+        }
+        match &contact.sent {
+            Some((_, orders)) if orders.has_work() => {
+                Err(Error::new(ErrorKind::Unavailable, "the process for services has ended"))
+            }
+            Some((_, orders)) => {
+                self.publish(Report { revision: orders.revision, ..Report::default() });
+                std::future::pending().await
+            }
+            // The node may not be in its own copy of the state yet.
+            None => {
+                tokio::time::sleep(REPORT_EVERY).await;
+                Ok(())
+            }
+        }
+    }
+
+    fn publish(&self, report: Report) {
+        let before = self.shared.local.report.send_replace(Some(Arc::new(report.clone())));
+        gauges::count_traffic(before.as_deref(), &report);
+    }
+
+    /// The settings and orders for the host; `None` until this node has applied its own admission.
+    fn orders(&self) -> Result<Option<(Settings, Orders)>, Error> {
+        let (snapshot, node) = (self.shared.local.last_read(), self.shared.site.group().node());
+        let roster = self.shared.site.roster()?;
+        let hosts = roster.nodes.iter().map(|node| (node.id, host_in(&node.profile.address).to_owned()));
+        let hosts: BTreeMap<_, _> = hosts.collect();
+        let Some(host) = hosts.get(&node).cloned() else { return Ok(None) };
+        let lease_end = lock(&self.granted).0.end(snapshot.state.ledger.revision);
+        let mut orders = orders(&snapshot.state, &Here { node, listen: self.settings.listen, hosts, lease_end });
+        for (id, order) in &mut orders.replicas {
+            // The leader places by what this node has announced. The node itself has the last word.
+            match order.spec.missing_capability(&self.allowed) {
+                Some(word) => order.obstacle = Some(format!("`robot.allow` of its node lacks `{word}`")),
+                None => self.secrets.supply(*id, order),
+            }
+        }
+        Ok(Some((Settings { host, ..self.settings.clone() }, orders)))
+    }
+
+    async fn keep_reporting(&self) {
+        let (local, capacity) = (&self.shared.local, Host::capacity());
+        let (mut reports, mut last, mut due) = (local.report.subscribe(), None, Instant::now());
+        loop {
+            let report = reports.borrow_and_update().as_deref().map(|report| for_leader(report, capacity));
+            let state = &local.last_read().state;
+            let is_needed = |report: &NodeReport| !state.services.is_empty() || report.revision > state.ledger.revision;
+            let Some(report) = report.filter(is_needed) else {
+                if reports.changed().await.is_err() {
+                    return;
+                }
+                continue;
+            };
+            if last.as_ref() != Some(&report) || Instant::now() >= due {
+                let began = Instant::now();
+                let sent =
+                    self.report(&report).await.inspect_err(|error| tracing::debug!(%error, "a report has failed"));
+                due = if sent.is_ok() { began + REPORT_EVERY } else { Instant::now() + REPORT_AGAIN_AFTER };
+                last = Some(report);
+            }
+            let _due = tokio::time::timeout_at(due, reports.changed()).await;
+        }
+    }
+
+    async fn report(&self, report: &NodeReport) -> Result<(), Error> {
+        let (site, sent_at) = (&self.shared.site, SystemClock.boot_now());
+        let revision = match other_leader(self.shared)? {
+            None => self.shared.hear(site.group().node(), report.clone()).await?,
+            Some(leader) => {
+                let request = ReportReplicasRequest { report: to_json(report)? };
+                nodes::ask(site, leader, PATIENCE, ReplicasClient::report_replicas, request).await?.revision
+            }
+        };
+        let mut granted = lock(&self.granted);
+        granted.0.granted(revision, sent_at);
+        granted.1 = Some(revision);
+        self.changed.notify_one();
+        Ok(())
+    }
+}
+
+fn unreachable(source: std::io::Error) -> Error {
+    Error::new(ErrorKind::Unavailable, "call the process for services").with_source(source)
+}
+
+/// The part of the host's `report` that the planner needs.
+fn for_leader(report: &Report, capacity: fleet_service_spec::Resources) -> NodeReport {
+    let mut own =
+        NodeReport { revision: report.revision, capacity, replicas: report.replicas.clone(), ..NodeReport::default() };
+    for (address, (service, reason)) in &report.balancing.unbound {
+        match is_for_containers(*address) {
+            true => own.warnings.insert(service.clone(), format!("offers it to no container, because it {reason}")),
+            false => own.problems.insert(service.clone(), reason.clone()),
+        };
+    }
+    own
+}

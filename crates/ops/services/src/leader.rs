@@ -1,0 +1,283 @@
+//! The controller: while this node leads and the site has services, it collects what the nodes know, lets the planner take
+//! steps, and commits them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, MutexGuard};
+use std::time::Duration;
+
+use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock};
+use fleet_planner::autoscale::Autoscaler;
+use fleet_planner::contacts::Contacts;
+use fleet_planner::{Node, NodeReport, Phase, State, World};
+use fleet_site_access::documents::RESTORE_KEY;
+use fleet_site_access::{check_gate, read_failed};
+use fleet_store::record::NodeStanding;
+use fleet_store::state::documents;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use tokio::time::Instant;
+
+use crate::load::Loads;
+use crate::questions::{Live, Question};
+use crate::stored::Snapshot;
+use crate::{Shared, gauges, incidents, lock};
+
+/// The longest time between two steps. Watch times and deadlines end without a report.
+const STEP_EVERY: Duration = Duration::from_millis(100);
+/// The same while no service has a rollout.
+const QUIET_STEP_EVERY: Duration = Duration::from_millis(500);
+/// The time between two samples of a node, and between two looks at the secrets.
+const SAMPLE_EVERY: Duration = Duration::from_secs(2);
+/// The first and the longest pause between two questions about a drain.
+const DRAIN_PAUSES: (Duration, Duration) = (Duration::from_millis(4), Duration::from_millis(250));
+/// A report with an older revision than its predecessor is a late one, unless its node was silent for this time.
+const LATE_REPORT_MAX: Duration = Duration::from_secs(3);
+
+/// What a leader has learned since it was elected, or since the site has had services again.
+pub(crate) struct Term {
+    number: Option<u64>,
+    contacts: Contacts,
+    reports: BTreeMap<NodeId, Arc<NodeReport>>,
+    autoscaler: Autoscaler,
+    pub(crate) loads: Loads,
+}
+
+impl Default for Term {
+    fn default() -> Self {
+        let contacts = Contacts::new(SystemClock.boot_now());
+        Self {
+            number: None,
+            contacts,
+            reports: BTreeMap::new(),
+            autoscaler: Autoscaler::default(),
+            loads: Loads::default(),
+        }
+    }
+}
+
+impl Shared {
+    /// The memory of the current term.
+    pub(crate) fn term(&self) -> MutexGuard<'_, Term> {
+        let has_services = !self.local.last_read().state.services.is_empty();
+        let (number, mut term) = (self.site.group().serving_term().filter(|_| has_services), lock(&self.term));
+        if term.number != number || number.is_none() {
+            *term = Term { number, ..Term::default() };
+        }
+        term
+    }
+
+    /// The current state: this node leads, and a quorum has just confirmed it.
+    pub(crate) async fn confirmed(&self) -> Result<Arc<Snapshot>, Error> {
+        drop(self.site.current_reader().await?);
+        self.local.read()
+    }
+
+    /// Takes the `report` of `node`, and returns the current revision.
+    pub(crate) async fn hear(&self, node: NodeId, report: NodeReport) -> Result<u64, Error> {
+        {
+            let (mut term, now) = (self.term(), SystemClock.boot_now());
+            let known = term.reports.get(&node).filter(|_| term.contacts.silence(node, now) < LATE_REPORT_MAX);
+            if known.is_none_or(|known| known.revision <= report.revision) {
+                if known.is_none_or(|known| **known != report) {
+                    self.news.notify_one();
+                }
+                term.reports.insert(node, Arc::new(report));
+                term.contacts.heard(node, now);
+            }
+        }
+        Ok(self.confirmed().await?.state.ledger.revision)
+    }
+
+    /// What the leader knows besides `state`, which is committed.
+    pub(crate) fn world(&self, state: &State) -> Result<World, Error> {
+        let (roster, mut term, now) = (self.site.roster()?, self.term(), SystemClock.boot_now());
+        let nodes = roster.nodes.iter().filter(|record| record.standing != NodeStanding::Removed).map(|record| {
+            let live = term.loads.live(record.id);
+            let node = Node {
+                name: record.profile.name.clone(),
+                tags: record.profile.tags.clone(),
+                capabilities: record.profile.capabilities.clone(),
+                is_draining: record.standing != NodeStanding::Active,
+                silence: term.contacts.silence(record.id, now),
+                report: term.reports.get(&record.id).cloned(),
+                drains: live.map(|live| (live.revision, live.balancing.draining.clone())).unwrap_or_default(),
+            };
+            (record.id, node)
+        });
+        let (nodes, loads) = (nodes.collect(), term.loads.of_services(state, &self.site.reader()?, now)?);
+        Ok(World { now: SystemClock.now(), nodes, settled: term.contacts.settled(state.ledger.revision, now), loads })
+    }
+
+    /// Applies a `command` of a client to the current state, and commits it with the first step that follows from it.
+    pub(crate) async fn command<T>(
+        &self,
+        operation: &str,
+        command: impl FnOnce(&mut State, &World) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let reader = self.site.current_reader().await?;
+        check_gate(&reader, fleet_replication::command::TEAMS_VERSION, "runs services", operation)?;
+        drop(reader);
+        if self.is_held()? {
+            return Err(Error::new(
+                ErrorKind::FailedPrecondition,
+                format!("{operation}: the site waits after a restore"),
+            )
+            .with_next_step("Run `fleetctl backup release` first."));
+        }
+        self.change(operation, command).await
+    }
+
+    /// The same for a change by the leader itself. If another node leads by now, the commit fails.
+    pub(crate) async fn change<T>(
+        &self,
+        operation: &str,
+        change: impl FnOnce(&mut State, &World) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let _writing = self.writing.lock().await;
+        let before = self.local.read()?;
+        let (world, mut next) = (self.world(&before.state)?, before.state.clone());
+        next.ledger.revision += 1;
+        let result = change(&mut next, &world)?;
+        fleet_planner::step(&mut next, &world);
+        if before.differs_from(&next) {
+            before.commit(&self.site, &next, operation).await?;
+            log_notes(&before.state, &next);
+            self.local.read()?;
+        }
+        Ok(result)
+    }
+
+    /// Whether the site was restored from a backup, and may not work yet.
+    fn is_held(&self) -> Result<bool, Error> {
+        Ok(documents::row(&self.site.reader()?, RESTORE_KEY.0, RESTORE_KEY.1).map_err(read_failed)?.is_some())
+    }
+
+    /// Takes steps for ever.
+    async fn plan(&self) {
+        let (mut snapshots, mut sampled_at, mut problem) = (self.local.snapshot.subscribe(), Instant::now(), None);
+        loop {
+            snapshots.mark_unchanged();
+            let is_due = sampled_at.elapsed() >= SAMPLE_EVERY;
+            if is_due {
+                sampled_at = Instant::now();
+            }
+            let found = self.step(is_due).await.err().filter(|error| !error.kind.is_retryable());
+            let found = found.map(|error| fleet_core::error::chain(&error));
+            if let Some(error) = found.as_ref().filter(|_| found != problem) {
+                tracing::warn!(error, "the services of the site make no progress");
+            }
+            problem = found;
+            let is_busy = self.local.last_read().state.services.values().any(|service| service.rollout.is_some());
+            tokio::select! {
+                _ = snapshots.changed() => {}
+                () = self.news.notified() => {}
+                () = tokio::time::sleep(if is_busy { STEP_EVERY } else { QUIET_STEP_EVERY }) => {}
+            }
+        }
+    }
+
+    /// Takes one step. If the slow work `is_due`, it also follows secrets and load.
+    async fn step(&self, is_due: bool) -> Result<(), Error> {
+        if self.is_held()? {
+            return Ok(());
+        }
+        let follow = |state: &mut State, world: &World| {
+            if is_due {
+                self.follow_secrets(state, world);
+                let mut term = self.term();
+                term.autoscaler.scale(state, world);
+                term.loads.remember(state, world);
+            }
+            Ok(())
+        };
+        self.change("change the replicas of services", follow).await
+    }
+
+    /// Restarts the services whose secrets have changed. One that is gone leaves the running replicas alone.
+    fn follow_secrets(&self, state: &mut State, world: &World) {
+        let changes = state.services.values().filter_map(|service| {
+            let spec = state.current_spec(service);
+            let times =
+                spec.secrets.iter().map(|secret| self.areas.secret_changed_at(service.name.namespace(), &secret.name));
+            Some((service.name.clone(), times.collect::<Result<Vec<_>, _>>().ok()?.into_iter().max()?))
+        });
+        for (name, changed_at) in changes.collect::<Vec<_>>() {
+            state.follow_secrets(&name, changed_at, world.now);
+        }
+    }
+
+    /// Asks all nodes for their live data, for ever.
+    async fn listen(&self) {
+        let (mut asked, mut running) = (BTreeSet::new(), FuturesUnordered::new());
+        loop {
+            for node in self.site.nodes().into_iter().flatten().filter(|node| asked.insert(node.id)) {
+                running.push(self.listen_to(node.id));
+            }
+            tokio::select! {
+                Some(()) = running.next() => {}
+                () = tokio::time::sleep(SAMPLE_EVERY / 2) => {}
+            }
+        }
+    }
+
+    /// Asks `node` until it leaves the site: often while a replica waits for its confirmation, and else for samples.
+    async fn listen_to(&self, node: NodeId) {
+        let (mut snapshots, mut pause) = (self.local.snapshot.subscribe(), DRAIN_PAUSES.0);
+        while self.site.roster().is_ok_and(|roster| {
+            roster.nodes.iter().any(|record| record.id == node && record.standing != NodeStanding::Removed)
+        }) {
+            let asked_at = Instant::now();
+            if let Ok(live) = self.ask::<Live>(node, &Question::Live).await
+                && self.term().loads.take(node, live, SystemClock.boot_now())
+            {
+                self.news.notify_one();
+            }
+            let is_awaited = |snapshot: &Arc<Snapshot>| {
+                let (revision, draining) = lock(&self.term).loads.drains(node);
+                let mut replicas = snapshot.state.services.values().flat_map(|service| &service.replicas);
+                replicas.any(|one| one.phase == Phase::Drain && (revision < one.revision || draining.contains(&one.id)))
+            };
+            if !is_awaited(&self.local.last_read()) {
+                pause = DRAIN_PAUSES.0;
+                while !is_awaited(&self.local.last_read())
+                    && tokio::time::timeout_at(asked_at + SAMPLE_EVERY, snapshots.changed()).await.is_ok()
+                {
+                }
+            }
+            tokio::time::sleep(pause).await;
+            pause = (pause * 3 / 2).min(DRAIN_PAUSES.1);
+        }
+    }
+}
+
+/// Controls the services whenever this node leads a site that has some.
+pub(crate) async fn run(shared: &Shared) {
+    let (mut status, mut snapshots) = (shared.site.group().status(), shared.local.snapshot.subscribe());
+    let is_used = |snapshot: &Arc<Snapshot>| !snapshot.state.services.is_empty();
+    let mut gauges = gauges::Gauges::default();
+    loop {
+        if snapshots.wait_for(is_used).await.is_err() {
+            return;
+        }
+        let Ok(term) = status.wait_for(|status| status.serving_term.is_some()).await.map(|status| status.serving_term)
+        else {
+            return;
+        };
+        tokio::select! {
+            _ = async { tokio::join!(shared.plan(), shared.listen(), incidents::deliver(shared), gauges.keep(shared)) } => {}
+            () = async { drop(status.wait_for(|status| status.serving_term != term).await) } => {}
+            () = async { drop(snapshots.wait_for(|snapshot| !is_used(snapshot)).await) } => {}
+        }
+        gauges.clear();
+    }
+}
+
+/// Writes the new notes of `next` to the node's log.
+fn log_notes(before: &State, next: &State) {
+    for (name, service) in &next.services {
+        let known = before.services.get(name).and_then(|known| known.notes.last()).map_or(0, |note| note.number);
+        for note in service.notes.iter().filter(|note| note.number > known) {
+            tracing::info!(service = %name, "{}", note.text);
+        }
+    }
+}

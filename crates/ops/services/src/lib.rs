@@ -1,0 +1,94 @@
+//! The services of a site: drives the [planner](fleet_planner) on the leader, and the [host](fleet_service_host) on every node.
+//!
+//! ```text
+//!  client ── commands ──► leader ── documents, through the log ──► agent of each node ── orders ──► host
+//!                           ▲  ▲                                        │   │
+//!                           │  └───────── reports, over gRPC ───────────┘   │
+//!                           └─ load, drains and output, over actor links ───┘
+//! ```
+//!
+//! A node derives its orders from its own copy of the state, so it needs the leader only for changes and for exclusive replicas.
+//! A site without services sends no reports, and runs no host.
+
+mod agent;
+mod breakers;
+mod commands;
+mod gauges;
+mod incidents;
+mod leader;
+mod load;
+mod local;
+mod output;
+mod questions;
+mod service;
+mod stored;
+mod targets;
+mod view;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use fleet_core::{Error, NodeId, Timestamp};
+use fleet_node::actor_mesh::Links;
+use fleet_site_access::Site;
+use futures_util::future::BoxFuture;
+use tokio::sync::Notify;
+
+pub use agent::Machine;
+pub use incidents::IncidentEntry;
+pub use local::Local;
+
+/// What services need from the other areas of a node.
+pub trait Areas: Send + Sync {
+    /// The last change of the stored secret `name`.
+    ///
+    /// # Errors
+    /// If it does not exist, or `namespace` may not use it.
+    fn secret_changed_at(&self, namespace: &str, name: &str) -> Result<Timestamp, Error>;
+
+    /// Its value, on the leader.
+    ///
+    /// # Errors
+    /// The same.
+    fn secret(&self, namespace: &str, name: &str) -> Result<String, Error>;
+
+    /// Adds `entry` to its incident, on the leader.
+    fn add_to_incident(&self, entry: IncidentEntry) -> BoxFuture<'_, Result<(), Error>>;
+
+    /// Whether gossip counts `node` as alive.
+    fn is_alive(&self, node: NodeId) -> bool;
+}
+
+/// The services of a site, and the gRPC services for them. A cheap handle.
+#[derive(Clone)]
+pub struct Services(Arc<Shared>);
+
+/// The parts that all tasks and requests share.
+struct Shared {
+    site: Site,
+    local: Arc<Local>,
+    links: Option<Links>,
+    areas: Box<dyn Areas>,
+    /// What this node has learned as the leader.
+    term: Mutex<leader::Term>,
+    /// Held from the read of the state to the commit of its change.
+    writing: tokio::sync::Mutex<()>,
+    /// Notified when a node has told the leader something new.
+    news: Notify,
+}
+
+impl Services {
+    /// The services of the site of `local`. Without `links`, live data travels over gRPC.
+    pub fn new(local: Arc<Local>, links: Option<Links>, areas: Box<dyn Areas>) -> Self {
+        let (site, term, writing) = (local.site.clone(), Mutex::default(), tokio::sync::Mutex::default());
+        Self(Arc::new(Shared { site, local, links, areas, term, writing, news: Notify::new() }))
+    }
+
+    /// Runs the agent of this node on `machine`, and the controller while the node leads.
+    pub async fn run(self, machine: Machine) {
+        tokio::join!(self.0.local.follow(), agent::run(&self.0, machine), leader::run(&self.0));
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

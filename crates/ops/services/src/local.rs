@@ -1,0 +1,92 @@
+//! What one node knows about services without the leader: its copy of the state, and the last report of its host.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use fleet_core::{Error, NodeId};
+use fleet_service_host::Host;
+use fleet_service_spec::breaker::Breaker;
+use fleet_service_spec::host::Report;
+use fleet_site_access::Site;
+use tokio::sync::watch;
+
+use crate::lock;
+use crate::stored::Snapshot;
+
+/// The least time between two looks at the store, with and without services. A busy log changes far more often.
+const LOOK_EVERY: Duration = Duration::from_millis(2);
+const IDLE_LOOK_EVERY: Duration = Duration::from_millis(25);
+
+/// One node's view of the services.
+pub struct Local {
+    pub(crate) site: Site,
+    pub(crate) host: Host,
+    pub(crate) snapshot: watch::Sender<Arc<Snapshot>>,
+    /// Held during a read of the store, so that the snapshot never goes back.
+    reading: Mutex<()>,
+    /// The last report of the host; `None` while it does not reply.
+    pub(crate) report: watch::Sender<Option<Arc<Report>>>,
+    /// The breakers of the hosts that the jobs of this node call.
+    pub(crate) breakers: Mutex<BTreeMap<String, Breaker>>,
+}
+
+impl Local {
+    /// The view of the node of `site` with this data directory.
+    ///
+    /// # Errors
+    /// If the store fails, or a stored service is damaged.
+    pub fn open(site: Site, data_dir: &Path) -> Result<Arc<Self>, Error> {
+        let (host, snapshot, report) = (Host::of(data_dir), watch::Sender::default(), watch::Sender::default());
+        let local = Self { site, host, snapshot, reading: Mutex::default(), report, breakers: Mutex::default() };
+        local.read()?;
+        Ok(Arc::new(local))
+    }
+
+    /// The replicas that must still leave `node`, and can.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub fn replicas_leaving(&self, node: NodeId) -> Result<u32, Error> {
+        let snapshot = self.read()?;
+        let movable = snapshot.state.services.values().filter(|service| service.obstacle.is_none());
+        let leaving = movable.flat_map(|service| &service.replicas).filter(|replica| replica.node == node);
+        Ok(u32::try_from(leaving.count()).unwrap_or(u32::MAX))
+    }
+
+    /// The state as this node has applied it by now.
+    pub(crate) fn read(&self) -> Result<Arc<Snapshot>, Error> {
+        let _reading = lock(&self.reading);
+        if let Some(newer) = self.last_read().newer(&self.site.reader()?)? {
+            self.snapshot.send_replace(Arc::new(newer));
+        }
+        Ok(self.last_read())
+    }
+
+    /// The state of the last read, which is at most some milliseconds older.
+    pub(crate) fn last_read(&self) -> Arc<Snapshot> {
+        Arc::clone(&self.snapshot.borrow())
+    }
+
+    /// Keeps the snapshot current.
+    pub(crate) async fn follow(&self) {
+        let (mut status, mut has_failed) = (self.site.group().status(), false);
+        loop {
+            status.mark_unchanged();
+            let read = self.read();
+            if let Err(error) = &read
+                && !has_failed
+                && !status.borrow().is_stopped()
+            {
+                tracing::warn!(%error, "the services of the site cannot be read");
+            }
+            has_failed = read.is_err();
+            let is_idle = self.last_read().state.services.is_empty();
+            tokio::time::sleep(if is_idle { IDLE_LOOK_EVERY } else { LOOK_EVERY }).await;
+            if status.changed().await.is_err() {
+                return;
+            }
+        }
+    }
+}

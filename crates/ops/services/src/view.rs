@@ -1,0 +1,199 @@
+//! The services as clients see them: the replicated state, with what the leader has heard from the nodes.
+
+use std::time::Duration;
+
+use fleet_core::Error;
+use fleet_planner::{Deployment, Phase, Replica, Service, Stage, State, World};
+use fleet_protocol::pb::v1;
+use fleet_protocol::text::size;
+use fleet_service_spec::host::{Failure, Health};
+use fleet_service_spec::{Port, Resources, Spec};
+use fleet_store::record::NodeRecord;
+
+use crate::agent::host_in;
+use crate::commands::{find, reaches};
+use crate::load::{self, Loads};
+use crate::{Shared, targets};
+
+/// The longest wait of a list for another revision.
+const WAIT_MAX: Duration = Duration::from_secs(1);
+
+impl Shared {
+    pub(crate) async fn list(&self, asked: v1::ListServicesRequest) -> Result<v1::ListServicesResponse, Error> {
+        let mut snapshots = self.local.snapshot.subscribe();
+        let changed = snapshots.wait_for(|snapshot| Some(snapshot.state.ledger.revision) != asked.after_revision);
+        let _is_same = tokio::time::timeout(WAIT_MAX, changed).await.is_err();
+        let state = &self.confirmed().await?.state;
+        let services = match asked.service.as_str() {
+            "" => of(self, state, false, |service| reaches(&asked.within, &service.name))?,
+            wanted => {
+                let name = &find(state, wanted, &asked.within)?.name;
+                of(self, state, true, |service| service.name == *name)?
+            }
+        };
+        Ok(v1::ListServicesResponse { services, revision: state.ledger.revision })
+    }
+}
+
+/// The services of `state` that are wanted. Only those `in_full` have their whole past.
+pub(crate) fn of(
+    shared: &Shared,
+    state: &State,
+    in_full: bool,
+    is_wanted: impl Fn(&Service) -> bool,
+) -> Result<Vec<v1::ServiceInfo>, Error> {
+    let (world, nodes) = (shared.world(state)?, shared.site.nodes()?);
+    let term = shared.term();
+    let sight = Sight { state, world: &world, loads: &term.loads, nodes: &nodes, in_full };
+    Ok(state.services.values().filter(|service| is_wanted(service)).map(|service| sight.service(service)).collect())
+}
+
+struct Sight<'a> {
+    state: &'a State,
+    world: &'a World,
+    loads: &'a Loads,
+    nodes: &'a [NodeRecord],
+    in_full: bool,
+}
+
+impl Sight<'_> {
+    fn service(&self, service: &Service) -> v1::ServiceInfo {
+        let (spec, wanted) = (self.state.current_spec(service), self.state.wanted(service, self.world));
+        let is_manual = spec.update.canary.is_some_and(|canary| canary.promote_after_ms.is_none());
+        let (history, notes) = if self.in_full { (usize::MAX, service.notes.as_slice()) } else { (1, [].as_slice()) };
+        let note = |note: &fleet_planner::Note| v1::ServiceNote {
+            number: note.number,
+            at_ms: note.at.0,
+            text: note.text.clone(),
+        };
+        v1::ServiceInfo {
+            service: service.name.to_string(),
+            kind: if spec.container().is_some() { "container" } else { "process" }.to_owned(),
+            program: spec.summary(),
+            status: status(service, wanted).to_owned(),
+            problem: self.problem(service, wanted).unwrap_or_default(),
+            version: service.current,
+            wanted: wanted as u32,
+            healthy: service.healthy() as u32,
+            rollout: service.stage().map_or("", Stage::as_str).to_owned(),
+            needs_promotion: is_manual && service.stage() == Some(Stage::AwaitingPromotion),
+            obstacle: service.obstacle.clone().unwrap_or_default(),
+            ports: spec.ports.iter().filter_map(Port::offer).collect(),
+            url: spec.ports.first().map(|_| format!("http://{}", targets::host_of(&service.name))).unwrap_or_default(),
+            resources: resources(&spec),
+            scaling: service.scaling.as_ref().map(|scaling| scaling.summary()).unwrap_or_default(),
+            load: Some(load::point(service, self.world)),
+            warnings: self.warnings(service),
+            replicas: service.replicas.iter().map(|replica| self.replica(service, replica)).collect(),
+            history: service.history.iter().rev().take(history).map(|one| self.deployment(service, one)).collect(),
+            notes: notes.iter().map(note).collect(),
+            past_load: if self.in_full { self.loads.past(&service.name) } else { Vec::new() },
+        }
+    }
+
+    /// Why `service` is not as it should be.
+    fn problem(&self, service: &Service, wanted: usize) -> Option<String> {
+        let unbound = self.world.nodes.values().filter(|node| !node.is_lost()).find_map(|node| {
+            Some(format!("node {} {}", node.name, node.report.as_ref()?.problems.get(&service.name)?))
+        });
+        let has_tripped = |node: &&NodeRecord| {
+            self.loads.live(node.id).is_some_and(|live| live.balancing.tripped.contains(&service.name))
+        };
+        let cause = service.obstacle.as_ref().map(|obstacle| format!(": {obstacle}")).unwrap_or_default();
+        Some(match service.stage() {
+            _ if service.is_removed => "it is being removed".to_owned(),
+            Some(Stage::Paused) => format!("the deployment of version {} has failed", service.current),
+            Some(Stage::Waiting) => "it waits for other services".to_owned(),
+            Some(Stage::AwaitingPromotion) => "its canary waits for its promotion".to_owned(),
+            Some(_) => format!("its rollout has not ended{cause}"),
+            None if service.healthy() < wanted => {
+                format!("{} of {wanted} replicas are healthy{cause}", service.healthy())
+            }
+            None if wanted == 0 && service.scaling.as_ref().is_none_or(|scaling| scaling.min > 0) => {
+                "it has no replicas".to_owned()
+            }
+            None if self.state.breaker(service).is_some_and(|rule| rule.is_open) => "its breaker is open".to_owned(),
+            None => unbound.or_else(|| {
+                self.nodes
+                    .iter()
+                    .find(has_tripped)
+                    .map(|node| format!("its breaker has opened on node {}", node.profile.name))
+            })?,
+        })
+    }
+
+    fn warnings(&self, service: &Service) -> Vec<String> {
+        let about = |node: &fleet_planner::Node| match &node.report {
+            _ if node.is_lost() => Some(format!("Node {} does not report about its services.", node.name)),
+            report => Some(format!("Node {} {}.", node.name, report.as_ref()?.warnings.get(&service.name)?)),
+        };
+        self.world.nodes.values().filter_map(about).collect()
+    }
+
+    fn replica(&self, service: &Service, replica: &Replica) -> v1::ReplicaInfo {
+        let status = self.world.status(replica).filter(|_| replica.health != Health::Lost);
+        let sample = status.and(self.loads.sample(replica.node, replica.id));
+        let port =
+            self.state.spec(service, replica.version).ports.first().and_then(|port| replica.ports.get(&port.target));
+        let host = self.nodes.iter().find(|node| node.id == replica.node).map(|node| host_in(&node.profile.address));
+        let failing =
+            status.filter(|status| status.failures >= fleet_planner::FAILURES_MAX || status.health == Health::Failed);
+        let state = match replica.phase {
+            Phase::Drain => "draining",
+            Phase::Stop => "stopping",
+            Phase::Prepare | Phase::Run => replica.health.as_str(),
+        };
+        v1::ReplicaInfo {
+            name: replica.id.name(&service.name),
+            node: self.world.name(replica.node),
+            version: replica.version,
+            state: state.to_owned(),
+            since_ms: replica.since.0,
+            restarts: replica.restarts,
+            detail: status.map(|status| status.detail.clone()).unwrap_or_default(),
+            address: host.zip(port).map(|(host, port)| format!("{host}:{port}")).unwrap_or_default(),
+            process_id: status.and_then(|status| status.process_id),
+            millicores: sample.map(|sample| sample.millicores),
+            memory_bytes: sample.map(|sample| sample.memory_bytes),
+            failure: failing.and_then(|status| status.failure.clone()).map(failure),
+        }
+    }
+
+    fn deployment(&self, service: &Service, deployment: &Deployment) -> v1::DeploymentInfo {
+        v1::DeploymentInfo {
+            number: deployment.number,
+            version: deployment.version,
+            program: self.state.spec(service, deployment.version).summary(),
+            cause: deployment.cause.clone(),
+            by: deployment.by.clone(),
+            status: deployment.outcome.as_str().to_owned(),
+            started_ms: deployment.started_at.0,
+            ended_ms: deployment.ended_at.map_or(0, |at| at.0),
+            failure: deployment.failure.clone().map(failure),
+        }
+    }
+}
+
+fn status(service: &Service, wanted: usize) -> &'static str {
+    match service.healthy() {
+        _ if service.is_removed => "removing",
+        _ if wanted == 0 => "stopped",
+        0 => "unhealthy",
+        healthy if healthy < wanted => "degraded",
+        _ if service.replicas.iter().all(|replica| replica.health == Health::Exited) => "completed",
+        _ => "healthy",
+    }
+}
+
+fn failure(Failure { reason, exit_code, check, log, .. }: Failure) -> v1::ReplicaFailure {
+    v1::ReplicaFailure { reason, exit_code, check, log }
+}
+
+fn resources(spec: &Spec) -> String {
+    let words = |name: &str, Resources { millicores, memory_bytes }| {
+        let processors = (millicores > 0).then(|| format!("{} processors", millicores as f64 / 1_000.0));
+        let parts: Vec<String> = processors.into_iter().chain((memory_bytes > 0).then(|| size(memory_bytes))).collect();
+        (!parts.is_empty()).then(|| format!("{name} {}", parts.join(" and ")))
+    };
+    Vec::from_iter(words("at most", spec.limits).into_iter().chain(words("reserves", spec.reservations))).join("; ")
+}

@@ -1,0 +1,128 @@
+//! Combines the files and names of one request, and tells the kinds of files apart.
+
+use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, Scaling, ServiceName};
+
+use crate::runbook::{self, Lookup};
+use crate::{Options, Outcome, Problem, Surroundings};
+
+/// A file with the name that messages use.
+#[derive(Clone, Copy, Debug)]
+pub struct Named<'a>(pub &'a str, pub &'a [u8]);
+
+/// Everything that declares the services of one deployment.
+#[derive(Clone, Debug, Default)]
+pub struct Sources<'a> {
+    /// A Compose file or a manifest.
+    pub file: Option<Named<'a>>,
+    /// The only service to deploy.
+    pub service: Option<&'a str>,
+    /// Its new image.
+    pub image: Option<&'a str>,
+    /// A `deployment-config.json`.
+    pub config: Option<Named<'a>>,
+    /// The namespace and the profiles.
+    pub options: Options,
+}
+
+/// The content with its notices, or the errors. Each text begins with its file and line.
+pub type Checked<Content> = Result<(Content, Vec<String>), Vec<String>>;
+
+impl Named<'_> {
+    fn located<Content>(self, outcome: Outcome<Content>) -> Checked<Content> {
+        let located = |problems: Vec<Problem>| {
+            problems.iter().map(|problem| format!("{}:{}: {}", self.0, problem.line, problem.message)).collect()
+        };
+        outcome.map(|(content, notices)| (content, located(notices))).map_err(located)
+    }
+
+    /// Its policies for scaling, by the name of their service.
+    ///
+    /// # Errors
+    /// All errors of the file.
+    pub fn policies(self) -> Checked<Vec<(String, Scaling)>> {
+        self.located(runbook::read_policies(self.1))
+    }
+
+    /// Checks a file of any of the four kinds, without a site. Returns its kind and the names of its services.
+    ///
+    /// # Errors
+    /// All errors of the file.
+    pub fn check(self, options: &Options, surroundings: &mut dyn Surroundings) -> Checked<(&'static str, Vec<String>)> {
+        let namespace = options.namespace.as_deref().unwrap_or(DEFAULT_NAMESPACE);
+        let lookup = |name: &str| Ok((ServiceName::new(namespace, name).or_else(|_| name.parse())?, None));
+        let names = |services: Vec<Declared>| services.iter().map(|service| service.name.to_string()).collect();
+        match runbook::kind_of(self.1) {
+            runbook::Kind::Policies => {
+                let (policies, notices) = self.policies()?;
+                Ok((("policies", policies.into_iter().map(|(name, _)| name).collect()), notices))
+            }
+            runbook::Kind::Config => {
+                let (names, notices) = self.located(runbook::check_config(self.1, &lookup))?;
+                Ok((("config", names), notices))
+            }
+            kind => {
+                let sources = Sources { file: Some(self), options: options.clone(), ..Sources::default() };
+                let (services, notices) = sources.declare(&lookup, surroundings)?;
+                Ok(((if kind == runbook::Kind::Manifest { "manifest" } else { "compose" }, names(services)), notices))
+            }
+        }
+    }
+}
+
+impl Sources<'_> {
+    /// The services, each after those that it waits for.
+    ///
+    /// # Errors
+    /// All errors of the first file that has any.
+    pub fn declare(&self, lookup: Lookup<'_>, surroundings: &mut dyn Surroundings) -> Checked<Vec<Declared>> {
+        let refused = |message: &str| Err(vec![message.to_owned()]);
+        let (mut services, mut notices) = match (self.file, self.service, self.image) {
+            (Some(_), _, Some(_)) => return refused("give either a file or an image"),
+            (Some(file), ..) => match runbook::kind_of(file.1) {
+                runbook::Kind::Manifest => return self.select(self.manifest(file, lookup)?),
+                runbook::Kind::Compose => {
+                    self.select(file.located(crate::read(file.1, &self.options, surroundings))?)?
+                }
+                runbook::Kind::Config => {
+                    return refused(&format!("{} only amends services: give it as the config of a service", file.0));
+                }
+                runbook::Kind::Policies => {
+                    return refused(&format!("{} has policies: use `fleetctl service autoscale`", file.0));
+                }
+            },
+            (None, Some(name), image) if image.is_some() || self.config.is_some() => {
+                (vec![runbook::amended(name, image, lookup).map_err(|problem| vec![problem])?], Vec::new())
+            }
+            (None, ..) => return refused("give a file, or a service with an image or a config"),
+        };
+        if let Some(config) = self.config {
+            notices.extend(config.located(runbook::configure(config.1, &mut services, self.service.is_some()))?.1);
+        }
+        Ok((services, notices))
+    }
+
+    /// The services of a manifest. Its settings apply after those of the config.
+    fn manifest(&self, file: Named<'_>, lookup: Lookup<'_>) -> Checked<Vec<Declared>> {
+        let (mut notices, mut errors) = (Vec::new(), Vec::new());
+        let mut configure = |service: &mut Declared| {
+            let Some(config) = self.config else { return };
+            match config.located(runbook::configure(config.1, std::slice::from_mut(service), false)) {
+                Ok(((), found)) => notices.extend(found),
+                Err(found) => errors.extend(found),
+            }
+        };
+        let (services, own) = file.located(runbook::read_manifest(file.1, lookup, &mut configure))?;
+        errors.dedup();
+        if errors.is_empty() { Ok((services, [own, notices].concat())) } else { Err(errors) }
+    }
+
+    /// Only the service that the request names, if it names one.
+    fn select(&self, (mut services, notices): (Vec<Declared>, Vec<String>)) -> Checked<Vec<Declared>> {
+        let Some(wanted) = self.service else { return Ok((services, notices)) };
+        services.retain(|service| [service.name.as_str(), service.name.short()].contains(&wanted));
+        match services.is_empty() {
+            true => Err(vec![format!("the file has no service `{}`", wanted.escape_debug())]),
+            false => Ok((services, notices)),
+        }
+    }
+}
