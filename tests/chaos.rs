@@ -23,6 +23,7 @@ mod plan;
 mod run;
 mod saturated;
 mod scenarios;
+mod services;
 mod sites;
 mod stalls;
 mod testbed;
@@ -84,6 +85,13 @@ fn jobs_continue_with_warnings_on_full_disks() {
 fn line_delays_packets_and_networks_are_separate() {
     let _machine = lock_machine();
     network::check_that_a_line_delays_and_networks_are_separate();
+}
+
+#[test]
+#[ignore = "slow: chaos, needs root"]
+fn rollouts_of_services_end_on_one_version() {
+    let _machine = lock_machine();
+    block_on(services::check_that_rollouts_end_on_one_version());
 }
 
 #[test]

@@ -14,4 +14,5 @@ mod operator;
 mod random_bytes;
 mod releases;
 mod robots;
+mod services;
 mod teams;

@@ -12,6 +12,7 @@ pub(crate) mod processes;
 pub(crate) mod raw;
 pub(crate) mod recorder;
 pub(crate) mod seed;
+pub(crate) mod services;
 pub(crate) mod slow_link;
 pub(crate) mod tool;
 pub(crate) mod wait;

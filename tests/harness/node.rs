@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 
+use super::services::host_of;
 use super::wait::until;
 
 /// A configuration file for tests that expect `healthy`, however full and busy this machine is.
@@ -222,6 +223,14 @@ impl TestNode {
             // A frozen process must be killed before it can be waited for. Killing an ended one is no error.
             let _ = child.kill();
             let _ = child.wait();
+        }
+        // The host of its services outlives it, and would keep the ports and files of the test.
+        if let Some(host) = host_of(&self.data_dir).and_then(|host| Pid::from_raw(host.parse().ok()?)) {
+            let _ = kill_process(host, Signal::CONT).and_then(|()| kill_process(host, Signal::TERM));
+            let began = std::time::Instant::now();
+            while host_of(&self.data_dir).is_some() && began.elapsed() < Duration::from_secs(30) {
+                std::thread::sleep(Duration::from_millis(10));
+            }
         }
     }
 

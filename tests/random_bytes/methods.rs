@@ -191,7 +191,30 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::SecretsSetSecret | Method::SecretsRotateSecret | Method::SecretsDeleteSecret => {
             v1::SetSecretRequest { name: text("noise"), value: job, namespaces: vec![site] }.encode_to_vec()
         }
-        Method::SecretsListSecrets => Vec::new(),
+        Method::SecretsListSecrets | Method::ServicesListBreakers => Vec::new(),
+        // Damaged bytes must not become a command that runs.
+        Method::ServicesDeployServices => {
+            let file = Some(v1::ServiceFile {
+                name: text("noise"),
+                content: b"services: {a: {image: b, ports: [1:2]}}".to_vec(),
+            });
+            v1::DeployServicesRequest { file, is_dry_run: true, ..Default::default() }.encode_to_vec()
+        }
+        Method::ServicesListServices | Method::ServicesControlService | Method::ServicesGetServiceLogs => {
+            v1::ListServicesRequest { service: text("noise"), ..Default::default() }.encode_to_vec()
+        }
+        Method::ServicesSetScaling => {
+            let file = Some(v1::ServiceFile { name: text("noise"), content: b"a: {min: 1, max: 2, cpu: 50}".to_vec() });
+            v1::SetScalingRequest { file, ..Default::default() }.encode_to_vec()
+        }
+        Method::ServicesSetBreaker => {
+            v1::SetBreakerRequest { host: text("noise.test:80"), action: text("close"), ..Default::default() }
+                .encode_to_vec()
+        }
+        Method::ReplicasReportReplicas | Method::ReplicasAskAboutReplicas => {
+            peer::ReplicaQuestion { content: br#"{"Output":["a/b",{"Last":3}]}"#.to_vec() }.encode_to_vec()
+        }
+        Method::ReplicasOpenReplicaSecrets => peer::OpenReplicaSecretsRequest { replica: 1 }.encode_to_vec(),
         Method::SecretValuesOpenSecret => peer::OpenSecretRequest { name: text("noise"), job: id() }.encode_to_vec(),
         Method::MaintenanceGetPause | Method::MaintenanceEndPause | Method::MaintenanceGetCommandVersions => Vec::new(),
         // Without an end, so that no damaged request pauses the site for long.

@@ -16,6 +16,7 @@ use tonic::codegen::http::Request;
 use tonic::transport::Channel;
 
 use super::fixture::{PRIVATE, Teams, submitted};
+use crate::harness::cluster::Cluster;
 use crate::harness::raw;
 use crate::harness::tool::words;
 
@@ -36,7 +37,10 @@ const CLOSED: &str = "
     SecretsSetSecret SecretsRotateSecret SecretsListSecrets SecretsDeleteSecret PeerGroup PeerHeartbeats PeerWork
     PeerRenewCertificate PeerRenewCertificateFor PeerGetKeyring PeerReadOutput PeerKeepOutput PeerKeepAudit
     PeerKeepFile PeerFindFiles PeerReadFile CatalogSyncAsk SitesLink SitesRelay SitesDeliver SitesGetKnownSites
-    SecretValuesOpenSecret";
+    SecretValuesOpenSecret ReplicasReportReplicas ReplicasOpenReplicaSecrets ReplicasAskAboutReplicas";
+
+/// The service of beta.
+const SERVICE: &str = "{name: beta, services: {bills: {command: [sleep, '9'], deploy: {replicas: 0}}}}";
 
 /// What alpha gets for a request.
 enum Row {
@@ -165,6 +169,47 @@ fn about_objects(method: Method, beta: &Objects) -> Option<Vec<Row>> {
     }])
 }
 
+fn about_services(method: Method) -> Option<Vec<Row>> {
+    let (service, open) = ("beta/bills".to_owned(), "open".to_owned());
+    Some(match method {
+        Method::ServicesDeployServices => {
+            let deploy = |text: &str, within: &[&str]| {
+                let file = Some(v1::ServiceFile { name: String::new(), content: text.into() });
+                foreign(&v1::DeployServicesRequest {
+                    file,
+                    within: within.iter().map(|name| (*name).to_owned()).collect(),
+                    ..Default::default()
+                })
+            };
+            let folder = "{name: alpha, services: {bills: {image: x, volumes: ['/srv:/srv']}}}";
+            let image = v1::DeployServicesRequest { service, image: "x".to_owned(), ..Default::default() };
+            vec![deploy(SERVICE, &[]), deploy(SERVICE, &["beta"]), deploy(folder, &[]), foreign(&image)]
+        }
+        Method::ServicesListServices => {
+            vec![foreign(&v1::ListServicesRequest { service, ..Default::default() }), Row::Filtered(Vec::new())]
+        }
+        Method::ServicesControlService => {
+            vec![foreign(&v1::ControlServiceRequest { service, action: "remove".to_owned(), ..Default::default() })]
+        }
+        Method::ServicesSetScaling => {
+            vec![foreign(&v1::SetScalingRequest { off: vec![service], ..Default::default() })]
+        }
+        Method::ServicesGetServiceLogs => vec![foreign(&v1::GetServiceLogsRequest { service, ..Default::default() })],
+        Method::ServicesSetBreaker => {
+            let targets = [(service, ""), ("*".to_owned(), ""), (String::new(), "bank.test")];
+            let request = |(service, host): (String, &str)| v1::SetBreakerRequest {
+                service,
+                host: host.to_owned(),
+                action: open.clone(),
+                ..Default::default()
+            };
+            targets.map(|target| foreign(&request(target))).into()
+        }
+        Method::ServicesListBreakers => vec![Row::Filtered(Vec::new())],
+        _ => return None,
+    })
+}
+
 fn about_the_fleet(method: Method) -> Option<Vec<Row>> {
     Some(vec![match method {
         Method::FleetListNodes
@@ -192,7 +237,10 @@ fn is_closed(method: Method) -> bool {
 }
 
 fn rows(method: Method, beta: &Objects) -> Option<Vec<Row>> {
-    about_jobs(method, beta).or_else(|| about_objects(method, beta)).or_else(|| about_the_fleet(method))
+    about_jobs(method, beta)
+        .or_else(|| about_objects(method, beta))
+        .or_else(|| about_services(method))
+        .or_else(|| about_the_fleet(method))
 }
 
 #[test]
@@ -208,6 +256,9 @@ async fn create_objects(teams: &Teams) -> Objects {
     teams.beta.must(&["workflow", "deploy", &file]).await;
     teams.admin.must(&words("queue create bills --workflow beta/bills")).await;
     teams.beta.must(&words("schedule create bills beta/bills --every 1d --queue bills")).await;
+    let deployed = teams.beta.run_with(&words("service deploy -"), SERVICE.as_bytes()).await;
+    assert_eq!(deployed.code, Some(0), "{deployed:?}");
+    teams.beta.must(&words("breaker set bills")).await;
     let job = submitted(&teams.beta, &format!(r#"submit {file} --queue bills --input {{"iban":"{PRIVATE}"}}"#)).await;
     teams.until(&job, "awaiting_approval").await;
     Objects { job, workflow: std::fs::read(file).expect("it exists") }
@@ -215,7 +266,12 @@ async fn create_objects(teams: &Teams) -> Objects {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_rpc_reaches_another_team() {
-    let teams = Teams::start("teams-calls", 2).await;
+    let mut cluster = Cluster::new_secured("teams-calls", 4);
+    let config = cluster.write_config("robot: {allow: {shell: true}}");
+    for _ in 0..2 {
+        cluster.add_node(&["--config", &config]).await;
+    }
+    let teams = Teams::of(cluster).await;
     let (beta, channel) = (create_objects(&teams).await, connect(&teams).await);
     let unlimited = teams.admin.create_key("ops", &words("--role operator")).await;
     for method in Method::ALL.iter().copied() {

@@ -1,0 +1,71 @@
+//! Long-running services on real nodes. Those under faults of the network are in `chaos`, and those in containers in `robots`.
+
+mod backups;
+mod callers;
+mod limits;
+mod placement;
+mod rollouts;
+mod scaling;
+mod survival;
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+use crate::harness::cluster::{Cluster, free_port, voter_count};
+use crate::harness::node::{Machine, actor_links_enabled};
+use crate::harness::tool::{Operator, admin, until_api};
+
+/// A secured fleet whose nodes allow processes. Each has its own loopback address, so each has its own published ports.
+struct Site {
+    cluster: Cluster,
+    admin: Operator,
+    /// A free port for a service.
+    port: u16,
+}
+
+impl Site {
+    async fn start(name: &str, nodes: u8) -> Self {
+        Self::with(name, nodes, "").await
+    }
+
+    /// `robot` has further keys of that section, each with a comma after it.
+    async fn with(name: &str, nodes: u8, robot: &str) -> Self {
+        let mut cluster = Cluster::new_secured(&format!("services-{name}"), 2);
+        let allow = "allow: {shell: true, secrets: ['*']}";
+        let config =
+            cluster.write_config(&format!("robot: {{{robot} {allow}}}\nactors: {{links: {}}}", actor_links_enabled()));
+        for number in 1..=nodes {
+            let address = Ipv4Addr::new(127, 0, 0, number).into();
+            let token = if number == 1 { None } else { Some(cluster.token(1).await) };
+            let machine = Machine { launcher: Vec::new(), fleet_address: address, client_address: address };
+            cluster.add_node_at(machine, token, &["--config", &config, "--tag", &format!("rack={number}")]).await;
+        }
+        cluster.wait_for_voters(voter_count(nodes.into())).await;
+        let endpoints: Vec<String> = cluster.nodes.iter().map(|node| node.endpoint()).collect();
+        admin(&cluster, 0).until_services().await;
+        until_api(cluster.nodes[0].http_port).await;
+        Self {
+            admin: Operator::at(endpoints.join(",")).with_credential(cluster.credential_file()),
+            cluster,
+            port: free_port(),
+        }
+    }
+
+    /// The published port at `node`.
+    fn at(&self, node: usize) -> SocketAddr {
+        SocketAddr::new(self.cluster.nodes[node].machine.client_address, self.port)
+    }
+
+    fn addresses(&self) -> Vec<SocketAddr> {
+        (0..self.cluster.nodes.len()).map(|node| self.at(node)).collect()
+    }
+
+    /// The path of a file in the fleet's directory.
+    fn path(&self, name: &str) -> String {
+        self.cluster.root().join(name).display().to_string()
+    }
+
+    fn write(&self, name: &str, content: impl AsRef<[u8]>) -> String {
+        std::fs::write(self.path(name), content).expect("the directory is writable");
+        self.path(name)
+    }
+}
