@@ -113,6 +113,21 @@ groups:
         annotations:
           summary: "{{ $value }} approvals have expired within 15 minutes"
 
+  - name: services
+    rules:
+      - alert: ReplicasMissing
+        expr: max by (service) (fleet_service_replicas_missing) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Service {{ $labels.service }} lacks {{ $value }} of its replicas"
+      - alert: ServiceErrors
+        expr: max by (service) (fleet_service_failed_percent) > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} % of the requests to service {{ $labels.service }} fail"
+
   - name: operations
     rules:
       - alert: BackupFailed

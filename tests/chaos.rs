@@ -7,6 +7,7 @@
 //! The test `many_runs` makes `FLEET_CHAOS_RUNS` runs of all scenarios in turn. Several of these
 //! processes may run at once; they are separate, but share the processors.
 
+mod containers;
 mod crossing;
 mod crossing_judge;
 mod disk;
@@ -85,6 +86,13 @@ fn jobs_continue_with_warnings_on_full_disks() {
 fn line_delays_packets_and_networks_are_separate() {
     let _machine = lock_machine();
     network::check_that_a_line_delays_and_networks_are_separate();
+}
+
+#[test]
+#[ignore = "needs root and podman"]
+fn three_containers_find_each_other_by_name() {
+    let _machine = lock_machine();
+    block_on(containers::check_that_a_stack_runs());
 }
 
 #[test]

@@ -87,6 +87,18 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "More than five approvals have expired within 15 minutes" }
+  - name: fleet-services
+    rules:
+      - alert: ReplicasMissing
+        expr: fleet_service_replicas_missing > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Service {{ $labels.service }} lacks {{ $value }} of its replicas" }
+      - alert: ServiceErrors
+        expr: fleet_service_failed_percent > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $value }} % of the requests to service {{ $labels.service }} fail" }
   - name: fleet-operations
     rules:
       - alert: BackupFailed

@@ -56,6 +56,10 @@ tests:
       - { series: 'fleet_backup_age_seconds{instance="c"}', values: 86401x70 }
       - { series: 'fleet_log_output_failing{instance="a",output="file"}', values: 1x70 }
       - { series: 'fleet_log_output_failing{instance="b",output="file"}', values: 0x70 }
+      - { series: 'fleet_service_replicas_missing{instance="a",service="shop/web"}', values: 1x70 }
+      - { series: 'fleet_service_replicas_missing{instance="b",service="shop/web"}', values: 0x70 }
+      - { series: 'fleet_service_failed_percent{instance="a",service="shop/web"}', values: 6x70 }
+      - { series: 'fleet_service_failed_percent{instance="b",service="shop/web"}', values: 5x70 }
     alert_rule_test:
       - { alertname: ContainerDown, eval_time: 0m }
       - alertname: ContainerDown
@@ -171,3 +175,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: a, output: file }
             exp_annotations: { summary: "Node a cannot write to the log output file" }
+      - { alertname: ReplicasMissing, eval_time: 4m }
+      - alertname: ReplicasMissing
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, service: shop/web }
+            exp_annotations: { summary: "Service shop/web lacks 1 of its replicas" }
+      - { alertname: ServiceErrors, eval_time: 4m }
+      - alertname: ServiceErrors
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, service: shop/web }
+            exp_annotations: { summary: "6 % of the requests to service shop/web fail" }

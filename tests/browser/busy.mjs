@@ -29,6 +29,13 @@ await api.post('/tokens');
 for (const name of ['Ada', 'Grace', 'Edsger', 'Barbara']) {
   for (const queue of ['greetings', 'invoices']) await api.submit('shop/greet', { queue, input: { name }, reference: `for-${name}` });
 }
+const deployService = async word => {
+  const deploy = { replicas: 2, update_config: { monitor: '0s' } };
+  const worker = { command: `echo ${word}; exec sleep 600`, deploy };
+  await api.post('/services', { file: JSON.stringify({ name: 'shop', services: { worker } }) });
+  await until('the rollout', async () => (await api.get('/services/worker')).problem === null);
+};
+for (const word of facts.half === 'management' ? ['first', 'second'] : []) await deployService(word);
 const completed = await api.run('shop/greet', 'completed', { input: { name: 'Ada' } });
 const asking = await api.run('shop/payment', 'awaiting_approval');
 const running = await api.submit('shop/shipping');
@@ -50,7 +57,7 @@ const named = {
 };
 const halves = {
   work: { sections: WORK, named, expected: ['job-logs', 'job-children', 'workflow-versions', 'approval', 'form-job_cancel'] },
-  management: { sections: MANAGEMENT, expected: ['queue', 'schedule', 'trigger', 'node', 'site', 'form-schedule_set'] },
+  management: { sections: MANAGEMENT, expected: ['queue', 'schedule', 'trigger', 'node', 'site', 'service', 'service-output', 'service-history', 'form-schedule_set', 'form-service_rollback'] },
 };
 await scenario(`tour of a busy fleet: ${facts.half}`, {}, person => tour(person, 'busy', { ...halves[facts.half], withForms: true, audits: () => true }));
 await api.post(`/jobs/${running}/cancel`);

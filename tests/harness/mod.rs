@@ -4,6 +4,7 @@
 //! The harness does not link the daemon: it starts the built binary and uses its public protocols.
 
 pub(crate) mod cluster;
+pub(crate) mod engine;
 pub(crate) mod history;
 pub(crate) mod jobs;
 pub(crate) mod judge;

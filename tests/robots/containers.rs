@@ -1,59 +1,21 @@
-//! `run: container` with a real engine, which `.ci/install-containers` installs. Each test has its own podman, and a Docker
-//! client without an engine before it in `PATH`.
+//! `run: container` with a real engine.
 
-use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::fs;
+use std::path::Path;
+use std::process::Stdio;
 
 use serde_json::{Value, json};
 
 use super::secured::Secured;
 use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::engine::{Engine, IMAGE};
 use crate::harness::jobs::{cancel, until_state};
 use crate::harness::wait::until;
 
-const IMAGE: &str = "localhost/busybox:1";
 /// The first process of a container ignores SIGTERM unless it has a handler. This one records the signal and continues.
 const STUBBORN: &str = "trap 'echo >/v/asked' TERM; while :; do echo x >>/v/ticks; sleep 0.1; done";
 
-/// A podman with the image.
-struct Engine {
-    folder: tempfile::TempDir,
-    service: Option<Child>,
-}
-
 impl Engine {
-    fn new() -> Self {
-        let installed = std::env::var_os("FLEET_CONTAINERS_DIR").map(PathBuf::from);
-        let installed = installed.expect("FLEET_CONTAINERS_DIR is not set; run `.ci/install-containers`");
-        let engine = Self { folder: tempfile::tempdir().expect("a folder"), service: None };
-        let script = fs::read_to_string(installed.join("podman")).expect("podman is installed");
-        for (name, script) in [("podman", script.as_str()), ("docker", "#!/bin/sh\necho no engine >&2\nexit 1\n")] {
-            fs::write(engine.path(name), script).expect("the folder is writable");
-            fs::set_permissions(engine.path(name), Permissions::from_mode(0o755)).expect("it is ours");
-        }
-        fs::create_dir(engine.path("volume")).expect("the folder is writable");
-        engine.podman(&["import", &super::path_text(&installed.join("busybox.tar")), IMAGE]);
-        engine
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
-    }
-
-    fn command(&self) -> Command {
-        let mut command = Command::new("sh");
-        command.arg(self.path("podman"));
-        command
-    }
-
-    fn podman(&self, arguments: &[&str]) -> String {
-        let output = self.command().args(arguments).output().expect("podman runs");
-        assert!(output.status.success(), "{arguments:?}: {output:?}");
-        String::from_utf8_lossy(&output.stdout).into_owned()
-    }
-
     /// Runs the engine as a service, as Docker does: its containers are no descendants of a client. Returns its address.
     async fn serve(&mut self) -> String {
         let socket = self.path("socket");
@@ -84,16 +46,6 @@ impl Engine {
         })
         .await;
         assert!(!self.path("volume/asked").exists(), "the container got time to continue after its end");
-    }
-}
-
-impl Drop for Engine {
-    fn drop(&mut self) {
-        // A test that has failed may leave a container.
-        let _removed = self.command().args(["rm", "--all", "--force", "--time=0"]).output();
-        if let Some(service) = &mut self.service {
-            let _ended = service.kill().and_then(|()| service.wait());
-        }
     }
 }
 

@@ -49,7 +49,7 @@ async fn targets_follow_requests_and_a_queue() {
     site.admin.must(&set).await;
     until_count(&site, 0, "queue bills has 0 jobs").await;
     for _ in 0..3 {
-        site.admin.must(&words("submit config/examples/hello.yaml --queue bills")).await;
+        site.admin.must(&words("submit docs/examples/hello.yaml --queue bills")).await;
     }
     until_count(&site, 3, "queue bills has 3 jobs").await;
 }

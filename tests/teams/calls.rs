@@ -181,9 +181,8 @@ fn about_services(method: Method) -> Option<Vec<Row>> {
                     ..Default::default()
                 })
             };
-            let folder = "{name: alpha, services: {bills: {image: x, volumes: ['/srv:/srv']}}}";
             let image = v1::DeployServicesRequest { service, image: "x".to_owned(), ..Default::default() };
-            vec![deploy(SERVICE, &[]), deploy(SERVICE, &["beta"]), deploy(folder, &[]), foreign(&image)]
+            vec![deploy(SERVICE, &[]), deploy(SERVICE, &["beta"]), foreign(&image)]
         }
         Method::ServicesListServices => {
             vec![foreign(&v1::ListServicesRequest { service, ..Default::default() }), Row::Filtered(Vec::new())]

@@ -24,7 +24,7 @@ const DOWN: Range<u64> = 20 * HOUR..21 * HOUR;
 const APPROVALS_EXPIRE: Range<u64> = 12 * HOUR..16 * HOUR;
 
 /// Rule, series, its good and its bad value, and the hours of the bad one.
-const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 15] = [
+const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 17] = [
     ("LowRobotAvailability", "robot_availability", 100.0, 66.0, 20..21),
     ("SiteSilent", "fleet_site_link_up{site=\"south\"}", 1.0, 0.0, 1..3),
     ("HighCPUUsage", "cpu_usage_percent", 85.0, 86.0, 2..4),
@@ -36,6 +36,8 @@ const TROUBLES: [(&str, &str, f64, f64, Range<u64>); 15] = [
     ("SlowWorkflows", "workflow_duration_p95", 300.0, 301.0, 7..10),
     ("QueueBackup", "job_queue_depth", 100.0, 101.0, 9..12),
     ("StreamLag", "fleet_stream_lag", 0.0, 5e3, 10..13),
+    ("ReplicasMissing", "fleet_service_replicas_missing{service=\"a/b\"}", 0.0, 1.0, 13..15),
+    ("ServiceErrors", "fleet_service_failed_percent{service=\"a/b\"}", 5.0, 5.1, 14..17),
     ("BackupFailed", "fleet_backup_failed", 0.0, 1.0, 4..14),
     ("BackupTooOld", "fleet_backup_age_seconds", 8e4, 9e4, 11..18),
     ("LogOutputFailing", "fleet_log_output_failing{output=\"http\"}", 0.0, 1.0, 15..16),

@@ -6,7 +6,7 @@ use fleet_compose::{Given, Named, Options, Sources};
 use fleet_core::{Error, ErrorKind, NodeId, Timestamp};
 use fleet_planner::{NodeReport, Planned, Request, Service, State, World};
 use fleet_protocol::pb::v1;
-use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, Scaling, ScalingRule, ServiceName, Source};
+use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, Scaling, ScalingRule, ServiceName};
 use fleet_site_access::{nodes, read_failed};
 use fleet_store::record::DEFAULT_QUEUE;
 use fleet_store::state::queues;
@@ -164,13 +164,9 @@ impl Shared {
     fn check(&self, service: &Declared, within: &[String], sender: &Sender) -> Result<(), Error> {
         let (name, spec) = (&service.name, &service.spec);
         check_reach(within, name)?;
-        let denied = |reason: &str| Error::new(ErrorKind::PermissionDenied, format!("cannot deploy {name}: {reason}"));
         if !spec.secrets.is_empty() && !sender.may_deploy(name.namespace()) {
-            return Err(denied("secrets need the right to deploy workflows to its namespace"));
-        }
-        // A folder of the node may have the volumes and secrets of other namespaces.
-        if !within.is_empty() && spec.mounts.iter().any(|mount| matches!(mount.source, Source::Path(_))) {
-            return Err(denied("a folder of the node is outside your scope").with_next_step("Use a named volume."));
+            let message = format!("cannot deploy {name}: secrets need the right to deploy workflows to its namespace");
+            return Err(Error::new(ErrorKind::PermissionDenied, message));
         }
         for secret in &spec.secrets {
             self.areas.secret_changed_at(name.namespace(), &secret.name).map_err(|mut error| {

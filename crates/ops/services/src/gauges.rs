@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use fleet_core::{Clock, SystemClock};
 use fleet_planner::{Service, State, World};
 use fleet_service_spec::ServiceName;
 use fleet_service_spec::host::Report;
@@ -23,6 +24,7 @@ struct Values {
     missing: f64,
     cpu: f64,
     memory: f64,
+    failed: f64,
 }
 
 impl Gauges {
@@ -36,7 +38,10 @@ impl Gauges {
                     .filter(|name| !state.services.contains_key(name))
                     .for_each(|name| set(name, &Values::default()));
                 self.0 = state.services.keys().cloned().collect();
-                state.services.values().for_each(|service| set(&service.name, &values(service, state, &world)));
+                for service in state.services.values() {
+                    let failed = shared.term().loads.failed_percent(&service.name, SystemClock.boot_now());
+                    set(&service.name, &Values { failed, ..values(service, state, &world) });
+                }
             }
             tokio::time::sleep(SET_EVERY).await;
         }
@@ -52,7 +57,7 @@ fn values(service: &Service, state: &State, world: &World) -> Values {
     let (wanted, healthy) = (state.wanted(service, world) as f64, service.healthy() as f64);
     let load = world.loads.get(&service.name).copied().unwrap_or_default();
     let (cpu, memory) = (load.cpu.unwrap_or_default(), load.memory.unwrap_or_default());
-    Values { wanted, healthy, missing: (wanted - healthy).max(0.0), cpu, memory }
+    Values { wanted, healthy, missing: (wanted - healthy).max(0.0), cpu, memory, failed: 0.0 }
 }
 
 fn set(service: &ServiceName, values: &Values) {
@@ -62,6 +67,7 @@ fn set(service: &ServiceName, values: &Values) {
     gauge!("fleet_service_replicas_missing", &labels).set(values.missing);
     gauge!("fleet_service_cpu_percent", &labels).set(values.cpu);
     gauge!("fleet_service_memory_percent", &labels).set(values.memory);
+    gauge!("fleet_service_failed_percent", &labels).set(values.failed);
 }
 
 /// Adds what the balancer has counted since its report `before`. The first report is only the starting point.

@@ -148,7 +148,7 @@ impl Shared {
     }
 
     /// Whether the site was restored from a backup, and may not work yet.
-    fn is_held(&self) -> Result<bool, Error> {
+    pub(crate) fn is_held(&self) -> Result<bool, Error> {
         Ok(documents::row(&self.site.reader()?, RESTORE_KEY.0, RESTORE_KEY.1).map_err(read_failed)?.is_some())
     }
 

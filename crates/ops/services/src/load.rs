@@ -8,6 +8,7 @@ use fleet_planner::autoscale::Load;
 use fleet_planner::{Phase, Service, State, World};
 use fleet_protocol::pb::v1;
 use fleet_service_spec::host::{Health, Sample};
+use fleet_service_spec::routes::Traffic;
 use fleet_service_spec::{ReplicaId, ScalingRule, ServiceName, Spec};
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
@@ -36,14 +37,14 @@ struct Heard {
     live: Live,
     at: BootInstant,
     /// The counts of requests within the window, oldest first.
-    counts: VecDeque<(BootInstant, BTreeMap<ServiceName, u64>)>,
+    counts: VecDeque<(BootInstant, BTreeMap<ServiceName, Traffic>)>,
 }
 
 impl Heard {
-    /// Requests per second to `service`; `None` before the second count.
-    fn rate(&self, service: &ServiceName) -> Option<f64> {
+    /// The requests to `service` that `kind` counts, per second; `None` before the second count.
+    fn rate(&self, service: &ServiceName, kind: fn(&Traffic) -> u64) -> Option<f64> {
         let ((began, first), (ended, last)) = (self.counts.front()?, self.counts.back()?);
-        let count = |counts: &BTreeMap<ServiceName, u64>| counts.get(service).copied().unwrap_or(0);
+        let count = |counts: &BTreeMap<ServiceName, Traffic>| counts.get(service).map_or(0, kind);
         // A new host counts from zero.
         let requests = count(last).checked_sub(count(first)).unwrap_or(count(last));
         (ended > began).then(|| requests as f64 / ended.saturating_since(*began).as_secs_f64())
@@ -56,8 +57,7 @@ impl Loads {
         let before = self.drains(node);
         let heard = self.nodes.entry(node).or_default();
         if heard.counts.back().is_none_or(|(at, _)| now.saturating_since(*at) >= Duration::from_secs(1)) {
-            let counts = live.balancing.traffic.iter().map(|(name, traffic)| (name.clone(), traffic.requests));
-            heard.counts.push_back((now, counts.collect()));
+            heard.counts.push_back((now, live.balancing.traffic.clone()));
             heard.counts.retain(|(at, _)| now.saturating_since(*at) <= RATE_WINDOW);
         }
         (heard.live, heard.at) = (live, now);
@@ -110,9 +110,22 @@ impl Loads {
         });
         let (cpu, memory): (Vec<f64>, Vec<f64>) = shares.unzip();
         let average = |values: &[f64]| (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64);
-        let rates = self.nodes.values().filter(is_fresh).filter_map(|heard| heard.rate(&service.name));
-        let requests = rates.reduce(|sum, rate| sum + rate).filter(|_| !state.current_spec(service).ports.is_empty());
+        let requests = self
+            .rate(&service.name, |traffic| traffic.requests, now)
+            .filter(|_| !state.current_spec(service).ports.is_empty());
         Load { sampled: cpu.len() as u32, cpu: average(&cpu), memory: average(&memory), requests, jobs: None }
+    }
+
+    fn rate(&self, service: &ServiceName, kind: fn(&Traffic) -> u64, now: BootInstant) -> Option<f64> {
+        let fresh = self.nodes.values().filter(|heard| now.saturating_since(heard.at) < STALE_AFTER);
+        fresh.filter_map(|heard| heard.rate(service, kind)).reduce(|sum, rate| sum + rate)
+    }
+
+    /// The share of the requests to `service` that fail, percent.
+    pub(crate) fn failed_percent(&self, service: &ServiceName, now: BootInstant) -> f64 {
+        let all = self.rate(service, |traffic| traffic.requests, now).filter(|rate| *rate > 0.0);
+        all.zip(self.rate(service, |traffic| traffic.failures, now))
+            .map_or(0.0, |(all, failed)| (1_000.0 * failed / all).round() / 10.0)
     }
 
     /// Adds the current load to the past one, if that is due.
@@ -154,7 +167,6 @@ fn shares(sample: Sample, spec: &Spec, node: &Live) -> (f64, f64) {
 #[cfg(test)]
 mod tests {
     use fleet_service_spec::Resources;
-    use fleet_service_spec::routes::Traffic;
 
     use super::*;
 
@@ -165,7 +177,7 @@ mod tests {
             let mut live = Live::default();
             live.balancing.traffic.insert(web.clone(), Traffic { requests, failures: 0 });
             loads.take(node, live, BootInstant(Duration::from_secs(seconds)));
-            loads.nodes[&node].rate(&web)
+            loads.nodes[&node].rate(&web, |traffic| traffic.requests)
         };
         let rates = [rate_after(100, 500), rate_after(102, 520), rate_after(112, 1_520), rate_after(122, 30)];
         assert_eq!(rates, [None, Some(10.0), Some(100.0), Some(3.0)]);

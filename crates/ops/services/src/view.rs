@@ -1,5 +1,6 @@
 //! The services as clients see them: the replicated state, with what the leader has heard from the nodes.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use fleet_core::Error;
@@ -42,7 +43,16 @@ pub(crate) fn of(
     in_full: bool,
     is_wanted: impl Fn(&Service) -> bool,
 ) -> Result<Vec<v1::ServiceInfo>, Error> {
-    let (world, nodes) = (shared.world(state)?, shared.site.nodes()?);
+    let (world, nodes, is_held) = (shared.world(state)?, shared.site.nodes()?, shared.is_held()?);
+    let mut state = Cow::Borrowed(state);
+    if is_held {
+        // Their health is that at the time of the backup.
+        for service in state.to_mut().services.values_mut() {
+            service.replicas.iter_mut().for_each(|replica| replica.health = Health::Lost);
+            service.obstacle = Some("the site waits for `fleetctl backup release`".to_owned());
+        }
+    }
+    let state = &*state;
     let term = shared.term();
     let sight = Sight { state, world: &world, loads: &term.loads, nodes: &nodes, in_full };
     Ok(state.services.values().filter(|service| is_wanted(service)).map(|service| sight.service(service)).collect())

@@ -94,6 +94,7 @@ pub(super) const DESCRIPTIONS: &[(&str, &str)] = &[
     ("fleet_schedule_ticks_total", "Processed ticks of schedules by `result`: `started`, `pending`, `overlapped`, `limit-reached`, `refused` or `missed`"),
     ("fleet_secret_reads_total", "Requests of the robot for secrets of the site or of Vault, by source and result"),
     ("fleet_service_cpu_percent", "Average use of the processor by the healthy replicas of a `service`; 0 except on the leader"),
+    ("fleet_service_failed_percent", "Share of the requests to a `service` that failed in the last 10 s; 0 except on the leader"),
     ("fleet_service_failed_requests_total", "Requests to a `service` through this node that reached no replica, or got a status from 500"),
     ("fleet_service_memory_percent", "Average use of memory by the healthy replicas of a `service`; 0 except on the leader"),
     ("fleet_service_questions_total", "Questions to other nodes for live data of services, `over` a `link` or `grpc`"),

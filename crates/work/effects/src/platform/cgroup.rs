@@ -54,9 +54,7 @@ impl Cgroups {
             return Ok(created.unwrap_or_default());
         }
         created.map_err(|error| {
-            io::Error::other(format!(
-                "its limits need a control group, and {error}; run the node as root, or with `Delegate=yes` in its unit"
-            ))
+            io::Error::other(format!("its limits need a control group, and {error}; see docs/reference/services.md"))
         })
     }
 
