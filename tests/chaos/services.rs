@@ -94,7 +94,7 @@ pub(crate) async fn check_that_rollouts_end_on_one_version() {
             errors.len(),
             errors.first()
         );
-        assert!(errors.is_empty() || !matches!(fault, Fault::Kill(_)), "the end of fleetd alone loses no request");
+        assert_eq!(errors, [""; 0], "the other nodes repeat a request that has no response");
         assert_eq!(std::fs::read_to_string(format!("{root}/lock.twice")).ok(), None, "the exclusive service ran twice");
     }
 }

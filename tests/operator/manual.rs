@@ -8,7 +8,7 @@ use std::path::Path;
 
 use tokio::process::Command;
 
-use crate::harness::cluster::Cluster;
+use crate::harness::cluster::{Cluster, free_port};
 use crate::harness::jobs::JOB_BOUND;
 use crate::harness::node::binary;
 use crate::harness::tool::{Operator, Output, until_api};
@@ -54,7 +54,7 @@ async fn follow(name: &str, path: &str) {
     fs::create_dir(&folder).and_then(|()| fs::write(folder.join(".variables"), "")).expect("the folder is writable");
     let page = fs::read_to_string(path).expect("the page exists");
     let page = page.replace("127.0.0.1:8000", &format!("127.0.0.1:{}", cluster.nodes[0].http_port));
-    let mut commands = 0;
+    let (page, mut commands) = (page.replace("8080", &free_port().to_string()), 0);
     for block in page.split("\n```").skip(1).step_by(2) {
         let (language, text) = block.split_once('\n').expect("a block has lines");
         let file = text.lines().next().and_then(|line| line.strip_prefix("# "));
@@ -98,4 +98,10 @@ async fn page_on_data_flow_works_as_printed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn snippets_of_tasks_work_as_printed() {
     follow("manual-tasks", "docs/reference/tasks.md").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs curl and python3"]
+async fn guide_to_services_works_as_printed() {
+    follow("manual-services", "docs/guides/services.md").await;
 }

@@ -43,7 +43,7 @@ async fn restored_site_has_its_services_and_their_history() {
     .await;
     assert!(fetch(site.at(0), "/").await.is_err(), "the old site may still run them");
     assert_eq!(site.admin.run(&words("service validate --service all")).await.code, Some(1));
-    site.admin.must(&words("backup release --yes")).await;
+    site.admin.must(&words("backup release")).await;
     assert!(until("a replica", SERVICE_BOUND, || fetch(site.at(0), "/")).await.starts_with("two "));
     site.admin.until_service("web", "settled", is_settled).await;
     site.admin.must(&words("service rollback web")).await;

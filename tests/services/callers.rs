@@ -94,7 +94,7 @@ async fn routes_of_the_runbook_scale_and_report() {
     );
 
     assert_eq!(send(port, "POST", "/circuit-breaker/enable", &[], "").await.0, 401);
-    assert_eq!(ask("POST", "/circuit-breaker/enable", r#"{"servce":"web"}"#).await.0, 400);
+    assert_eq!(ask("POST", "/circuit-breaker/enable", r#"{"servce":"web"}"#).await.0, 422);
     assert_eq!(ask("POST", "/circuit-breaker/enable", "").await.1["target"], "*");
     assert!(fetch(site.at(0), "/").await.unwrap_err().starts_with("status 503"));
     assert_eq!(ask("GET", "/api/health", "").await.1["status"], Value::from("degraded"));

@@ -22,12 +22,14 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpStream;
 
 use crate::pool::{Pool, Pools, Search};
-use crate::target::Claim;
+use crate::target::{Claim, Usage};
 
 /// The time for which a client may be idle, or take for the head of a request.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(75);
 /// Replicas that may break off one request. A request that crashes them must not reach all.
 const BREAKS_MAX: usize = 2;
+/// The largest body of a [brief](Usage::Brief) request, bytes.
+const BRIEF_BYTES_MAX: u64 = 32 << 10;
 
 type Outbound = Request<Either<Incoming, Empty<Bytes>>>;
 type Reply = Response<Either<Relayed, Full<Bytes>>>;
@@ -70,22 +72,24 @@ async fn answer(mut request: Request<Incoming>, client: &HeaderValue, pools: &Po
 async fn exchange(request: Request<Incoming>, upgrade: Option<OnUpgrade>, mut search: Search<'_>) -> Reply {
     let (head, body) = request.into_parts();
     let is_repeatable = body.is_end_stream() && head.method.is_safe();
+    let is_brief = upgrade.is_none() && body.size_hint().upper().is_some_and(|bytes| bytes <= BRIEF_BYTES_MAX);
+    let usage = if is_brief { Usage::Brief } else { Usage::Long };
     let (spare, mut unsent): (_, Option<Outbound>) = match is_repeatable {
         true => (Some(head), None),
         false => (None, Some(Request::from_parts(head, Either::Left(body)))),
     };
     let mut breaks = 0;
     while let Some(claim) = search.next().await {
-        let reused = claim.reuse();
+        let reused = is_brief.then(|| claim.reuse()).flatten();
         let is_new = reused.is_none();
-        let Some(mut sender) = (if is_new { Box::pin(connect(&claim)).await } else { reused }) else {
+        let Some(mut sender) = (if is_new { Box::pin(connect(&claim, usage)).await } else { reused }) else {
             search.pass_over(&claim);
             continue;
         };
         let again = || spare.clone().map(|head| Request::from_parts(head, Either::Right(Empty::new())));
         let Some(request) = unsent.take().or_else(again) else { break };
         let mut error = match sender.try_send_request(request).await {
-            Ok(response) => return relay(response, upgrade, claim, sender, &search.pool),
+            Ok(response) => return relay(response, upgrade, claim, is_brief.then_some(sender), &search.pool),
             Err(error) => error,
         };
         unsent = error.take_message();
@@ -104,19 +108,19 @@ async fn exchange(request: Request<Incoming>, upgrade: Option<OnUpgrade>, mut se
     own(StatusCode::SERVICE_UNAVAILABLE, text, Some(Duration::from_secs(1)))
 }
 
-async fn connect(claim: &Claim) -> Option<Sender> {
-    let (sender, connection) = handshake(TokioIo::new(claim.connect().await.ok()?)).await.ok()?;
+async fn connect(claim: &Claim, usage: Usage) -> Option<Sender> {
+    let (sender, connection) = handshake(TokioIo::new(claim.connect(usage).await.ok()?)).await.ok()?;
     // Its errors reach the request or the body that they concern.
     tokio::spawn(connection.with_upgrades());
     Some(sender)
 }
 
-/// The `response` of a replica for the client.
+/// The `response` of a replica for the client. `sender` is its connection, if that may serve further requests.
 fn relay(
     mut response: Response<Incoming>,
     upgrade: Option<OnUpgrade>,
     claim: Claim,
-    sender: Sender,
+    sender: Option<Sender>,
     pool: &Pool,
 ) -> Reply {
     if response.status().is_server_error() {
@@ -128,7 +132,7 @@ fn relay(
         tokio::spawn(tunnel(client, hyper::upgrade::on(&mut response), claim));
         return response.map(|_| Either::Right(Full::default()));
     }
-    let sender = headers::backward(&mut response).then_some(sender);
+    let sender = headers::backward(&mut response).then_some(sender).flatten();
     response.map(|body| Either::Left(Relayed { body, claim, sender }))
 }
 

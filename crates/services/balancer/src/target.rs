@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use fleet_core::{Clock, SystemClock};
 use fleet_service_spec::routes::Backend;
+use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
 use tokio::sync::Notify;
 
@@ -25,6 +26,18 @@ const IDLE_MAX: usize = 256;
 /// The time for which an idle connection is used. Servers close theirs after two seconds or more, and a request that meets this
 /// moment cannot always be repeated.
 const IDLE_FOR: Duration = Duration::from_secs(1);
+
+/// The time for which the machine of a replica may leave a packet of a brief request without a reply.
+const SILENCE_MAX: Duration = Duration::from_secs(3);
+
+/// What a connection is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Usage {
+    /// Requests that fit into the buffers of the replica's kernel. They arrive even if the replica is too busy to read them.
+    Brief,
+    /// An upload, a tunnel or a TCP connection. A replica may stop reading it for a long time.
+    Long,
+}
 
 /// A backend and its state.
 pub(crate) struct Target {
@@ -96,13 +109,18 @@ impl Target {
     }
 
     /// Opens a connection. A node that does not respond is ejected at once, because each further attempt would wait as long.
-    pub(crate) async fn connect(&self) -> io::Result<TcpStream> {
+    pub(crate) async fn connect(&self, usage: Usage) -> io::Result<TcpStream> {
         let connected = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(self.backend.address.as_str())).await;
         let connected = connected.unwrap_or_else(|_| {
             self.failures.store(FAILURES_MAX, Ordering::Relaxed);
             Err(io::ErrorKind::TimedOut.into())
         });
         let stream = connected.inspect_err(|_| self.failed(|| true))?;
+        // Without these, a request to a node that was cut off would wait for a quarter of an hour.
+        let (socket, pause) = (SockRef::from(&stream), if usage == Usage::Brief { 1 } else { 5 });
+        let pause = Duration::from_secs(pause);
+        socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(pause).with_interval(pause).with_retries(3))?;
+        socket.set_tcp_user_timeout((usage == Usage::Brief).then_some(SILENCE_MAX))?;
         stream.set_nodelay(true).map(|()| stream)
     }
 

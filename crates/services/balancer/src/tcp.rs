@@ -8,6 +8,7 @@ use tokio::io::{AsyncWriteExt, copy_bidirectional};
 use tokio::net::TcpStream;
 
 use crate::pool::{Pool, Pools, Search};
+use crate::target::Usage;
 
 /// Serves the connection of `client`. TCP has no way to say why no replica takes it, so it is reset.
 pub(crate) async fn serve(mut stream: TcpStream, client: SocketAddr, pools: &Pools, pool: Arc<Pool>) {
@@ -15,7 +16,7 @@ pub(crate) async fn serve(mut stream: TcpStream, client: SocketAddr, pools: &Poo
     if tally.admit().is_ok() {
         let mut search = Search::new(pools, pool);
         while let Some(claim) = search.next().await {
-            let Ok(mut replica) = claim.connect().await else {
+            let Ok(mut replica) = claim.connect(Usage::Long).await else {
                 search.pass_over(&claim);
                 continue;
             };
