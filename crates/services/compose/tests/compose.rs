@@ -2,6 +2,7 @@
 
 use fleet_compose::{Given, Options, Outcome, read, runbook};
 use fleet_service_spec::{Declared, Protocol, ScalingRule};
+use serde_json::{Value, json};
 
 fn compose(text: &str) -> Outcome<Vec<Declared>> {
     let files = [(".env", "TAG=7 # latest\r\nHOST=ignored"), ("web.env", "export A='$x'\nB=\"two\\n${TAG}\"")];
@@ -79,4 +80,80 @@ fn files_of_the_runbook_give_the_same_model() {
     assert_eq!((last.spec.update.watch_ms, last.spec.limits.memory_bytes), (30_000, 512 << 20));
     let (policies, _) = runbook::read_policies(br#"{"a": {"scale_up_threshold": 90.0, "scale_up_step": 2}}"#).unwrap();
     assert_eq!(policies[0].1.rule, ScalingRule::Thresholds { up: 90.0, down: 30.0, up_step: 2, down_step: 1 });
+}
+
+/// Forms whose meaning is easy to get wrong.
+const FORMS: &str = r#"
+x-base: &base {image: "app:${TAG:-1}", stop_grace_period: 1m30s}
+services:
+  one:
+    <<: *base
+    command: sh -c 'echo "a b" $$HOME' two\ words "" "it's"
+    entrypoint: [/bin/env, "${EMPTY:-default}", "${EMPTY-default}", "${TAG:+set}", "${NONE:-${TAG}}", "$TAG.x"]
+    env_file: [first.env, {path: none.env, required: false}]
+    environment: [SECOND=own, EQUALS=a=b, "SPACE= x ", FROM_SHELL]
+    ports: ["8080:80", "127.0.0.1:9000-9001:90-91/tcp", {target: 443, published: "8443"}]
+    mem_limit: 1.5g
+    cpus: 0.25
+  two:
+    image: app@sha256:0000000000000000000000000000000000000000000000000000000000000000
+    environment: {NUMBER: 7, TRUTH: true, QUOTED: "0123", EMPTY: "", LINES: "a\nb"}
+    stop_grace_period: 1.5s
+    deploy: {replicas: "3", resources: {limits: {memory: 512M, cpus: "1.5"}}}
+"#;
+const VARIABLES: &str = "TAG=7 # comment\nEMPTY=\n";
+const FIRST: &str = "export PLAIN=a b\r\nSECOND=file\nSINGLE='$TAG \\n'\nDOUBLE=\"$TAG\\n\\\"\"\nHASH=a#b\nLONG=\"one\ntwo\"\nUSES=${PLAIN}!\n";
+
+#[test]
+#[ignore = "needs Docker Compose"]
+fn values_are_those_of_docker_compose() {
+    let folder = tempfile::tempdir().unwrap();
+    let files = [("compose.yaml", FORMS), (".env", VARIABLES), ("first.env", FIRST)];
+    files.iter().for_each(|(name, text)| std::fs::write(folder.path().join(name), text).unwrap());
+    let servers = std::env::var("FLEET_SERVERS_DIR").expect("FLEET_SERVERS_DIR is not set; run `.ci/install`");
+    let mut judge = std::process::Command::new(format!("{servers}/docker-compose"));
+    judge
+        .args(["-p", "test", "config", "--format", "json"])
+        .current_dir(folder.path())
+        .env_clear()
+        .env("FROM_SHELL", "shell");
+    let output = judge.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    // Its output is a Compose file again.
+    let theirs: Value = serde_json::from_str(&String::from_utf8(output.stdout).unwrap().replace("$$", "$")).unwrap();
+    let files = files.map(|(name, text)| (name.to_owned(), text.to_owned())).into();
+    let mut given = Given { variables: [("FROM_SHELL".into(), "shell".into())].into(), files };
+    let (services, _) = read(FORMS.as_bytes(), &Options::default(), &mut given).unwrap();
+    assert_eq!(services.len(), 2);
+    for (Declared { name, spec, replicas, .. }, grace) in services.iter().zip([("1m30s", 90_000), ("1.5s", 1_500)]) {
+        let (theirs, container) = (&theirs["services"][name.short()], spec.container().unwrap());
+        let command = Some(&container.command).filter(|words| !words.is_empty());
+        let ours = json!([container.image, command, container.entrypoint, spec.environment, replicas]);
+        assert_eq!(
+            ours,
+            json!([
+                theirs["image"],
+                theirs["command"],
+                theirs["entrypoint"],
+                theirs["environment"],
+                theirs["deploy"]["replicas"]
+            ])
+        );
+        assert_eq!((theirs["stop_grace_period"].as_str(), spec.stop_grace_ms), (Some(grace.0), Some(grace.1)));
+        let port = |port: &Value| json!([port["target"], port["published"], port["host_ip"] == "127.0.0.1"]);
+        let ours = spec
+            .ports
+            .iter()
+            .map(|port| json!([port.target, port.published.map(|number| number.to_string()), port.is_local]));
+        assert_eq!(Vec::from_iter(ours), Vec::from_iter(theirs["ports"].as_array().into_iter().flatten().map(port)));
+        let limit = |short: &str, long: &str| {
+            Some(&theirs[short])
+                .filter(|value| !value.is_null())
+                .unwrap_or(&theirs["deploy"]["resources"]["limits"][long])
+        };
+        assert_eq!(
+            json!([spec.limits.memory_bytes.to_string(), spec.limits.millicores as f64 / 1_000.0]),
+            json!([limit("mem_limit", "memory"), limit("cpus", "cpus")])
+        );
+    }
 }

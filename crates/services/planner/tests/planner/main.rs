@@ -1,5 +1,6 @@
 //! The planner, with nodes that follow their orders.
 
+mod faults;
 mod rollouts;
 mod scaling;
 mod site;

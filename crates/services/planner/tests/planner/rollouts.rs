@@ -6,7 +6,7 @@ use fleet_service_spec::{Canary, Condition, Declared, Dependency, Mount, Source}
 
 use crate::site::{Site, name, node, service};
 
-fn running(declared: &Declared) -> Site {
+pub(crate) fn running(declared: &Declared) -> Site {
     let mut site = Site::new(3);
     site.deploy(std::slice::from_ref(declared)).expect("it fits");
     site.run(10, |_| {});
@@ -129,55 +129,4 @@ fn refused_deployment_changes_nothing() {
     let mut site = Site::new(1);
     assert!(site.deploy(&[one, other]).unwrap_err().message.contains("port 8080"));
     assert!(site.state.services.is_empty());
-}
-
-/// Deploys, cuts nodes off and elects leaders at random. Afterwards all replicas must have one version.
-fn survives_faults(shape: fn(&mut Declared), count: usize, check: fn(&Site)) {
-    for seed in 1..=100_u64 {
-        let mut random = seed;
-        let mut below = |limit: u64| {
-            random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            (random >> 33) % limit
-        };
-        let version = |command: &str| {
-            let mut declared = service("web", command, count as u32);
-            shape(&mut declared);
-            declared
-        };
-        let mut site = running(&version("first"));
-        for turn in 0..20 {
-            match below(6) {
-                0 => drop(site.deploy(&[version(&format!("version {turn}"))]).expect("it fits")),
-                1 => drop(site.deploy(&[version("crash")]).expect("it fits")),
-                2 => site.elect(),
-                _ => site.machine(node(below(3) as u8)).is_cut_off ^= true,
-            }
-            site.run(below(20), check);
-        }
-        site.machines.values_mut().for_each(|machine| machine.is_cut_off = false);
-        site.run(90, check);
-        let web = site.get("web");
-        let found = (site.result("web").0, web.healthy(), site.processes(), web.stage());
-        assert_eq!(found, (vec![web.current; count], count, count, None), "seed {seed}: {:#?}", web.notes);
-    }
-}
-
-#[test]
-fn rollouts_end_on_one_version_despite_faults() {
-    survives_faults(|_| {}, 4, |_| {});
-}
-
-#[test]
-fn rollouts_that_stop_first_end_despite_faults() {
-    survives_faults(|declared| declared.spec.update.stops_first = Some(true), 4, |_| {});
-}
-
-#[test]
-fn global_rollouts_end_despite_faults() {
-    survives_faults(|declared| declared.spec.placement.is_global = true, 3, |_| {});
-}
-
-#[test]
-fn exclusive_service_never_runs_twice() {
-    survives_faults(|declared| declared.spec.is_exclusive = true, 1, |site| assert!(site.processes() <= 1));
 }

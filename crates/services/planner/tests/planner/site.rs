@@ -8,11 +8,13 @@ use std::time::Duration;
 
 use fleet_core::{BootInstant, Digest, Error, NodeId, Timestamp};
 use fleet_planner::autoscale::Autoscaler;
-use fleet_planner::contacts::{Contacts, Lease};
+use fleet_planner::contacts::{Contacts, LEASE, Lease};
 use fleet_planner::orders::{Here, orders};
 use fleet_planner::{Node, NodeReport, Planned, Request, Service, State, World, step};
 use fleet_service_spec::host::{Failure, Health, Orders, ReplicaStatus};
 use fleet_service_spec::{Declared, Port, Program, ReplicaId, Resources, ServiceName, Spec};
+
+use crate::faults::Bug;
 
 const TICK_MS: u64 = 250;
 
@@ -30,6 +32,8 @@ pub(crate) struct Site {
     pub(crate) state: State,
     pub(crate) world: World,
     pub(crate) machines: BTreeMap<NodeId, Machine>,
+    /// A mistake of the code around the planner.
+    pub(crate) bug: Option<Bug>,
     contacts: Contacts,
     autoscaler: Autoscaler,
 }
@@ -64,7 +68,8 @@ impl Site {
         let world = World { now: Timestamp(1_000_000), nodes: (0..count).map(one).collect(), ..World::default() };
         let machines = (0..count).map(|number| (node(number), Machine::default())).collect();
         let contacts = Contacts::new(BootInstant(Duration::from_millis(world.now.0)));
-        let mut site = Self { state: State::default(), world, machines, contacts, autoscaler: Autoscaler::default() };
+        let mut site =
+            Self { state: State::default(), world, machines, bug: None, contacts, autoscaler: Autoscaler::default() };
         site.tick();
         site
     }
@@ -77,6 +82,9 @@ impl Site {
     pub(crate) fn elect(&mut self) {
         (self.contacts, self.autoscaler) = (Contacts::new(self.instant()), Autoscaler::default());
         self.world.nodes.values_mut().for_each(|node| (node.report, node.drains) = (None, Default::default()));
+        if self.bug == Some(Bug::CooldownInMemory) {
+            self.state.services.values_mut().for_each(|service| service.scaled_at = Timestamp(0));
+        }
     }
 
     pub(crate) fn request(&mut self) -> Request {
@@ -110,6 +118,10 @@ impl Site {
         let (now, revision) = (self.instant(), self.state.ledger.revision);
         let hosts: BTreeMap<_, _> = self.world.nodes.iter().map(|(id, node)| (*id, node.name.clone())).collect();
         for (id, machine) in &mut self.machines {
+            if self.bug == Some(Bug::LeaseWithoutLeader) {
+                let orders = machine.orders.replicas.values_mut();
+                orders.for_each(|order| order.lease_end = order.lease_end.map(|_| now.saturating_add(LEASE)));
+            }
             if !machine.is_cut_off {
                 machine.lease.granted(revision, now);
                 let here = Here {
@@ -130,7 +142,10 @@ impl Site {
                     replicas: machine.running.clone(),
                     ..NodeReport::default()
                 }));
-                node.drains = (revision, machine.busy.clone());
+                node.drains = (
+                    revision,
+                    machine.busy.iter().copied().filter(|_| self.bug != Some(Bug::DrainIgnoresRequests)).collect(),
+                );
                 self.contacts.heard(*id, now);
             }
             node.silence = self.contacts.silence(*id, now);
