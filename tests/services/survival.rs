@@ -119,3 +119,25 @@ async fn port_that_is_taken_fails_the_deployment() {
         "{failed:#?}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn new_port_that_is_taken_leaves_the_old_one_alone() {
+    let site = Site::start("moved", 1).await;
+    site.admin.deploy("web", &web("one", site.port, 1, &json!({}))).await;
+    let (load, other) = (Load::start(&site.addresses()), std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let moved = web("one", other.local_addr().unwrap().port(), 1, &json!({}));
+    let failed = site.admin.deploy_with(&json!({ "services": { "web": moved } }), &[]).await;
+    assert!(failed.code == Some(1) && failed.stderr.contains("rolled back to version 1"), "{failed:#?}");
+    assert_eq!(load.stop().await.1, [""; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn host_that_hangs_is_not_reported_as_healthy() {
+    let site = Site::start("hung", 1).await;
+    site.admin.deploy("web", &web("one", site.port, 1, &json!({}))).await;
+    let host = host_of(&site.cluster.nodes[0].data_dir).unwrap();
+    signal(&host, Signal::STOP);
+    site.admin.until_service("web", "lost", |service| of_replicas(service, "state") == ["lost"]).await;
+    signal(&host, Signal::CONT);
+    site.admin.until_service("web", "back", is_settled).await;
+}

@@ -135,13 +135,9 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
     let (gossip_keys, seeds) = (watch::Sender::new(identity.keyring()), tasks::seeds::configured(settings, beginning));
     let (sites, home) = sites::between_sites::links(&site, &membership, &identity, &tls.trust, seeds);
     let (task_events, told) = mpsc::channel(TASK_EVENTS_WAITING_MAX);
-    let outside = Outside {
-        site: site.clone(),
-        interpreter: interpreter.clone(),
-        effects: effects.clone(),
-        other_sites: Arc::new(sites.clone()),
-        task_events,
-    };
+    let other_sites = Arc::new(sites.clone());
+    let outside = Outside { site: site.clone(), interpreter, effects: effects.clone(), other_sites, task_events };
+    let interpreter = outside.interpreter.clone();
     let node = start::parts::start_node(peer, settings, &identity, boot, outside).await?;
     let answerer = tasks::actor_mesh::answerer(&identity, &site, &node, Arc::clone(&services));
     let links = tasks::actor_mesh::start(settings.actor_links, &identity, &site, answerer, &membership, peer).await;

@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock};
-use fleet_planner::NodeReport;
 use fleet_planner::contacts::Lease;
 use fleet_planner::orders::{Here, orders};
+use fleet_planner::{NodeReport, State};
 use fleet_protocol::pb::peer::ReportReplicasRequest;
 use fleet_protocol::pb::peer::replicas_client::ReplicasClient;
 use fleet_service_host::{Host, Settings};
@@ -19,11 +19,11 @@ use fleet_service_spec::host::{Orders, Report};
 use fleet_service_spec::routes::is_for_containers;
 use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::nodes;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
 use self::secrets::Secrets;
-use crate::stored::to_json;
+use crate::stored::{Snapshot, to_json};
 use crate::{Shared, gauges, lock};
 
 /// The longest time between two reports.
@@ -91,11 +91,7 @@ impl Agent<'_> {
         loop {
             snapshots.mark_unchanged();
             let outcome = match self.direct(&mut contact).await {
-                Ok(()) => tokio::select! {
-                    _ = snapshots.changed() => Ok(()),
-                    () = self.changed.notified() => Ok(()),
-                    watched = self.watch(&mut contact) => watched,
-                },
+                Ok(()) => self.watch_until_outdated(&mut contact, &mut snapshots).await,
                 Err(error) => Err(error),
             };
             let found = outcome.err().map(|error| fleet_core::error::chain(&error));
@@ -131,16 +127,40 @@ impl Agent<'_> {
         Ok(())
     }
 
-    /// Waits for the next report of the host.
-    async fn watch(&self, contact: &mut Contact) -> Result<(), Error> {
+    /// Waits for the next report of the host, or until it needs other orders. Nothing else ends the wait, so a host that hangs is
+    /// noticed.
+    async fn watch_until_outdated(
+        &self,
+        contact: &mut Contact,
+        snapshots: &mut watch::Receiver<Arc<Snapshot>>,
+    ) -> Result<(), Error> {
+        let outdated = async {
+            loop {
+                tokio::select! {
+                    _ = snapshots.changed() => {}
+                    () = self.changed.notified() => {}
+                }
+                if self.orders()? != contact.sent {
+                    return Ok(contact.generation);
+                }
+            }
+        };
+        contact.generation = tokio::select! {
+            generation = outdated => generation,
+            generation = self.watch(contact) => generation,
+        }?;
+        Ok(())
+    }
+
+    /// Waits for the next report of the host, and returns its generation.
+    async fn watch(&self, contact: &Contact) -> Result<u64, Error> {
         let has_work = contact.sent.as_ref().map(|(_, orders)| orders.has_work());
         let watched = self.shared.local.host.watch(contact.generation).await;
         // A host without work exits, also in the middle of a call.
         let watched = watched.or_else(|error| if has_work == Some(false) { Ok(None) } else { Err(unreachable(error)) });
         if let Some((generation, report)) = watched? {
-            contact.generation = generation;
             self.publish(report);
-            return Ok(());
+            return Ok(generation);
         }
         match &contact.sent {
             Some((_, orders)) if orders.has_work() => {
@@ -153,7 +173,7 @@ impl Agent<'_> {
             // The node may not be in its own copy of the state yet.
             None => {
                 tokio::time::sleep(REPORT_EVERY).await;
-                Ok(())
+                Ok(contact.generation)
             }
         }
     }
@@ -186,8 +206,8 @@ impl Agent<'_> {
         let (local, capacity) = (&self.shared.local, Host::capacity());
         let (mut reports, mut last, mut due) = (local.report.subscribe(), None, Instant::now());
         loop {
-            let report = reports.borrow_and_update().as_deref().map(|report| for_leader(report, capacity));
             let state = &local.last_read().state;
+            let report = reports.borrow_and_update().as_deref().map(|report| for_leader(report, capacity, state));
             let is_needed = |report: &NodeReport| !state.services.is_empty() || report.revision > state.ledger.revision;
             let Some(report) = report.filter(is_needed) else {
                 if reports.changed().await.is_err() {
@@ -228,14 +248,22 @@ fn unreachable(source: std::io::Error) -> Error {
 }
 
 /// The part of the host's `report` that the planner needs.
-fn for_leader(report: &Report, capacity: fleet_service_spec::Resources) -> NodeReport {
+fn for_leader(report: &Report, capacity: fleet_service_spec::Resources, state: &State) -> NodeReport {
     let mut own =
         NodeReport { revision: report.revision, capacity, replicas: report.replicas.clone(), ..NodeReport::default() };
-    for (address, (service, reason)) in &report.balancing.unbound {
-        match is_for_containers(*address) {
-            true => own.warnings.insert(service.clone(), format!("offers it to no container, because it {reason}")),
-            false => own.problems.insert(service.clone(), reason.clone()),
-        };
+    for (address, (services, reason)) in &report.balancing.unbound {
+        for service in services.iter().filter_map(|name| state.services.get(name)) {
+            let publishes =
+                |version| state.spec(service, version).ports.iter().any(|port| port.published == Some(address.port()));
+            // A port that only an earlier version has must not fail the version that replaces it.
+            let is_given_up =
+                !publishes(service.current) && service.versions.iter().any(|version| publishes(version.number));
+            if is_for_containers(*address) {
+                own.warnings.insert(service.name.clone(), format!("offers it to no container, because it {reason}"));
+            } else if !is_given_up {
+                own.problems.insert(service.name.clone(), reason.clone());
+            }
+        }
     }
     own
 }

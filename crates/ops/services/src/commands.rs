@@ -109,13 +109,11 @@ impl Shared {
         asked: v1::DeployServicesRequest,
         sender: Sender,
     ) -> Result<v1::DeployServicesResponse, Error> {
-        if sender.is_deployed_only || sender.is_untrusted {
-            let reason = if sender.is_untrusted {
-                "this site does not trust yours"
-            } else {
-                "your role runs only deployed workflows"
-            };
-            return Err(Error::new(ErrorKind::PermissionDenied, format!("cannot deploy services: {reason}")));
+        if sender.is_deployed_only {
+            return Err(Error::new(
+                ErrorKind::PermissionDenied,
+                "cannot deploy services: your role runs only deployed workflows",
+            ));
         }
         let snapshot = self.confirmed().await?;
         let (services, _) = declare(&asked, &snapshot.state)?;

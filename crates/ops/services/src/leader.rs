@@ -13,8 +13,8 @@ use fleet_site_access::documents::RESTORE_KEY;
 use fleet_site_access::{check_gate, read_failed};
 use fleet_store::record::NodeStanding;
 use fleet_store::state::documents;
-use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 use tokio::time::Instant;
 
 use crate::load::Loads;
@@ -211,10 +211,13 @@ impl Shared {
         let (mut asked, mut running) = (BTreeSet::new(), FuturesUnordered::new());
         loop {
             for node in self.site.nodes().into_iter().flatten().filter(|node| asked.insert(node.id)) {
-                running.push(self.listen_to(node.id));
+                running.push(self.listen_to(node.id).map(move |()| node.id));
             }
             tokio::select! {
-                Some(()) = running.next() => {}
+                Some(node) = running.next() => {
+                    tokio::time::sleep(DRAIN_PAUSES.1).await;
+                    asked.remove(&node);
+                }
                 () = tokio::time::sleep(SAMPLE_EVERY / 2) => {}
             }
         }

@@ -6,9 +6,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fleet_core::{Error, NodeId};
+use fleet_planner::Replica;
 use fleet_service_host::Host;
 use fleet_service_spec::breaker::Breaker;
-use fleet_service_spec::host::Report;
+use fleet_service_spec::host::{Health, Report};
 use fleet_site_access::Site;
 use tokio::sync::watch;
 
@@ -50,8 +51,12 @@ impl Local {
     /// If the store fails.
     pub fn replicas_leaving(&self, node: NodeId) -> Result<u32, Error> {
         let snapshot = self.read()?;
-        let movable = snapshot.state.services.values().filter(|service| service.obstacle.is_none());
-        let leaving = movable.flat_map(|service| &service.replicas).filter(|replica| replica.node == node);
+        let leaving = snapshot.state.services.values().flat_map(|service| {
+            let stays = |replica: &Replica| {
+                replica.is_active() && (service.obstacle.is_some() || replica.health == Health::Exited)
+            };
+            service.replicas.iter().filter(move |replica| replica.node == node && !stays(replica))
+        });
         Ok(u32::try_from(leaving.count()).unwrap_or(u32::MAX))
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fleet_core::{Error, NodeId};
+use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_protocol::pb::peer::replicas_server::Replicas;
 use fleet_protocol::pb::v1::services_client::ServicesClient as Client;
 use fleet_protocol::pb::v1::services_server;
@@ -19,11 +19,17 @@ use crate::questions::from_json;
 
 type Reply<Message> = Result<Response<Message>, Status>;
 
-/// The sender of `request`, which then also names it to the leader.
-fn sender<Message>(request: &mut Request<Message>) -> Sender {
+/// The sender of a `request` that changes something. The request then also names it to the leader.
+fn sender<Message>(request: &mut Request<Message>) -> Result<Sender, Status> {
     let sender = Sender::of(request.extensions(), request.metadata());
+    if sender.is_untrusted {
+        return Err(status_of(&Error::new(
+            ErrorKind::PermissionDenied,
+            "cannot change services: this site does not trust yours",
+        )));
+    }
     request.extensions_mut().insert(sender.clone());
-    sender
+    Ok(sender)
 }
 
 fn reply<Message>(result: Result<Message, Error>) -> Reply<Message> {
@@ -41,7 +47,7 @@ impl services_server::Services for Services {
         &self,
         mut request: Request<v1::DeployServicesRequest>,
     ) -> Reply<v1::DeployServicesResponse> {
-        let sender = sender(&mut request);
+        let sender = sender(&mut request)?;
         answer(&self.0.site, request, |asked| self.0.deploy(asked, sender), Client::deploy_services).await
     }
 
@@ -50,12 +56,12 @@ impl services_server::Services for Services {
     }
 
     async fn control_service(&self, mut request: Request<v1::ControlServiceRequest>) -> Reply<v1::ServicePlan> {
-        let sender = sender(&mut request);
+        let sender = sender(&mut request)?;
         answer(&self.0.site, request, |asked| self.0.control(asked, sender), Client::control_service).await
     }
 
     async fn set_scaling(&self, mut request: Request<v1::SetScalingRequest>) -> Reply<v1::SetScalingResponse> {
-        let sender = sender(&mut request);
+        let sender = sender(&mut request)?;
         answer(&self.0.site, request, |asked| self.0.set_scaling(asked, sender), Client::set_scaling).await
     }
 
@@ -64,7 +70,8 @@ impl services_server::Services for Services {
         reply(self.0.output(request.into_inner()).await)
     }
 
-    async fn set_breaker(&self, request: Request<v1::SetBreakerRequest>) -> Reply<v1::BreakerInfo> {
+    async fn set_breaker(&self, mut request: Request<v1::SetBreakerRequest>) -> Reply<v1::BreakerInfo> {
+        sender(&mut request)?;
         answer(&self.0.site, request, |asked| self.0.set_breaker(asked), Client::set_breaker).await
     }
 

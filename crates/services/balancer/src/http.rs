@@ -15,7 +15,7 @@ use bytes::Bytes;
 use http_body_util::{Either, Empty, Full};
 use hyper::body::{Body, Frame, Incoming, SizeHint};
 use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::header::{CONTENT_TYPE, HeaderValue, RETRY_AFTER};
+use hyper::header::{CONNECTION, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use hyper::upgrade::OnUpgrade;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -45,7 +45,7 @@ pub(crate) async fn serve(stream: TcpStream, client: SocketAddr, pools: Pools) {
         async move { Ok::<_, Infallible>(answer(request, &shared.0, &shared.1).await) }
     });
     let mut builder = hyper::server::conn::http1::Builder::new();
-    builder.timer(TokioTimer::new()).header_read_timeout(CLIENT_TIMEOUT);
+    builder.timer(TokioTimer::new()).half_close(true).header_read_timeout(CLIENT_TIMEOUT);
     // A client that breaks off or sends nonsense has had its response.
     let _ = builder.serve_connection(TokioIo::new(stream), service).with_upgrades().await;
 }
@@ -55,7 +55,10 @@ async fn answer(mut request: Request<Incoming>, client: &HeaderValue, pools: &Po
         return own(StatusCode::METHOD_NOT_ALLOWED, "This port does not accept CONNECT.".to_owned(), None);
     }
     let Some(pool) = Pool::of(pools, headers::host(&request)) else {
-        return own(StatusCode::NOT_FOUND, "No service at this port has this host name.".to_owned(), None);
+        // The port may have closed. Only a new connection reaches a service that has it later.
+        let mut reply = own(StatusCode::NOT_FOUND, "No service has this port and host name.".to_owned(), None);
+        reply.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+        return reply;
     };
     let tally = Arc::clone(&pool.tally);
     if let Err(wait) = tally.admit() {
@@ -78,9 +81,9 @@ async fn exchange(request: Request<Incoming>, upgrade: Option<OnUpgrade>, mut se
         true => (Some(head), None),
         false => (None, Some(Request::from_parts(head, Either::Left(body)))),
     };
-    let mut breaks = 0;
+    let (mut breaks, mut may_reuse) = (0, is_brief);
     while let Some(claim) = search.next().await {
-        let reused = is_brief.then(|| claim.reuse()).flatten();
+        let reused = may_reuse.then(|| claim.reuse()).flatten();
         let is_new = reused.is_none();
         let Some(mut sender) = (if is_new { Box::pin(connect(&claim, usage)).await } else { reused }) else {
             search.pass_over(&claim);
@@ -92,7 +95,8 @@ async fn exchange(request: Request<Incoming>, upgrade: Option<OnUpgrade>, mut se
             Ok(response) => return relay(response, upgrade, claim, is_brief.then_some(sender), &search.pool),
             Err(error) => error,
         };
-        unsent = error.take_message();
+        // Only a break of a new connection counts, so each further attempt has one.
+        (unsent, may_reuse) = (error.take_message(), false);
         // A replica may close an idle connection at any time, and a client may break off its body.
         if is_new && !error.error().is_user() {
             claim.failed(|| true);

@@ -28,7 +28,7 @@ use target::Target;
 pub struct Balancer {
     shares_ports: bool,
     listening: BTreeMap<SocketAddr, Listening>,
-    unbound: BTreeMap<SocketAddr, (ServiceName, String)>,
+    unbound: BTreeMap<SocketAddr, (Vec<ServiceName>, String)>,
     targets: BTreeMap<Backend, Arc<Target>>,
     /// Targets that are on no route, until their last request ends.
     removed: Vec<Arc<Target>>,
@@ -67,9 +67,8 @@ impl Balancer {
             match Listening::start(*address, self.shares_ports || is_own_port, pools) {
                 Ok(listening) => drop(self.listening.insert(*address, listening)),
                 Err(error) => {
-                    let problem =
-                        |route: &Route| (route.service.clone(), format!("cannot listen on {address}: {error}"));
-                    self.unbound.extend(all.first().map(|route| (*address, problem(route))));
+                    let services = all.iter().map(|route| route.service.clone()).collect();
+                    self.unbound.insert(*address, (services, format!("cannot listen on {address}: {error}")));
                 }
             }
         }

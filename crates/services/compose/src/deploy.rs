@@ -38,14 +38,26 @@ pub(crate) fn read<'a>(
         spec.update = reader.section(deploy, "update_config", update).unwrap_or_default();
         reader.notice_of(deploy, "rollback_config", "it is not applied: a rollback replaces all replicas at once");
         reader.notice_of(deploy, "endpoint_mode", "it is not applied: the name of a service leads to the balancer");
-        reader.get(deploy, "replicas", count())
+        reader.get(deploy, "replicas", |text| same(count()(text)?, scale))
     });
     replicas.flatten().or(scale)
 }
 
 fn amounts(reader: &mut Reader<'_>, map: &mut Map<'_>, resources: &mut Resources) {
-    resources.millicores = reader.get(map, "cpus", words::processors).unwrap_or(resources.millicores);
-    resources.memory_bytes = reader.get(map, "memory", words::memory).unwrap_or(resources.memory_bytes);
+    let Resources { millicores, memory_bytes } = *resources;
+    let beside = |value: u64| (value > 0).then_some(value);
+    resources.millicores =
+        reader.get(map, "cpus", |text| same(words::processors(text)?, beside(millicores))).unwrap_or(millicores);
+    resources.memory_bytes =
+        reader.get(map, "memory", |text| same(words::memory(text)?, beside(memory_bytes))).unwrap_or(memory_bytes);
+}
+
+/// `value`, unless a key `beside` the section `deploy` has another one.
+fn same<T: PartialEq>(value: T, beside: Option<T>) -> Result<T, String> {
+    match beside {
+        Some(other) if other != value => Err("a key beside `deploy` has another value for this".to_owned()),
+        _ => Ok(value),
+    }
 }
 
 fn restart(text: &str) -> Result<Restart, String> {

@@ -94,7 +94,12 @@ pub fn read(file: &[u8], options: &Options, surroundings: &mut dyn Surroundings)
         let mut top = reader.map(root);
         let named =
             top.take("name").and_then(|field| reader.parse(&field, |name| check_name(name).map(|()| name.to_owned())));
-        let namespace = options.namespace.clone().or(named).unwrap_or_else(|| DEFAULT_NAMESPACE.to_owned());
+        let mut variable = |name| reader.variable(name).filter(|value| !value.is_empty());
+        let (project, listed) = (variable("COMPOSE_PROJECT_NAME"), variable("COMPOSE_PROFILES"));
+        let listed = listed.filter(|_| options.profiles.is_empty());
+        let listed = listed.iter().flat_map(|list| list.split(',')).map(|profile| profile.trim().to_owned());
+        let profiles: Vec<String> = listed.chain(options.profiles.iter().cloned()).collect();
+        let namespace = options.namespace.clone().or(project).or(named).unwrap_or_else(|| DEFAULT_NAMESPACE.to_owned());
         top.skip("version");
         reader.notice_of(&mut top, "networks", "networks do not isolate: every service can reach all others");
         let shared = storage::Shared::read(reader, &mut top);
@@ -106,7 +111,7 @@ pub fn read(file: &[u8], options: &Options, surroundings: &mut dyn Surroundings)
             reader.error(root, "the file has no `services`");
         }
         for (name, field) in declared {
-            match service::read(reader, &file, &name, &field, &options.profiles) {
+            match service::read(reader, &file, &name, &field, &profiles) {
                 Some(service) => services.push((service, field)),
                 None => drop(left_out.insert(name)),
             }

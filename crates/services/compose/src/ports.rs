@@ -170,6 +170,9 @@ pub(crate) fn read_labels(reader: &mut Reader<'_>, labels: &[Label<'_>], http_po
             ["traefik", "http", "services", _, "loadbalancer", "server", "port"] => {
                 words::number(1..=u16::MAX)(value).map(|port| targets.extend([port]))
             }
+            ["traefik", "http", "services", _, "loadbalancer", "server", "scheme"] if value != "http" => {
+                Err("Fleet sends plain HTTP to a replica; publish its port instead".to_owned())
+            }
             // A middleware may be what protects the service.
             ["traefik", "http", "routers", _, "middlewares"]
                 if !value.split(',').all(|name| name.contains("redirect")) =>
@@ -177,7 +180,8 @@ pub(crate) fn read_labels(reader: &mut Reader<'_>, labels: &[Label<'_>], http_po
                 Err("Fleet has no middleware, and the service would be open without it".to_owned())
             }
             ["traefik", "tcp" | "udp" | "frontend", ..] => {
-                Err("Fleet translates only Traefik's HTTP routers; publish a port instead".to_owned())
+                Err("Fleet translates only the labels `traefik.http.…` of Traefik 2 and later; publish a port instead"
+                    .to_owned())
             }
             _ => {
                 reader.notice(field, format!("the label `{name}` is not applied"));

@@ -68,6 +68,9 @@ fn contradiction(spec: &Spec, replicas: Option<u32>) -> Option<String> {
             "an exclusive service has one replica"
         }
         () if spec.is_exclusive && spec.update.stops_first == Some(false) => "an exclusive service cannot start first",
+        () if spec.is_exclusive && spec.stop_grace_ms > Some(10_000) => {
+            "an exclusive replica ends with its lease, so its `stop_grace_period` is at most 10s"
+        }
         () if spec.placement.is_global && replicas.is_some() => "a global service has no number of replicas",
         () if spec.update.canary.is_some() && spec.stops_first() => {
             "a canary runs beside the previous version, so the service must start first and cannot be exclusive"

@@ -67,6 +67,12 @@ fn volume(reader: &mut Reader<'_>, key: &str, field: &Field<'_>, map: &mut Map<'
         reader.get(options, "device", absolute)
     });
     let name = own_name(reader, key, field, map);
+    if name != key {
+        reader.notice(
+            field,
+            format!("`{name}` is a new volume of this namespace, not the engine's volume with that name"),
+        );
+    }
     device.flatten().map_or(Source::Volume(name), Source::Path)
 }
 

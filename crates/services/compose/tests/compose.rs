@@ -48,6 +48,7 @@ fn key_that_cannot_be_applied_is_refused_with_its_line() {
         ("ports: ['53:53/udp']", "TCP only"),
         ("volumes: ['./data:/data']", "absolute path"),
         ("volumes: ['data:/data']", "lacks `data`"),
+        ("labels: [traefik.http.services.w.loadbalancer.server.scheme=https]", "plain HTTP"),
         ("mem_limit: 512", "did you forget the unit?"),
         ("command: a && b", "needs a shell"),
         ("env_file: none.env", "does not exist"),
@@ -60,6 +61,11 @@ fn key_that_cannot_be_applied_is_refused_with_its_line() {
             "{key}: {errors:?}"
         );
     }
+    assert!(
+        compose("services: {web: {image: a, scale: 2, deploy: {replicas: 1}}}").unwrap_err()[0]
+            .message
+            .contains("another value")
+    );
     assert!(compose("services: {web: {command: serve $PORT}}").unwrap_err()[0].message.contains("$$PORT"));
     assert!(compose("services: {web: {image: app, depends_on: [web]}}").unwrap_err()[0].message.contains("circle"));
 }
@@ -156,4 +162,15 @@ fn values_are_those_of_docker_compose() {
             json!([limit("mem_limit", "memory"), limit("cpus", "cpus")])
         );
     }
+}
+
+#[test]
+fn variables_of_compose_select_namespace_and_profiles() {
+    let mut given = Given {
+        files: [(".env".into(), "COMPOSE_PROJECT_NAME=shop\nCOMPOSE_PROFILES=a,b".into())].into(),
+        ..Given::default()
+    };
+    let (services, _) =
+        read(b"{name: other, services: {web: {image: x, profiles: [b]}}}", &Options::default(), &mut given).unwrap();
+    assert_eq!(services[0].name.as_str(), "shop/web");
 }

@@ -166,9 +166,8 @@ impl State {
                 return Ok(last.number);
             }
             if service.history.last().is_some_and(|last| last.ended_at.is_none()) {
-                return Err(
-                    refused(format!("service {name} has a rollout")).with_next_step("Wait for its end, or roll back.")
-                );
+                return Err(refused(format!("service {name} has a rollout"))
+                    .with_next_step("Wait for its end, promote its canary, or roll back."));
             }
             let spec = service.versions.iter().find(|version| version.number == service.current);
             let version = service.add_version(spec.map(|version| version.spec.clone()).unwrap_or_default());
@@ -180,9 +179,9 @@ impl State {
     pub fn follow_secrets(&mut self, name: &ServiceName, changed_at: Timestamp, now: Timestamp) {
         let Some(service) = self.services.get(name).filter(|service| changed_at > service.secrets_at) else { return };
         let request = Request { by: "fleet".to_owned(), now: now.max(changed_at), ..Request::default() };
-        if service.stage() != Some(Stage::Waiting) {
-            // During a rollout this is refused, and a later step tries again.
-            let _refused = self.restart(name, "secret", &request);
+        // During a rollout the restart is refused, and a later step tries again.
+        if service.stage() != Some(Stage::Waiting) && self.restart(name, "secret", &request).is_ok() {
+            self.services.entry(name.clone()).and_modify(|service| service.secrets_at = changed_at);
         }
     }
 
@@ -215,7 +214,13 @@ impl State {
         let completed =
             || service.history.iter().rev().filter(|one| one.outcome == Outcome::Completed).map(|one| one.version);
         if target.is_empty() {
-            let previous = service.stable.into_iter().chain(completed()).find(|version| *version != service.current);
+            // A restart makes a version with the same settings. That of a moving image may still differ.
+            let (current, is_moving) =
+                (self.current_spec(service), |spec: &Spec| spec.container().is_some_and(|one| one.is_moving()));
+            let is_other = |version: &u32| {
+                *version != service.current && (is_moving(&current) || self.spec(service, *version) != current)
+            };
+            let previous = service.stable.into_iter().chain(completed()).find(is_other);
             return previous
                 .ok_or_else(|| missing(format!("service {} has no earlier version that worked", service.name)));
         }

@@ -191,7 +191,7 @@ impl State {
         let (stage, is_hurried, must_wait) = (Stage::Waiting, request.is_emergency, !waits.is_empty());
         service.rollout =
             Some(Rollout { stage, is_hurried, progress_at: now, next_at: now, waits, count, count_before: None });
-        (service.current, service.secrets_at, service.routed_at) = (version, now, self.ledger.revision);
+        (service.current, service.routed_at) = (version, self.ledger.revision);
         service.note(now, format!("Deployment {number} brings version {version} ({cause}, by {}).", request.by));
         service.shorten_history();
         if !must_wait {

@@ -16,7 +16,7 @@ pub(crate) fn observe(service: &mut Service, state: &State, world: &World) {
         if replica.health != health {
             service.routed_at = state.ledger.revision;
         }
-        if replica.is_active() && !world.nodes.contains_key(&replica.node) {
+        if replica.is_active() && replica.health != Health::Exited && !world.nodes.contains_key(&replica.node) {
             replica.enter(Phase::Stop, state.ledger.revision, world.now);
         }
         if replica.phase == Phase::Drain && is_drained(&replica, world) {
@@ -31,6 +31,10 @@ pub(crate) fn observe(service: &mut Service, state: &State, world: &World) {
 
 /// Copies the report about `replica`. Returns a note if it is worth one.
 fn follow_report(replica: &mut Replica, service: &ServiceName, spec: &Spec, world: &World) -> Option<String> {
+    // Its work is done, whatever happens to its node.
+    if replica.health == Health::Exited && replica.is_active() {
+        return None;
+    }
     // An exclusive replica has stopped by itself before its node counts as lost.
     let is_silent = |node: &crate::Node| node.is_lost() || spec.is_exclusive && node.silence >= LEASE;
     let (before, mut has_restarted) = (replica.health, false);

@@ -112,7 +112,7 @@ fn ports_of(spec: &Spec, replica: Option<&Replica>) -> Vec<Port> {
     spec.ports.iter().cloned().chain(further.map(|target| Port { target, ..Port::default() })).collect()
 }
 
-/// The routes of `service`. During a rollout they have the ports of both versions, with the settings of the newer one.
+/// The routes of `service`. During a rollout they have the ports and host names of both versions, with the newer protocol.
 fn routes(state: &State, service: &Service, here: &Here, has_containers: bool) -> BTreeMap<SocketAddr, Route> {
     let mut routes: BTreeMap<SocketAddr, Route> = BTreeMap::new();
     let running = service.replicas.iter().filter(|replica| replica.phase == Phase::Run);
@@ -131,8 +131,22 @@ fn routes(state: &State, service: &Service, here: &Here, has_containers: bool) -
             {
                 let hosts =
                     if is_published && port.protocol == Protocol::Http { port.hosts.clone() } else { Vec::new() };
-                let new = Route { service: service.name.clone(), protocol: port.protocol, hosts, backends: Vec::new() };
-                let backends = &mut routes.entry(address).or_insert(new).backends;
+                let new = Route {
+                    service: service.name.clone(),
+                    protocol: port.protocol,
+                    hosts: hosts.clone(),
+                    backends: Vec::new(),
+                };
+                let route = routes.entry(address).or_insert(new);
+                // The names of a version stay for as long as it runs. No name stands for all.
+                route.hosts = if hosts.is_empty() || route.hosts.is_empty() {
+                    Vec::new()
+                } else {
+                    [hosts, route.hosts.clone()].concat()
+                };
+                route.hosts.sort();
+                route.hosts.dedup();
+                let backends = &mut route.backends;
                 backends.extend(backend.clone().filter(|backend| !backends.contains(backend)));
             }
         }

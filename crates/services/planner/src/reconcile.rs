@@ -39,7 +39,8 @@ pub(crate) fn is_settled(replica: &Replica, spec: &Spec, world: &World) -> bool 
     replica.is_active()
         && replica.health != Health::Lost
         && !replica.is_moving
-        && world.nodes.get(&replica.node).is_some_and(fits)
+        && (replica.health == Health::Exited && !spec.placement.is_global
+            || world.nodes.get(&replica.node).is_some_and(fits))
 }
 
 /// The versions that should run, and the number of each.

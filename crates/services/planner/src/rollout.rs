@@ -11,6 +11,9 @@ use crate::{Outcome, Phase, Replica, Service, Stage, State, Trouble, World};
 /// Moves the rollout of `service` to its next stage, if that is due.
 pub(crate) fn advance(service: &mut Service, state: &State, world: &World) {
     prove(service, state, world);
+    if service.rollout.is_none() && service.replicas.iter().any(|one| one.version == service.current && one.is_proven) {
+        service.stable = Some(service.current);
+    }
     match service.stage() {
         None | Some(Stage::Paused) => {}
         Some(Stage::Waiting) => wait(service, state, world),
@@ -26,10 +29,14 @@ pub(crate) fn advance(service: &mut Service, state: &State, world: &World) {
 fn prove(service: &mut Service, state: &State, world: &World) {
     let update = state.current_spec(service).update;
     let is_watched = service.rollout.as_ref().is_some_and(|rollout| !rollout.is_hurried);
+    let is_unbound = unbound(service, world, 0).is_some();
     for replica in service.replicas.iter_mut().filter(|replica| !replica.is_proven && replica.phase == Phase::Run) {
         let is_new = is_watched && replica.version == service.current;
         let is_over = replica.health == Health::Exited || !is_new || world.ms_since(replica.since) >= update.watch_ms;
-        replica.is_proven = replica.health.is_good() && is_over;
+        // A healthy replica has a detail if it has failed its last check.
+        let is_failing = is_new && world.status(replica).is_some_and(|status| !status.detail.is_empty());
+        let is_unreachable = is_unbound && replica.version == service.current;
+        replica.is_proven = replica.health.is_good() && is_over && !is_failing && !is_unreachable;
         if let Some(rollout) =
             service.rollout.as_mut().filter(|_| replica.is_proven && replica.version == service.current)
         {
@@ -66,6 +73,10 @@ fn is_ready(dependency: &Dependency, deployment: Option<u32>, state: &State, wor
     let Some(other) = state.services.get(name).filter(|other| !other.is_removed) else {
         return Err(format!("{name} was removed"));
     };
+    // The commit of a large file can be interrupted between two services.
+    if deployment > other.history.last().map(|last| last.number) {
+        return Err(format!("the deployment of {name} was not stored"));
+    }
     let deployment = deployment.and_then(|number| other.history.iter().find(|known| known.number == number));
     if let Some(deployment) = deployment {
         let is_acceptable = match deployment.outcome {
@@ -118,6 +129,15 @@ fn give_up(service: &mut Service, now: Timestamp, reason: &str) {
     }
 }
 
+/// Why a node that follows `revision` cannot listen for a new version of `service`.
+fn unbound(service: &Service, world: &World, revision: u64) -> Option<Failure> {
+    service.stage().filter(|stage| matches!(stage, Stage::Canary | Stage::Rolling))?;
+    world.nodes.values().filter(|node| !node.is_lost()).find_map(|node| {
+        let problem = node.report.as_ref().filter(|report| report.revision >= revision)?.problems.get(&service.name)?;
+        Some(Failure { reason: format!("node {} {problem}", node.name), ..Failure::default() })
+    })
+}
+
 /// Why the current version does not work.
 fn failure(service: &Service, state: &State, world: &World) -> Option<Failure> {
     let rollout = service.rollout.as_ref()?;
@@ -135,7 +155,7 @@ fn failure(service: &Service, state: &State, world: &World) -> Option<Failure> {
     let spec = state.current_spec(service);
     let patience_ms = spec.update.deadline_ms.saturating_add(spec.update.watch_ms).saturating_add(spec.update.delay_ms);
     let is_late = rollout.stage != Stage::AwaitingPromotion && world.ms_since(rollout.progress_at) >= patience_ms;
-    crashed.or_else(|| {
+    crashed.or_else(|| unbound(service, world, service.routed_at)).or_else(|| {
         let time = fleet_core::time::age(std::time::Duration::from_millis(spec.update.deadline_ms));
         let stuck = new().find(|replica| !replica.health.is_good()).filter(|_| is_late);
         let late = Failure { reason: format!("it did not become healthy within {time}"), ..Failure::default() };
@@ -159,7 +179,7 @@ fn fail(service: &mut Service, state: &State, now: Timestamp, failure: Failure) 
     let previous = service.stable.filter(|stable| *stable != failed && rolls_back);
     let action = match previous {
         Some(previous) => format!("Rolling back to version {previous}."),
-        None if service.stable.is_none() => "There is no earlier version, so its replicas keep restarting.".to_owned(),
+        None if service.stable.is_none() => "There is no earlier version to go back to.".to_owned(),
         None => "The rollout is paused until the next deployment or rollback.".to_owned(),
     };
     let text = format!("Version {failed} does not work, because {}. {action}", failure.reason);
@@ -219,18 +239,19 @@ pub(crate) fn complete(service: &mut Service, state: &State, world: &World) {
     if reports().any(|(_, report)| report.is_none_or(|report| report.revision < service.routed_at)) {
         return;
     }
-    let problem = reports().find_map(|(node, report)| Some((&node.name, report?.problems.get(&service.name)?)));
-    match (problem, stage) {
-        (Some((node, problem)), Some(Stage::Rolling)) => {
-            let failure = Failure { reason: format!("node {node} {problem}"), ..Failure::default() };
-            return fail(service, state, world.now, failure);
-        }
-        (Some(_), Some(Stage::Paused)) => return,
-        _ => {}
+    let has_problem =
+        reports().any(|(_, report)| report.is_some_and(|report| report.problems.contains_key(&service.name)));
+    if has_problem && stage != Some(Stage::RollingBack) {
+        return;
     }
     let outcome = if stage == Some(Stage::RollingBack) { Outcome::RolledBack } else { Outcome::Completed };
     service.end_deployment(outcome, world.now);
-    (service.stable, service.rollout) = (Some(service.current), None);
+    // A rollback may keep replicas that have older secrets.
+    let last = service.history.last().filter(|last| outcome == Outcome::Completed && last.cause != "rollback");
+    service.secrets_at = last.map_or(service.secrets_at, |last| last.started_at.max(service.secrets_at));
+    // A version without a replica has not shown that it works.
+    service.stable = service.stable.filter(|_| count == 0).or(Some(service.current));
+    service.rollout = None;
     let text = format!("All replicas run version {}.", service.current);
     if !service.recover(Trouble::FailedDeployment, world.now, &text) {
         service.note(world.now, text);

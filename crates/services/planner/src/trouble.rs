@@ -54,7 +54,7 @@ impl Service {
 
     fn tell(&mut self, trouble: Trouble, now: Timestamp, text: &str, is_recovery: bool) {
         self.note(now, text);
-        if self.incident_notes.len() < INCIDENT_NOTES_MAX || is_recovery {
+        if self.incident_notes.len() < INCIDENT_NOTES_MAX * if is_recovery { 2 } else { 1 } {
             let number = self.notes.last().map_or(0, |note| note.number);
             let id = format!("service-{}-{}-{number}", self.number, self.created_at.0);
             self.incident_notes.push(IncidentNote {

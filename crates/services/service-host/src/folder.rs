@@ -35,6 +35,16 @@ pub(crate) fn create(context: &Context, replica: ReplicaId, order: &Order) -> io
             .check_folder(Path::new(source))
             .and_then(|()| fs::symlink_metadata(source))
             .map_err(named)?;
+        // These have the secrets and volumes of other replicas.
+        let real = fs::canonicalize(source).map_err(named)?;
+        let is_secret = real.to_string_lossy().starts_with(&format!("{}/{SECRETS_PREFIX}", platform::IN_MEMORY));
+        if is_secret
+            || Path::new(platform::IN_MEMORY).starts_with(&real)
+            || real.starts_with(context.files())
+            || context.files().starts_with(&real)
+        {
+            return Err(named(io::Error::other("it has files of other replicas")));
+        }
     }
     context.supervisor.as_user(|| {
         delete(&folder)?;

@@ -15,6 +15,9 @@ use crate::context::Context;
 /// The extension of the files that mark a name as pulled by this host.
 const PULLED: &str = "pulled";
 
+/// Held while the tags of an image change. podman loses one of two tags that are added at the same time.
+static TAGGING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
 /// The image of a version.
 pub(crate) struct Image {
     /// Its own tag.
@@ -73,6 +76,7 @@ pub(crate) async fn fetch(context: &Context, key: &str, container: &Container) -
     }
     let ports = found.map_err(|error| format!("cannot use the image {name}: {error}"))?;
     fs::write(record, name).map_err(unwritten)?;
+    let _tagging = TAGGING.lock().await;
     context.engine(&["tag", name, &tag]).await.map_err(|error| format!("cannot tag {name}: {error}"))?;
     Ok(Image { tag, ports, remark })
 }
@@ -97,7 +101,7 @@ pub(crate) fn unused(context: &Context, kept: &BTreeSet<String>) -> Vec<String> 
 /// Removes the images of the versions `keys`. One that a container still uses stays for a later attempt.
 pub(crate) async fn prune(context: &Context, keys: Vec<String>) {
     for key in keys {
-        let tag = tag(context, &key);
+        let (tag, _tagging) = (tag(context, &key), TAGGING.lock().await);
         if context.engine(&["rmi", &tag]).await.is_err() && inspect(context, &tag).await.is_ok() {
             continue;
         }

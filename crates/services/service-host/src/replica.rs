@@ -24,6 +24,8 @@ use output::Output;
 
 /// A replica that has been healthy for this time has no failures any more.
 const FORGIVEN_AFTER: Duration = Duration::from_secs(60);
+/// The longest pause between two checks during the watch time.
+const WATCHED_PAUSE: Duration = Duration::from_secs(1);
 const STOP_GRACE: Duration = Duration::from_secs(10);
 /// Most bytes of a reason, and of the output of a check.
 const TEXT_BYTES_MAX: usize = 400;
@@ -122,8 +124,10 @@ impl Runner {
             Failure { reason: cut(&failure.reason, TEXT_BYTES_MAX).to_owned(), log: self.output.tail(), ..failure };
         let failures = lock(&self.status).failures.saturating_add(1);
         let pause = backoff(restart, failures, self.id.0);
-        let next = pause
-            .map_or_else(|| "It does not start again.".to_owned(), |pause| format!("It starts again in {pause:.0?}."));
+        let next = pause.map_or_else(
+            || "It does not start again.".to_owned(),
+            |pause| format!("It starts again in {} s.", pause.as_secs_f64().round()),
+        );
         self.output.remark(&format!("It has failed: {}. {next}", failure.reason));
         self.update(|status| {
             status.health = if pause.is_some() { Health::Unhealthy } else { Health::Failed };
@@ -262,6 +266,11 @@ impl Run {
     fn next_check(&self, runner: &Runner) -> Pending<(Result<(), String>, Option<i32>)> {
         let (context, trial, pause) =
             (Arc::clone(&runner.context), self.trial.clone(), self.vitals.pause(self.began.elapsed()));
+        // A new version must not outlast its watch time between two checks.
+        let is_watched = self
+            .healthy_since
+            .is_some_and(|since| since.elapsed() < Duration::from_millis(self.order.spec.update.watch_ms));
+        let pause = if is_watched { pause.min(WATCHED_PAUSE) } else { pause };
         let unknown = self.container.clone().filter(|_| lock(&runner.status).process_id.is_none());
         let timeout = Duration::from_millis(self.check.timeout_ms);
         Box::pin(async move {

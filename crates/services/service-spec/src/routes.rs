@@ -58,8 +58,8 @@ pub struct Balancing {
     pub tripped: BTreeSet<ServiceName>,
     /// The replicas that get no traffic for a while, because their requests have failed.
     pub ejected: BTreeSet<ReplicaId>,
-    /// The addresses at which it cannot listen, with their service and the reason.
-    pub unbound: BTreeMap<SocketAddr, (ServiceName, String)>,
+    /// The addresses at which it cannot listen, with their services and the reason.
+    pub unbound: BTreeMap<SocketAddr, (Vec<ServiceName>, String)>,
 }
 
 /// Counts of requests. A TCP connection is one request.

@@ -21,8 +21,23 @@ const PURGE: (&str, &str) = ("ended jobs cannot be deleted on request", "Run `fl
 const ANALYTICS: (&str, &str) = ("Fleet does not compute this report", "Read `/metrics` or `/api/v1/jobs`.");
 
 pub(super) fn all() -> &'static [Route] {
-    static ALL: LazyLock<Vec<Route>> = LazyLock::new(collect);
+    static ALL: LazyLock<Vec<Route>> = LazyLock::new(|| collect().into_iter().chain(of_the_runbook()).collect());
     &ALL
+}
+
+#[rustfmt::skip]
+fn of_the_runbook() -> Vec<Route> {
+    vec![
+        Route::new(Runbook, Post, "/maintenance/enable", Method::MaintenanceStartPause, maintenance::enable),
+        Route::new(Runbook, Post, "/maintenance/disable", Method::MaintenanceEndPause, maintenance::disable),
+        Route::new(Runbook, Get, "/services", Method::ServicesListServices, services::list),
+        Route::new(Runbook, Post, "/services", Method::ServicesControlService, services::scale),
+        Route::new(Runbook, Get, "/services/{service}/health", Method::ServicesListServices, services::health_of_one),
+        Route::new(Runbook, Get, "/health", Method::ServicesListServices, services::health),
+        Route::new(Runbook, Get, "/ops/metrics", Method::ServicesListServices, services::metrics),
+        Route::new(Gateway, Post, "/circuit-breaker/enable", Method::ServicesSetBreaker, services::open_breaker),
+        Route::new(Gateway, Post, "/circuit-breaker/disable", Method::ServicesSetBreaker, services::close_breaker),
+    ]
 }
 
 #[rustfmt::skip]
@@ -80,15 +95,6 @@ fn collect() -> Vec<Route> {
         Route::new(Ritual, Get, "/runs/{job}/envelope", Method::FleetGetJob, rituals::result),
         Route::new(Ritual, Get, "/runs/{job}/events/stream", Method::FleetWatchJob, streams::statuses),
         Route::new(Ritual, Post, "/runs/{job}/cancel", Method::FleetControlJob, rituals::cancel),
-        Route::new(Runbook, Post, "/maintenance/enable", Method::MaintenanceStartPause, maintenance::enable),
-        Route::new(Runbook, Post, "/maintenance/disable", Method::MaintenanceEndPause, maintenance::disable),
-        Route::new(Runbook, Get, "/services", Method::ServicesListServices, services::list),
-        Route::new(Runbook, Post, "/services", Method::ServicesControlService, services::scale),
-        Route::new(Runbook, Get, "/services/{service}/health", Method::ServicesListServices, services::health_of_one),
-        Route::new(Runbook, Get, "/health", Method::ServicesListServices, services::health),
-        Route::new(Runbook, Get, "/ops/metrics", Method::ServicesListServices, services::metrics),
-        Route::new(Gateway, Post, "/circuit-breaker/enable", Method::ServicesSetBreaker, services::open_breaker),
-        Route::new(Gateway, Post, "/circuit-breaker/disable", Method::ServicesSetBreaker, services::close_breaker),
         Route::missing(Post, "/auth/refresh", REFRESH),
         Route::missing(Post, "/workflows/upload", UPLOAD),
         Route::missing(Post, "/robots/register", REGISTRY),

@@ -116,6 +116,10 @@ fn history(shape: Shape, seed: u64, bug: Option<Bug>) -> Result<(), String> {
     judge.site.machines.values_mut().for_each(|machine| machine.is_cut_off = false);
     judge.site.world.loads.clear();
     judge.run(90)?;
+    // A replica may just be moving for balance, which takes less than a second.
+    if judge.site.get("web").replicas.iter().any(|replica| replica.is_moving) {
+        judge.run(5)?;
+    }
     let (site, web) = (&judge.site, judge.site.get("web"));
     let count = site.state.wanted(web, &site.world);
     let found = (site.result("web").0, web.healthy(), site.processes(), web.stage());

@@ -130,3 +130,51 @@ fn refused_deployment_changes_nothing() {
     assert!(site.deploy(&[one, other]).unwrap_err().message.contains("port 8080"));
     assert!(site.state.services.is_empty());
 }
+
+#[test]
+fn untried_version_is_no_target_of_a_rollback() {
+    let mut site = running(&service("web", "one", 1));
+    for (command, count) in [("untried", 0), ("crash", 1)] {
+        site.deploy(&[service("web", command, count)]).unwrap();
+        site.run(10, |_| {});
+    }
+    assert_eq!((site.get("web").current, site.result("web").1), (1, "rolled_back"));
+}
+
+#[test]
+fn rollback_skips_the_version_before_a_restart() {
+    let mut site = running(&service("web", "one", 1));
+    site.deploy(&[service("web", "two", 1)]).unwrap();
+    site.run(10, |_| {});
+    let request = site.request();
+    site.state.restart(&name("web"), "restart", &request).unwrap();
+    site.run(10, |_| {});
+    let request = site.request();
+    site.state.roll_back(&name("web"), "", &request).unwrap();
+    assert_eq!(site.get("web").current, 1);
+}
+
+#[test]
+fn secret_that_changed_before_a_failed_rollout_is_followed() {
+    let mut site = running(&service("web", "one", 1));
+    let changed_at = site.world.now;
+    site.deploy(&[service("web", "crash", 1)]).unwrap();
+    site.run(10, |_| {});
+    for _ in 0..2 {
+        let now = site.request().now;
+        site.state.follow_secrets(&name("web"), changed_at, now);
+        site.run(10, |_| {});
+    }
+    assert_eq!(site.result("web"), (vec![3], "completed"));
+}
+
+#[test]
+fn finished_replica_does_not_run_again_elsewhere() {
+    let mut site = running(&service("task", "one", 1));
+    let replica = &mut site.state.services.get_mut(&name("task")).unwrap().replicas[0];
+    replica.health = Health::Exited;
+    let before = replica.clone();
+    site.machine(before.node).is_cut_off = true;
+    site.run(60, |_| {});
+    assert_eq!(site.get("task").replicas, [before]);
+}

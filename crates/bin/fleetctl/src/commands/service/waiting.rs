@@ -124,6 +124,17 @@ fn result(
     if plan.change == "remove" {
         return (service.status != "removing").then(|| ("superseded".to_owned(), None));
     }
+    if plan.deployment.is_none() && service.rollout.as_deref() == Some("paused") {
+        return failed(because("its rollout is paused; deploy a version that works, or roll back"));
+    }
+    if plan.deployment.is_none()
+        && service.needs_promotion
+        && service.healthy <= service.wanted
+        && !is_stuck
+        && service.wanted > 0
+    {
+        return None;
+    }
     // A change of the number during a rollout ends with that rollout.
     let running = service.history.first().filter(|last| last.ended_at.is_none()).map(|last| last.number);
     if let Some(number) = plan.deployment.or(running) {
@@ -153,6 +164,7 @@ fn result(
 fn conclusion(status: &str, service: &Service) -> Option<String> {
     let Service { service: name, version, healthy, .. } = service;
     match status {
+        "completed" if service.wanted == 0 => Some(format!("{name} has no replicas, so none runs version {version}.")),
         "completed" if service.status == "completed" => {
             Some(format!("{name} has done its work with version {version}."))
         }
