@@ -154,7 +154,7 @@ impl Call {
     async fn within<Asked: Message + Default>(&self, within: fn(&mut Asked) -> &mut Vec<String>) -> Answer {
         // Services belong to no queue.
         if self.scope.namespaces.is_empty() && !self.scope.queues.is_empty() {
-            return Err(self.scope.refusal("every service"));
+            return Err(self.scope.refusal("service `*`"));
         }
         let mut request = self.request::<Asked>()?;
         let namespaces = within(&mut request);
