@@ -12,6 +12,7 @@ use crate::harness::cluster::{Cluster, free_port};
 use crate::harness::node::binary;
 use crate::harness::raw::http_get;
 use crate::harness::recorder::Recorder;
+use crate::harness::services::web;
 use crate::harness::tool::{Operator, Output, send, text, until_api};
 use crate::harness::wait::until;
 use crate::harness::workflows;
@@ -163,6 +164,8 @@ async fn working_fleet() -> Cluster {
     let (operator, recorder) = (Operator::at(cluster.nodes[0].endpoint()), Recorder::start().await);
     let done = operator.run_with(&["submit", "-", "--wait"], &workflows::calls(&recorder.url(), "a", 1, 0)).await;
     assert_eq!(done.code, Some(0), "{done:#?}");
+    operator.until_services().await;
+    operator.deploy("web", &web("one", free_port(), 1, &json!({}))).await;
     until_api(cluster.nodes[0].http_port).await;
     send(cluster.nodes[0].http_port, "POST", "/api/v1/jobs", &[("Content-Type", "application/json")], "{}").await;
     cluster
