@@ -78,7 +78,13 @@ pub(crate) async fn check_that_a_stack_runs() {
     assert_eq!(page().await, "front, middle, store s3cret");
     admin.until_service("store", "measured", |service| service["replicas"][0]["memoryBytes"].as_u64() > Some(0)).await;
 
-    admin.must(&words("service remove front middle store")).await;
+    // The tags of their versions are added to one image at the same time.
+    let task = json!({ "image": IMAGE, "command": "true", "restart": "no" });
+    let tasks: serde_json::Map<_, _> = (0..8).map(|number| (format!("t{number}"), task.clone())).collect();
+    let deployed = admin.deploy_with(&json!({ "services": tasks }), &[]).await;
+    assert_eq!(deployed.code, Some(0), "{deployed:#?}");
+
+    admin.must(&words("service remove front middle store t0 t1 t2 t3 t4 t5 t6 t7")).await;
     for engine in &engines {
         assert_eq!(engine.podman(&["ps", "--all", "--quiet"]), "");
         until("the images of the versions to be pruned", SERVICE_BOUND, || async {

@@ -32,7 +32,8 @@ async fn drain_moves_what_can_move() {
 
     let load = Load::start(&site.addresses());
     site.admin.must(&words("node drain node-2")).await;
-    site.admin.must(&words("node wait node-2")).await;
+    let waited = site.admin.json(&words("node wait node-2")).await;
+    assert!(text(&waited["warnings"][0]).starts_with("replica store."), "{waited}");
     assert!(!nodes("web").await.contains(&"node-2".to_owned()));
     assert_eq!(nodes("agent").await, ["node-1", "node-3"]);
     assert_eq!(load.stop().await.1, [""; 0]);

@@ -158,3 +158,35 @@ async fn file_larger_than_a_log_entry_is_deployed_whole() {
         site.admin.deploy_with(&json!({ "services": { "web": process(&"x".repeat(99_000), &json!({})) } }), &[]).await;
     assert!(refused.code == Some(2) && refused.stderr.contains("the limit is 98304"), "{refused:#?}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn canary_with_a_time_promotes_itself() {
+    let site = Site::start("promotion", 1).await;
+    for answer in ["one", "two"] {
+        let more = json!({ "x-fleet": { "canary": { "promote-after": "1s" } } });
+        site.admin.deploy("web", &web(answer, site.port, 2, &more)).await;
+    }
+    assert_eq!(answers(&site).await, ["two"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn taken_port_and_files_of_other_replicas_fail_deployments() {
+    let site = Site::start("refusals", 1).await;
+    let _taken = std::net::TcpListener::bind(site.at(0)).unwrap();
+    let named = |host: &str| web(host, site.port, 1, &json!({ "x-fleet": { "hosts": [host] } }));
+    let services = json!({ "a": named("a.test"), "b": named("b.test"), "c": process("c", &json!({ "volumes": ["/dev/shm:shared"] })) });
+    let failed = site.admin.deploy_with(&json!({ "services": services }), &words("-o json")).await.json(1);
+    for (index, reason) in ["in use", "in use", "files of other replicas"].into_iter().enumerate() {
+        assert!(text(&failed["services"][index]["failure"]["reason"]).contains(reason), "{failed}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn deleted_secret_gives_a_warning() {
+    let site = Site::start("deleted", 1).await;
+    assert_eq!(site.admin.run_with(&words("secret set key"), b"s3cret").await.code, Some(0));
+    site.admin.deploy("web", &process("one", &json!({ "x-fleet": { "secrets": { "KEY": "key" } } }))).await;
+    site.admin.must(&words("secret delete key")).await;
+    let service = site.admin.json(&words("service get web")).await;
+    assert!(service["healthy"] == 1 && text(&service["warnings"][0]).contains("`key` does not exist"), "{service}");
+}

@@ -198,3 +198,12 @@ async fn upgrade_keeps_rights_and_works_with_an_older_site() {
     assert_gets_no_secret(&sent);
     assert_eq!(sent["principal"], "a client of site edge");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_trusted_site_changes_services() {
+    let (_bank, [hq, edge]) = two_sites("foreign-services", "").await;
+    edge.must(&words("service list --site default")).await;
+    assert_refused(&edge, "breaker open --all --site default", "this site does not trust yours").await;
+    hq.until_accepted(&words("breaker open --all --site edge")).await;
+    assert_eq!(edge.json(&words("breaker list")).await["breakers"][0]["state"], "open");
+}

@@ -52,8 +52,8 @@ pub(crate) async fn load(
             }
         }
     }
-    let replicas = if node.standing == NodeStanding::Active { 0 } else { leaving(node.id)? };
-    Ok(v1::NodeLoad { node: node.profile.name, jobs: count, replicas })
+    let (replicas, staying) = if node.standing == NodeStanding::Active { (0, Vec::new()) } else { leaving(node.id)? };
+    Ok(v1::NodeLoad { node: node.profile.name, jobs: count, replicas, staying })
 }
 
 /// Isolates a node, on the leader.

@@ -35,8 +35,8 @@ pub struct MaintenanceService {
     leaving: Arc<Leaving>,
 }
 
-/// Counts the replicas of services that are still moving away from a drained node.
-pub type Leaving = dyn Fn(NodeId) -> Result<u32, Error> + Send + Sync;
+/// Counts the replicas of services that are still moving away from a drained node, and describes those that stay.
+pub type Leaving = dyn Fn(NodeId) -> Result<(u32, Vec<String>), Error> + Send + Sync;
 
 impl MaintenanceService {
     /// The service of a node that is starting.

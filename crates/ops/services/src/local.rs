@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fleet_core::{Error, NodeId};
-use fleet_planner::Replica;
+use fleet_planner::Departure;
 use fleet_service_host::Host;
 use fleet_service_spec::breaker::Breaker;
-use fleet_service_spec::host::{Health, Report};
+use fleet_service_spec::host::Report;
 use fleet_site_access::Site;
 use tokio::sync::watch;
 
@@ -45,19 +45,12 @@ impl Local {
         Ok(Arc::new(local))
     }
 
-    /// The replicas that must still leave `node`, and can.
+    /// What becomes of the replicas of the drained `node`.
     ///
     /// # Errors
     /// If the store fails.
-    pub fn replicas_leaving(&self, node: NodeId) -> Result<u32, Error> {
-        let snapshot = self.read()?;
-        let leaving = snapshot.state.services.values().flat_map(|service| {
-            let stays = |replica: &Replica| {
-                replica.is_active() && (service.obstacle.is_some() || replica.health == Health::Exited)
-            };
-            service.replicas.iter().filter(move |replica| replica.node == node && !stays(replica))
-        });
-        Ok(u32::try_from(leaving.count()).unwrap_or(u32::MAX))
+    pub fn departure(&self, node: NodeId) -> Result<Departure, Error> {
+        Ok(self.read()?.state.departure(node))
     }
 
     /// The state as this node has applied it by now.

@@ -145,8 +145,12 @@ impl Snapshot {
             }
         }
         for (name, service) in next.services.iter().filter(|(name, new)| self.state.services.get(name) != Some(new)) {
-            let changes = parts.with_room(to_json(service)?.len());
-            changes.put(name.as_str(), self.services.get(name), &ServiceDocument(service.clone()))?;
+            // One document that is too large would stop the progress of all services.
+            let (mut bytes, mut service) = (to_json(service)?.len(), service.clone());
+            while bytes > DOCUMENT_BYTES_MAX && service.forget_detail() {
+                bytes = to_json(&service)?.len();
+            }
+            parts.with_room(bytes).put(name.as_str(), self.services.get(name), &ServiceDocument(service))?;
         }
         for (_, stored) in self.services.iter().filter(|(name, _)| !next.services.contains_key(name)) {
             parts.with_room(0).delete(stored);

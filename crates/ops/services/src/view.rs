@@ -14,7 +14,7 @@ use fleet_store::record::NodeRecord;
 use crate::agent::host_in;
 use crate::commands::{find, reaches};
 use crate::load::{self, Loads};
-use crate::{Shared, targets};
+use crate::{Areas, Shared, targets};
 
 /// The longest wait of a list for another revision.
 const WAIT_MAX: Duration = Duration::from_secs(1);
@@ -54,11 +54,12 @@ pub(crate) fn of(
     }
     let state = &*state;
     let term = shared.term();
-    let sight = Sight { state, world: &world, loads: &term.loads, nodes: &nodes, in_full };
+    let sight = Sight { areas: &*shared.areas, state, world: &world, loads: &term.loads, nodes: &nodes, in_full };
     Ok(state.services.values().filter(|service| is_wanted(service)).map(|service| sight.service(service)).collect())
 }
 
 struct Sight<'a> {
+    areas: &'a dyn Areas,
     state: &'a State,
     world: &'a World,
     loads: &'a Loads,
@@ -137,7 +138,12 @@ impl Sight<'_> {
             _ if node.is_lost() => Some(format!("Node {} does not report about its services.", node.name)),
             report => Some(format!("Node {} {}.", node.name, report.as_ref()?.warnings.get(&service.name)?)),
         };
-        self.world.nodes.values().filter_map(about).collect()
+        let spec = self.state.current_spec(service);
+        let secrets =
+            spec.secrets.iter().map(|secret| self.areas.secret_changed_at(service.name.namespace(), &secret.name));
+        let missing =
+            secrets.filter_map(Result::err).map(|error| format!("No new replica can start: {}.", error.message));
+        self.world.nodes.values().filter_map(about).chain(missing).collect()
     }
 
     fn replica(&self, service: &Service, replica: &Replica) -> v1::ReplicaInfo {

@@ -103,3 +103,34 @@ async fn connection_names_its_client_and_a_taken_port_is_reported() {
     other.set(&routes(address, Protocol::Tcp, &[]));
     assert!(other.state().unbound[&address].1.contains("in use"));
 }
+
+#[tokio::test]
+async fn client_that_has_closed_its_half_gets_the_response() {
+    let (replica, alive) = listener().await;
+    let (_balancer, address, _) = start(Protocol::Http, &[alive]).await;
+    let mut client = send(address, "POST").await;
+    client.shutdown().await.unwrap();
+    let mut served = replica.accept().await.unwrap().0;
+    read_until(&mut served, "\r\n\r\nhi").await;
+    served.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok").await.unwrap();
+    assert!(read_until(&mut client, "\r\n\r\nok").await.starts_with("HTTP/1.1 200"));
+}
+
+#[tokio::test]
+async fn request_that_breaks_a_kept_connection_gets_a_new_one() {
+    let (replica, alive) = listener().await;
+    let (_balancer, address, _) = start(Protocol::Http, &[alive]).await;
+    let (mut client, response) =
+        (TcpStream::connect(address).await.unwrap(), b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
+    let mut kept: Option<TcpStream> = None;
+    for _ in 0..2 {
+        client.write_all(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n").await.unwrap();
+        if let Some(mut closing) = kept.take() {
+            read_until(&mut closing, "\r\n\r\n").await;
+        }
+        let served = kept.insert(replica.accept().await.unwrap().0);
+        read_until(served, "\r\n\r\n").await;
+        served.write_all(response).await.unwrap();
+        assert!(read_until(&mut client, "\r\n\r\nok").await.starts_with("HTTP/1.1 200"));
+    }
+}

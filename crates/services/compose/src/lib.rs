@@ -18,7 +18,7 @@ mod words;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, check_name};
+use fleet_service_spec::{Condition, DEFAULT_NAMESPACE, Declared, Restart, check_name};
 
 use reader::{Field, Reader};
 pub use sources::{Checked, Named, Sources};
@@ -100,6 +100,7 @@ pub fn read(file: &[u8], options: &Options, surroundings: &mut dyn Surroundings)
         let listed = listed.iter().flat_map(|list| list.split(',')).map(|profile| profile.trim().to_owned());
         let profiles: Vec<String> = listed.chain(options.profiles.iter().cloned()).collect();
         let namespace = options.namespace.clone().or(project).or(named).unwrap_or_else(|| DEFAULT_NAMESPACE.to_owned());
+        reader.set_default("COMPOSE_PROJECT_NAME", &namespace);
         top.skip("version");
         reader.notice_of(&mut top, "networks", "networks do not isolate: every service can reach all others");
         let shared = storage::Shared::read(reader, &mut top);
@@ -120,8 +121,23 @@ pub fn read(file: &[u8], options: &Options, surroundings: &mut dyn Surroundings)
             reader.error(root, "every service has a profile that is not selected");
         }
         reader.finish(top);
+        mark_tasks(reader, &mut services);
         in_order(reader, services, &left_out)
     })
+}
+
+/// Marks the services for whose end another one waits.
+fn mark_tasks(reader: &mut Reader<'_>, services: &mut [(Declared, Field<'_>)]) {
+    let dependencies = services.iter().flat_map(|(service, _)| &service.depends_on);
+    let tasks: BTreeSet<_> =
+        dependencies.filter(|one| one.condition == Condition::Exited).map(|one| one.service.clone()).collect();
+    for (service, field) in services.iter_mut().filter(|(service, _)| tasks.contains(&service.name)) {
+        service.spec.is_task = true;
+        if service.spec.restart.after_success {
+            reader.notice(field, "another service waits for its end, so it has `restart: \"no\"`");
+            service.spec.restart = Restart { after_success: false, failures_max: Some(0), ..service.spec.restart };
+        }
+    }
 }
 
 /// `services`, each after its dependencies. Those that are `left_out` were declared, but have errors or another profile.

@@ -58,7 +58,7 @@ fn check_count(reader: &mut Reader<'_>, item: &Field<'_>, spec: &mut Spec) {
 fn without_protocol(text: &str) -> Result<&str, String> {
     match text.split_once('/') {
         None => Ok(text),
-        Some((rest, "tcp")) => Ok(rest),
+        Some((rest, name)) if name.eq_ignore_ascii_case("tcp") => Ok(rest),
         Some((_, other)) => Err(format!("Fleet balances TCP only, not `{other}`")),
     }
 }
@@ -157,8 +157,8 @@ pub(crate) fn read_labels(reader: &mut Reader<'_>, labels: &[Label<'_>], http_po
     let (mut hosts, mut targets, mut rule) = (BTreeSet::new(), BTreeSet::new(), None);
     let is_routed = !labels.iter().any(is_off);
     for (name, value, field) in labels {
-        let (name, value) = (name.to_ascii_lowercase(), value.as_deref().unwrap_or_default());
-        let result = match name.split('.').collect::<Vec<_>>()[..] {
+        let (lower, value) = (name.to_ascii_lowercase(), value.as_deref().unwrap_or_default());
+        let result = match lower.split('.').collect::<Vec<_>>()[..] {
             ["traefik", ..] if !is_routed => Ok(()),
             ["traefik", "enable"]
             | ["traefik", "docker" | "swarm", "network"]

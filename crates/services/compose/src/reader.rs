@@ -8,6 +8,9 @@ use fleet_workflow::source::{self, Content, Member, Node};
 
 use crate::{Outcome, Problem, Surroundings, VARIABLES_FILE, interpolation, words};
 
+/// The words of the notice about a variable without a value.
+const UNSET: &str = "is not set, so it is empty";
+
 /// A value and its place.
 #[derive(Clone)]
 pub(crate) struct Field<'a> {
@@ -86,6 +89,13 @@ impl<'s> Reader<'s> {
             problems.sort();
             problems.dedup();
         }
+        // An empty variable may be the cause of an error in its line.
+        let is_cause = |notice: &&Problem| {
+            notice.message.contains(UNSET) && reader.errors.iter().any(|error| error.line == notice.line)
+        };
+        let causes: Vec<Problem> = reader.notices.iter().filter(is_cause).cloned().collect();
+        reader.errors.extend(causes);
+        reader.errors.sort_by_key(|error| error.line);
         if reader.errors.is_empty() { Ok((content, reader.notices)) } else { Err(reader.errors) }
     }
 
@@ -209,12 +219,14 @@ impl<'s> Reader<'s> {
         let result =
             interpolation::interpolate(text, &mut |name| self.variable(name).or_else(|| earlier(name)), &mut unset);
         for name in unset {
-            self.notice(
-                field,
-                format!("the variable `{name}` is not set, so it is empty; write `$$` for a dollar sign"),
-            );
+            self.notice(field, format!("the variable `{name}` {UNSET}; write `$$` for a dollar sign"));
         }
         result.map_err(|problem| self.error(field, problem)).ok()
+    }
+
+    /// Gives the variable `name` a value for the case that the person who deploys has none.
+    pub(crate) fn set_default(&mut self, name: &str, value: &str) {
+        self.defaults.insert(name.to_owned(), value.to_owned());
     }
 
     pub(crate) fn variable(&mut self, name: &str) -> Option<String> {

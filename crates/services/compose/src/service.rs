@@ -1,10 +1,15 @@
 //! Reads one service of a Compose file. Its modules read the groups of keys.
 
-use fleet_service_spec::{Check, Condition, Declared, Dependency, Probe, ServiceName, Spec, TEMPLATES};
+use fleet_service_spec::{
+    Check, Condition, Declared, Dependency, Probe, REPLICA_PORTS_MAX, REPLICAS_MAX, ServiceName, Spec, TEMPLATES,
+};
 
 use crate::reader::{Field, Map, Reader};
 use crate::storage::Shared;
 use crate::{deploy, extension, ports, program, storage, words};
+
+/// Most ports of a global service. It may get the most replicas that a service can have.
+const GLOBAL_PORTS_MAX: usize = (REPLICA_PORTS_MAX / REPLICAS_MAX) as usize;
 
 /// What the services of a file share.
 pub(crate) struct File {
@@ -46,6 +51,9 @@ pub(crate) fn read(
         .section(&mut map, "x-fleet", |reader, own| extension::read(reader, own, &mut spec, &declared_protocols))
         .flatten();
     let depends_on = dependencies(reader, &mut map, &file.namespace);
+    if let Some(field) = map.take("privileged").filter(|field| reader.parse(field, words::boolean) == Some(true)) {
+        reader.error(&field, "Fleet runs no privileged containers; add what it needs with `cap_add`");
+    }
     reader.notice_of(&mut map, "logging", "it is not applied: each node keeps 100 MB of a service's output");
     reader.finish(map);
     if let Some(problem) = contradiction(&spec, replicas) {
@@ -70,6 +78,9 @@ fn contradiction(spec: &Spec, replicas: Option<u32>) -> Option<String> {
         () if spec.is_exclusive && spec.update.stops_first == Some(false) => "an exclusive service cannot start first",
         () if spec.is_exclusive && spec.stop_grace_ms > Some(10_000) => {
             "an exclusive replica ends with its lease, so its `stop_grace_period` is at most 10s"
+        }
+        () if spec.placement.is_global && spec.ports.len() > GLOBAL_PORTS_MAX => {
+            return Some(format!("a global service has at most {GLOBAL_PORTS_MAX} ports"));
         }
         () if spec.placement.is_global && replicas.is_some() => "a global service has no number of replicas",
         () if spec.update.canary.is_some() && spec.stops_first() => {

@@ -106,7 +106,7 @@ type Assignment = (String, Option<String>);
 
 /// The assignments in a file of variables. An error has its line.
 pub(crate) fn assignments(text: &str) -> Result<Vec<Assignment>, (usize, &'static str)> {
-    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
     let (mut found, mut rest) = (Vec::new(), text.trim_start());
     while !rest.is_empty() {
         let at = |rest: &str, problem| (text[..text.len() - rest.len()].matches('\n').count() + 1, problem);

@@ -44,7 +44,8 @@ fn stack_is_read_with_variables_merges_and_labels() {
 fn key_that_cannot_be_applied_is_refused_with_its_line() {
     for (key, expected) in [
         ("enviroment: {A: b}", "did you mean `environment`?"),
-        ("privileged: true", "does not support this key"),
+        ("privileged: true", "no privileged containers"),
+        ("pid: host", "does not support this key"),
         ("ports: ['53:53/udp']", "TCP only"),
         ("volumes: ['./data:/data']", "absolute path"),
         ("volumes: ['data:/data']", "lacks `data`"),
@@ -173,4 +174,20 @@ fn variables_of_compose_select_namespace_and_profiles() {
     let (services, _) =
         read(b"{name: other, services: {web: {image: x, profiles: [b]}}}", &Options::default(), &mut given).unwrap();
     assert_eq!(services[0].name.as_str(), "shop/web");
+}
+
+#[test]
+fn saved_forms_and_implied_values_are_read() {
+    let mut given = Given { files: [(".env".into(), "A=1\rB=2\r".into())].into(), ..Given::default() };
+    let file = "name: shop\nservices:\n  task: {image: x}\n  web:\n    image: ${COMPOSE_PROJECT_NAME}:$A.$B\n    privileged: false\n    \
+                ports: [80:80/TCP]\n    depends_on: {task: {condition: service_completed_successfully}}";
+    let (services, notices) = read(file.as_bytes(), &Options::default(), &mut given).unwrap();
+    let [task, web] = &services[..] else { panic!("{services:?}") };
+    assert_eq!(
+        (web.spec.summary().as_str(), task.spec.is_task, task.spec.restart.after_success),
+        ("shop:1.2", true, false)
+    );
+    assert_eq!(Vec::from_iter(notices.iter().map(|notice| notice.line)), [3]);
+    let errors = compose("services: {web: {image: 'app:$NONE'}}").unwrap_err();
+    assert!(errors.iter().any(|error| error.message.contains("`NONE` is not set")), "{errors:?}");
 }

@@ -1,13 +1,10 @@
 //! The commands for a service that exists. A repeated command changes nothing.
 
 use fleet_core::{Error, ErrorKind, Timestamp};
-use fleet_service_spec::{REPLICAS_MAX, Scaling, ServiceName, Spec};
+use fleet_service_spec::{REPLICA_PORTS_MAX, REPLICAS_MAX, Scaling, ServiceName, Spec};
 
 use crate::placement::volume_keys;
 use crate::{Outcome, Service, Stage, State};
-
-/// Most ports of all replicas of a service. They must fit into its document.
-const PORTS_MAX: usize = 1_000;
 
 /// The circumstances of a command.
 #[derive(Clone, Debug, Default)]
@@ -38,8 +35,8 @@ pub(crate) fn check_count(name: &ServiceName, spec: &Spec, count: u32) -> Result
         _ if spec.placement.is_global => "it is global, so it has one on each node".to_owned(),
         2.. if spec.is_exclusive => "it is exclusive".to_owned(),
         _ if count > REPLICAS_MAX => format!("the limit is {REPLICAS_MAX}"),
-        _ if count as usize * spec.ports.len() > PORTS_MAX => {
-            format!("all of them together may have at most {PORTS_MAX} ports")
+        _ if count as usize * spec.ports.len() > REPLICA_PORTS_MAX as usize => {
+            format!("all of them together may have at most {REPLICA_PORTS_MAX} ports")
         }
         _ => return Ok(count),
     };

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use fleet_core::{Digest, Error, ErrorKind, Timestamp};
 use fleet_service_spec::routes::NUMBER_MAX;
-use fleet_service_spec::{Declared, Dependency, Port, Protocol, ServiceName, Spec};
+use fleet_service_spec::{Declared, Dependency, Port, Protocol, ServiceName, Spec, address_variable};
 
 use crate::commands::{Request, check_count, check_policy};
 use crate::placement::{explain, mismatch};
@@ -73,6 +73,7 @@ impl State {
         }
         for service in plans.iter().filter_map(|plan| next.services.get(&plan.name)) {
             next.check_ports_of(service, &next.current_spec(service))?;
+            next.check_names_of(service)?;
         }
         next.check_limits()?;
         *self = next;
@@ -226,6 +227,28 @@ impl State {
         Ok(())
     }
 
+    /// Refuses a name of `own` that callers cannot tell from a name of another service.
+    fn check_names_of(&self, own: &Service) -> Result<(), Error> {
+        let names = |service: &Service| {
+            [vec![service.name.short().to_owned()], self.current_spec(service).aliases.clone()].concat()
+        };
+        let is_neighbor = |other: &&Service| {
+            other.name.namespace() == own.name.namespace() && other.name != own.name && !other.is_removed
+        };
+        let variables: Vec<String> = names(own).iter().map(|name| address_variable(name)).collect();
+        for other in self.services.values().filter(is_neighbor) {
+            if let Some(name) = names(other).iter().find(|name| variables.contains(&address_variable(name))) {
+                let message = format!(
+                    "cannot deploy {}: callers could not tell it from {}, which has the name `{name}`",
+                    own.name, other.name
+                );
+                return Err(Error::new(ErrorKind::FailedPrecondition, message)
+                    .with_next_step("Choose names and aliases that differ in more than `-`, `_` and `.`."));
+            }
+        }
+        Ok(())
+    }
+
     fn check_limits(&self) -> Result<(), Error> {
         let mut volumes: BTreeSet<String> = self.ledger.volumes.keys().cloned().collect();
         for service in self.services.values() {
@@ -233,7 +256,9 @@ impl State {
         }
         let message = match (self.services.len() > SERVICES_MAX, volumes.len() > VOLUMES_MAX) {
             (true, _) => format!("a site has at most {SERVICES_MAX} services"),
-            (_, true) => format!("a site has at most {VOLUMES_MAX} volumes"),
+            (_, true) => format!(
+                "a site has at most {VOLUMES_MAX} volumes, with those of services that were removed without `--forget-volumes`"
+            ),
             _ => return Ok(()),
         };
         Err(Error::new(ErrorKind::FailedPrecondition, message))

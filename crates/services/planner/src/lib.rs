@@ -26,6 +26,7 @@ use std::time::Duration;
 
 pub use commands::Request;
 pub use deploying::{Change, Planned};
+pub use reconcile::Departure;
 pub use state::{
     Deployment, IncidentNote, Ledger, Note, Outcome, Phase, Replica, Rollout, Service, Stage, State, Trouble, Version,
 };

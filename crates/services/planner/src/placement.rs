@@ -65,6 +65,11 @@ pub(crate) fn is_too_early(world: &World) -> bool {
     world.nodes.values().any(|node| node.report.is_none() && node.silence < FIRST_REPORT)
 }
 
+/// Whether a node is silent, but not yet lost.
+pub(crate) fn is_unsure(world: &World) -> bool {
+    world.nodes.values().any(|node| !node.is_lost() && (node.report.is_none() || node.silence >= FRESH))
+}
+
 /// The keys of the volumes that tie the replicas of `service` to one node.
 pub(crate) fn volume_keys(service: &Service, spec: &Spec) -> Vec<String> {
     let volumes = spec.volumes().filter(|_| !spec.placement.is_global);

@@ -11,7 +11,7 @@ use crate::placement::{self, Search, Usage};
 use crate::{Phase, Replica, Service, Stage, State, World};
 
 /// Most replicas in all phases. Each needs room in the service's document.
-const RECORDS_MAX: usize = REPLICAS_MAX as usize + 100;
+const RECORDS_MAX: usize = REPLICAS_MAX as usize + 80;
 /// The pause between two moves for balance, milliseconds.
 pub(crate) const MOVE_EVERY_MS: u64 = 30_000;
 
@@ -26,10 +26,36 @@ pub(crate) fn wanted(service: &Service, spec: &Spec, world: &World) -> usize {
     }
 }
 
+/// The replicas of a drained node.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Departure {
+    /// The number of those that are still moving away.
+    pub leaving: u32,
+    /// Those that have no other node, each with the reason.
+    pub staying: Vec<String>,
+}
+
 impl State {
     /// The number of replicas that `service` should have.
     pub fn wanted(&self, service: &Service, world: &World) -> usize {
         wanted(service, &self.current_spec(service), world)
+    }
+
+    /// What becomes of the replicas of the drained `node`.
+    pub fn departure(&self, node: NodeId) -> Departure {
+        let mut departure = Departure::default();
+        for service in self.services.values() {
+            for replica in service.replicas.iter().filter(|replica| replica.node == node) {
+                match service.obstacle.as_ref().filter(|_| replica.is_active()) {
+                    _ if replica.is_active() && replica.health == Health::Exited => {}
+                    Some(obstacle) => departure
+                        .staying
+                        .push(format!("replica {} stays, because {obstacle}", replica.id.name(&service.name))),
+                    None => departure.leaving += 1,
+                }
+            }
+        }
+        departure
     }
 }
 
@@ -84,6 +110,8 @@ pub(crate) fn reconcile(service: &mut Service, state: &mut State, world: &World,
     round.start_prepared();
     if !placement::is_too_early(world) {
         let obstacle = goals.iter().fold(None, |first, &(version, count)| first.or(round.add(version, count, usage)));
+        // An obstacle ends the waits of `node wait` and `deploy`, so a node that may report soon must not cause one.
+        let obstacle = obstacle.filter(|_| round.service.obstacle.is_some() || !placement::is_unsure(world));
         if let Some(new) = obstacle.as_ref().filter(|_| obstacle != round.service.obstacle) {
             round.service.note(world.now, format!("A replica waits, because {new}."));
         }

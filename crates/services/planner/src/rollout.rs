@@ -27,12 +27,15 @@ pub(crate) fn advance(service: &mut Service, state: &State, world: &World) {
 
 /// Marks the replicas that have been healthy for long enough. Only a new version is watched.
 fn prove(service: &mut Service, state: &State, world: &World) {
-    let update = state.current_spec(service).update;
+    let spec = state.current_spec(service);
+    let update = spec.update;
     let is_watched = service.rollout.as_ref().is_some_and(|rollout| !rollout.is_hurried);
     let is_unbound = unbound(service, world, 0).is_some();
     for replica in service.replicas.iter_mut().filter(|replica| !replica.is_proven && replica.phase == Phase::Run) {
         let is_new = is_watched && replica.version == service.current;
-        let is_over = replica.health == Health::Exited || !is_new || world.ms_since(replica.since) >= update.watch_ms;
+        let is_watch_over = !is_new || world.ms_since(replica.since) >= update.watch_ms;
+        let must_exit = spec.is_task && replica.version == service.current;
+        let is_over = replica.health == Health::Exited || is_watch_over && !must_exit;
         // A healthy replica has a detail if it has failed its last check.
         let is_failing = is_new && world.status(replica).is_some_and(|status| !status.detail.is_empty());
         let is_unreachable = is_unbound && replica.version == service.current;
@@ -91,9 +94,12 @@ fn is_ready(dependency: &Dependency, deployment: Option<u32>, state: &State, wor
         }
     }
     let has = |health: Health| other.replicas.iter().any(|replica| replica.health == health);
+    // After a rollback, its replica that has exited is that of an earlier version.
+    let has_failed =
+        other.history.last().is_some_and(|last| matches!(last.outcome, Outcome::Failed | Outcome::RolledBack));
     match dependency.condition {
         Condition::Ended => Ok(true),
-        Condition::Exited if has(Health::Failed) => Err(format!("{name} has failed")),
+        Condition::Exited if has_failed || has(Health::Failed) => Err(format!("{name} has failed")),
         Condition::Exited => {
             Ok(other.rollout.is_none() && other.replicas.iter().all(|replica| replica.health == Health::Exited))
         }
@@ -154,7 +160,10 @@ fn failure(service: &Service, state: &State, world: &World) -> Option<Failure> {
     });
     let spec = state.current_spec(service);
     let patience_ms = spec.update.deadline_ms.saturating_add(spec.update.watch_ms).saturating_add(spec.update.delay_ms);
-    let is_late = rollout.stage != Stage::AwaitingPromotion && world.ms_since(rollout.progress_at) >= patience_ms;
+    // A task, such as a migration, is never stopped in the middle of its work.
+    let is_working = spec.is_task && new().any(|replica| replica.health == Health::Healthy);
+    let is_late =
+        rollout.stage != Stage::AwaitingPromotion && !is_working && world.ms_since(rollout.progress_at) >= patience_ms;
     crashed.or_else(|| unbound(service, world, service.routed_at)).or_else(|| {
         let time = fleet_core::time::age(std::time::Duration::from_millis(spec.update.deadline_ms));
         let stuck = new().find(|replica| !replica.health.is_good()).filter(|_| is_late);

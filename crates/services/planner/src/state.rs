@@ -345,6 +345,17 @@ impl Service {
         }
     }
 
+    /// Forgets its oldest note, and then the output in its failures. Returns `false` if nothing is left to forget.
+    pub fn forget_detail(&mut self) -> bool {
+        if self.notes.len() > 1 {
+            self.notes.remove(0);
+            return true;
+        }
+        let mut failures = self.history.iter_mut().filter_map(|deployment| deployment.failure.as_mut());
+        let with_output = failures.find(|failure| !failure.log.is_empty() || !failure.check.is_empty());
+        with_output.map(|failure| (failure.log, failure.check) = Default::default()).is_some()
+    }
+
     /// Forgets old deployments, and the versions that nothing needs any more.
     pub(crate) fn shorten_history(&mut self) {
         self.history.drain(..self.history.len().saturating_sub(HISTORY_MAX));

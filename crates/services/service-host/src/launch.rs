@@ -8,7 +8,7 @@ use fleet_core::{Clock, Digest, SystemClock};
 use fleet_effects::Limits;
 use fleet_effects::supervised::Start;
 use fleet_service_spec::host::{Addresses, Order};
-use fleet_service_spec::{Container, Probe, Program, ReplicaId, Source, TEMPLATES};
+use fleet_service_spec::{Container, Probe, Program, ReplicaId, Source, TEMPLATES, address_variable};
 
 use crate::checks::Trial;
 use crate::context::Context;
@@ -139,8 +139,7 @@ impl Launch<'_> {
         let command = command.iter().map(|word| with_ports(word, &given)).collect();
         given.insert("FLEET_REPLICA_DIR".to_owned(), folder.display().to_string());
         for (name, addresses) in self.names {
-            let name = name.to_ascii_uppercase().replace(['-', '.'], "_");
-            given.extend(addresses.local.map(|address| (format!("FLEET_ADDRESS_{name}"), address.to_string())));
+            given.extend(addresses.local.map(|address| (address_variable(name), address.to_string())));
         }
         let work_dir = self.order.spec.working_dir.as_ref().map_or(folder, PathBuf::from);
         Start {

@@ -34,8 +34,9 @@ fn starts(folder: &Path) -> io::Result<Vec<u64>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,
     };
+    let entries = entries.collect::<io::Result<Vec<_>>>()?;
     let mut starts: Vec<u64> =
-        entries.flatten().filter_map(|entry| entry.path().file_stem()?.to_str()?.parse().ok()).collect();
+        entries.iter().filter_map(|entry| entry.path().file_stem()?.to_str()?.parse().ok()).collect();
     starts.sort_unstable();
     Ok(starts)
 }

@@ -28,3 +28,10 @@ pub const TEMPLATES: [&str; 4] = ["{{.Node.Hostname}}", "{{.Service.Name}}", "{{
 
 /// Most replicas of one service. Its state must fit into one document.
 pub const REPLICAS_MAX: u32 = 200;
+/// Most ports of all its replicas together, for the same reason.
+pub const REPLICA_PORTS_MAX: u32 = 1_000;
+
+/// The variable in which a process finds the address of the service `name` of its namespace.
+pub fn address_variable(name: &str) -> String {
+    format!("FLEET_ADDRESS_{}", name.to_ascii_uppercase().replace(['-', '.'], "_"))
+}

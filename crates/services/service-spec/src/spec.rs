@@ -68,6 +68,8 @@ pub struct Spec {
     pub placement: Placement,
     /// Whether at most one replica may run at any time.
     pub is_exclusive: bool,
+    /// Whether another service waits for its end. Its deployment then completes only when it has exited with code 0.
+    pub is_task: bool,
     /// When a replica starts again.
     pub restart: Restart,
     /// The name of the signal that asks a replica to stop; `SIGTERM` if absent.
@@ -100,8 +102,8 @@ impl Spec {
         match &self.program {
             Program::Container(container) => container.image.clone(),
             Program::Process { command } => match command.as_slice() {
-                [shell, flag, line] if shell == "/bin/sh" && flag == "-c" => line.trim().to_owned(),
-                words => words.join(" "),
+                [shell, flag, line] if shell == "/bin/sh" && flag == "-c" => line.trim().replace('\n', "; "),
+                words => words.join(" ").replace('\n', "; "),
             },
         }
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::views::maintenance::{Finding, NamedNode, Store, Stores, VerifiedNode};
+use crate::views::maintenance::{Finding, IdleNode, NamedNode, Store, Stores, VerifiedNode};
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -50,15 +50,15 @@ pub struct Wait {
     pub timeout_ms: Option<u64>,
 }
 
-pub(super) async fn wait(calls: Calls, wait: Wait) -> Result<NamedNode, Error> {
+pub(super) async fn wait(calls: Calls, wait: Wait) -> Result<IdleNode, Error> {
     until_ok(wait.timeout_ms.map_or(WAIT_DEFAULT, Duration::from_millis), || idle(&calls, &wait.node)).await
 }
 
-async fn idle(calls: &Calls, node: &str) -> Result<NamedNode, Error> {
-    let v1::NodeLoad { node, jobs, replicas } =
+async fn idle(calls: &Calls, node: &str) -> Result<IdleNode, Error> {
+    let v1::NodeLoad { node, jobs, replicas, staying } =
         calls.fleet(MaintenanceClient::get_node_load, v1::NamedNode { node: node.to_owned() }).await?;
     if jobs == 0 && replicas == 0 {
-        return Ok(NamedNode { node });
+        return Ok(IdleNode { node, warnings: staying });
     }
     if jobs == 0 {
         return Err(Error::new(

@@ -50,7 +50,17 @@ impl From<v1::SitePause> for Pause {
     }
 }
 
-/// A node that was restarted, isolated or waited for.
+/// A node that runs no jobs.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct IdleNode {
+    /// Its name.
+    pub node: String,
+    /// The replicas of services that stay on it despite its drain, each with the reason.
+    #[serde(skip_serializing_if = "Vec::is_empty", default)]
+    pub warnings: Vec<String>,
+}
+
+/// A node that was restarted or isolated.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct NamedNode {
     /// Its name.

@@ -10,7 +10,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_operations::maintenance::nodes::{Verify, Wait};
 use fleet_operations::nodes::{self, Drain, Which};
 use fleet_operations::views::Node;
-use fleet_operations::views::maintenance::{NamedNode, VerifiedNode};
+use fleet_operations::views::maintenance::{IdleNode, VerifiedNode};
 use fleet_operations::{Nothing, Operation, maintenance};
 
 use crate::error::Failure;
@@ -116,9 +116,11 @@ impl Target {
     }
 
     /// Waits until the node runs no jobs.
-    pub(super) async fn wait(&self, session: &Session, timeout: Duration) -> Result<NamedNode, Error> {
+    pub(super) async fn wait(&self, session: &Session, timeout: Duration) -> Result<IdleNode, Error> {
         let wait = Wait { node: self.node.clone(), timeout_ms: Some(milliseconds(timeout)) };
-        self.run(session, maintenance::WAIT, wait).await
+        let idle = self.run(session, maintenance::WAIT, wait).await?;
+        idle.warnings.iter().for_each(|warning| render::say(&format!("warning: {warning}")));
+        Ok(idle)
     }
 
     /// Waits until the node passes its checks.

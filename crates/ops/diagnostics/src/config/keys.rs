@@ -45,6 +45,7 @@ pub(super) const PROTECTED: &[&str] = &[
     "orchestrator",
     "robot.allow",
     "robot.tools",
+    "services.listen",
     "sites",
     "vault",
     "viewer",

@@ -1,8 +1,8 @@
 //! Rollouts, rollbacks, drains and lost nodes.
 
-use fleet_planner::{Change, Stage, Trouble};
-use fleet_service_spec::host::Health;
-use fleet_service_spec::{Canary, Condition, Declared, Dependency, Mount, Source};
+use fleet_planner::{Change, Request, Stage, Trouble};
+use fleet_service_spec::host::{Failure, Health};
+use fleet_service_spec::{Canary, Condition, Declared, Dependency, Mount, Protocol, Source};
 
 use crate::site::{Site, name, node, service};
 
@@ -177,4 +177,135 @@ fn finished_replica_does_not_run_again_elsewhere() {
     site.machine(before.node).is_cut_off = true;
     site.run(60, |_| {});
     assert_eq!(site.get("task").replicas, [before]);
+}
+
+#[test]
+fn replica_whose_last_check_has_failed_is_not_proven() {
+    let mut site = running(&service("web", "one", 1));
+    site.deploy(&[service("web", "flaky", 1)]).unwrap();
+    site.run(60, |_| {});
+    assert_eq!(site.result("web"), (vec![1, 2], "in_progress"));
+}
+
+/// Lets the newest replica of `task` end with `health`.
+fn end_task(site: &mut Site, health: Health) {
+    let replica = site.get("task").replicas.last().expect("it has one").clone();
+    site.machine(replica.node).running.get_mut(&replica.id).expect("it runs").health = health;
+    site.run(20, |_| {});
+}
+
+#[test]
+fn task_is_deployed_by_its_end_and_its_failure_blocks_others() {
+    let task = |command| {
+        let mut task = service("task", command, 1);
+        task.spec.is_task = true;
+        task
+    };
+    let (mut site, mut web) = (Site::new(3), service("web", "one", 1));
+    web.depends_on.push(Dependency { service: name("task"), condition: Condition::Exited, pause_ms: 0 });
+    site.deploy(&[task("first")]).unwrap();
+    site.run(700, |site| assert_eq!(site.result("task").1, "in_progress"));
+    end_task(&mut site, Health::Exited);
+    assert_eq!(site.result("task").1, "completed");
+    site.deploy(&[task("second")]).unwrap();
+    site.run(20, |_| {});
+    end_task(&mut site, Health::Failed);
+    assert_eq!(site.result("task"), (vec![1], "rolled_back"));
+    site.deploy(&[web]).unwrap();
+    site.run(10, |_| {});
+    assert_eq!(site.result("web"), (vec![], "failed"));
+}
+
+#[test]
+fn replica_stays_only_when_its_other_node_is_lost() {
+    let mut site = Site::new(2);
+    site.deploy(&[service("web", "one", 1)]).unwrap();
+    site.run(10, |_| {});
+    site.machine(node(1)).is_cut_off = true;
+    site.run(4, |_| {});
+    site.world.nodes.get_mut(&node(0)).unwrap().is_draining = true;
+    site.run(5, |site| assert_eq!(site.state.departure(node(0)).leaving, 1));
+    site.run(10, |_| {});
+    let departure = site.state.departure(node(0));
+    assert!(departure.leaving == 0 && departure.staying[0].contains("n1: it does not report"), "{departure:?}");
+}
+
+#[test]
+fn scaling_applies_during_a_canary_and_a_pause() {
+    for (command, expected) in [("two", vec![1, 1, 1, 2]), ("crash", vec![1, 1, 1])] {
+        let (mut site, mut next) = (running(&service("web", "one", 2)), service("web", command, 2));
+        next.spec.update.canary = Some(Canary { replicas: 1, promote_after_ms: None });
+        next.spec.update.rolls_back = false;
+        site.deploy(&[next]).unwrap();
+        site.run(20, |_| {});
+        let request = site.request();
+        site.state.scale(&name("web"), 3, &request).unwrap();
+        site.run(10, serves(2));
+        let mut versions = site.result("web").0;
+        versions.sort_unstable();
+        assert_eq!(versions, expected);
+    }
+}
+
+#[test]
+fn host_names_of_both_versions_work_during_a_rollout() {
+    let named = |command: &str| {
+        let mut web = service("web", command, 1);
+        let port = &mut web.spec.ports[0];
+        (port.published, port.protocol, port.hosts) = (Some(80), Protocol::Http, vec![format!("{command}.test")]);
+        web
+    };
+    let hosts = |site: &Site| site.machines[&node(0)].orders.routes.listeners[&([0; 4], 80).into()][0].hosts.join(" ");
+    let mut site = running(&named("one"));
+    site.deploy(&[named("two")]).unwrap();
+    site.run(2, |site| assert_eq!(hosts(site), "one.test two.test"));
+    site.run(10, |_| {});
+    assert_eq!(hosts(&site), "two.test");
+}
+
+#[test]
+fn service_whose_dependency_was_not_stored_is_given_up() {
+    let (mut site, mut web) = (running(&service("db", "one", 1)), service("web", "one", 1));
+    web.depends_on.push(Dependency { service: name("db"), condition: Condition::Deployed, pause_ms: 0 });
+    let before = site.get("db").clone();
+    site.deploy(&[service("db", "two", 1), web]).unwrap();
+    site.state.services.insert(name("db"), before);
+    site.run(10, |_| {});
+    assert_eq!(site.result("web"), (vec![], "failed"));
+}
+
+#[test]
+fn names_that_share_a_variable_are_refused() {
+    let refused = Site::new(1).deploy(&[service("a-b", "one", 1), service("a_b", "one", 1)]).unwrap_err();
+    assert!(refused.message.contains("could not tell it from default/a_b"), "{refused}");
+}
+
+#[test]
+fn largest_service_fits_into_its_document() {
+    let mut site = running(&service("web", "one", 200));
+    let request = Request { is_emergency: true, ..site.request() };
+    for number in 0..10 {
+        site.state.services.get_mut(&name("web")).unwrap().history.last_mut().unwrap().ended_at = Some(request.now);
+        site.state
+            .restart(&name("web"), "restart", &Request { id: format!("{number:064}"), ..request.clone() })
+            .unwrap();
+    }
+    site.tick();
+    let mut service = site.get("web").clone();
+    assert_eq!(service.replicas.len(), 280);
+    for replica in &mut service.replicas {
+        (replica.id.0, replica.revision, replica.since.0, replica.version) = (10 << 20, 10 << 20, 2 << 40, 1_000);
+        (replica.restarts, replica.is_proven, replica.is_moving, replica.health) =
+            (1_000, true, true, Health::Unhealthy);
+        replica.ports = (50_000..50_005).map(|port| (port, 19_999)).collect();
+    }
+    let failure = Failure {
+        reason: "x".repeat(600),
+        check: "x".repeat(400),
+        log: vec!["x".repeat(200); 20],
+        ..Failure::default()
+    };
+    service.history.iter_mut().for_each(|deployment| deployment.failure = Some(failure.clone()));
+    while service.forget_detail() {}
+    assert!(serde_json::to_vec(&service).unwrap().len() <= fleet_core::limits::DOCUMENT_BYTES_MAX);
 }

@@ -1,6 +1,6 @@
 //! A site in memory. Its hosts follow the real orders, and its leader has the real timing.
 //!
-//! A replica is healthy one tick after its start, unless its command is `crash`.
+//! A replica is healthy one tick after its start, unless its command is `crash`. With `flaky`, its last check has always failed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -182,7 +182,9 @@ impl Machine {
         for (id, order) in &self.orders.replicas {
             let status = self.running.entry(*id).or_default();
             status.ports = BTreeMap::from([(80, 10_000 + id.0 as u16)]);
+            status.detail = if order.spec.summary() == "flaky" { "status 503".to_owned() } else { String::new() };
             status.health = match status.health {
+                Health::Exited | Health::Failed => status.health,
                 _ if !order.may_start => Health::Prepared,
                 _ if order.lease_end.is_some_and(|end| end <= now) => Health::Pending,
                 Health::Starting if order.spec.summary() == "crash" => {

@@ -88,6 +88,10 @@ async fn follow_one(at: At<'_>, plan: ServicePlan, has_canary: &watch::Sender<bo
                 tokio::time::sleep(Duration::from_millis(200)).await;
                 continue;
             }
+            // Somebody has removed it in the meantime.
+            Err(error) if error.kind == ErrorKind::NotFound => {
+                return Ok(Outcome { plan, status: "superseded".to_owned(), version: None, failure: None });
+            }
             service => service?,
         };
         for note in service.notes.iter().filter(|note| note.number > last_note) {

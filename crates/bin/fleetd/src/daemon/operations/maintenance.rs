@@ -12,7 +12,7 @@ pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations)
     let (site, program) = (&parts.site, &around.process.program);
     let health = Arc::new(parts.standing.clone());
     let services = Arc::clone(&parts.local_services);
-    let leaving = Arc::new(move |node| services.replicas_leaving(node));
+    let leaving = Arc::new(move |node| services.departure(node).map(|replicas| (replicas.leaving, replicas.staying)));
     let service = MaintenanceService::new(site.clone(), parts.node.clone(), health, program.clone(), leaving);
     operations.services.add_service(MaintenanceServer::new(service));
     operations.tasks.spawn(watch_pause(site.clone()));
