@@ -2,15 +2,19 @@
 //! its requests.
 //!
 //! Variables: `ANSWER` begins each response to `/`. With `EXIT` it exits at once with that code. With `LOCK` it holds that file,
-//! and creates `LOCK.twice` if another process does. While the file `SICK` exists, `/health` fails. With `SPIN` it uses a processor
+//! and creates `LOCK.twice` if another process does. While the file `SICK` exists, `/health` fails. With `HANG`, it hangs
+//! after its first response. With `SPIN` it uses a processor
 //! while that file exists.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{env, process, thread};
+
+static HAS_RESPONDED: AtomicBool = AtomicBool::new(false);
 
 fn variable(name: &str) -> String {
     env::var(name).unwrap_or_default()
@@ -63,6 +67,9 @@ fn respond(path: &str) -> io::Result<(u16, String)> {
     let number = || argument.parse::<u64>().map_err(io::Error::other);
     match verb {
         "health" if Path::new(&variable("SICK")).exists() => return Ok((503, "sick".to_owned())),
+        "health" if env::var("HANG").is_ok() && HAS_RESPONDED.swap(true, Ordering::Relaxed) => {
+            thread::sleep(Duration::MAX)
+        }
         "fail" => return Ok((500, "failed".to_owned())),
         "variable" => return Ok((200, variable(argument))),
         "read" => return Ok((200, fs::read_to_string(argument)?)),

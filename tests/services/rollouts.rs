@@ -182,11 +182,23 @@ async fn taken_port_and_files_of_other_replicas_fail_deployments() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn deleted_secret_gives_a_warning() {
+async fn deleted_secret_is_a_problem_and_refuses_a_restart() {
     let site = Site::start("deleted", 1).await;
     assert_eq!(site.admin.run_with(&words("secret set key"), b"s3cret").await.code, Some(0));
     site.admin.deploy("web", &process("one", &json!({ "x-fleet": { "secrets": { "KEY": "key" } } }))).await;
     site.admin.must(&words("secret delete key")).await;
     let service = site.admin.json(&words("service get web")).await;
-    assert!(service["healthy"] == 1 && text(&service["warnings"][0]).contains("`key` does not exist"), "{service}");
+    assert!(service["healthy"] == 1 && text(&service["problem"]).contains("`key` does not exist"), "{service}");
+    assert!(site.admin.try_run(&words("service restart web")).await.unwrap_err().contains("`key` does not exist"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn version_that_hangs_in_its_watch_time_is_rolled_back() {
+    let site = Site::start("hanging", 1).await;
+    let watched = json!({ "deploy": { "update_config": { "monitor": "300ms" } } });
+    site.admin.deploy("web", &web("one", site.port, 1, &watched)).await;
+    let mut hanging = web("two", site.port, 1, &watched);
+    (hanging["environment"]["HANG"], hanging["x-fleet"]["deadline"]) = (json!("yes"), json!("2s"));
+    let outcome = site.admin.deploy_with(&json!({ "services": { "web": hanging } }), &words("-o json")).await.json(1);
+    assert_eq!(outcome["services"][0]["status"], "rolled_back");
 }

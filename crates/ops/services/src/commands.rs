@@ -6,7 +6,7 @@ use fleet_compose::{Given, Named, Options, Sources};
 use fleet_core::{Error, ErrorKind, NodeId, Timestamp};
 use fleet_planner::{NodeReport, Planned, Request, Service, State, World};
 use fleet_protocol::pb::v1;
-use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, Scaling, ScalingRule, ServiceName};
+use fleet_service_spec::{DEFAULT_NAMESPACE, Declared, Scaling, ScalingRule, ServiceName, Spec};
 use fleet_site_access::{nodes, read_failed};
 use fleet_store::record::DEFAULT_QUEUE;
 use fleet_store::state::queues;
@@ -166,13 +166,19 @@ impl Shared {
             let message = format!("cannot deploy {name}: secrets need the right to deploy workflows to its namespace");
             return Err(Error::new(ErrorKind::PermissionDenied, message));
         }
+        self.check_secrets(name, spec)?;
+        service.scaling.as_ref().map_or(Ok(()), |scaling| self.check_queue(name, scaling))
+    }
+
+    /// Refuses new replicas that would wait for a secret.
+    fn check_secrets(&self, name: &ServiceName, spec: &Spec) -> Result<(), Error> {
         for secret in &spec.secrets {
             self.areas.secret_changed_at(name.namespace(), &secret.name).map_err(|mut error| {
-                error.message = format!("cannot deploy {name}: {}", error.message);
+                error.message = format!("cannot start replicas of {name}: {}", error.message);
                 error
             })?;
         }
-        service.scaling.as_ref().map_or(Ok(()), |scaling| self.check_queue(name, scaling))
+        Ok(())
     }
 
     /// Refuses a policy whose queue does not exist: it would look empty for ever.
@@ -193,7 +199,8 @@ impl Shared {
         sender: Sender,
     ) -> Result<v1::ServicePlan, Error> {
         let control = |state: &mut State, world: &World| {
-            let name = find(state, &asked.service, &asked.within)?.name.clone();
+            let (name, count_before) =
+                find(state, &asked.service, &asked.within).map(|one| (one.name.clone(), one.count))?;
             let (request, last_note) =
                 (request(&asked.request_id, &sender, world.now, false)?, last_note(state, &name));
             let (change, deployment) = match (asked.action.as_str(), asked.replicas) {
@@ -206,6 +213,9 @@ impl Shared {
                 _ => return Err(invalid("the action must be scale, restart, rollback, promote or remove")),
             };
             let service = state.find(name.as_str())?;
+            if change == "update" || service.count > count_before {
+                self.check_secrets(&name, &state.current_spec(service))?;
+            }
             let details = match change {
                 "scale" => vec![format!("replicas: {}", service.count)],
                 "update" => vec![format!("version {}: {}", service.current, state.current_spec(service).summary())],

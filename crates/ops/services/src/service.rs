@@ -2,35 +2,21 @@
 
 use std::sync::Arc;
 
-use fleet_core::{Error, ErrorKind, NodeId};
+use fleet_core::{Error, NodeId};
 use fleet_protocol::pb::peer::replicas_server::Replicas;
 use fleet_protocol::pb::v1::services_client::ServicesClient as Client;
 use fleet_protocol::pb::v1::services_server;
 use fleet_protocol::pb::{peer, v1};
 use fleet_protocol::status::status_of;
 use fleet_service_spec::ReplicaId;
-use fleet_site_access::forward::answer;
+use fleet_site_access::forward::{answer, trusted_sender};
 use fleet_trust::caller::PeerIdentity;
-use fleet_trust::sender::Sender;
 use tonic::{Request, Response, Status};
 
 use crate::Services;
 use crate::questions::from_json;
 
 type Reply<Message> = Result<Response<Message>, Status>;
-
-/// The sender of a `request` that changes something. The request then also names it to the leader.
-fn sender<Message>(request: &mut Request<Message>) -> Result<Sender, Status> {
-    let sender = Sender::of(request.extensions(), request.metadata());
-    if sender.is_untrusted {
-        return Err(status_of(&Error::new(
-            ErrorKind::PermissionDenied,
-            "cannot change services: this site does not trust yours",
-        )));
-    }
-    request.extensions_mut().insert(sender.clone());
-    Ok(sender)
-}
 
 fn reply<Message>(result: Result<Message, Error>) -> Reply<Message> {
     result.map(Response::new).map_err(|error| status_of(&error))
@@ -47,7 +33,7 @@ impl services_server::Services for Services {
         &self,
         mut request: Request<v1::DeployServicesRequest>,
     ) -> Reply<v1::DeployServicesResponse> {
-        let sender = sender(&mut request)?;
+        let sender = trusted_sender(&mut request, "services")?;
         answer(&self.0.site, request, |asked| self.0.deploy(asked, sender), Client::deploy_services).await
     }
 
@@ -56,12 +42,12 @@ impl services_server::Services for Services {
     }
 
     async fn control_service(&self, mut request: Request<v1::ControlServiceRequest>) -> Reply<v1::ServicePlan> {
-        let sender = sender(&mut request)?;
+        let sender = trusted_sender(&mut request, "services")?;
         answer(&self.0.site, request, |asked| self.0.control(asked, sender), Client::control_service).await
     }
 
     async fn set_scaling(&self, mut request: Request<v1::SetScalingRequest>) -> Reply<v1::SetScalingResponse> {
-        let sender = sender(&mut request)?;
+        let sender = trusted_sender(&mut request, "services")?;
         answer(&self.0.site, request, |asked| self.0.set_scaling(asked, sender), Client::set_scaling).await
     }
 
@@ -71,7 +57,7 @@ impl services_server::Services for Services {
     }
 
     async fn set_breaker(&self, mut request: Request<v1::SetBreakerRequest>) -> Reply<v1::BreakerInfo> {
-        sender(&mut request)?;
+        trusted_sender(&mut request, "services")?;
         answer(&self.0.site, request, |asked| self.0.set_breaker(asked), Client::set_breaker).await
     }
 

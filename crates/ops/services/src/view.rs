@@ -114,6 +114,9 @@ impl Sight<'_> {
         Some(match service.stage() {
             _ if service.is_removed => "it is being removed".to_owned(),
             Some(Stage::Paused) => format!("the deployment of version {} has failed", service.current),
+            Some(Stage::Waiting) if service.history.last().is_some_and(|last| last.ended_at.is_some()) => {
+                "its deployment was given up".to_owned()
+            }
             Some(Stage::Waiting) => "it waits for other services".to_owned(),
             Some(Stage::AwaitingPromotion) => "its canary waits for its promotion".to_owned(),
             Some(_) => format!("its rollout has not ended{cause}"),
@@ -124,7 +127,7 @@ impl Sight<'_> {
                 "it has no replicas".to_owned()
             }
             None if self.state.breaker(service).is_some_and(|rule| rule.is_open) => "its breaker is open".to_owned(),
-            None => unbound.or_else(|| {
+            None => unbound.or_else(|| self.missing_secret(service)).or_else(|| {
                 self.nodes
                     .iter()
                     .find(has_tripped)
@@ -138,12 +141,14 @@ impl Sight<'_> {
             _ if node.is_lost() => Some(format!("Node {} does not report about its services.", node.name)),
             report => Some(format!("Node {} {}.", node.name, report.as_ref()?.warnings.get(&service.name)?)),
         };
+        self.world.nodes.values().filter_map(about).collect()
+    }
+
+    fn missing_secret(&self, service: &Service) -> Option<String> {
         let spec = self.state.current_spec(service);
-        let secrets =
-            spec.secrets.iter().map(|secret| self.areas.secret_changed_at(service.name.namespace(), &secret.name));
         let missing =
-            secrets.filter_map(Result::err).map(|error| format!("No new replica can start: {}.", error.message));
-        self.world.nodes.values().filter_map(about).chain(missing).collect()
+            spec.secrets.iter().find_map(|one| self.areas.secret_changed_at(service.name.namespace(), &one.name).err());
+        Some(format!("no new replica can start: {}", missing?.message))
     }
 
     fn replica(&self, service: &Service, replica: &Replica) -> v1::ReplicaInfo {

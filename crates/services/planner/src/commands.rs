@@ -1,10 +1,11 @@
 //! The commands for a service that exists. A repeated command changes nothing.
 
 use fleet_core::{Error, ErrorKind, Timestamp};
+use fleet_service_spec::host::Health;
 use fleet_service_spec::{REPLICA_PORTS_MAX, REPLICAS_MAX, Scaling, ServiceName, Spec};
 
 use crate::placement::volume_keys;
-use crate::{Outcome, Service, Stage, State};
+use crate::{Outcome, Replica, Service, Stage, State};
 
 /// The circumstances of a command.
 #[derive(Clone, Debug, Default)]
@@ -33,6 +34,7 @@ fn refused(message: String) -> Error {
 pub(crate) fn check_count(name: &ServiceName, spec: &Spec, count: u32) -> Result<u32, Error> {
     let reason = match count {
         _ if spec.placement.is_global => "it is global, so it has one on each node".to_owned(),
+        0 if spec.is_task => "other services would take that for the end of its work".to_owned(),
         2.. if spec.is_exclusive => "it is exclusive".to_owned(),
         _ if count > REPLICAS_MAX => format!("the limit is {REPLICAS_MAX}"),
         _ if count as usize * spec.ports.len() > REPLICA_PORTS_MAX as usize => {
@@ -95,6 +97,17 @@ impl State {
             (None, _) => Err(Error::new(ErrorKind::NotFound, format!("service `{wanted}` does not exist"))
                 .with_next_step("Run `fleetctl service list`.")),
         }
+    }
+
+    /// Refuses another version of a task that is at work, unless that `is_emergency`. It would be stopped in the middle.
+    pub(crate) fn check_idle(&self, service: &Service, is_emergency: bool) -> Result<(), Error> {
+        let is_working =
+            |one: &Replica| one.is_active() && one.health == Health::Healthy && self.spec(service, one.version).is_task;
+        if is_emergency || service.is_removed || !service.replicas.iter().any(is_working) {
+            return Ok(());
+        }
+        Err(refused(format!("the task {} is still running", service.name))
+            .with_next_step("Wait for its end. To stop it in the middle, use `deploy --emergency` or `remove`."))
     }
 
     /// Changes the service `name` with `change`, unless that fails.
@@ -194,6 +207,7 @@ impl State {
                 return Ok(last.number);
             }
             let version = state.target(service, target)?;
+            state.check_idle(service, false)?;
             let spec = state.spec(service, version);
             check_policy(name, &spec, service.scaling.as_ref())?;
             if !spec.placement.is_global {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use fleet_core::{Digest, Error, ErrorKind, Timestamp};
 use fleet_service_spec::routes::NUMBER_MAX;
-use fleet_service_spec::{Declared, Dependency, Port, Protocol, ServiceName, Spec, address_variable};
+use fleet_service_spec::{Condition, Declared, Dependency, Port, Protocol, ServiceName, Spec, address_variable};
 
 use crate::commands::{Request, check_count, check_policy};
 use crate::placement::{explain, mismatch};
@@ -120,6 +120,7 @@ impl State {
             plan.deployment = last.filter(|_| is_on_its_way).map(|last| last.number);
             service.set_count(count, request.now, &format!("{} deployed a file with that number", request.by));
         } else {
+            self.check_idle(&service, request.is_emergency)?;
             let before = self.current_spec(&service);
             plan.details.extend(if change == Change::Create {
                 vec![spec.summary()]
@@ -159,7 +160,9 @@ impl State {
                 );
             }
             let plan = earlier.iter().find(|plan| plan.name == dependency.service);
-            Ok((dependency, plan.and_then(|plan| plan.deployment)))
+            // A task that the request leaves as it is has no deployment, and its last one does not matter.
+            let unchanged = (dependency.condition == Condition::Exited).then_some(0);
+            Ok((dependency, plan.and_then(|plan| plan.deployment.or(unchanged))))
         };
         all.into_iter().map(wait).collect()
     }

@@ -62,11 +62,13 @@ impl State {
 /// Whether `replica` is active and need not move.
 pub(crate) fn is_settled(replica: &Replica, spec: &Spec, world: &World) -> bool {
     let fits = |node: &crate::Node| !node.is_draining && placement::mismatch(spec, node).is_none();
+    // A second replica of a task would do its work again.
+    let is_bound = replica.health == Health::Exited
+        || spec.is_task && matches!(replica.health, Health::Starting | Health::Healthy);
     replica.is_active()
         && replica.health != Health::Lost
-        && !replica.is_moving
-        && (replica.health == Health::Exited && !spec.placement.is_global
-            || world.nodes.get(&replica.node).is_some_and(fits))
+        && (is_bound && !spec.placement.is_global
+            || !replica.is_moving && world.nodes.get(&replica.node).is_some_and(fits))
 }
 
 /// The versions that should run, and the number of each.
@@ -278,13 +280,16 @@ impl Round<'_> {
         let ledger = &mut self.state.ledger;
         ledger.volumes.extend(placement::volume_keys(self.service, spec).into_iter().map(|key| (key, node)));
         ledger.replicas += 1;
+        // The last version of a task that completed does not run again only because a later one has failed.
+        let is_fallback = version != self.service.current || self.service.stage() == Some(Stage::RollingBack);
+        let is_done = spec.is_task && self.service.stable == Some(version) && is_fallback;
         self.service.replicas.push(Replica {
             id: ReplicaId(ledger.replicas),
             version,
             node,
-            phase: if spec.stops_first() { Phase::Prepare } else { Phase::Run },
+            phase: if spec.stops_first() && !is_done { Phase::Prepare } else { Phase::Run },
             revision: ledger.revision,
-            health: Health::Pending,
+            health: if is_done { Health::Exited } else { Health::Pending },
             since: self.world.now,
             ports: Default::default(),
             restarts: 0,
@@ -304,7 +309,7 @@ impl Round<'_> {
             && self.staying.iter().all(|stays| *stays)
             && self.service.replicas.iter().all(is_calm)
             && self.world.ms_since(self.service.moved_at) >= MOVE_EVERY_MS;
-        if !is_quiet || spec.stops_first() || spec.placement.is_global || self.total < 2 {
+        if !is_quiet || spec.is_task || spec.stops_first() || spec.placement.is_global || self.total < 2 {
             return;
         }
         let search =

@@ -33,7 +33,8 @@ fn prove(service: &mut Service, state: &State, world: &World) {
     let is_unbound = unbound(service, world, 0).is_some();
     for replica in service.replicas.iter_mut().filter(|replica| !replica.is_proven && replica.phase == Phase::Run) {
         let is_new = is_watched && replica.version == service.current;
-        let is_watch_over = !is_new || world.ms_since(replica.since) >= update.watch_ms;
+        let has_held = update.watch_ms == 0 || world.status(replica).is_some_and(|status| status.has_held);
+        let is_watch_over = !is_new || has_held && world.ms_since(replica.since) >= update.watch_ms;
         let must_exit = spec.is_task && replica.version == service.current;
         let is_over = replica.health == Health::Exited || is_watch_over && !must_exit;
         // A healthy replica has a detail if it has failed its last check.
@@ -80,6 +81,7 @@ fn is_ready(dependency: &Dependency, deployment: Option<u32>, state: &State, wor
     if deployment > other.history.last().map(|last| last.number) {
         return Err(format!("the deployment of {name} was not stored"));
     }
+    let is_requested = deployment.is_some();
     let deployment = deployment.and_then(|number| other.history.iter().find(|known| known.number == number));
     if let Some(deployment) = deployment {
         let is_acceptable = match deployment.outcome {
@@ -99,7 +101,10 @@ fn is_ready(dependency: &Dependency, deployment: Option<u32>, state: &State, wor
         other.history.last().is_some_and(|last| matches!(last.outcome, Outcome::Failed | Outcome::RolledBack));
     match dependency.condition {
         Condition::Ended => Ok(true),
-        Condition::Exited if has_failed || has(Health::Failed) => Err(format!("{name} has failed")),
+        Condition::Exited if has_failed && !is_requested => {
+            Err(format!("the last deployment of {name} has failed; deploy both together"))
+        }
+        Condition::Exited if has(Health::Failed) => Err(format!("{name} has failed")),
         Condition::Exited => {
             Ok(other.rollout.is_none() && other.replicas.iter().all(|replica| replica.health == Health::Exited))
         }

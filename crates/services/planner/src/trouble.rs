@@ -144,7 +144,7 @@ fn unavailable(service: &mut Service, state: &State, world: &World) {
     let action = match &service.obstacle {
         _ if count > 0 => format!("Restarting the unhealthy replicas ({count})."),
         Some(obstacle) => format!("A replacement waits, because {obstacle}."),
-        None => "No replica is restarted, because each is starting or has failed for good.".to_owned(),
+        None => "No replica is replaced yet: each has time left for its first check, or may not restart.".to_owned(),
     };
     let text = format!("No replica has been healthy for {} s. {action}", UNAVAILABLE_AFTER_MS / 1_000);
     service.report(Trouble::Unavailable, world.now, &text);

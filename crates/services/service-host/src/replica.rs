@@ -193,8 +193,21 @@ impl Runner {
         self.output.remark(&format!("Starting version {}.", order.version));
         self.set(Health::Starting, "");
         let (vitals, began) = (Vitals::new(check.clone()), Instant::now());
-        let (healthy_since, last_check, end) = (None, String::new(), None);
-        Ok(Some(Run { process, container, order, names, check, trial, vitals, began, healthy_since, last_check, end }))
+        let (healthy_since, watch, last_check, end) = (None, Watch::Running, String::new(), None);
+        Ok(Some(Run {
+            process,
+            container,
+            order,
+            names,
+            check,
+            trial,
+            vitals,
+            began,
+            healthy_since,
+            watch,
+            last_check,
+            end,
+        }))
     }
 }
 
@@ -219,10 +232,20 @@ struct Run {
     vitals: Vitals,
     began: Instant,
     healthy_since: Option<Instant>,
+    watch: Watch,
     /// The output of the last check, if it has failed.
     last_check: String,
     /// Why it is being stopped.
     end: Option<End>,
+}
+
+/// The watch time of a replica that has become healthy.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Watch {
+    Running,
+    /// The next check begins after its end. One that began earlier would not notice a replica that hangs.
+    Ending,
+    Passed,
 }
 
 impl Run {
@@ -263,14 +286,16 @@ impl Run {
     }
 
     /// The next check after its pause, with the id of a container's process if that is still unknown.
-    fn next_check(&self, runner: &Runner) -> Pending<(Result<(), String>, Option<i32>)> {
-        let (context, trial, pause) =
+    fn next_check(&mut self, runner: &Runner) -> Pending<(Result<(), String>, Option<i32>)> {
+        let (context, trial, mut pause) =
             (Arc::clone(&runner.context), self.trial.clone(), self.vitals.pause(self.began.elapsed()));
         // A new version must not outlast its watch time between two checks.
-        let is_watched = self
-            .healthy_since
-            .is_some_and(|since| since.elapsed() < Duration::from_millis(self.order.spec.update.watch_ms));
-        let pause = if is_watched { pause.min(WATCHED_PAUSE) } else { pause };
+        let watch_time = Duration::from_millis(self.order.spec.update.watch_ms);
+        if let Some(since) = self.healthy_since.filter(|_| self.watch != Watch::Passed && !watch_time.is_zero()) {
+            let left = watch_time.saturating_sub(since.elapsed());
+            pause = pause.min(WATCHED_PAUSE).min(if left.is_zero() { WATCHED_PAUSE } else { left });
+            self.watch = if left <= pause { Watch::Ending } else { Watch::Running };
+        }
         let unknown = self.container.clone().filter(|_| lock(&runner.status).process_id.is_none());
         let timeout = Duration::from_millis(self.check.timeout_ms);
         Box::pin(async move {
@@ -287,11 +312,18 @@ impl Run {
     }
 
     fn judge(&mut self, result: Result<(), String>, runner: &mut Runner) {
-        let verdict = self.vitals.judge(result.is_ok(), self.began.elapsed());
+        let has_passed = result.is_ok();
+        let verdict = self.vitals.judge(has_passed, self.began.elapsed());
         self.last_check = cut(&result.err().unwrap_or_default(), TEXT_BYTES_MAX).to_owned();
         let reason = match verdict {
             Verdict::Is(health) => {
                 self.healthy_since = self.healthy_since.or(Some(Instant::now())).filter(|_| health == Health::Healthy);
+                self.watch = match self.watch {
+                    _ if self.healthy_since.is_none() => Watch::Running,
+                    Watch::Ending if has_passed => Watch::Passed,
+                    watch => watch,
+                };
+                runner.update(|status| status.has_held = self.watch == Watch::Passed);
                 if self.healthy_since.is_some_and(|since| since.elapsed() >= FORGIVEN_AFTER) {
                     runner.update(|status| status.failures = 0);
                 }

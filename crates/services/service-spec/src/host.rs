@@ -106,6 +106,8 @@ pub struct ReplicaStatus {
     pub failures: u32,
     /// The id of its process on the node, while it runs.
     pub process_id: Option<i32>,
+    /// Whether it has stayed healthy until a check that began after the watch time of its version.
+    pub has_held: bool,
     /// What it waits for, or the output of its failing check.
     pub detail: String,
     /// Its last failure.

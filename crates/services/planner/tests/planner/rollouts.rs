@@ -180,11 +180,41 @@ fn finished_replica_does_not_run_again_elsewhere() {
 }
 
 #[test]
-fn replica_whose_last_check_has_failed_is_not_proven() {
-    let mut site = running(&service("web", "one", 1));
-    site.deploy(&[service("web", "flaky", 1)]).unwrap();
-    site.run(60, |_| {});
-    assert_eq!(site.result("web"), (vec![1, 2], "in_progress"));
+fn replica_whose_last_check_fails_or_hangs_is_not_proven() {
+    for command in ["flaky", "hanging"] {
+        let mut site = running(&service("web", "one", 1));
+        site.deploy(&[service("web", command, 1)]).unwrap();
+        site.run(60, |_| {});
+        assert_eq!(site.result("web"), (vec![1, 2], "in_progress"));
+    }
+}
+
+fn task(command: &str) -> Declared {
+    let mut task = service("task", command, 1);
+    task.spec.is_task = true;
+    task
+}
+
+#[test]
+fn task_is_neither_moved_nor_replaced_nor_repeated() {
+    let mut site = Site::new(3);
+    site.deploy(&[task("first")]).unwrap();
+    site.run(5, |_| {});
+    let home = site.get("task").replicas[0].node;
+    site.world.nodes.get_mut(&home).unwrap().is_draining = true;
+    site.run(20, |site| assert_eq!((site.processes(), site.state.departure(home).leaving), (1, 1)));
+    assert!(site.deploy(&[task("second")]).unwrap_err().message.contains("still running"));
+    let request = site.request();
+    assert!(site.state.scale(&name("task"), 0, &request).is_err());
+    end_task(&mut site, Health::Exited);
+    site.deploy(&[task("second")]).unwrap();
+    site.run(5, |_| {});
+    let (emergency, third) = (Request { is_emergency: true, ..site.request() }, (task("crash"), Default::default()));
+    site.state.deploy(vec![third], &emergency, &site.world).unwrap();
+    site.run(20, |site| {
+        assert!(site.get("task").replicas.iter().all(|one| one.version != 1 || one.health == Health::Exited))
+    });
+    assert_eq!(site.result("task"), (vec![1], "rolled_back"));
 }
 
 /// Lets the newest replica of `task` end with `health`.
@@ -196,11 +226,6 @@ fn end_task(site: &mut Site, health: Health) {
 
 #[test]
 fn task_is_deployed_by_its_end_and_its_failure_blocks_others() {
-    let task = |command| {
-        let mut task = service("task", command, 1);
-        task.spec.is_task = true;
-        task
-    };
     let (mut site, mut web) = (Site::new(3), service("web", "one", 1));
     web.depends_on.push(Dependency { service: name("task"), condition: Condition::Exited, pause_ms: 0 });
     site.deploy(&[task("first")]).unwrap();
@@ -211,9 +236,12 @@ fn task_is_deployed_by_its_end_and_its_failure_blocks_others() {
     site.run(20, |_| {});
     end_task(&mut site, Health::Failed);
     assert_eq!(site.result("task"), (vec![1], "rolled_back"));
-    site.deploy(&[web]).unwrap();
+    site.deploy(&[web.clone()]).unwrap();
     site.run(10, |_| {});
     assert_eq!(site.result("web"), (vec![], "failed"));
+    site.deploy(&[task("first"), web]).unwrap();
+    site.run(10, |_| {});
+    assert_eq!(site.result("web").1, "completed");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! A site in memory. Its hosts follow the real orders, and its leader has the real timing.
 //!
 //! A replica is healthy one tick after its start, unless its command is `crash`. With `flaky`, its last check has always failed.
+//! With `hanging`, no check after the watch time ends.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -182,6 +183,7 @@ impl Machine {
         for (id, order) in &self.orders.replicas {
             let status = self.running.entry(*id).or_default();
             status.ports = BTreeMap::from([(80, 10_000 + id.0 as u16)]);
+            status.has_held = order.spec.summary() != "hanging";
             status.detail = if order.spec.summary() == "flaky" { "status 503".to_owned() } else { String::new() };
             status.health = match status.health {
                 Health::Exited | Health::Failed => status.health,

@@ -128,7 +128,7 @@ fn result(
     if plan.change == "remove" {
         return (service.status != "removing").then(|| ("superseded".to_owned(), None));
     }
-    if plan.deployment.is_none() && service.rollout.as_deref() == Some("paused") {
+    if plan.deployment.is_none() && plan.change != "scale" && service.rollout.as_deref() == Some("paused") {
         return failed(because("its rollout is paused; deploy a version that works, or roll back"));
     }
     if plan.deployment.is_none()
@@ -140,7 +140,8 @@ fn result(
         return None;
     }
     // A change of the number during a rollout ends with that rollout.
-    let running = service.history.first().filter(|last| last.ended_at.is_none()).map(|last| last.number);
+    let running =
+        service.history.first().filter(|last| last.ended_at.is_none() && service.wanted > 0).map(|last| last.number);
     if let Some(number) = plan.deployment.or(running) {
         let Some(deployment) = service.history.iter().find(|one| one.number == number) else {
             return Some(("superseded".to_owned(), None));
