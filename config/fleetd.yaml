@@ -72,6 +72,19 @@ health:
     warning: 90
     critical: 100
 
+# Use the same values of the next three sections on all nodes of a site.
+access:
+  # Hours for which a user stays signed in.
+  session-hours: 24
+
+schedules:
+  # The time zone of new schedules that name none, such as Europe/Berlin. Existing schedules keep theirs.
+  zone: UTC
+
+workflows:
+  # Largest workflow file that the node accepts, in bytes; from 1024 up to the default.
+  file-bytes: 1048576
+
 # The OpenID provider at which people sign in. Use the same section on all nodes of a site. `robot.tls` and `robot.proxy` apply to its requests.
 oidc:
   # Address of the provider, with https.
@@ -157,6 +170,12 @@ robot:
     cpus: null
     # Memory, such as 512M or 2G. Default: no limit.
     memory: null
+  # Defaults of browser tasks that do not set `headless` or `timeoutSeconds`.
+  browser:
+    # With false, the browser has a window, and needs a display.
+    headless: true
+    # Time limit of a call, in milliseconds.
+    timeout-ms: 30000
   # Certificates for connections of jobs to servers: HTTP, gRPC, OAuth and message brokers. Changed files are used from the next
   # connection on, without a restart.
   tls:
@@ -217,6 +236,9 @@ backup:
   passphrase-file: null
   # Without encryption, a backup has no keys, credentials, triggers or secrets.
   encrypt: true
+  # Further files of the node that writes the backup: `rules` (those of `alerts.rules`) and `logs`.
+  include: []
+
 # Alerts and notifications; see docs/operations/alerts.md. Give all nodes of a site the same values: those of the leader apply.
 alerts:
   # Files with further rules in the format of Prometheus. A rule replaces the built-in one with its name.
@@ -243,6 +265,12 @@ log:
   level: info
   # text or json. (--log-format, FLEET_LOG_FORMAT)
   format: text
+  # Write a line for each HTTP request, at every level.
+  access: false
+  # Write a line with the duration of each job, at every level. The leader's value applies.
+  performance: false
+  # The name of this installation in the lines and traces that `http` and `otlp` receive. Default: none, and `fleet` for OTLP.
+  service: null
   # Write lines to a stream of the process: stderr or stdout.
   console: true
   stream: stderr

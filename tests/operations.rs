@@ -1,7 +1,7 @@
 //! Operations with real processes: logs, alerts, secrets, backups, maintenance, upgrades and packages.
 
 mod alerts;
-mod backup;
+pub(crate) mod backup;
 mod diagnostics;
 mod functions;
 mod logs;
@@ -10,3 +10,4 @@ mod monitor;
 mod packages;
 mod playbooks;
 mod secrets;
+mod sources;

@@ -9,6 +9,7 @@ mod browser;
 mod chaos;
 mod cluster;
 mod conformance;
+mod graphs;
 mod operations;
 mod operator;
 mod random_bytes;

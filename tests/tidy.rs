@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 const EDGES: &[(&str, &[&str])] = &[
     ("core", &[]),
     ("journal", &["core"]),
-    ("workflow", &["core", "journal"]),
+    ("contracts", &["core", "journal"]),
+    ("workflow", &["core", "journal", "contracts"]),
     ("effect-api", &["core", "journal"]),
     ("tables", &[]),
     ("smtp", &[]),
@@ -18,7 +19,7 @@ const EDGES: &[(&str, &[&str])] = &[
     ("import", &["core", "workflow", "schedule"]),
     ("batch", &["core", "tables", "workflow", "import"]),
     ("effects", &["core", "workflow", "effect-api", "tool-server"]),
-    ("store", &["core", "journal"]),
+    ("store", &["core", "journal", "contracts"]),
     ("membership", &["core"]),
     ("replication", &["core", "store"]),
     ("protocol", &["core"]),
@@ -27,13 +28,14 @@ const EDGES: &[(&str, &[&str])] = &[
     ("trust", &["core", "protocol", "store"]),
     ("http-server", &["core", "protocol", "operations", "journal"]),
     ("listener", &["core", "protocol", "trust", "http-server"]),
-    ("operations", &["core", "protocol", "schedule"]),
-    ("rest", &["core", "protocol", "operations", "http-server", "tool-server", "schedule"]),
+    ("operations", &["core", "contracts", "protocol", "schedule"]),
+    ("rest", &["core", "contracts", "protocol", "operations", "http-server", "tool-server", "schedule"]),
     ("diagram", &["core", "workflow"]),
     ("editor", &["core", "workflow"]),
     (
         "ui",
         &[
+            "contracts",
             "core",
             "protocol",
             "operations",
@@ -61,6 +63,8 @@ const EDGES: &[(&str, &[&str])] = &[
     ("backup", BACKUP_USES),
     ("checks", &["core", "protocol", "store", "membership", "node", "trust", "site-access", "sites"]),
     ("diagnostics", OPERATIONS_USE),
+    ("graphs", OPERATIONS_USE),
+    ("schemas", OPERATIONS_USE),
     ("logs", OPERATIONS_USE),
     ("maintenance", OPERATIONS_USE),
     ("monitor", OPERATIONS_USE),
@@ -86,6 +90,7 @@ const EDGES: &[(&str, &[&str])] = &[
     (
         "fleetctl",
         &[
+            "contracts",
             "core",
             "protocol",
             "archives",
@@ -106,6 +111,8 @@ const EDGES: &[(&str, &[&str])] = &[
 ];
 
 const SERVICES_USE: &[&str] = &[
+    "contracts",
+    "import",
     "core",
     "schedule",
     "protocol",
@@ -124,6 +131,7 @@ const SERVICES_USE: &[&str] = &[
 
 /// The areas of operations know the site and the checks, but neither each other nor the services for jobs.
 const OPERATIONS_USE: &[&str] = &[
+    "contracts",
     "core",
     "journal",
     "protocol",
@@ -157,6 +165,9 @@ const BACKUP_USES: &[&str] = &[
 
 /// The daemon wires all others together.
 const FLEETD_USES: &[&str] = &[
+    "contracts",
+    "graphs",
+    "schemas",
     "compose",
     "service-host",
     "services",
@@ -190,6 +201,8 @@ const FLEETD_USES: &[&str] = &[
 ];
 
 const GRPC_USERS: &[&str] = &[
+    "graphs",
+    "schemas",
     "services",
     "protocol",
     "effects",
@@ -219,7 +232,7 @@ const TECHNOLOGIES: &[(&str, &[&str])] = &[
     ("jaq-std", &["workflow"]),
     ("saphyr-parser", &["workflow"]),
     ("jsonc-parser", &["workflow"]),
-    ("jsonschema", &["workflow", "batch"]),
+    ("jsonschema", &["workflow", "batch", "operations", "schemas"]),
     ("redb", &["store"]),
     ("foca", &["membership"]),
     ("openraft", &["replication"]),

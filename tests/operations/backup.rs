@@ -33,19 +33,19 @@ fn passphrase(cluster: &Cluster, name: &str) -> String {
 }
 
 /// `fleetd restore` into the data directory of `node`.
-fn restore_command(node: &TestNode, arguments: &[&str]) -> Command {
+pub(super) fn restore_command(node: &TestNode, arguments: &[&str]) -> Command {
     let mut command = Command::new(binary("fleetd"));
     command.arg("restore").args(arguments).args(["--name", &node.name, "--listen", &node.endpoint()]);
     command.arg("--data-dir").arg(&node.data_dir).env_clear();
     command
 }
 
-async fn run(mut command: Command) -> Output {
+pub(super) async fn run(mut command: Command) -> Output {
     tokio::task::spawn_blocking(move || command.output().expect("it starts")).await.expect("it does not panic").into()
 }
 
 /// Restores a backup as a further node with new ports, and starts it. Returns its index and the output of the restore.
-async fn restore(cluster: &mut Cluster, arguments: &[&str], start: &[&str]) -> (usize, String) {
+pub(crate) async fn restore(cluster: &mut Cluster, arguments: &[&str], start: &[&str]) -> (usize, String) {
     let index = cluster.prepare_node(None);
     let restored = run(restore_command(&cluster.nodes[index], &[arguments, start].concat())).await;
     assert_eq!(restored.code, Some(0), "{restored:?}");

@@ -73,7 +73,7 @@ fn lint_lists_all_errors_of_all_layers_without_a_fleet() {
     fs::write(directory.join("settings.yaml"), settings).expect("written");
     fs::write(directory.join("robot.yaml"), robot).expect("written");
     let report = lint(&directory, &[]).json(0);
-    assert!(report["warnings"].to_string().contains("robot.yaml:2: browser is ignored: "), "{report:#}");
+    assert!(report["warnings"].to_string().contains("robot.yaml:3: orchestrator.url is ignored: "), "{report:#}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

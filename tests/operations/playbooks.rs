@@ -103,7 +103,7 @@ async fn alerts_start_playbooks_that_act_within_limits() {
     admin.must(&words("node drain node-2")).await;
     stage(12).await;
     let job = until_jobs(&admin, "fleet/scale", 1).await;
-    assert_eq!(after_acting(&admin, &job, "node.drain").await.len(), 1);
+    assert_eq!(after_acting(&admin, &job, "node.resume").await.len(), 1);
     until_node(&admin, "node-2", "alive").await;
     // Its alert still fires.
     until_jobs(&admin, "fleet/restart", 1).await;
@@ -134,10 +134,12 @@ async fn maintenance_survives_the_restart_of_its_own_node() {
 
     let job = submit(&admin, maintain).await;
     assert_eq!(output_of(&client, &job).await, json!({ "node": "node-1" }));
-    for (action, count) in [("announcement.set", 2), ("node.drain", 2), ("backup.create", 1), ("node.restart", 1)] {
+    for (action, count) in
+        [("announcement.set", 2), ("node.drain", 1), ("node.resume", 1), ("backup.create", 1), ("node.restart", 1)]
+    {
         assert_eq!(audited(&admin, action).await.len(), count, "{action}");
     }
-    let drains = audited(&admin, "node.drain").await;
+    let drains = [audited(&admin, "node.drain").await, audited(&admin, "node.resume").await].concat();
     assert!(drains[0]["node"] == "node-1" && drains[1]["node"] != "node-1", "the job has moved: {drains:?}");
     assert_eq!(cluster.nodes[0].log().matches("restarting on request").count(), 1);
     until_node(&admin, "node-1", "alive").await;

@@ -96,6 +96,12 @@ async fn page_on_data_flow_works_as_printed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn guides_to_graphs_and_contracts_work_as_printed() {
+    follow("manual-graphs", "docs/guides/graphs.md").await;
+    follow("manual-contracts", "docs/guides/contracts.md").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn snippets_of_tasks_work_as_printed() {
     follow("manual-tasks", "docs/reference/tasks.md").await;
 }

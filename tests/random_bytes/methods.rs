@@ -191,7 +191,31 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::SecretsSetSecret | Method::SecretsRotateSecret | Method::SecretsDeleteSecret => {
             v1::SetSecretRequest { name: text("noise"), value: job, namespaces: vec![site] }.encode_to_vec()
         }
-        Method::SecretsListSecrets | Method::ServicesListBreakers => Vec::new(),
+        Method::SecretsListSecrets | Method::ServicesListBreakers | Method::GraphsListGraphs => Vec::new(),
+        Method::GraphsCommitGraph => {
+            let mutations = br#"[{"op":"add-edge","edgeId":"e","from":"a","to":"b"}]"#.to_vec();
+            v1::CommitGraphRequest { graph: text("a/b/c/d"), mutations, ..Default::default() }.encode_to_vec()
+        }
+        Method::GraphsSetGraphTag
+        | Method::GraphsDeleteGraphTag
+        | Method::GraphsListGraphTags
+        | Method::GraphsDeleteGraph
+        | Method::GraphsListGraphCommits => {
+            v1::GraphTagRequest { graph: text("a/b/c/d"), tag: text("v1"), ..Default::default() }.encode_to_vec()
+        }
+        Method::GraphsListGraphEvents => {
+            v1::ListGraphEventsRequest { graph: text("a/b/c/d"), after: 1, limit: 7, ..Default::default() }
+                .encode_to_vec()
+        }
+        Method::GraphsGetGraphItems => {
+            let (graph, query) = (text("a/b/c/d"), text("neighbors"));
+            v1::GetGraphItemsRequest { graph, query, node: text("a"), depth: 2, ..Default::default() }.encode_to_vec()
+        }
+        Method::SchemasPublishContract | Method::SchemasListContracts | Method::SchemasDeleteContract => {
+            let (name, version, schema) = (text("noise"), text("1.0.0"), text(r#"{"type":"object"}"#));
+            v1::PublishContractRequest { name, version, schema, ..Default::default() }.encode_to_vec()
+        }
+        Method::MonitorListRunEvents => v1::ListRunEventsRequest { after: 1, limit: 7 }.encode_to_vec(),
         // Damaged bytes must not become a command that runs.
         Method::ServicesDeployServices => {
             let file = Some(v1::ServiceFile {
@@ -223,6 +247,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         | Method::MaintenanceGetNodeLoad
         | Method::MaintenanceGetNodeChecks
         | Method::MaintenanceRestartNode
+        | Method::MaintenanceStopNode
         | Method::MaintenanceIsolateNode => v1::NamedNode { node }.encode_to_vec(),
         Method::AdmissionJoin => join().encode_to_vec(),
         Method::OutboxList => v1::ListOutboxRequest { site, limit: 7, after: id() }.encode_to_vec(),

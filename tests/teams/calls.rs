@@ -32,8 +32,9 @@ const CLOSED: &str = "
     BackupExportBackup BackupGetBackupPart BackupEndBackupExport BackupPutBackupPart BackupVerifyBackup
     BackupImportBackup BackupGetBackupTask BackupListBackups BackupListBackupFiles BackupReleaseRestore
     DiagnosticsGetConfig DiagnosticsGetConfigDiff DiagnosticsReloadConfig DiagnosticsGetNodeDiagnostics
-    LogsListNodeLogs LogsArchiveLogs MaintenanceStartPause MaintenanceEndPause MaintenanceRestartNode
+    LogsListNodeLogs LogsArchiveLogs MaintenanceStartPause MaintenanceEndPause MaintenanceRestartNode MaintenanceStopNode
     MaintenanceIsolateNode MonitorGetReport MonitorGetSecurityReport MonitorGetPerformance MonitorListStreams
+    MonitorListRunEvents SchemasPublishContract SchemasDeleteContract
     SecretsSetSecret SecretsRotateSecret SecretsListSecrets SecretsDeleteSecret PeerGroup PeerHeartbeats PeerWork
     PeerRenewCertificate PeerRenewCertificateFor PeerGetKeyring PeerReadOutput PeerKeepOutput PeerKeepAudit
     PeerKeepFile PeerFindFiles PeerReadFile CatalogSyncAsk SitesLink SitesRelay SitesDeliver SitesGetKnownSites
@@ -41,6 +42,9 @@ const CLOSED: &str = "
 
 /// The service of beta.
 const SERVICE: &str = "{name: beta, services: {bills: {command: [sleep, '9'], deploy: {replicas: 0}}}}";
+
+/// The first commit of its graph.
+const NODE: &str = r#"[{"op":"add-node","nodeId":"a"}]"#;
 
 /// What alpha gets for a request.
 enum Row {
@@ -209,11 +213,35 @@ fn about_services(method: Method) -> Option<Vec<Row>> {
     })
 }
 
+fn about_graphs(method: Method) -> Option<Vec<Row>> {
+    let (graph, within) = ("beta/a/b/bills".to_owned(), vec!["beta".to_owned()]);
+    Some(match method {
+        Method::GraphsCommitGraph => {
+            let request = v1::CommitGraphRequest { graph, mutations: NODE.into(), ..Default::default() };
+            vec![foreign(&request), foreign(&v1::CommitGraphRequest { within, ..request })]
+        }
+        Method::GraphsSetGraphTag | Method::GraphsDeleteGraphTag | Method::GraphsListGraphTags => {
+            vec![foreign(&v1::GraphTagRequest { graph, tag: "v1".to_owned(), ..Default::default() })]
+        }
+        Method::GraphsDeleteGraph => vec![foreign(&v1::DeleteGraphRequest { graph, within: Vec::new() })],
+        Method::GraphsListGraphs => vec![Row::Filtered(Vec::new())],
+        Method::GraphsListGraphCommits => vec![foreign(&v1::ListGraphCommitsRequest { graph, ..Default::default() })],
+        Method::GraphsListGraphEvents => {
+            vec![foreign(&v1::ListGraphEventsRequest { graph, ..Default::default() }), Row::Filtered(Vec::new())]
+        }
+        Method::GraphsGetGraphItems => {
+            vec![foreign(&v1::GetGraphItemsRequest { graph, query: "sample".to_owned(), ..Default::default() })]
+        }
+        _ => return None,
+    })
+}
+
 fn about_the_fleet(method: Method) -> Option<Vec<Row>> {
     Some(vec![match method {
         Method::FleetListNodes
         | Method::FleetListSites
         | Method::FleetListRoles
+        | Method::SchemasListContracts
         | Method::FleetGetProvider
         | Method::FleetGetCaller
         | Method::FleetGetStatus
@@ -239,6 +267,7 @@ fn rows(method: Method, beta: &Objects) -> Option<Vec<Row>> {
     about_jobs(method, beta)
         .or_else(|| about_objects(method, beta))
         .or_else(|| about_services(method))
+        .or_else(|| about_graphs(method))
         .or_else(|| about_the_fleet(method))
 }
 
@@ -258,6 +287,7 @@ async fn create_objects(teams: &Teams) -> Objects {
     let deployed = teams.beta.run_with(&words("service deploy -"), SERVICE.as_bytes()).await;
     assert_eq!(deployed.code, Some(0), "{deployed:?}");
     teams.beta.must(&words("breaker set bills")).await;
+    teams.beta.run_with(&words("graph create - -g beta/a/b/bills"), NODE.as_bytes()).await.json(0);
     let job = submitted(&teams.beta, &format!(r#"submit {file} --queue bills --input {{"iban":"{PRIVATE}"}}"#)).await;
     teams.until(&job, "awaiting_approval").await;
     Objects { job, workflow: std::fs::read(file).expect("it exists") }

@@ -3,7 +3,7 @@
 pub(crate) mod scheduling;
 
 use fleet_core::{Error, ErrorKind, NodeId};
-use fleet_job_runtime::{Intake, InterpreterPort};
+use fleet_job_runtime::Intake;
 use fleet_membership::{Membership, View};
 use fleet_node::catalog::{Catalog, WorkflowRow};
 use fleet_protocol::pb::peer::CatalogMessage;
@@ -44,12 +44,10 @@ impl CatalogService {
         catalog: Catalog,
         site: Site,
         membership: Membership,
-        interpreter: InterpreterPort,
         reserve_bytes: u64,
         fleet: FleetService,
-    ) -> Result<Self, Error> {
-        let name = site.name().parse().map_err(|reason: String| Error::new(ErrorKind::Internal, reason))?;
-        Ok(Self { catalog, site, membership, intake: Intake::new(name, interpreter), reserve_bytes, fleet })
+    ) -> Self {
+        Self { catalog, site, membership, intake: fleet.intake.clone(), reserve_bytes, fleet }
     }
 
     /// The services for the sender of `request`.

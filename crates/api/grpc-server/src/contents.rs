@@ -42,15 +42,7 @@ impl Contents {
 
     /// The bytes of `content`.
     pub(super) async fn read(&self, content: Content) -> Result<Vec<u8>, Error> {
-        match content {
-            Content::Inline(payload) => Ok(payload.as_slice().to_vec()),
-            Content::Blob { digest, .. } => {
-                let blob = self.site.group().blob(digest).await.map_err(|error| self.site.explain(error))?;
-                let missing =
-                    || Error::new(ErrorKind::Unavailable, format!("read blob {digest}: no connected node has it"));
-                Ok(blob.ok_or_else(missing)?.to_vec())
-            }
-        }
+        self.site.read(content).await
     }
 
     /// `payload` for a command: as a blob if it is too large for the log.

@@ -49,6 +49,7 @@ use super::files::{Files, LocalFiles};
 use super::jobs::Jobs;
 use super::output::ProcessOutput;
 use super::{Events, convert, live, removal};
+use crate::Preferences;
 
 /// How long a submit waits for its warnings.
 const WARNING_WAIT_MAX: Duration = Duration::from_secs(1);
@@ -97,6 +98,7 @@ pub(crate) struct Shared {
     log_ins: LogIns,
     provider: Option<Arc<Provider>>,
     public_url: Option<Base>,
+    preferences: Preferences,
     doctor: RunDoctor,
 }
 
@@ -134,6 +136,8 @@ pub struct FleetServiceParts {
     pub provider: Option<Arc<Provider>>,
     /// The address under which other machines reach the site, if the settings name one.
     pub public_url: Option<Base>,
+    /// Limits and defaults of requests.
+    pub preferences: Preferences,
     /// The checks of `doctor`.
     pub doctor: RunDoctor,
 }
@@ -158,10 +162,11 @@ impl FleetService {
             restart,
             provider,
             public_url,
+            preferences,
             doctor,
         } = parts;
         let jobs = Jobs::new(site.clone(), interpreter.clone());
-        let intake = Intake::new(identity.site.clone(), interpreter);
+        let intake = Intake::new(identity.site.clone(), interpreter).for_files_up_to(preferences.workflow_bytes);
         let output = ProcessOutput::new(site.clone(), membership.clone(), logs);
         let files = Files::new(site.clone(), membership.clone(), LocalFiles::new(files));
         let events = Events::new(site.clone(), node.clone(), reserve_bytes);
@@ -187,6 +192,7 @@ impl FleetService {
             log_ins: LogIns::default(),
             provider,
             public_url,
+            preferences,
             doctor,
         };
         Self::without_sender(Arc::new(shared))
@@ -222,8 +228,10 @@ impl FleetService {
 
     async fn log_in_here(&self, request: v1::LogInRequest) -> Result<v1::LogInResponse, Error> {
         match (&request.provider, &self.provider) {
-            (None, _) => self.log_ins.log_in(&self.site, &self.keeper, request).await,
-            (Some(code), Some(provider)) => users::admit(&self.site, &self.keeper, provider.person(code).await?).await,
+            (None, _) => self.log_ins.log_in(&self.site, &self.keeper, request, self.preferences.session).await,
+            (Some(code), Some(provider)) => {
+                users::admit(&self.site, &self.keeper, provider.person(code).await?, self.preferences.session).await
+            }
             (Some(_), None) => Err(Error::new(ErrorKind::Unauthenticated, "the site's leader has no OpenID provider")
                 .with_next_step("Add the section `oidc` to the settings of every node of the site.")),
         }
@@ -235,7 +243,7 @@ impl FleetService {
     }
 
     fn check_reserve(&self) -> Result<(), Error> {
-        check_reserve(&self.site, self.reserve_bytes)
+        fleet_site_access::check_reserve(&self.site, self.reserve_bytes)
     }
 
     fn record(&self, name: &str) -> Result<NodeRecord, Error> {
@@ -371,17 +379,6 @@ impl FleetService {
             checks,
         })
     }
-}
-
-/// Refuses new work if the disk has less free space than the reserve. Accepted jobs continue.
-pub(super) fn check_reserve(site: &Site, reserve_bytes: u64) -> Result<(), Error> {
-    if !site.store().is_below_reserve(reserve_bytes).map_err(read_failed)? {
-        return Ok(());
-    }
-    let message = format!("accept work: less than {reserve_bytes} bytes are free on the leader's disk");
-    Err(Error::new(ErrorKind::ResourceExhausted, message)
-        .with_retry_after(std::time::Duration::from_secs(10))
-        .with_next_step("Free space on the leader's disk; it then accepts work automatically."))
 }
 
 /// Longest name of a queue or trigger, bytes.

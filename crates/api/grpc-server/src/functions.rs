@@ -5,23 +5,32 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_contracts::graph::Code;
 use fleet_core::{Error, ErrorKind, JobId};
-use fleet_operations::AnyOperation;
-use fleet_operations::Caller;
+use fleet_operations::graphs::capsule;
+use fleet_operations::{AnyOperation, Caller, Calls};
 use fleet_protocol::client::until_led;
+use fleet_protocol::roles::Rights;
+use fleet_protocol::scope::Scope;
 use fleet_protocol::status::http_status;
 use fleet_site_access::{Site, read_failed};
-use fleet_store::record::JobSpec;
+use fleet_store::record::{Job, JobSpec};
 use fleet_store::state::jobs;
 use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::caller::PeerIdentity;
-use fleet_trust::principal::{ActingJob, Mandate};
+use fleet_trust::principal::{ActingJob, Mandate, Principal};
+use fleet_workflow::dsl::call::graph::GRAPH;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
-use serde_json::Value;
+use serde_json::{Map, Value};
 use tonic::codegen::http::Extensions;
 
 /// Time for this node's state to get a job. The robot may receive it from the leader first.
 const ARRIVES_WITHIN: Duration = Duration::from_secs(30);
+
+/// The namespace whose jobs reach the graphs of all tenants. Rituals are in it.
+pub(crate) const ALL_TENANTS: &str = "default";
+/// What a job may do with the graphs that it reaches.
+const GRAPH_ACTIONS: [&str; 4] = ["graph.get", "graph.commit", "graph.tag", "graph.untag"];
 
 /// The built-in functions. A cheap handle.
 #[derive(Clone)]
@@ -34,7 +43,8 @@ pub struct BuiltInFunctions {
 impl BuiltInFunctions {
     /// The outcome of a call of `fleet/NAME` by `job`.
     pub async fn call(self, job: JobId, name: String, arguments: Value) -> Outcome {
-        let result = self.run(job, &name, arguments).await;
+        let result =
+            if name == GRAPH { self.graph(job, arguments).await } else { self.run(job, &name, arguments).await };
         let outcome = result.as_ref().map_or_else(|error| error.kind.as_str(), |_| "ok");
         metrics::counter!("fleet_function_calls_total", "outcome" => outcome).increment(1);
         result.map_or_else(|error| Outcome::Err(for_workflow(&name, &error)), Outcome::Ok)
@@ -47,21 +57,39 @@ impl BuiltInFunctions {
             error.with_next_step("Submit the job again, or deploy or set its schedule again, with a valid credential.")
         })?;
         let acting = ActingJob { job, rights: mandate.limit(rights), principal: mandate.principal };
-        let mut extensions = Extensions::new();
-        extensions.insert(PeerIdentity::Job(Arc::new(acting)));
-        let Value::Object(mut arguments) = arguments else {
-            return Err(Error::new(ErrorKind::InvalidInput, "`with` must be an object"));
-        };
-        // An expression for an input that the job does not have leaves the default.
-        arguments.retain(|_, value| !value.is_null());
-        operation.call((self.caller)(&extensions), arguments).await
+        operation.call(self.calls_of(acting), given(arguments)?).await
     }
 
-    fn mandate(&self, job: JobId) -> Result<Mandate, Error> {
+    /// Runs `call: graph`. The job reaches the tenant that has the name of its namespace.
+    async fn graph(&self, job: JobId, arguments: Value) -> Result<Value, Error> {
+        let (_, spec) = until_led(ARRIVES_WITHIN, || std::future::ready(self.rows(job))).await?;
+        let namespaces = Vec::from_iter(Some(spec.workflow.namespace.clone()).filter(|name| name != ALL_TENANTS));
+        let actions = GRAPH_ACTIONS.map(str::to_owned).into();
+        let rights = Rights { role: GRAPH.to_owned(), actions, scope: Scope { namespaces, ..Scope::default() } };
+        let acting = ActingJob { job, rights, principal: Principal::Workflow { name: spec.workflow.to_string() } };
+        // An expression for a missing value must not mean the newest commit.
+        if arguments.get("commitId").is_some_and(Value::is_null) {
+            return Err(Error::new(ErrorKind::InvalidInput, "`commitId` is null; leave it out for the newest commit"));
+        }
+        let call = fleet_operations::parse(given(arguments)?.into())?;
+        Ok(capsule::run(self.calls_of(acting), call).await?.data)
+    }
+
+    fn calls_of(&self, acting: ActingJob) -> Calls {
+        let mut extensions = Extensions::new();
+        extensions.insert(PeerIdentity::Job(Arc::new(acting)));
+        (self.caller)(&extensions)
+    }
+
+    fn rows(&self, job: JobId) -> Result<(Job, JobSpec), Error> {
         let state = self.site.reader()?;
         let (row, spec) = (jobs::job(&state, job).map_err(read_failed)?, jobs::spec(&state, job).map_err(read_failed)?);
         let behind = || Error::new(ErrorKind::Unavailable, "this node has not received the job from the leader");
-        let (row, spec) = row.zip(spec).ok_or_else(behind)?;
+        row.zip(spec).ok_or_else(behind)
+    }
+
+    fn mandate(&self, job: JobId) -> Result<Mandate, Error> {
+        let (row, spec) = self.rows(job)?;
         // Another site could name any principal.
         mandate_of(&spec)?.filter(|_| row.generation == 0).ok_or_else(|| {
             Error::new(ErrorKind::PermissionDenied, "the job has no principal: it is a child job or from another site")
@@ -70,13 +98,22 @@ impl BuiltInFunctions {
     }
 }
 
+/// The `arguments` that have a value. An expression for an input that the job does not have leaves the default.
+fn given(arguments: Value) -> Result<Map<String, Value>, Error> {
+    let Value::Object(mut arguments) = arguments else {
+        return Err(Error::new(ErrorKind::InvalidInput, "`with` must be an object"));
+    };
+    arguments.retain(|_, value| !value.is_null());
+    Ok(arguments)
+}
+
 /// The mandate of the job or schedule with `spec`, if it has one.
 pub(crate) fn mandate_of(spec: &JobSpec) -> Result<Option<Mandate>, Error> {
     let read = spec.mandate().map(serde_json::from_str).transpose();
     read.map_err(|source| Error::new(ErrorKind::Internal, "read the principal of a playbook").with_source(source))
 }
 
-/// `error` as a standard error of the language. Its title is the kind.
+/// `error` as a standard error of the language. Its title is the kind, or the code of a graph.
 fn for_workflow(name: &str, error: &Error) -> ErrorObject {
     let slug = match error.kind {
         ErrorKind::InvalidInput => "validation",
@@ -88,10 +125,9 @@ fn for_workflow(name: &str, error: &Error) -> ErrorObject {
         ErrorKind::NotFound | ErrorKind::Conflict | ErrorKind::FailedPrecondition | ErrorKind::Internal => "runtime",
     };
     let next_step = error.next_step.as_ref().map(|step| format!(". {step}")).unwrap_or_default();
-    ErrorObject::standard(
-        slug,
-        http_status(error.kind),
-        error.kind.as_str(),
-        format!("fleet/{name}: {error}{next_step}"),
-    )
+    let (title, detail) = match (name, Code::split(error)) {
+        (GRAPH, (code, message)) => (code, format!("{GRAPH}: {message}{next_step}")),
+        _ => (error.kind.as_str().to_owned(), format!("fleet/{name}: {error}{next_step}")),
+    };
+    ErrorObject::standard(slug, http_status(error.kind), &title, detail)
 }

@@ -103,12 +103,11 @@ impl ServiceParts {
         let outbox = OutboxService::new(site.clone(), node.clone(), parts.interpreter.clone(), Arc::clone(&sites));
         let outbox = OutboxServer::new(outbox).max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
         let outbox = ToMeantSite::new(own_site.clone(), Arc::clone(&sites), outbox);
-        let (interpreter, reserve_bytes) = (parts.interpreter.clone(), parts.reserve_bytes);
+        let reserve_bytes = parts.reserve_bytes;
         let service = FleetService::new(parts, trust.clone());
         service.follow_releases();
         let feed = feed::start(&site, service.clone(), membership.view());
-        let catalog =
-            CatalogService::new(catalog, site.clone(), membership, interpreter, reserve_bytes, service.clone())?;
+        let catalog = CatalogService::new(catalog, site.clone(), membership, reserve_bytes, service.clone());
         let catalog_sync = CatalogSyncServer::new(catalog.clone()).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
         let catalog = CatalogServer::new(catalog).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
         let webhooks = Arc::new(Webhooks::new(Hooks::new(site.clone(), node.clone(), reserve_bytes)));

@@ -116,6 +116,26 @@ async fn check(sources: Arc<Sources>, inner: Transport, scope: Scope, request: R
         }
         Method::ServicesSetBreaker => call.within(|request: &mut v1::SetBreakerRequest| &mut request.within).await,
         Method::ServicesListBreakers => call.within(|request: &mut v1::ListBreakersRequest| &mut request.within).await,
+        _ => check_further(&call, method).await,
+    }
+}
+
+/// Checks the calls about graphs, and those that are passed on as they are.
+async fn check_further(call: &Call, method: Method) -> Answer {
+    match method {
+        Method::GraphsCommitGraph => call.within(|request: &mut v1::CommitGraphRequest| &mut request.within).await,
+        Method::GraphsSetGraphTag | Method::GraphsDeleteGraphTag | Method::GraphsListGraphTags => {
+            call.within(|request: &mut v1::GraphTagRequest| &mut request.within).await
+        }
+        Method::GraphsDeleteGraph => call.within(|request: &mut v1::DeleteGraphRequest| &mut request.within).await,
+        Method::GraphsListGraphs => call.within(|request: &mut v1::ListGraphsRequest| &mut request.within).await,
+        Method::GraphsListGraphCommits => {
+            call.within(|request: &mut v1::ListGraphCommitsRequest| &mut request.within).await
+        }
+        Method::GraphsListGraphEvents => {
+            call.within(|request: &mut v1::ListGraphEventsRequest| &mut request.within).await
+        }
+        Method::GraphsGetGraphItems => call.within(|request: &mut v1::GetGraphItemsRequest| &mut request.within).await,
         _ => {
             call.check_request(method).await?;
             Ok(call.pass(&call.message).await)
@@ -150,11 +170,11 @@ impl Call {
         }
     }
 
-    /// Limits a request about services to the namespaces of the scope. Only the leader knows which ones its names and files mean.
+    /// Limits a request about services or graphs to the namespaces of the scope. Only the leader knows which ones its names and files mean.
     async fn within<Asked: Message + Default>(&self, within: fn(&mut Asked) -> &mut Vec<String>) -> Answer {
-        // Services belong to no queue.
+        // They belong to no queue.
         if self.scope.namespaces.is_empty() && !self.scope.queues.is_empty() {
-            return Err(self.scope.refusal("service `*`"));
+            return Err(self.scope.refusal("namespace `*`"));
         }
         let mut request = self.request::<Asked>()?;
         let namespaces = within(&mut request);

@@ -4,6 +4,7 @@
 //! itself lasts too long, such as a stream, is cut.
 
 use std::convert::Infallible;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::Router;
@@ -16,6 +17,8 @@ use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
 use tokio::time::Instant;
+
+use crate::access_log::Access;
 
 /// Bounds on the resources that callers can use.
 #[derive(Clone, Copy, Debug)]
@@ -41,6 +44,7 @@ impl Default for Bounds {
 /// Serves one connection until it ends, or until `stop` completes and the open response has ended.
 pub async fn connection(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    client: IpAddr,
     routes: Router,
     bounds: Bounds,
     stop: impl Future<Output = ()>,
@@ -49,9 +53,13 @@ pub async fn connection(
     let (asked, latest) = watch::channel(opened);
     let service = service_fn(move |request| {
         asked.send_replace(Instant::now());
+        let access = Access::of(&request, client);
         let responding = routes.call(request);
         async move {
             let mut response = responding.await?;
+            if let Some(access) = access {
+                access.write(response.status());
+            }
             if opened.elapsed() >= bounds.life_max && response.status() != StatusCode::SWITCHING_PROTOCOLS {
                 response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
             }
@@ -98,7 +106,7 @@ mod tests {
         let slow = |Path(seconds): Path<u64>| tokio::time::sleep(Duration::from_secs(seconds));
         let (mut client, server) = tokio::io::duplex(4_096);
         let routes = Router::new().route("/{seconds}", get(slow));
-        tokio::spawn(connection(server, routes, Bounds::default(), std::future::pending()));
+        tokio::spawn(connection(server, [127, 0, 0, 1].into(), routes, Bounds::default(), std::future::pending()));
         let mut responses = Vec::new();
         for seconds in seconds {
             client.write_all(format!("GET /{seconds} HTTP/1.1\r\nHost: a\r\n\r\n").as_bytes()).await.expect("it reads");

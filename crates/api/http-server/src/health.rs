@@ -127,6 +127,15 @@ pub struct HealthDocument {
 }
 
 impl HealthDocument {
+    /// The document in which the `status` of each check is `healthy`, `degraded` or `unhealthy`, as probes of Upload Bridge expect.
+    pub fn with_levels(&self) -> Value {
+        let mut document = serde_json::json!(self);
+        for check in document["checks"].as_object_mut().into_iter().flat_map(Map::values_mut) {
+            check["status"] = check["level"].clone();
+        }
+        document
+    }
+
     /// Its checks as those of `node`, by name.
     pub fn checks_at(&self, node: &str) -> impl Iterator<Item = Check> {
         self.checks.values().map(move |one| one.check.clone().at(node))

@@ -44,9 +44,13 @@ impl PlainRoutes {
 
 /// All `routes` of a port as one service, which counts requests and responds 404 to unknown paths.
 pub fn service(routes: impl IntoIterator<Item = Router>) -> Router {
-    let unknown = || async { json(StatusCode::NOT_FOUND, &body_of("this path does not exist", None)) };
     let all: Router = routes.into_iter().fold(Router::new(), |all, one| all.merge(one));
-    all.fallback(unknown).layer(middleware::map_response(unbuffered)).layer(middleware::from_fn(count))
+    all.fallback(unknown_path).layer(middleware::map_response(unbuffered)).layer(middleware::from_fn(count))
+}
+
+/// The response to a path without a route.
+pub async fn unknown_path() -> Response {
+    json(StatusCode::NOT_FOUND, &body_of("this path does not exist", None))
 }
 
 /// Tells nginx to pass each event of a stream on at once.

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::middleware;
 use axum::response::{IntoResponse, Response};
@@ -147,13 +147,13 @@ impl Door {
             if let Ok(Some(stream)) = tokio::time::timeout(self.bounds.header_timeout, accepted).await {
                 // Without a public address, a proxy that encrypts again is a client like any other.
                 let routes = if is_proxy && self.security.public_url.is_some() { &self.proxied } else { &self.secure };
-                connection(stream, routes.clone().layer(Extension(Client(remote))), self.bounds, stop).await;
+                connection(stream, remote, routes.clone().layer(Extension(Client(remote))), self.bounds, stop).await;
             }
         } else if is_proxy {
-            connection(stream, self.proxied.clone().layer(Extension(Client(remote))), self.bounds, stop).await;
+            connection(stream, remote, self.proxied.clone().layer(Extension(Client(remote))), self.bounds, stop).await;
         } else {
             let routes = if remote.is_loopback() { &self.routes.local } else { &self.routes.remote };
-            connection(stream, routes.clone(), self.bounds, stop).await;
+            connection(stream, remote, routes.clone(), self.bounds, stop).await;
         }
     }
 }
@@ -191,10 +191,14 @@ async fn told(stop: &mut watch::Receiver<bool>) {
     let _gone = stop.wait_for(|stop| *stop).await;
 }
 
-async fn health(State(shared): State<Shared>) -> Response {
+/// With `?words=levels`, the status of each check is its level.
+async fn health(State(shared): State<Shared>, RawQuery(query): RawQuery) -> Response {
     let document = shared.facts.facts().document();
     let code =
         if document.status == HealthStatus::Unhealthy { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::OK };
+    if query.is_some_and(|query| query.split('&').any(|parameter| parameter == "words=levels")) {
+        return json(code, &document.with_levels());
+    }
     json(code, &document)
 }
 

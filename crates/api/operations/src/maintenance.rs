@@ -23,6 +23,8 @@ operations! {
     VERIFY: nodes::Verify => VerifiedNode = "node verify", MaintenanceGetNodeChecks, Get "/nodes/{node}/verify", nodes::verify;
     /// Begin the graceful restart of a node; `node verify` waits for its end
     RESTART: nodes::Restart => NamedNode = "node restart", MaintenanceRestartNode, Post "/nodes/{node}/restart", nodes::restart;
+    /// Begin the graceful stop of a node; only its machine can start it again
+    STOP: nodes::Stop => NamedNode = "node stop", MaintenanceStopNode, Post "/nodes/{node}/stop", nodes::stop;
     /// Move the jobs of a node at once, and take leadership and vote from it
     ISOLATE: Which => NamedNode = "node isolate", MaintenanceIsolateNode, Post "/nodes/{node}/isolate", nodes::isolate;
     /// Show the size of each node's store

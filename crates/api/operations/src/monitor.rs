@@ -1,8 +1,13 @@
 //! Health, reports, slow steps and event streams.
 
+use crate::views::monitor::{StreamEvent, StreamPage};
 use crate::views::{Health, Performance, Report, SecurityReport, Streams};
+use crate::views::{document, graph};
+use fleet_contracts::{GRAPH_COMMITS, GRAPH_TAGS, RITUAL_EVENTS};
 use fleet_core::Error;
 use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::pb::v1::graphs_client::GraphsClient;
 use fleet_protocol::pb::v1::monitor_client::MonitorClient;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -22,6 +27,8 @@ operations! {
     PERF: Selection => Performance = "perf", MonitorGetPerformance, Get "/perf", performance;
     /// List the stored events by type, and their consumers
     STREAMS: Stream => Streams = "streams", MonitorListStreams, Get "/streams", streams;
+    /// Read a stream from any position, oldest first
+    READ_STREAM: Reading => StreamPage = "streams read", MonitorListStreams, Get "/streams/{name}/events", read_stream;
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -73,11 +80,57 @@ async fn performance(calls: Calls, selection: Selection) -> Result<Performance, 
 
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct Stream {
-    /// Only this stream: `events`, or a type of events.
+    /// Only this stream: `events`, a type of events, `RITUAL_EVENTS`, `GRAPH_COMMITS` or `GRAPH_TAGS`.
     #[serde(default)]
     pub name: String,
 }
 
 async fn streams(calls: Calls, Stream { name }: Stream) -> Result<Streams, Error> {
     Ok(Streams::from(&calls.fleet(MonitorClient::list_streams, v1::ListStreamsRequest { name }).await?))
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct Reading {
+    /// `events`, a type of events, `RITUAL_EVENTS`, `GRAPH_COMMITS` or `GRAPH_TAGS`.
+    pub name: String,
+    /// Only events after this position: `next` of the previous page.
+    #[serde(default)]
+    pub after: u64,
+    /// Maximum number of events, 1 to 1000. The default is 50. A page of large events has fewer.
+    #[serde(default)]
+    pub limit: u32,
+}
+
+async fn read_stream(calls: Calls, Reading { name, after, limit }: Reading) -> Result<StreamPage, Error> {
+    let one = |position: u64, json: &[u8]| StreamEvent { position, event: document(json) };
+    match name.as_str() {
+        RITUAL_EVENTS => {
+            let page = calls.fleet(MonitorClient::list_run_events, v1::ListRunEventsRequest { after, limit }).await?;
+            let events = page.events.iter().map(|run| one(run.position, &run.event)).collect();
+            Ok(StreamPage { events, next: page.next, more: page.next > after && page.next < page.last })
+        }
+        GRAPH_COMMITS | GRAPH_TAGS => {
+            let request =
+                v1::ListGraphEventsRequest { after, limit, is_of_tags: name == GRAPH_TAGS, ..Default::default() };
+            let page = calls.fleet(GraphsClient::list_graph_events, request).await?;
+            let one = |event: v1::GraphEvent| {
+                Ok(StreamEvent { position: event.position, event: serde_json::json!(graph::event_of(event)?) })
+            };
+            let events = page.events.into_iter().map(one).collect::<Result<_, Error>>()?;
+            Ok(StreamPage { events, next: page.next, more: page.next < page.last })
+        }
+        _ => {
+            // A name with a mistake must not look like a stream without events.
+            streams(calls.clone(), Stream { name: name.clone() }).await?;
+            let request = v1::ListEventsRequest {
+                types: Vec::from_iter((name != "events").then_some(name)),
+                after,
+                limit,
+                own: false,
+            };
+            let page = calls.fleet(FleetClient::list_events, request).await?;
+            let events = page.events.iter().map(|kept| one(kept.place, &kept.event)).collect();
+            Ok(StreamPage { events, next: page.next, more: page.next > after && page.next < page.last })
+        }
+    }
 }

@@ -60,7 +60,7 @@ pub struct Settings {
     pub at: Option<Moment>,
     /// Start a job for each event of this type, or for a strategy of the workflow language as a JSON object.
     pub on: Value,
-    /// Time zone of the cron expression and the calendar, such as `Europe/Berlin`. The default is UTC.
+    /// Time zone of the cron expression and the calendar, such as `Europe/Berlin`. The default is the setting `schedules.zone`, or UTC.
     pub zone: Option<String>,
     /// Input of the jobs.
     pub input: Option<Value>,

@@ -23,6 +23,8 @@ fn collect() -> Vec<AnyOperation> {
         crate::services::all(),
         crate::breakers::all(),
         crate::events::all(),
+        crate::graphs::all(),
+        crate::contracts::all(),
         crate::alerts::all(),
         crate::incidents::all(),
         crate::nodes::all(),

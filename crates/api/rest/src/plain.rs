@@ -13,7 +13,8 @@ use crate::mcp;
 use crate::origin::other_machine;
 
 /// All paths of the API.
-const PATHS: [&str; 5] = ["/api/{*path}", "/circuit-breaker/{*path}", "/auth/{*path}", "/ws/{*path}", mcp::PATH];
+const PATHS: [&str; 6] =
+    ["/api/{*path}", "/registry/{*path}", "/circuit-breaker/{*path}", "/auth/{*path}", "/ws/{*path}", mcp::PATH];
 
 /// The routes on the plain port. `api` returns the API of the running node for callers on this machine, or the reason why there is none.
 pub fn plain_routes(api: impl Fn() -> Result<Router, Error> + Clone + Send + Sync + 'static) -> PlainRoutes {

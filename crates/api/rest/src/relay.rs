@@ -87,7 +87,8 @@ impl Relay {
                 Some(_ended) = connections.join_next() => {}
                 accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => {
                     let stop = std::future::pending();
-                    connections.spawn(fleet_http_server::connection(accepted?.0, routes.clone(), Bounds::default(), stop));
+                    let (stream, client) = accepted?;
+                    connections.spawn(fleet_http_server::connection(stream, client.ip(), routes.clone(), Bounds::default(), stop));
                 }
             }
         }

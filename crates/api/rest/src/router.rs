@@ -157,12 +157,16 @@ pub(crate) fn own(path: &RawPathParams, template: &str) -> Vec<Parameter> {
     own.map(|(name, text)| (name.to_owned(), text.to_owned())).collect()
 }
 
+/// Whether the sender of `headers` has the response with this entity `tag`.
+pub(crate) fn has_tag(headers: &HeaderMap, tag: &str) -> bool {
+    let known = headers.get(header::IF_NONE_MATCH).and_then(|known| known.to_str().ok()).unwrap_or_default();
+    known.split(',').any(|known| known.trim().trim_start_matches("W/") == tag)
+}
+
 /// The response with `body`, or 304 if the sender of `headers` has it.
 fn json(headers: &HeaderMap, body: Bytes) -> Response {
     let tag = format!("\"{}\"", Digest::of(&body));
-    let known = headers.get(header::IF_NONE_MATCH).and_then(|known| known.to_str().ok()).unwrap_or_default();
-    let is_known = known.split(',').any(|known| known.trim().trim_start_matches("W/") == tag);
-    let mut response = if is_known {
+    let mut response = if has_tag(headers, &tag) {
         StatusCode::NOT_MODIFIED.into_response()
     } else {
         ([(header::CONTENT_TYPE, "application/json")], body).into_response()

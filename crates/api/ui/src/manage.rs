@@ -4,8 +4,10 @@ pub(crate) mod alerts;
 mod audit;
 mod backups;
 mod configuration;
+mod contracts;
 mod dead_letters;
 mod diagnostics;
+mod graphs;
 mod incidents;
 mod keys;
 mod logs;
@@ -48,6 +50,8 @@ pub(crate) fn routes() -> Routes {
         .route("/triggers/{name}", show(triggers::one))
         .route("/services", show(services::list))
         .route("/services/{namespace}/{name}", show(services::one::page))
+        .route("/graph", show(graphs::page))
+        .route("/contracts", show(contracts::page))
         .route("/alerts", show(alerts::page))
         .route("/incidents", show(incidents::list))
         .route("/incidents/{incident}", show(incidents::one))

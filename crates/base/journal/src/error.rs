@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 
 use fleet_core::text::cut;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::depth;
 
 /// An error as defined by the DSL: RFC 7807 with the DSL's types.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ErrorObject {
-    /// Type URI. [`ErrorObject::standard`] creates those of the DSL.
+    /// The URI of its type.
     #[serde(rename = "type")]
     pub type_uri: String,
     /// HTTP-like status.
@@ -25,16 +26,16 @@ pub struct ErrorObject {
     /// Description of this occurrence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
-    /// The HTTP response that caused it. Jobs pinned to a version before [`RESPONSES_SINCE`] ignore it.
+    /// The HTTP response that caused it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub response: Option<Box<ErrorResponse>>,
 }
 
-/// The interpreter version from which errors contain their HTTP response.
+/// The interpreter version from which errors contain their HTTP response. Jobs of earlier versions ignore it.
 pub const RESPONSES_SINCE: u32 = 6;
 
 /// An HTTP response with an error status.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ErrorResponse {
     /// Selected headers, by their names in lower case.

@@ -12,7 +12,7 @@ pub mod lifecycle;
 use serde_json::Value;
 
 /// The nesting of arrays and objects in `value`; 0 for a scalar.
-fn depth(value: &Value) -> u32 {
+pub fn depth(value: &Value) -> u32 {
     match value {
         Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),
         Value::Object(members) => 1 + members.values().map(depth).max().unwrap_or(0),

@@ -30,7 +30,7 @@ const WITH_SECRET: &[&str] = &[
 ];
 /// Requests whose first text is a secret, which no log may have.
 const SECRET_FIRST: [&str; 1] = [".fleet.v1.JoinRequest"];
-const FILES: [&str; 24] = [
+const FILES: [&str; 26] = [
     "fleet/v1/fleet.proto",
     "fleet/v1/approval.proto",
     "fleet/v1/file.proto",
@@ -50,6 +50,8 @@ const FILES: [&str; 24] = [
     "fleet/v1/monitor.proto",
     "fleet/v1/secrets.proto",
     "fleet/v1/services.proto",
+    "fleet/v1/graphs.proto",
+    "fleet/v1/schemas.proto",
     "fleet/peer/v1/peer.proto",
     "fleet/peer/v1/catalog.proto",
     "fleet/peer/v1/site.proto",

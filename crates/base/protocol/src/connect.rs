@@ -181,7 +181,7 @@ impl tower::Service<Uri> for Dialling {
 /// The error for a missing credential.
 pub(crate) fn needs_credential(address: &str) -> Error {
     Error::new(ErrorKind::Unauthenticated, format!("a credential is required for {address}")).with_next_step(
-        "Copy `admin.json` from the data directory of the fleet's first node to `~/.config/fleet/credential.json` \
+        "Set `FLEET_API_KEY`. Or copy `admin.json` from the data directory of the fleet's first node to `~/.config/fleet/credential.json` \
              (mode 0600), or select it with `--credential FILE`.",
     )
 }

@@ -70,6 +70,16 @@ pub enum Remote {
 }
 
 impl Method {
+    /// The action of a call with `message` in the audit log. The end of a drain has the method and the right of the drain.
+    pub fn action_of(self, message: &[u8]) -> &'static str {
+        let drain = || <crate::pb::v1::DrainNodeRequest as prost::Message>::decode(message);
+        if self == Self::FleetDrainNode && drain().is_ok_and(|request| !request.drain) {
+            "node.resume"
+        } else {
+            self.rules().action
+        }
+    }
+
     /// The method with this `path`, `/package.Service/Method`.
     pub fn of_path(path: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|method| method.path() == path)
@@ -214,6 +224,7 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::MaintenanceGetNodeLoad, read("node.status").by_nodes().remote().shared().patient()),
     (Method::MaintenanceGetNodeChecks, read("node.status").by_nodes().remote().shared().patient()),
     (Method::MaintenanceRestartNode, change("node.restart").by_nodes().remote().idempotent().patient()),
+    (Method::MaintenanceStopNode, change("node.stop").by_nodes().remote().idempotent().patient()),
     (Method::MaintenanceIsolateNode, change("node.isolate").by_nodes().remote().idempotent().patient()),
     (Method::MaintenanceGetCommandVersions, read("node.list").remote().shared().patient()),
 
@@ -223,6 +234,8 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::MonitorGetSecurityReport, admin("report.security").by_nodes().proven().decides_membership()),
     (Method::MonitorGetPerformance, read("report.performance").remote()),
     (Method::MonitorListStreams, read("event.list").remote()),
+    // It has the outputs of all jobs.
+    (Method::MonitorListRunEvents, read("job.journal").by_nodes().remote()),
 
     // Secrets
     (Method::SecretsSetSecret, change("secret.set").by_nodes().remote().proven().idempotent()),
@@ -238,6 +251,20 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::ServicesGetServiceLogs, read("service.logs").by_nodes().remote().scoped()),
     (Method::ServicesSetBreaker, change("breaker.set").by_nodes().remote().idempotent().scoped()),
     (Method::ServicesListBreakers, read("breaker.list").by_nodes().remote().scoped()),
+    // Graphs
+    (Method::GraphsCommitGraph, change("graph.commit").by_nodes().remote().idempotent().scoped().patient()),
+    (Method::GraphsSetGraphTag, change("graph.tag").by_nodes().remote().idempotent().scoped()),
+    (Method::GraphsDeleteGraphTag, change("graph.untag").by_nodes().remote().mutating().scoped()),
+    (Method::GraphsDeleteGraph, change("graph.delete").by_nodes().remote().mutating().scoped()),
+    (Method::GraphsListGraphs, read("graph.get").by_nodes().remote().scoped()),
+    (Method::GraphsListGraphCommits, read("graph.get").by_nodes().remote().scoped()),
+    (Method::GraphsListGraphTags, read("graph.get").by_nodes().remote().scoped()),
+    (Method::GraphsListGraphEvents, read("graph.get").by_nodes().remote().scoped()),
+    (Method::GraphsGetGraphItems, read("graph.get").by_nodes().remote().scoped()),
+    // Contracts
+    (Method::SchemasPublishContract, change("contract.publish").by_nodes().remote().idempotent()),
+    (Method::SchemasListContracts, read("contract.list").by_nodes().remote().shared()),
+    (Method::SchemasDeleteContract, change("contract.delete").by_nodes().remote().mutating()),
     // Between nodes
     (Method::PeerGroup, node("peer.group")),
     (Method::PeerHeartbeats, node("peer.heartbeats")),

@@ -4,8 +4,19 @@ use crate::methods::{Access, Method, Rules, Scoping};
 use crate::scope::Scope;
 
 /// Actions of developers besides reading.
-const DEVELOPER: [&str; 9] =
-    ["job.*", "workflow.*", "service.*", "schedule.*", "trigger.*", "event.*", "queue.add", "outbox.recall", "lease.*"];
+const DEVELOPER: [&str; 11] = [
+    "job.*",
+    "workflow.*",
+    "service.*",
+    "graph.*",
+    "contract.*",
+    "schedule.*",
+    "trigger.*",
+    "event.*",
+    "queue.add",
+    "outbox.recall",
+    "lease.*",
+];
 /// All actions of programs that feed the fleet or report to it.
 const ROBOT: [&str; 8] =
     ["job.submit", "job.get", "job.watch", "queue.add", "event.publish", "trigger.fire", "workflow.get", "lease.*"];

@@ -116,6 +116,10 @@ pub(crate) enum Command {
     Service(crate::commands::service::Flags),
     /// Open and close circuit breakers for services and for hosts that workflows call
     Breaker(crate::commands::breaker::Flags),
+    /// Commit to versioned graphs, and query them
+    Graph(crate::commands::graph::Flags),
+    /// Print the schemas of events, check envelopes, and publish your own schemas
+    Contracts(crate::commands::contracts::Flags),
     /// Publish, list and subscribe to events
     #[command(subcommand)]
     Event(event::Command),

@@ -10,11 +10,13 @@ pub(crate) mod breaker;
 pub(crate) mod checklist;
 mod completion;
 pub(crate) mod config;
+pub(crate) mod contracts;
 pub(crate) mod deadletter;
 mod doctor;
 pub(crate) mod event;
 mod explain;
 mod follow;
+pub(crate) mod graph;
 pub(crate) mod health;
 pub(crate) mod incident;
 pub(crate) mod job;
@@ -73,6 +75,9 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
         Command::Service(service::Flags { command: service::Command::Validate(flags), .. }) if flags.is_offline() => {
             service::files::validate(&flags, format)
         }
+        Command::Contracts(contracts::Flags { command: contracts::Command::Local(command) }) => {
+            contracts::run_local(&command, format)
+        }
         Command::Version { all: false } => version::run(format),
         Command::Completion { shell } => completion::run(shell),
         online => {
@@ -87,6 +92,10 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
                 Command::Approval(command) => approval::run(&session, command).await,
                 Command::Service(command) => Box::pin(service::run(&session, command)).await,
                 Command::Breaker(flags) => breaker::run(&session, flags).await,
+                Command::Graph(flags) => Box::pin(graph::run(&session, flags)).await,
+                Command::Contracts(contracts::Flags { command: contracts::Command::Published(command) }) => {
+                    contracts::run(&session, command).await
+                }
                 Command::Event(command) => event::run(&session, command).await,
                 Command::Alert(flags) => alert::run(&session, flags).await,
                 Command::Incident(flags) => incident::run(&session, flags).await,

@@ -60,7 +60,8 @@ pub(crate) fn read_event(file: &str) -> Result<Map<String, Value>, Error> {
     }
 }
 
-fn read_json(path: &str, bytes_max: usize, kind_of_file: &str) -> Result<Value, Error> {
+/// The JSON in a file; `-` is standard input.
+pub(crate) fn read_json(path: &str, bytes_max: usize, kind_of_file: &str) -> Result<Value, Error> {
     let bytes = read_bounded(path, bytes_max, kind_of_file)?;
     let place = if path == STDIN { "standard input" } else { path };
     // For these two, advice about the syntax of JSON would hide the cause.

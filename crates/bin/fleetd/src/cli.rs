@@ -123,6 +123,9 @@ pub struct RestoreFlags {
     /// Only verify the archive, in a temporary directory.
     #[arg(long)]
     pub dry_run: bool,
+    /// Only write the settings of the backup, and its rule files and logs, into this new directory.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["dry_run", "check"])]
+    pub files_to: Option<PathBuf>,
     /// Flags shared with `start`.
     #[command(flatten)]
     pub node: NodeFlags,

@@ -104,10 +104,14 @@ fn has_token(settings: &Settings, (_, token, token_file): &JoinWords) -> bool {
 }
 
 fn run_node((configuration, settings): (Configuration, Settings), join: JoinWords) -> Result<ExitCode, Error> {
+    let (has_token, beginning) = (has_token(&settings, &join), beginning(&settings, join));
+    let founds = matches!(beginning, Beginning::Found) && is_new(&settings);
+    if founds && !settings.dev {
+        configuration.check_founder()?;
+    }
     let metrics = telemetry::start_metrics()?;
     let log = telemetry::start_logs(&settings)?;
-    let (has_token, beginning) = (has_token(&settings, &join), beginning(&settings, join));
-    if has_token && matches!(beginning, Beginning::Found) && is_new(&settings) {
+    if has_token && founds {
         tracing::warn!(
             "the join token is ignored, because there are no seeds: this node founds a new fleet; to join one, delete \
              the data directory and set FLEET_SEEDS or `fleet.seeds`"

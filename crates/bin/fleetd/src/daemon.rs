@@ -73,8 +73,8 @@ async fn run(
     around.standing.down("the node stopped");
     store.close();
     match ended {
-        // The caller executes the program file again.
-        Ok(End::Restart) if around.process.program.is_restarting() => Ok(End::Stopped),
+        // The caller executes the program file again, or ends the process.
+        Ok(End::Restart) if around.process.program.is_leaving() => Ok(End::Stopped),
         // Other nodes have taken over its replicas.
         Ok(End::Expelled) => stop_host(&around.settings).await.map(|_| End::Expelled),
         ended => ended,

@@ -80,7 +80,7 @@ impl Log {
         while settings.changed().await.is_ok() {
             let settings = settings.borrow_and_update().clone();
             self.outputs.configure(setup(&settings));
-            match level_filter(&settings.log_level) {
+            match filter_of(&settings) {
                 // This fails only if another subscriber was started first.
                 Ok(filter) => drop(self.filter.reload(filter)),
                 Err(error) => tracing::warn!(%error, "the log level stays as it was"),
@@ -102,7 +102,7 @@ impl Drop for Log {
 /// # Errors
 /// `InvalidInput` if the level is neither a level nor directives; `Internal` if a thread that writes cannot be started.
 pub fn start_logs(settings: &Settings) -> Result<Log, Error> {
-    let (filter, handle) = reload::Layer::new(level_filter(&settings.log_level)?);
+    let (filter, handle) = reload::Layer::new(filter_of(settings)?);
     let failed = |source: io::Error| Error::new(ErrorKind::Internal, "start the log thread").with_source(source);
     let outputs = Logs::start(&settings.name, setup(settings)).map_err(failed)?;
     let (stream, format) = (Stream(outputs.setup()), settings.log_format);
@@ -131,6 +131,19 @@ pub fn start_logs(settings: &Settings) -> Result<Log, Error> {
         tracing::error!("{panic}{trace}");
     }));
     Ok(log)
+}
+
+/// The filter for the level of `settings`. The optional lines depend only on their own keys.
+fn filter_of(settings: &Settings) -> Result<EnvFilter, Error> {
+    let optional = [
+        (fleet_http_server::ACCESS_TARGET, settings.log.has_access),
+        (fleet_monitor::PERFORMANCE_TARGET, settings.log.has_performance),
+    ];
+    optional.into_iter().try_fold(level_filter(&settings.log_level)?, |filter, (target, is_on)| {
+        let directive = format!("{target}={}", if is_on { "info" } else { "off" }).parse();
+        let failed = |source| Error::new(ErrorKind::Internal, "set the log level").with_source(source);
+        Ok(filter.add_directive(directive.map_err(failed)?))
+    })
 }
 
 /// The filter for `level`.

@@ -80,9 +80,11 @@ pub(super) async fn serve_http(
             Some(_ended) = connections.join_next() => {}
             stream = incoming.recv() => {
                 let Some(stream) = stream else { break };
-                let routes = for_caller(routes.clone(), stream.connect_info(), keys.clone());
+                let remote = stream.connect_info();
+                let client = remote.origin.address.unwrap_or(std::net::Ipv4Addr::UNSPECIFIED.into());
+                let routes = for_caller(routes.clone(), remote, keys.clone());
                 let stop = reached(Phase::Draining, phases.clone());
-                connections.spawn(fleet_http_server::connection(stream, routes, Bounds::default(), stop));
+                connections.spawn(fleet_http_server::connection(stream, client, routes, Bounds::default(), stop));
             }
         }
     }

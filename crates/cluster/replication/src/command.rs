@@ -9,6 +9,7 @@ mod action;
 mod batch;
 mod document;
 mod draft;
+mod graph;
 mod import;
 mod lease;
 mod managing;
@@ -26,6 +27,7 @@ pub use action::{
 pub use batch::Batch;
 pub use document::{DocumentChange, DocumentCommand};
 pub use draft::DraftCommand;
+pub use graph::{GraphCommand, GraphEdit};
 pub use import::{ImportedContents, ImportedJob};
 pub use lease::{LeaseChange, LeaseCommand};
 pub use managing::{ApprovalCommand, QueueCommand, ScheduleCommand, TriggerCommand};

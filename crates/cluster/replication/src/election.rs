@@ -46,8 +46,12 @@ impl Elections {
             if !watchdog::should_poll(&outlook, &self.member.timing) {
                 continue;
             }
-            tracing::info!(term = outlook.term, "no contact with a leader: starting an election");
-            metrics::counter!("fleet_group_elections_started").increment(1);
+            // The only voter, as in the trial of a backup, has lost contact with nobody.
+            if outlook.voters.iter().flatten().any(|voter| *voter != outlook.node) {
+                tracing::info!(term = outlook.term, "no contact with a leader: starting an election");
+                metrics::counter!("fleet_group_elections_started_total").increment(1);
+                metrics::counter!("fleet_group_elections_started").increment(1);
+            }
             tried_at = Some(self.member.clock.boot_now());
             if self.raft.trigger().elect().await.is_err() {
                 return;

@@ -24,6 +24,7 @@ mod event;
 mod events;
 mod expulsion;
 mod forget;
+mod graphs;
 mod holder;
 mod import;
 mod leases;
@@ -38,6 +39,7 @@ mod registry;
 mod release;
 mod reports;
 mod retries;
+mod runs;
 mod schedules;
 mod scope;
 mod site;
@@ -164,6 +166,7 @@ fn apply_one(scope: &mut Scope<'_, '_>, action: &Action) -> Result<Outcome, Halt
         Action::Documents(command) => documents::apply(scope, command),
         Action::Import(imported) => import::apply(scope, imported),
         Action::Draft(command) => drafts::apply(scope, command),
+        Action::Graph(command) => graphs::apply(scope, command),
     }
 }
 

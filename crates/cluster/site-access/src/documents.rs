@@ -11,6 +11,7 @@ use fleet_replication::command::{Action, DocumentChange, DocumentCommand, Public
 use fleet_store::StateRead;
 use fleet_store::record::{DocumentRow, Payload};
 use fleet_store::state::documents;
+use fleet_store::state::tables::DOCUMENT_COUNTS;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -60,6 +61,14 @@ pub fn get<T: Document>(state: &impl StateRead, name: &str) -> Result<Option<Sto
 pub fn list<T: Document>(state: &impl StateRead, after: Option<&str>, limit: usize) -> Result<Vec<Stored<T>>, Error> {
     let rows = documents::rows(state, T::KIND, after, limit).map_err(read_failed)?;
     rows.into_iter().map(|(name, row)| decode(name, &row)).collect()
+}
+
+/// The number of documents of a kind.
+///
+/// # Errors
+/// If the store fails.
+pub fn count<T: Document>(state: &impl StateRead) -> Result<usize, Error> {
+    Ok(state.get(&DOCUMENT_COUNTS, &T::KIND.to_owned()).map_err(read_failed)?.unwrap_or_default().0 as usize)
 }
 
 fn decode<T: Document>(name: String, row: &DocumentRow) -> Result<Stored<T>, Error> {

@@ -118,6 +118,20 @@ fn onward_headers(metadata: &MetadataMap, extensions: &Extensions) -> MetadataMa
     onward.into_parts().0
 }
 
+/// The sender of a `request` that changes `objects` of this site. The request then also names it to the leader.
+///
+/// # Errors
+/// `PermissionDenied` for a client of a site that this one does not trust.
+pub fn trusted_sender<T>(request: &mut Request<T>, objects: &str) -> Result<Sender, tonic::Status> {
+    let sender = Sender::of(request.extensions(), request.metadata());
+    if sender.is_untrusted {
+        let message = format!("cannot change {objects}: this site does not trust yours");
+        return Err(status_of(&Error::new(ErrorKind::PermissionDenied, message)));
+    }
+    request.extensions_mut().insert(sender.clone());
+    Ok(sender)
+}
+
 /// Parses a timeout in the format of gRPC: at most eight digits and a unit.
 pub fn parse_timeout(text: &str) -> Option<Duration> {
     let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;

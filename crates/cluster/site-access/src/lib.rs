@@ -23,4 +23,4 @@ pub use link::{LinkPort, pump};
 pub use memory::StoreMemory;
 pub use network::NetworkPort;
 pub use peers::{Peers, Purpose, put_to_use};
-pub use site::{Roster, Site, check_gate, has_principals, not_found, read_failed, refused};
+pub use site::{Roster, Site, check_gate, check_reserve, has_principals, not_found, read_failed, refused};

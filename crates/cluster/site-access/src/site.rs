@@ -11,7 +11,7 @@ use std::time::Duration;
 use fleet_core::{Clock, Error, ErrorKind, NodeId, SystemClock};
 use fleet_replication::command::{Action, Command, Outcome, Refusal};
 use fleet_replication::{Group, Remembered};
-use fleet_store::record::{CommandId, NodeRecord, NodeStanding};
+use fleet_store::record::{CommandId, Content, NodeRecord, NodeStanding};
 use fleet_store::state::{jobs, members};
 use fleet_store::{StateReader, Store};
 use tokio::sync::{Mutex, MutexGuard};
@@ -91,6 +91,22 @@ impl Site {
     pub async fn current_reader(&self) -> Result<StateReader, Error> {
         self.group.confirm_leadership().await.map_err(|error| self.explain(error))?;
         self.reader()
+    }
+
+    /// The bytes of `content`, from this node or another one.
+    ///
+    /// # Errors
+    /// `Unavailable` if no connected node has its blob.
+    pub async fn read(&self, content: Content) -> Result<Vec<u8>, Error> {
+        match content {
+            Content::Inline(payload) => Ok(payload.as_slice().to_vec()),
+            Content::Blob { digest, .. } => {
+                let blob = self.group.blob(digest).await.map_err(|error| self.explain(error))?;
+                let missing =
+                    || Error::new(ErrorKind::Unavailable, format!("read blob {digest}: no connected node has it"));
+                Ok(blob.ok_or_else(missing)?.to_vec())
+            }
+        }
     }
 
     /// The site's nodes as applied on this node, without removed ones.
@@ -188,6 +204,20 @@ pub fn check_gate(state: &StateReader, version: u32, can: &str, operation: &str)
     let message = format!("{operation}: some nodes of this site may not have a program that {can}");
     Err(Error::new(ErrorKind::Unavailable, message)
         .with_next_step("Upgrade fleetd on all nodes, and start or remove nodes that are down."))
+}
+
+/// Refuses new work if the disk has less free space than the reserve. Accepted jobs continue.
+///
+/// # Errors
+/// `ResourceExhausted` in that case.
+pub fn check_reserve(site: &Site, reserve_bytes: u64) -> Result<(), Error> {
+    if !site.store().is_below_reserve(reserve_bytes).map_err(read_failed)? {
+        return Ok(());
+    }
+    let message = format!("accept work: less than {reserve_bytes} bytes are free on the leader's disk");
+    Err(Error::new(ErrorKind::ResourceExhausted, message)
+        .with_retry_after(Duration::from_secs(10))
+        .with_next_step("Free space on the leader's disk; it then accepts work automatically."))
 }
 
 /// Whether all nodes of the site can read the principal of a job.

@@ -113,7 +113,7 @@ pub fn is_webhook(path: &str) -> bool {
 
 /// Whether `path` belongs to the API or the web UI, which check their callers themselves.
 fn is_api(path: &str) -> bool {
-    ["/api/", "/ws/", "/mcp", "/auth/", "/circuit-breaker/"].iter().any(|start| path.starts_with(start))
+    ["/api/", "/ws/", "/mcp", "/auth/", "/circuit-breaker/", "/registry/"].iter().any(|start| path.starts_with(start))
         || fleet_protocol::ui::is_page(path)
 }
 

@@ -143,6 +143,7 @@ impl KeyVerifier {
                 return if is_here { Ok(rights) } else { Err(ended("is limited to other sites")) };
             }
             Principal::Development if self.policy == Policy::Development => return Ok(of_role(Role::Admin.as_str())),
+            Principal::Workflow { .. } => return Err(ended("has no role")),
             Principal::Development => return Err(ended("has no rights outside a development fleet")),
         };
         let signers = [Signer::Root, self.certificate.voucher(&self.trust.root)?.signer()];

@@ -132,6 +132,7 @@ where
                 let bytes = body.to_bytes();
                 if let Some(entry) = &mut call.entry {
                     entry.object = first_text(&bytes).unwrap_or_default();
+                    call.method.action_of(bytes.get(PREFIX_BYTES..).unwrap_or_default()).clone_into(&mut entry.action);
                 }
                 Request::from_parts(head, Body::new(Full::new(bytes)))
             }

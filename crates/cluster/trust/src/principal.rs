@@ -66,6 +66,11 @@ pub enum Principal {
     },
     /// A local client of a development fleet.
     Development,
+    /// A workflow that uses graphs. It gives no mandate, so it is never stored.
+    Workflow {
+        /// Its name and version.
+        name: String,
+    },
 }
 
 impl fmt::Display for Principal {
@@ -74,6 +79,7 @@ impl fmt::Display for Principal {
             Self::Key { name, .. } => write!(f, "API key {name}"),
             Self::Certificate { name, .. } => write!(f, "admin {name}"),
             Self::User { name } => write!(f, "user {name}"),
+            Self::Workflow { name } => write!(f, "workflow {name}"),
             Self::Development => PeerIdentity::Development.fmt(f),
         }
     }

@@ -1,5 +1,6 @@
 //! An alert, and everything that changes with it. Pure.
 
+use fleet_contracts::cloud::{AlertData, Attributes};
 use fleet_core::{Digest, Timestamp};
 use fleet_journal::cloud_event::ALERT_TYPES;
 use fleet_site_access::documents::Document;
@@ -78,22 +79,16 @@ impl Transition {
     /// Its CloudEvent at `site`.
     pub fn event(&self, site: &str, now: Timestamp) -> Value {
         let alert = &self.alert;
-        json!({
-            "specversion": "1.0",
-            "id": self.id(),
-            "source": format!("/fleet/{site}/alerts"),
-            "type": format!("{ALERT_TYPES}{}", self.status.as_str()),
-            "subject": alert.name(),
-            "time": now.to_string(),
-            "data": {
-                "name": alert.name(),
-                "severity": alert.severity().as_str(),
-                "site": site,
-                "node": alert.labels.get(NODE),
-                "summary": alert.summary,
-                "labels": alert.labels,
-            },
-        })
+        let attributes = Attributes {
+            id: self.id(),
+            source: format!("/fleet/{site}/alerts"),
+            type_name: format!("{ALERT_TYPES}{}", self.status.as_str()),
+            time: now.to_string(),
+            subject: Some(alert.name().to_owned()),
+        };
+        let (name, severity, node) =
+            (alert.name(), alert.severity().as_str(), alert.labels.get(NODE).map(String::as_str));
+        json!(attributes.with(AlertData { name, severity, site, node, summary: &alert.summary, labels: &alert.labels }))
     }
 
     /// Its notification.

@@ -45,6 +45,8 @@ impl Template {
     pub(crate) fn render(&self, labels: &Labels, value: f64) -> String {
         let render = |part: &Part| match part {
             Part::Text(text) => text.clone(),
+            // Rules of other systems name a machine as `service`.
+            Part::Label(name) if name == "service" && !labels.contains_key(name) => value_of(labels, "node").to_owned(),
             Part::Label(name) => value_of(labels, name).to_owned(),
             Part::Value(Format::Plain) => plain(value),
             Part::Value(Format::Places(places)) => format!("{value:.*}", usize::from(*places)),

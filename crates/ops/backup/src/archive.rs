@@ -51,6 +51,15 @@ pub enum Entry {
         /// Its content.
         content: Payload,
     },
+    /// The next part of a file of the node that wrote the archive. From format 2 on.
+    NodeFile {
+        /// Its kind.
+        folder: crate::Folder,
+        /// Its name, without a path.
+        name: String,
+        /// The part.
+        part: Payload,
+    },
 }
 
 impl Record for Entry {
@@ -108,8 +117,13 @@ impl<W: Write> Writer<W> {
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub fn new(mut file: W, passphrase: Option<&Passphrase>) -> Result<Self, Error> {
-        let seal = header::write(&mut file, passphrase)?;
+    pub fn new(file: W, passphrase: Option<&Passphrase>) -> Result<Self, Error> {
+        Self::of_format(file, passphrase, false)
+    }
+
+    /// The same in the oldest format that has its entries, so that older releases can read most archives.
+    pub(crate) fn of_format(mut file: W, passphrase: Option<&Passphrase>, has_node_files: bool) -> Result<Self, Error> {
+        let seal = header::write(&mut file, passphrase, has_node_files)?;
         Ok(Self(DeflateEncoder::new(FrameWriter::new(file, seal), Compression::fast())))
     }
 

@@ -15,27 +15,28 @@ use fleet_site_access::read_failed;
 use fleet_store::record::{CatalogKey, Payload};
 use fleet_store::state::jobs;
 use fleet_store::state::tables::{
-    APPROVALS, APPROVALS_OF_JOB, AUDIT, BLOB_USES, EVENT_ORIGINS, FOLLOWING_SCHEDULES, NODES, PEERS, POLICIES,
-    POLICY_SHARES, SITE,
+    APPROVALS, APPROVALS_OF_JOB, AUDIT, BLOB_USES, DELETED_GRAPHS, EVENT_ORIGINS, FOLLOWING_SCHEDULES, NODES, PEERS,
+    POLICIES, SITE,
 };
 use fleet_store::{StateRead, StateReader, codec};
 use tokio::runtime::Handle;
 
 use crate::archive::{Entry, Keys, Manifest, Writer, unwritten};
 use crate::context::{blocking, check_reserve};
+use crate::node_files;
 use crate::{Context, files};
 
 /// Approximate bytes of the rows in one entry.
 const ROWS_BYTES: usize = 256 * 1024;
 /// References to blobs that are read at once.
 const BLOBS_PER_READ: usize = 256;
-/// The tables of an unencrypted archive: jobs, nodes, moves, events, queues, schedules, approvals, audit log and policies.
+/// The tables of an unencrypted archive: jobs, nodes, moves, events, queues, schedules, approvals, audit log, policies and graphs.
 const OPEN_TABLES: [RangeInclusive<u8>; 5] = [
     SITE.number()..=NODES.number(),
     PEERS.number()..=FOLLOWING_SCHEDULES.number(),
     APPROVALS.number()..=APPROVALS_OF_JOB.number(),
     AUDIT.number()..=POLICIES.number(),
-    EVENT_ORIGINS.number()..=POLICY_SHARES.number(),
+    EVENT_ORIGINS.number()..=DELETED_GRAPHS.number(),
 ];
 
 /// A written archive.
@@ -67,7 +68,9 @@ pub(crate) async fn capture(
     };
     let (runtime, jobs) = (Handle::current(), site.counters.jobs.iter().sum());
     blocking(move || {
-        let writer = Writer::new(File::create(path).map_err(unwritten)?, passphrase.as_ref())?;
+        let includes = (context.settings)().includes;
+        let writer =
+            Writer::of_format(File::create(path).map_err(unwritten)?, passphrase.as_ref(), !includes.is_empty())?;
         let mut capture = Capture { context: &context, writer, is_encrypted: passphrase.is_some() };
         capture.add(&Entry::Manifest(manifest))?;
         capture.identity(&state)?;
@@ -77,8 +80,15 @@ pub(crate) async fn capture(
         drop(state);
         capture.catalog()?;
         let unread_nodes = files::collect(&context, &runtime, |file| capture.add(file))?;
+        let mut warnings = warnings(lost_blobs, unread_nodes);
+        for folder in includes {
+            match (context.node_files)(folder) {
+                Ok(paths) => warnings.extend(node_files::collect(folder, paths, |entry| capture.add(entry))?),
+                Err(error) => warnings.push(format!("the archive lacks the {}: {error}", folder.name())),
+            }
+        }
         let bytes = capture.writer.finish()?.metadata().map_err(unwritten)?.len();
-        Ok(Written { bytes, jobs, warnings: warnings(lost_blobs, unread_nodes) })
+        Ok(Written { bytes, jobs, warnings })
     })
     .await
 }

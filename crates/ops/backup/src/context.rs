@@ -28,6 +28,8 @@ pub struct Context {
     pub settings: Box<dyn Fn() -> Settings + Send + Sync>,
     /// Returns the node's configuration as YAML; without secret values, unless the archive is encrypted.
     pub configuration: Box<dyn Fn(bool) -> Option<String> + Send + Sync>,
+    /// The files of a kind on this node.
+    pub node_files: Box<dyn Fn(crate::Folder) -> std::io::Result<Vec<PathBuf>> + Send + Sync>,
     /// Returns the client for S3.
     pub http_client: Box<dyn Fn() -> Result<reqwest::Client, Error> + Send + Sync>,
 }

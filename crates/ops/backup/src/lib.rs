@@ -12,6 +12,7 @@ mod context;
 mod files;
 mod import;
 mod integrity;
+mod node_files;
 pub mod plan;
 mod records;
 mod refound;
@@ -24,6 +25,7 @@ mod unpack;
 mod worker;
 
 pub use context::Context;
+pub use node_files::{Folder, RESTORED};
 pub use refound::Refounded;
 pub use service::Service;
 pub use settings::{Schedule, Settings};

@@ -21,11 +21,21 @@ pub struct Settings {
     pub passphrase_file: Option<PathBuf>,
     /// Whether backups in `to` are encrypted.
     pub encrypt: bool,
+    /// The files of the writing node that backups include.
+    pub includes: Vec<crate::Folder>,
 }
 
 impl Default for Settings {
     fn default() -> Self {
-        Self { to: None, schedule: None, keep: 7, deletes_old: true, passphrase_file: None, encrypt: true }
+        Self {
+            to: None,
+            schedule: None,
+            keep: 7,
+            deletes_old: true,
+            passphrase_file: None,
+            encrypt: true,
+            includes: Vec::new(),
+        }
     }
 }
 

@@ -33,6 +33,8 @@ pub struct Contents {
     pub keys: Option<Keys>,
     /// The settings of the node that wrote it, YAML.
     pub configuration: Option<String>,
+    /// The kinds of files of that node that are in the folder [`RESTORED`](crate::RESTORED).
+    pub folders: BTreeSet<crate::Folder>,
     /// The numbers of jobs.
     pub counters: Counters,
     /// Number of deployed workflows.
@@ -100,7 +102,7 @@ impl Unpacked {
         while let Some(entry) = reader.entry()? {
             // A small archive can expand to any size.
             check_reserve(&unpacked.store, reserve)?;
-            unpacked.add(entry, &files)?;
+            unpacked.add(entry, &files, directory)?;
         }
         let applied = unpacked.manifest.applied.as_slice().to_vec();
         unpacked.store.install_snapshot(unpacked.group(), SnapshotSource::Spool, applied).wait().map_err(unstored)?;
@@ -108,12 +110,16 @@ impl Unpacked {
         Ok(unpacked)
     }
 
-    fn add(&mut self, entry: Entry, files: &JobFiles) -> Result<(), Error> {
+    fn add(&mut self, entry: Entry, files: &JobFiles, directory: &Path) -> Result<(), Error> {
         match entry {
             Entry::Manifest(_) => return Err(damaged("it has two manifests")),
             Entry::Keys(_) if !self.contents.is_encrypted => return Err(damaged("it has keys but is not encrypted")),
             Entry::Keys(keys) => self.contents.keys = Some(keys),
             Entry::Configuration(text) => self.contents.configuration = Some(text),
+            Entry::NodeFile { folder, name, part } => {
+                crate::node_files::unpack(directory, folder, &name, part.as_slice())?.map_err(unstored)?;
+                self.contents.folders.insert(folder);
+            }
             Entry::Blob(content) => self.store.put_blob(content.0).wait().map(drop).map_err(unstored)?,
             Entry::LostBlob(digest) => self.contents.lost_blobs.extend([digest]),
             Entry::Rows(rows) => {

@@ -117,7 +117,7 @@ impl Worker {
             Work::Import(source) => self.import(id, source).await.map(|report| task.result.report = Some(report)),
         };
         if let Err(error) = result {
-            tracing::warn!(task = %id, error = chain(&error), "a backup task failed");
+            tracing::error!(task = %id, error = chain(&error), "a backup task failed");
             task.fail(&error);
         }
         if task.stage == Stage::Ended {

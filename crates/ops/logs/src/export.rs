@@ -27,6 +27,8 @@ pub struct Origin {
     pub node: String,
     /// Its site; empty until it has joined.
     pub site: String,
+    /// The name of the installation, if the settings have one.
+    pub service: Option<String>,
 }
 
 impl Origin {
@@ -36,6 +38,9 @@ impl Origin {
             let mut object = line.to_json();
             object["node"] = self.node.as_str().into();
             object["site"] = self.site.as_str().into();
+            if let Some(service) = &self.service {
+                object["service"] = service.as_str().into();
+            }
             object
         };
         lines.iter().map(object).collect()

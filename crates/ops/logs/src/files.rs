@@ -62,3 +62,13 @@ impl Log {
         }
     }
 }
+
+/// The paths of the current, rotated and archived logs of the node, without those of single jobs.
+///
+/// # Errors
+/// If the folder cannot be read.
+pub fn of_node(setup: &crate::settings::Setup) -> std::io::Result<Vec<PathBuf>> {
+    let folder = setup.folder();
+    let files = listing::all(&folder)?.into_iter().filter(|file| file.kind != Kind::Job);
+    Ok(files.map(|file| folder.join(file.path)).collect())
+}

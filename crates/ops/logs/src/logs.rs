@@ -37,7 +37,11 @@ impl Logs {
         let logs = Self(Arc::new(Inner {
             files: FileWriter::start(sender.subscribe())?,
             setup: sender,
-            origin: Mutex::new(Origin { node: node.to_owned(), site: String::new() }),
+            origin: Mutex::new(Origin {
+                node: node.to_owned(),
+                site: String::new(),
+                service: setup.outputs.service.clone(),
+            }),
             http: Remote::new("http", Protocol::Json, Origin::lines),
             otlp: Remote::new("otlp", Protocol::Otlp, otlp::logs),
             traces: Remote::new("traces", Protocol::Otlp, otlp::traces),

@@ -20,6 +20,12 @@ pub struct Outputs {
     pub dir: Option<PathBuf>,
     /// Their limits.
     pub limits: Limits,
+    /// Whether each HTTP request has a line.
+    pub has_access: bool,
+    /// Whether the duration of each job has a line.
+    pub has_performance: bool,
+    /// The name of the installation, for the remote outputs.
+    pub service: Option<String>,
     /// Receives lines as JSON arrays.
     pub http: Option<Target>,
     /// Receives lines with OTLP.
@@ -35,6 +41,9 @@ impl Default for Outputs {
             has_files: true,
             dir: None,
             limits: Limits::default(),
+            has_access: false,
+            has_performance: false,
+            service: None,
             http: None,
             otlp_logs: None,
             otlp_traces: None,

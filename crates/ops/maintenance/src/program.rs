@@ -16,11 +16,27 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(4);
 /// Bytes of the check's error output that a refusal includes.
 const COMPLAINT_BYTES_MAX: usize = 1_000;
 
-/// The program file, and whether a restart is requested. Cheap to clone.
+/// What the process does when its node has stopped on request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Departure {
+    Restart,
+    Stop,
+}
+
+impl Departure {
+    pub(crate) const fn verb(self) -> &'static str {
+        match self {
+            Self::Restart => "restart",
+            Self::Stop => "stop",
+        }
+    }
+}
+
+/// The program file, and whether a restart or a stop is requested. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Program {
     path: PathBuf,
-    restart: watch::Sender<bool>,
+    departure: watch::Sender<Option<Departure>>,
 }
 
 impl Program {
@@ -29,12 +45,17 @@ impl Program {
         let named = PathBuf::from(std::env::args_os().next().unwrap_or_default());
         // The path on the command line may be a link that an upgrade changes.
         let path = if named.components().count() > 1 { named } else { std::env::current_exe().unwrap_or(named) };
-        Self { path, restart: watch::Sender::new(false) }
+        Self { path, departure: watch::Sender::new(None) }
     }
 
     /// Whether the process must execute the file when its node has stopped.
     pub fn is_restarting(&self) -> bool {
-        *self.restart.borrow()
+        *self.departure.borrow() == Some(Departure::Restart)
+    }
+
+    /// Whether a restart or a stop is requested.
+    pub fn is_leaving(&self) -> bool {
+        self.departure.borrow().is_some()
     }
 
     /// Executes the file in place of this program. Returns only if that fails.
@@ -45,13 +66,15 @@ impl Program {
             .with_source(source)
     }
 
-    pub(crate) fn request_restart(&self) {
-        self.restart.send_replace(true);
+    /// A stop overrides a restart.
+    pub(crate) fn request(&self, departure: Departure) {
+        self.departure
+            .send_modify(|known| *known = known.filter(|known| *known == Departure::Stop).or(Some(departure)));
     }
 
-    pub(crate) async fn restart_requested(&self) {
+    pub(crate) async fn requested(&self) {
         // The sender is part of `self`, so the wait cannot fail.
-        let _ = self.restart.subscribe().wait_for(|is_requested| *is_requested).await;
+        let _ = self.departure.subscribe().wait_for(Option::is_some).await;
     }
 
     /// Checks that the file runs and accepts the current settings. The error is the reason why it does not.

@@ -1,4 +1,4 @@
-//! The restart of a node: the leader checks that the site can spare it, and the node hands over its leadership and stops.
+//! The restart or stop of a node: the leader checks that the site can spare it, and the node hands over its leadership and stops.
 //!
 //! Invariant: the leader checks one restart at a time, and a node reports its restart before the leader checks the next. So
 //! concurrent requests do not cost the majority.
@@ -15,6 +15,7 @@ use fleet_store::record::NodeRecord;
 use tokio::sync::watch;
 
 use crate::nodes::find;
+use crate::program::Departure;
 use crate::{MaintenanceService, Program};
 
 /// Longest time for a node to accept its restart, including the check of its program.
@@ -25,21 +26,25 @@ const HANDOVER_TIMEOUT: Duration = Duration::from_secs(5);
 const RESPONSE_TIME: Duration = Duration::from_millis(250);
 
 impl MaintenanceService {
-    /// Restarts a node unless the site needs its vote, on the leader.
-    pub(crate) async fn restart_if_spared(&self, request: v1::RestartNodeRequest) -> Result<v1::NamedNode, Error> {
+    /// Restarts or stops a node unless the site needs its vote, on the leader.
+    pub(crate) async fn depart_if_spared(
+        &self,
+        request: v1::RestartNodeRequest,
+        departure: Departure,
+    ) -> Result<v1::NamedNode, Error> {
         let node = find(&self.site, &request.node)?;
         let _alone = self.site.removing().await;
         let voters = self.site.group().status().borrow().voter_sets.clone();
         if !has_quorum_without(&voters, &self.staying_voters().await?, node.id) {
-            let name = &node.profile.name;
+            let (name, verb) = (&node.profile.name, departure.verb());
             let (reason, advice) = match voters.iter().all(|set| set.len() == 1) {
-                true => ("it is the only voter of its site", "The site is unavailable during the restart"),
+                true => ("it is the only voter of its site", "The site is unavailable until the node is back"),
                 false => ("its site would lose the majority of its voters", "Wait until the other voters are up"),
             };
-            return Err(Error::new(ErrorKind::FailedPrecondition, format!("cannot restart node {name}: {reason}"))
-                .with_next_step(format!("{advice}. To restart it anyway, add `--force`.")));
+            return Err(Error::new(ErrorKind::FailedPrecondition, format!("cannot {verb} node {name}: {reason}"))
+                .with_next_step(format!("{advice}. To {verb} it anyway, add `--force`.")));
         }
-        self.order_restart(&node, request).await
+        self.order(request, departure).await
     }
 
     /// The voters that respond and do not restart.
@@ -58,23 +63,37 @@ impl MaintenanceService {
         Ok(nodes::each(voters, stays).await.into_iter().flatten().collect())
     }
 
-    /// Makes `node` restart, without a check of the majority.
-    pub(crate) async fn order_restart(
+    /// Makes a node restart or stop, without a check of the majority.
+    pub(crate) async fn order(
         &self,
-        node: &NodeRecord,
         request: v1::RestartNodeRequest,
+        departure: Departure,
     ) -> Result<v1::NamedNode, Error> {
+        let node = find(&self.site, &request.node)?;
         if node.id == self.site.group().node() {
-            self.accept_restart(&node.profile.name, &request).await?;
+            self.accept(&node.profile.name, &request, departure).await?;
             return Ok(v1::NamedNode { node: node.profile.name.clone() });
         }
         let request = v1::RestartNodeRequest { force: true, ..request };
         // `Unavailable` stays as it is: the node may be restarting for an earlier attempt, and then the next one succeeds.
-        nodes::ask(&self.site, node.id, ACCEPT_TIMEOUT, MaintenanceClient::restart_node, request).await
+        match departure {
+            Departure::Restart => {
+                nodes::ask(&self.site, node.id, ACCEPT_TIMEOUT, MaintenanceClient::restart_node, request).await
+            }
+            Departure::Stop => {
+                nodes::ask(&self.site, node.id, ACCEPT_TIMEOUT, MaintenanceClient::stop_node, request).await
+            }
+        }
     }
 
-    async fn accept_restart(&self, name: &str, request: &v1::RestartNodeRequest) -> Result<(), Error> {
+    async fn accept(&self, name: &str, request: &v1::RestartNodeRequest, departure: Departure) -> Result<(), Error> {
         if request.started_ms != self.started.0 {
+            let message = format!("cannot stop node {name}: it has started again since the request");
+            return if departure == Departure::Stop { Err(Error::new(ErrorKind::Conflict, message)) } else { Ok(()) };
+        }
+        if departure == Departure::Stop {
+            tracing::info!("stopping on request");
+            self.program.request(departure);
             return Ok(());
         }
         self.program.check().await.map_err(|reason| {
@@ -89,14 +108,14 @@ impl MaintenanceService {
             requested.map_err(|source| Error::new(source.kind(), "request the compaction").with_source(source))?;
         }
         tracing::info!(compact = request.compact, "restarting on request");
-        self.program.request_restart();
+        self.program.request(departure);
         Ok(())
     }
 }
 
-/// Waits until `program` must restart, hands over the leadership, and then sets `stop`.
+/// Waits until `program` must restart or stop, hands over the leadership, and then sets `stop`.
 pub async fn restart_on_request(site: Site, program: Program, stop: watch::Sender<bool>) {
-    program.restart_requested().await;
+    program.requested().await;
     tokio::time::sleep(RESPONSE_TIME).await;
     let (group, own) = (site.group(), site.group().node());
     let mut status = group.status();
@@ -107,7 +126,7 @@ pub async fn restart_on_request(site: Site, program: Program, stop: watch::Sende
     {
         let succeeded = status.wait_for(|status| status.leader.is_some_and(|leader| leader != own));
         if tokio::time::timeout(HANDOVER_TIMEOUT, succeeded).await.is_err() {
-            tracing::warn!("no other node took over the leadership: restarting anyway");
+            tracing::warn!("no other node took over the leadership: leaving anyway");
         }
     }
     stop.send_replace(true);

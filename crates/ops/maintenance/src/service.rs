@@ -19,6 +19,7 @@ use fleet_store::record::NodeRecord;
 use tonic::{Request, Response, Status};
 
 use crate::nodes::{self, find, unreached};
+use crate::program::Departure;
 use crate::{Program, pause};
 
 /// Longest time for a node's report.
@@ -62,7 +63,7 @@ impl MaintenanceService {
         Ok(v1::NodeProcess {
             node: node.profile.name.clone(),
             started_ms: self.started.0,
-            restarting: self.program.is_restarting(),
+            restarting: self.program.is_leaving(),
             health: health.status.as_str().to_owned(),
             problems: problems.map(|check| format!("{}: {}", check.name, check.detail)).collect(),
             applied: self.site.group().applied_index().unwrap_or_default(),
@@ -118,11 +119,18 @@ impl Maintenance for MaintenanceService {
 
     async fn restart_node(&self, request: Request<v1::RestartNodeRequest>) -> Reply<v1::NamedNode> {
         if !request.get_ref().force {
-            return answer(&self.site, request, |request| self.restart_if_spared(request), Client::restart_node).await;
+            let here = |request| self.depart_if_spared(request, Departure::Restart);
+            return answer(&self.site, request, here, Client::restart_node).await;
         }
-        let request = request.into_inner();
-        let node = find(&self.site, &request.node).map_err(|error| status_of(&error))?;
-        reply(self.order_restart(&node, request).await)
+        reply(self.order(request.into_inner(), Departure::Restart).await)
+    }
+
+    async fn stop_node(&self, request: Request<v1::RestartNodeRequest>) -> Reply<v1::NamedNode> {
+        if !request.get_ref().force {
+            let here = |request| self.depart_if_spared(request, Departure::Stop);
+            return answer(&self.site, request, here, Client::stop_node).await;
+        }
+        reply(self.order(request.into_inner(), Departure::Stop).await)
     }
 
     async fn isolate_node(&self, request: Request<v1::NamedNode>) -> Reply<v1::NamedNode> {

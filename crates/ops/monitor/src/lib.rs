@@ -10,7 +10,9 @@ pub mod machine;
 mod observer;
 pub mod performance;
 mod platform;
+mod runs;
 mod service;
 mod streams;
 
+pub use runs::lines::PERFORMANCE_TARGET;
 pub use service::{Credentials, Member, Monitor, Surroundings};

@@ -101,6 +101,7 @@ impl Monitor {
         tokio::select! {
             () = Observer::new(self.clone()).run() => {}
             () = self.record() => {}
+            () = crate::runs::lines::write(&self.site) => {}
         }
     }
 
@@ -209,5 +210,18 @@ impl monitor_server::Monitor for Monitor {
     ) -> Result<Response<v1::ListStreamsResponse>, Status> {
         let name = request.into_inner().name;
         respond(self.read(move |monitor| monitor.streams(&name)).await)
+    }
+
+    async fn list_run_events(
+        &self,
+        request: Request<v1::ListRunEventsRequest>,
+    ) -> Result<Response<v1::ListRunEventsResponse>, Status> {
+        forward::answer(
+            &self.site,
+            request,
+            |asked| crate::runs::list(&self.site, asked),
+            MonitorClient::list_run_events,
+        )
+        .await
     }
 }

@@ -1,18 +1,23 @@
 //! The stored events as streams, and their consumers: schedules that start jobs for events, and jobs that wait for events.
+//!
+//! The three streams of Demon are views of other rows: the steps of jobs, the events of graphs, and the current tags.
 
 use std::cmp::Reverse;
 
+use fleet_contracts::{GRAPH_TAGS, NAMED_STREAMS, RITUAL_EVENTS};
 use fleet_core::limits::SCHEDULES_MAX;
 use fleet_protocol::pb::v1;
 use fleet_store::record::{Schedule, Timing};
-use fleet_store::state::tables::{EVENTS, EVENTS_BY_TYPE, LISTENING};
-use fleet_store::state::{events, schedules};
+use fleet_store::state::tables::{
+    APPROVAL_TIMES, EVENTS, EVENTS_BY_TYPE, GRAPH_EVENTS, GRAPH_STREAM, GRAPH_TAG_STREAM, LISTENING, RUN_MARKS,
+};
+use fleet_store::state::{approvals, events, graphs, runs, schedules};
 use fleet_store::{Error, StateRead, StateReader};
 
 /// The stream with all events.
 const ALL: &str = "events";
-/// Its name in Demon.
-const ALL_IN_DEMON: &str = "RITUAL_EVENTS";
+/// The consumer of [`RITUAL_EVENTS`] that lets approvals expire.
+const TTL_WORKER: &str = "ttl-worker";
 const TYPES_MAX: usize = 200;
 const CONSUMERS_MAX: usize = 1_000;
 /// Pending events of a consumer that are counted, and rows per read.
@@ -20,13 +25,17 @@ const COUNTED_MAX: usize = 10_000;
 
 /// All streams, or the one called `name`; none if it has neither events nor consumers.
 pub(crate) fn list(state: &StateReader, name: &str) -> Result<v1::ListStreamsResponse, Error> {
+    if NAMED_STREAMS.contains(&name) {
+        let consumers = Vec::from_iter((name == RITUAL_EVENTS).then(|| ttl_worker(state)).transpose()?);
+        return Ok(v1::ListStreamsResponse { streams: vec![named(state, name)?], consumers });
+    }
     let mut consumers = consumers(state)?;
     let mut streams = match name {
         "" => {
             let of_types = types(state)?.into_iter().map(|name| of_type(state, name));
             std::iter::once(all(state)).chain(of_types).collect::<Result<_, _>>()?
         }
-        ALL | ALL_IN_DEMON => vec![all(state)?],
+        ALL => vec![all(state)?],
         _ => {
             consumers.retain(|consumer| reads(consumer, name));
             let stream = of_type(state, name.to_owned())?;
@@ -38,9 +47,43 @@ pub(crate) fn list(state: &StateReader, name: &str) -> Result<v1::ListStreamsRes
         stream.consumers = consumers.iter().filter(|consumer| reads(consumer, &stream.name)).count() as u64;
         stream.last_ms = state.get(&EVENTS, &stream.last)?.map_or(0, |event| event.at.0);
     }
+    for name in NAMED_STREAMS.into_iter().filter(|_| name.is_empty()) {
+        streams.push(named(state, name)?);
+    }
     consumers.sort_by_key(|consumer| Reverse(consumer.pending));
     consumers.truncate(CONSUMERS_MAX);
     Ok(v1::ListStreamsResponse { streams, consumers })
+}
+
+/// One of the [`NAMED_STREAMS`].
+fn named(state: &StateReader, name: &str) -> Result<v1::EventStream, Error> {
+    let mut stream =
+        v1::EventStream { name: name.to_owned(), consumers: u64::from(name == RITUAL_EVENTS), ..Default::default() };
+    if name == RITUAL_EVENTS {
+        if let Some(((first, _), (last, mark))) = runs::after(state, 0, 1)?.pop().zip(state.last(&RUN_MARKS, &())?) {
+            (stream.first, stream.last, stream.last_ms, stream.messages) = (first, last, mark.at.0, last + 1 - first);
+        }
+        return Ok(stream);
+    }
+    let (size, is_tags) = (graphs::totals(state)?.size, name == GRAPH_TAGS);
+    (stream.messages, stream.bytes) = if is_tags { (size.tags, None) } else { (size.events, Some(size.bytes)) };
+    let table = if is_tags { &GRAPH_TAG_STREAM } else { &GRAPH_STREAM };
+    let ends = state.scan(table, &(), None, 1)?.pop().zip(state.last(table, &())?);
+    if let Some(((first, _), (last, graph))) = ends.filter(|_| stream.messages > 0) {
+        (stream.first, stream.last) = (first, last);
+        stream.last_ms = state.get(&GRAPH_EVENTS, &(graph.0, last))?.map_or(0, |event| event.at.0);
+    }
+    Ok(stream)
+}
+
+/// The timers of approvals as a consumer. Those that wait for their expiry are pending.
+fn ttl_worker(state: &StateReader) -> Result<v1::StreamConsumer, Error> {
+    let mut pending = 0;
+    for ((_, id), ()) in state.scan(&APPROVAL_TIMES, &(), None, COUNTED_MAX)? {
+        pending += u64::from(approvals::approval(state, id)?.is_some_and(|approval| approval.due.is_some()));
+    }
+    let (name, kind, types) = (TTL_WORKER.to_owned(), "timer".to_owned(), vec!["approval.requested:v1".to_owned()]);
+    Ok(v1::StreamConsumer { name, kind, state: "active".to_owned(), types, position: runs::last(state)?, pending })
 }
 
 fn reads(consumer: &v1::StreamConsumer, stream: &str) -> bool {

@@ -51,6 +51,8 @@ pub struct Options {
     pub marks_requests: bool,
     /// The folders that `file` URIs, volumes of containers and the standard tools refuse.
     pub reserved: ReservedFolders,
+    /// The defaults of browser tasks.
+    pub browser: crate::BrowserDefaults,
     /// The user that runs processes and reads `file` URIs; this process's own if absent.
     pub user: Option<Account>,
     /// The most that each process or container may use.
@@ -114,6 +116,7 @@ impl Default for Options {
             nearby_files: false,
             marks_requests: false,
             reserved: ReservedFolders::default(),
+            browser: crate::BrowserDefaults::default(),
             user: None,
             limits: crate::Limits::default(),
             targets: None,

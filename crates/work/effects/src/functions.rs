@@ -1,13 +1,16 @@
-//! Built-in functions (`call: fleet/NAME`). The node runs them; this module only passes the calls on.
+//! Built-in functions (`call: fleet/NAME` and `call: graph`). The node runs them; this module only passes the calls on.
 
 use std::sync::{Arc, Weak};
 
 use fleet_core::JobId;
+use fleet_workflow::dsl::call::graph::GRAPH;
 use fleet_workflow::machine::effect::tool::ToolRequest;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use futures_util::future::BoxFuture;
 use serde_json::Value;
 use tokio::sync::watch;
+
+use crate::SecretGuard;
 
 /// Runs the function with this name and these arguments for a job.
 type Server = dyn Fn(JobId, String, Value) -> BoxFuture<'static, Outcome> + Send + Sync;
@@ -40,14 +43,27 @@ impl Functions {
 }
 
 /// The outcome of a call by `job`. Without `functions`, the workflow runs outside a fleet.
-pub(crate) async fn call(functions: Option<&Functions>, job: JobId, request: &ToolRequest) -> Outcome {
+pub(crate) async fn call(
+    functions: Option<&Functions>,
+    guard: Option<&dyn SecretGuard>,
+    job: JobId,
+    request: &ToolRequest,
+) -> Outcome {
+    let is_graph = request.tool == GRAPH;
+    // Its namespace decides which graphs a job reaches, so its author must be one who may deploy there.
+    if let Some(guard) = guard.filter(|_| is_graph)
+        && let Err(error) = guard.check(job).await
+    {
+        let detail = format!("cannot call `graph`: {error}. {}", error.next_step.as_deref().unwrap_or_default());
+        let (slug, status) = if error.kind.is_retryable() { ("communication", 503) } else { ("authorization", 403) };
+        return Outcome::Err(ErrorObject::standard(slug, status, error.kind.as_str(), detail));
+    }
     if let Some(functions) = functions
         && let Some(server) = functions.server().await
     {
         return server(job, request.tool.clone(), request.arguments.public().clone()).await;
     }
-    let name = &request.tool;
-    let detail =
-        format!("cannot call `fleet/{name}` without a fleet: submit this workflow with `fleetctl submit` instead");
+    let name = if is_graph { GRAPH.to_owned() } else { format!("fleet/{}", request.tool) };
+    let detail = format!("cannot call `{name}` without a fleet: submit this workflow with `fleetctl submit` instead");
     Outcome::Err(ErrorObject::standard("configuration", 404, "no fleet here", detail))
 }

@@ -32,6 +32,7 @@ mod tools;
 pub const SPEAKS_KAFKA: bool = cfg!(feature = "kafka");
 
 pub use fleet_effect_api::{EffectContext, EffectReport, Interruption, Lease, LeaseKeeper};
+pub use fleet_tool_server::BrowserDefaults;
 pub use fleet_tool_server::files::reserved::{Extent, ReservedFolders};
 
 pub use effects::{BaseEnvironment, Effects, Options};

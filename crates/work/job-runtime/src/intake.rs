@@ -61,6 +61,8 @@ pub struct Intake {
     heavy: Arc<Semaphore>,
     /// Permits for checks of inputs.
     checks: Arc<Semaphore>,
+    /// Largest workflow file.
+    file_bytes_max: usize,
 }
 
 impl Intake {
@@ -72,7 +74,18 @@ impl Intake {
             kept: Kept::bounded(limits::CACHED_DEFINITIONS_BYTES_MAX),
             heavy: Arc::new(Semaphore::new(HEAVY_AT_ONCE)),
             checks: Arc::new(Semaphore::new(input::CHECKS_AT_ONCE)),
+            file_bytes_max: limits::WORKFLOW_FILE_BYTES_MAX,
         }
+    }
+
+    /// The same with a lower limit for workflow files.
+    #[must_use]
+    pub fn for_files_up_to(self, bytes: usize) -> Self {
+        Self { file_bytes_max: bytes.min(self.file_bytes_max), ..self }
+    }
+
+    fn check_file(&self, file: &[u8]) -> Result<(), Error> {
+        check_size("the workflow file", file.len(), self.file_bytes_max)
     }
 
     /// The job that `request` describes. Large files are parsed on separate threads, few at a time: parsing may take a
@@ -89,7 +102,7 @@ impl Intake {
     /// # Errors
     /// As [`Self::take`].
     pub async fn check(&self, file: &[u8]) -> Result<WorkflowName, Error> {
-        check_file(file)?;
+        self.check_file(file)?;
         let file = file.to_vec();
         self.heavily(file.len(), move |intake| intake.definition(&file).map(|known| known.name.clone())).await
     }
@@ -117,7 +130,7 @@ impl Intake {
     /// # Errors
     /// `InvalidInput` if the file is too large.
     pub async fn standard(&self, file: Vec<u8>) -> Result<Vec<u8>, Error> {
-        check_file(&file)?;
+        self.check_file(&file)?;
         self.heavily(file.len(), move |_| match fleet_import::convert(&file) {
             Some(Ok(converted)) => Ok(converted.yaml().into_bytes()),
             _ => Ok(file),
@@ -130,7 +143,7 @@ impl Intake {
     /// # Errors
     /// As [`Self::take`].
     pub async fn targets(&self, file: Vec<u8>) -> Result<Targets, Error> {
-        check_file(&file)?;
+        self.check_file(&file)?;
         self.heavily(file.len(), move |intake| intake.definition(&file).map(|known| known.targets.clone())).await
     }
 
@@ -139,7 +152,7 @@ impl Intake {
     /// # Errors
     /// `InvalidInput` if the file is too large.
     pub async fn problems(&self, file: Vec<u8>) -> Result<Vec<Problem>, Error> {
-        check_file(&file)?;
+        self.check_file(&file)?;
         self.heavily(file.len(), move |_| Ok(fleet_import::problems(&file))).await
     }
 
@@ -160,7 +173,7 @@ impl Intake {
     }
 
     fn read_request(&self, request: v1::SubmitRequest) -> Result<JobRequest, Error> {
-        check_file(&request.workflow)?;
+        self.check_file(&request.workflow)?;
         check_sizes(&request)?;
         let definition = self.definition(&request.workflow)?;
         self.job(&definition, &request, definition.settings.priority)
@@ -252,16 +265,13 @@ pub fn describe(file: &[u8]) -> Option<FileFacts> {
     let has_secrets = fleet_workflow::needs(&workflow).iter().any(|word| word.starts_with(fleet_workflow::SECRET_WORD));
     let document = &workflow.document;
     let (namespace, name, version) = (document.namespace.clone(), document.name.clone(), document.version.clone());
-    let needs_trust = has_secrets || !Targets::of(&workflow).functions.is_empty();
+    let targets = Targets::of(&workflow);
+    let needs_trust = has_secrets || targets.uses_graphs || !targets.functions.is_empty();
     Some(FileFacts { name: WorkflowName { namespace, name, version }, needs_trust })
 }
 
 fn refused(message: String) -> Error {
     Error::new(ErrorKind::InvalidInput, format!("submit: {message}"))
-}
-
-fn check_file(file: &[u8]) -> Result<(), Error> {
-    check_size("the workflow file", file.len(), limits::WORKFLOW_FILE_BYTES_MAX)
 }
 
 fn check_sizes(request: &v1::SubmitRequest) -> Result<(), Error> {

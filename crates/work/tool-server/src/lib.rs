@@ -4,11 +4,13 @@
 //! can use files without another program. The crate has no async code and uses no other crate of Fleet, so it also builds
 //! for Windows.
 
+mod browser_defaults;
 pub mod files;
 pub mod protocol;
 mod reply;
 pub mod stdio;
 mod toolset;
 
+pub use browser_defaults::BrowserDefaults;
 pub use reply::{FILE_BYTES_MAX, Failure, FailureKind, File, Reply};
 pub use toolset::{Call, Description, Server, State, Toolset};

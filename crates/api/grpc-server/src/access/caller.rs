@@ -31,6 +31,6 @@ pub(crate) fn describe(extensions: &tonic::Extensions) -> Result<v1::Caller, Err
         PeerIdentity::Admin(id) => Ok(admin(id.to_string(), "certificate")),
         PeerIdentity::Development => Ok(admin("developer".to_owned(), "development")),
         _ => Err(Error::new(ErrorKind::Unauthenticated, "a credential is required")
-            .with_next_step("Use an API key or a credential file, or sign in at `/auth/login`.")),
+            .with_next_step("Use an API key (`FLEET_API_KEY`) or a credential file, or sign in at `/auth/login`.")),
     }
 }

@@ -1,4 +1,4 @@
-//! Users who sign in with a password or at a provider. A session is a token of the site: it ends after a day, or when the password changes or
+//! Users who sign in with a password or at a provider. A session is a token of the site: it ends after `access.session-hours`, or when the password changes or
 //! the user is disabled.
 //!
 //! Invariant: the log has only Argon2id digests of passwords.
@@ -26,8 +26,6 @@ use super::provider::Person;
 use super::{put, roles, row, rows};
 use crate::fleet::is_name;
 
-/// How long a session lasts.
-const SESSION: Duration = Duration::from_secs(86_400);
 /// Failed attempts before a delay.
 const ATTEMPTS_FREE: u32 = 5;
 /// The longest delay after failed attempts.
@@ -150,7 +148,12 @@ pub(crate) async fn list(site: &Site) -> Result<v1::ListUsersResponse, Error> {
 ///
 /// # Errors
 /// `PermissionDenied` if the user is disabled, or if the name belongs to another person.
-pub(crate) async fn admit(site: &Site, keeper: &TrustKeeper, person: Person) -> Result<v1::LogInResponse, Error> {
+pub(crate) async fn admit(
+    site: &Site,
+    keeper: &TrustKeeper,
+    person: Person,
+    lasts: Duration,
+) -> Result<v1::LogInResponse, Error> {
     let Person { name, subject, role, scope } = person;
     let state = site.current_reader().await?;
     roles::rights(&state, &role)?;
@@ -166,12 +169,18 @@ pub(crate) async fn admit(site: &Site, keeper: &TrustKeeper, person: Person) -> 
         user => UserRow { role, scope, subject: Some(subject), ..user.unwrap_or_default() },
     };
     put(site, (AccessKind::User, &name), &user, known.as_ref()).await?;
-    session(site, keeper, &name, &user)
+    session(site, keeper, &name, &user, lasts)
 }
 
-fn session(site: &Site, keeper: &TrustKeeper, name: &str, user: &UserRow) -> Result<v1::LogInResponse, Error> {
+fn session(
+    site: &Site,
+    keeper: &TrustKeeper,
+    name: &str,
+    user: &UserRow,
+    lasts: Duration,
+) -> Result<v1::LogInResponse, Error> {
     let now = SystemClock.now();
-    let times = (now, now.saturating_add(SESSION));
+    let times = (now, now.saturating_add(lasts));
     let token = api_key::issue(&*keeper.authority(&site.reader()?)?, name, Allowed::Session(user.changes), times)?;
     Ok(v1::LogInResponse { token: token.as_str().to_owned(), expires_ms: times.1.0 })
 }
@@ -211,6 +220,7 @@ impl LogIns {
         site: &Site,
         keeper: &TrustKeeper,
         request: v1::LogInRequest,
+        lasts: Duration,
     ) -> Result<v1::LogInResponse, Error> {
         let v1::LogInRequest { user: name, password, .. } = request;
         let has_others = !fleet_store::state::sites::sites(&site.reader()?).map_err(read_failed)?.is_empty();
@@ -239,7 +249,7 @@ impl LogIns {
             return Err(wrong());
         };
         self.failures.lock().unwrap_or_else(PoisonError::into_inner).remove(&name);
-        session(site, keeper, &name, &user)
+        session(site, keeper, &name, &user, lasts)
     }
 
     /// The time until `name` may try again.

@@ -16,6 +16,7 @@ use tonic::Request;
 
 use super::FleetService;
 use crate::elsewhere::OtherSites;
+use fleet_workflow::dsl::call::graph::GRAPH;
 
 impl FleetService {
     /// The service for the sender of `request`. If the request is forwarded, the leader learns who that is.
@@ -42,8 +43,20 @@ impl FleetService {
         // A client that runs a workflow by its name sends the file, but is not its author.
         let is_trusted = self.trust_of(&job.spec).await?;
         self.admit_playbook(job, is_trusted == Some(false)).await?;
+        self.keep_with_graphs(job).await?;
         let may_use_secrets = is_trusted.unwrap_or_else(|| self.sender.may_deploy(&job.spec.workflow.namespace));
         job.spec.principal = self.principal(may_use_secrets)?;
+        Ok(())
+    }
+
+    /// Keeps a job that uses graphs at this site, unless it names another one. Each site has its own graphs.
+    async fn keep_with_graphs(&self, job: &mut JobRequest) -> Result<(), Error> {
+        let definition = job.definition.as_slice();
+        // Most definitions need not be read again.
+        let may_use = job.site.is_none() && definition.windows(GRAPH.len()).any(|word| word == GRAPH.as_bytes());
+        if may_use && self.intake.targets(definition.to_vec()).await?.uses_graphs {
+            job.site = Some(self.identity.site.clone());
+        }
         Ok(())
     }
 

@@ -45,7 +45,7 @@ impl WorkflowSchedule {
     /// `InvalidInput` if the file or its schedule is invalid.
     pub(crate) async fn read(file: &[u8]) -> Result<Self, Error> {
         let file = file.to_vec();
-        let read = tokio::task::spawn_blocking(move || fleet_workflow::parse(&file)).await;
+        let read = tokio::task::spawn_blocking(move || fleet_import::parse(&file)).await;
         let read = read.map_err(|source| Error::new(ErrorKind::Internal, "read a workflow").with_source(source))?;
         let parsed = read.map_err(|problems| {
             let problem = problems.first().map(ToString::to_string).unwrap_or_default();
@@ -139,7 +139,7 @@ impl FleetService {
 
     pub(super) async fn put_schedule_here(
         self,
-        request: v1::PutScheduleRequest,
+        mut request: v1::PutScheduleRequest,
     ) -> Result<v1::PutScheduleResponse, Error> {
         let operation = format!("set schedule `{}`", request.name);
         check_name(&request.name).map_err(during(&operation))?;
@@ -147,10 +147,11 @@ impl FleetService {
             self.check_deployed_schedule(&request.name)?;
         }
         self.check_reserve()?;
-        let file = match request.workflow.as_slice() {
-            [] => None,
-            file => Some(WorkflowSchedule::read(file).await.map_err(during(&operation))?),
-        };
+        let mut file = None;
+        if !request.workflow.is_empty() {
+            request.workflow = self.intake.standard(request.workflow).await.map_err(during(&operation))?;
+            file = Some(WorkflowSchedule::read(&request.workflow).await.map_err(during(&operation))?);
+        }
         let other_site = file.as_ref().and_then(|file| file.site.clone()).filter(|site| *site != self.identity.site);
         if let Some(site) = other_site.as_ref().filter(|_| !request.deployed) {
             return self.others_for_sender().ask(site, "PutSchedule", &request).await;
@@ -235,7 +236,10 @@ impl FleetService {
                 return Err(error.with_next_step("Name a workflow file or a deployed workflow."));
             }
         };
-        let settings = plan::merged(base, request.plan.clone().unwrap_or_default());
+        let changes = request.plan.clone().unwrap_or_default();
+        let has_new_times = changed.is_none() || changes.cron.is_some();
+        let zone = self.preferences.zone.as_deref().filter(|_| has_new_times);
+        let settings = plan::in_zone(plan::merged(base, changes), zone);
         if Calendar::from_json(settings.calendar()).is_ok_and(|calendar| calendar.is_at_night()) {
             check_gate(reader, ACCESS_VERSION, "knows hours that pass midnight", "use this calendar")?;
         }
@@ -388,7 +392,11 @@ impl FleetService {
         let from = if request.from_ms == 0 { SystemClock.now() } else { Timestamp(request.from_ms) };
         let changes = request.plan.unwrap_or_default();
         if request.schedule.is_empty() {
-            let plan = plan::stored(&changes, no_jobs(), Content::inline("{}"))?;
+            let plan = plan::stored(
+                &plan::in_zone(changes, self.preferences.zone.as_deref()),
+                no_jobs(),
+                Content::inline("{}"),
+            )?;
             return preview(&plan, &ticks(&plan, from, from, count)?, &request.local_zone);
         }
         let reader = self.site.current_reader().await?;

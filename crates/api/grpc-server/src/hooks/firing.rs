@@ -21,7 +21,7 @@ use tokio::time::Instant;
 use super::request::plain_input;
 use super::{Hooks, deliveries};
 use crate::contents::Contents;
-use crate::fleet::check_reserve;
+use fleet_site_access::check_reserve;
 
 /// The longest wait for a job in one request. It is shorter than the deadline of forwarded requests.
 const JOB_WAIT_MAX: Duration = Duration::from_secs(8);

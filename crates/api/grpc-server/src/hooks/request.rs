@@ -1,6 +1,7 @@
 //! Checks a request to a webhook, and converts it into an event. Pure.
 
 use axum::http::StatusCode;
+use fleet_contracts::cloud::{Attributes, WebhookData};
 use fleet_core::limits::INPUT_BYTES_MAX;
 use fleet_core::{JobId, Timestamp};
 use fleet_http_server::hooks::{HookCall, HookRefusal, HookResponse};
@@ -46,27 +47,20 @@ pub(super) fn accept(
         return Ok(Accepted::Handshake(response));
     }
     let id = senders::delivery_id(webhook, call, &body).unwrap_or_else(|| new_id.to_string());
-    let mut data = json!({
-        "method": call.method.as_str(),
-        "headers": headers::selected(&call.headers, webhook),
-        "query": content::fields("the query", call.query.as_bytes(), None)?,
-        "body": body,
+    let data = json!(WebhookData {
+        method: call.method.to_string(),
+        headers: headers::selected(&call.headers, webhook).into(),
+        query: content::fields("the query", call.query.as_bytes(), None)?.into(),
+        body,
+        event: sender.is_some().then(|| name.clone()),
     });
-    if sender.is_some() {
-        data["event"] = json!(name);
-    }
     // The event is in a list.
     if Val::from(&data).depth() + 2 > VALUE_DEPTH_MAX {
         return Err(refused(StatusCode::BAD_REQUEST, "the body is nested too deeply"));
     }
-    let event = json!({
-        "specversion": "1.0",
-        "id": id,
-        "source": format!("/triggers/{}", call.name),
-        "type": trigger.event_type,
-        "time": now.to_string(),
-        "data": data,
-    });
+    let (source, type_name) = (format!("/triggers/{}", call.name), trigger.event_type.clone());
+    let event =
+        json!(Attributes { id: id.clone(), source, type_name, time: now.to_string(), subject: None }.with(data));
     let json = event.to_string().into_bytes();
     if json.len() > BYTES_MAX {
         let message = format!("the event has {} bytes as JSON, at most {BYTES_MAX} fit", json.len());

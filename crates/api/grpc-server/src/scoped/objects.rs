@@ -13,6 +13,7 @@ use prost::Message;
 
 use super::{Answer, Call, or};
 use crate::elsewhere::other_site_meant;
+use crate::functions::ALL_TENANTS;
 
 /// Most workflows that are checked for one file.
 const DESCENDANTS_MAX: usize = 256;
@@ -47,6 +48,12 @@ impl Call {
             if targets.loads_functions {
                 let refusal = self.scope.refusal("a downloaded function could run any workflow, so it");
                 return Err(refusal.with_next_step("Copy the function into `use.functions`."));
+            }
+            if targets.uses_graphs && targets.workflow.split('/').next() == Some(ALL_TENANTS) {
+                let refusal = self
+                    .scope
+                    .refusal(format_args!("a workflow in `{ALL_TENANTS}` can use the graphs of every tenant, so it"));
+                return Err(refusal.with_next_step("Put the workflow into the namespace of its tenant."));
             }
             for child in targets.children {
                 self.namespace(&child)?;

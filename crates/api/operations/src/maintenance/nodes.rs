@@ -121,6 +121,21 @@ async fn begin_restart(calls: &Calls, Restart { node, force }: Restart, compact:
     Ok(NamedNode { node: calls.fleet(MaintenanceClient::restart_node, request).await?.node })
 }
 
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct Stop {
+    /// Name or id of the node.
+    pub node: String,
+    /// Stop it even if the site is then unavailable until the node is back.
+    #[serde(default)]
+    pub force: bool,
+}
+
+pub(super) async fn stop(calls: Calls, Stop { node, force }: Stop) -> Result<NamedNode, Error> {
+    let process = calls.fleet(MaintenanceClient::get_node_process, v1::NamedNode { node: node.clone() }).await?;
+    let request = v1::RestartNodeRequest { node, started_ms: process.started_ms, force, compact: false };
+    Ok(NamedNode { node: calls.fleet(MaintenanceClient::stop_node, request).await?.node })
+}
+
 pub(super) async fn isolate(calls: Calls, Which { node }: Which) -> Result<NamedNode, Error> {
     Ok(NamedNode { node: calls.fleet(MaintenanceClient::isolate_node, v1::NamedNode { node }).await?.node })
 }

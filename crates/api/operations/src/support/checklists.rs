@@ -95,8 +95,21 @@ impl Facts {
         let verb = if keys.len() > 1 { "are" } else { "is" };
         match self.nodes_without(|node| node.config.iter().flat_map(|config| &config.settings).any(is_set)) {
             Some(nodes) => (Verdict::Warn, format!("{} {verb} not set on {nodes}", keys.join(" and "))),
-            None => (Verdict::Ok, format!("{} is set", keys.join(" or "))),
+            None => (Verdict::Ok, self.numbers_of(keys).unwrap_or_else(|| format!("{} is set", keys.join(" or ")))),
         }
+    }
+
+    /// The values of a single key on the nodes, if it is a number.
+    fn numbers_of(&self, keys: &[&str]) -> Option<String> {
+        let [key] = keys else { return None };
+        let nodes = self.nodes.iter().filter_map(|(_, found)| found.as_ref().ok()?.config.as_ref());
+        let entries = nodes.flat_map(|config| &config.settings).filter(|entry| entry.key == *key);
+        let shown = |entry: &v1::ConfigEntry| {
+            let number = entry.value.trim_matches('"').parse::<u64>().ok()?;
+            Some(if entry.origin == "default" { format!("{number} (the default)") } else { number.to_string() })
+        };
+        let values: std::collections::BTreeSet<String> = entries.filter_map(shown).collect();
+        (!values.is_empty()).then(|| format!("{key} is {}", Vec::from_iter(values).join(" or ")))
     }
 
     /// The names of the responding nodes that lack a `property`; `None` if all have it.

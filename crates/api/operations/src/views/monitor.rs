@@ -129,7 +129,24 @@ impl From<&v1::ListStreamsResponse> for Streams {
     }
 }
 
-/// The stored events of a site, or those of one type.
+/// A page of a stream.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct StreamPage {
+    pub events: Vec<StreamEvent>,
+    /// The position after which the next page begins.
+    pub next: u64,
+    /// Whether further events may follow now.
+    pub more: bool,
+}
+
+/// An event of a stream.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct StreamEvent {
+    pub position: u64,
+    pub event: serde_json::Value,
+}
+
+/// The stored events of a site, those of one type, or a stream of Demon.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct EventStream {

@@ -1,6 +1,8 @@
 //! The API of Demon. A run is a job, a ritual is the name of a workflow, and a tenant or app is its namespace.
 
 pub(super) mod approvals;
+pub(super) mod contracts;
+pub(super) mod graphs;
 pub(super) mod rituals;
 pub(super) mod runs;
 pub(super) mod streams;
@@ -9,6 +11,7 @@ mod timeline;
 use axum::Json;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
+use fleet_contracts::graph::Code;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::{Approval, Job};
 use serde_json::json;
@@ -45,6 +48,15 @@ pub(super) fn finish(reply: Reply) -> Response {
     });
     response.headers_mut().insert(VERSION_HEADER, HeaderValue::from_static(VERSION));
     response
+}
+
+/// The same for the routes of graphs, whose errors have a code.
+pub(super) fn finish_with_code(reply: Reply) -> Response {
+    finish(reply.or_else(|error| {
+        let (code, message) = Code::split(&error);
+        let body = Json(json!({ "error": message, "code": code, "next_step": error.next_step }));
+        Ok((fleet_http_server::failed(&error).status(), body).into_response())
+    }))
 }
 
 /// Whether the job belongs to the tenant or app of the request.

@@ -35,6 +35,8 @@ pub(super) struct Request {
     pub(super) headers: HeaderMap,
     /// The members of the body, and the parameters of query and path as strings.
     pub(super) input: Value,
+    /// The body as it was sent.
+    pub(super) body: Vec<u8>,
 }
 
 impl Request {
@@ -51,7 +53,7 @@ impl Request {
                 .map_err(|error| invalid(format!("the body is not a JSON object: {error}")))?,
         };
         input.extend(parameters.into_iter().map(|(name, text)| (name, Value::String(text))));
-        Ok(Self { calls, headers, input: input.into() })
+        Ok(Self { calls, headers, input: input.into(), body: body.to_vec() })
     }
 
     /// A text parameter. An empty one counts as absent.

@@ -27,6 +27,12 @@ pub(super) enum Mount {
     Demon,
     /// The runtime API of Demon.
     Ritual,
+    /// The graphs of Demon.
+    Graph,
+    /// Its envelopes and its bundle.
+    Contracts,
+    /// Its registry of contracts.
+    Registry,
     /// The routes that runbooks call at a load balancer.
     Runbook,
     /// Those that they call at a gateway.
@@ -40,18 +46,25 @@ impl Mount {
             Self::Shadowed | Self::ByBody(_) => &[CASARE_PREFIX],
             Self::Demon => &["/api", "/api/tenants/{tenant}"],
             Self::Ritual => &["/api/v1/rituals/{ritual}"],
+            Self::Graph => &["/api/graph"],
+            Self::Contracts => &["/api/contracts"],
+            Self::Registry => &["/registry/contracts", "/api/registry/contracts"],
             Self::Runbook => &["/api"],
             Self::Gateway => &["", "/api"],
         }
     }
 
     pub(super) fn is_demon(self) -> bool {
-        matches!(self, Self::Demon | Self::Ritual)
+        matches!(self, Self::Demon | Self::Ritual | Self::Graph | Self::Contracts | Self::Registry)
     }
 
     /// The response, with the error format and the headers of the system.
     pub(super) fn finish(self, reply: Reply) -> Response {
-        if self.is_demon() { demon::finish(reply) } else { reply.unwrap_or_else(|error| casare::failed(&error)) }
+        match self {
+            Self::Graph => demon::finish_with_code(reply),
+            _ if self.is_demon() => demon::finish(reply),
+            _ => reply.unwrap_or_else(|error| casare::failed(&error)),
+        }
     }
 }
 

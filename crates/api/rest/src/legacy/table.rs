@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 use fleet_protocol::methods::Method;
 
 use super::casare::{auth, dead_letters, jobs, keys, metrics, robots, schedules, workflows};
-use super::demon::{approvals, rituals, runs, streams};
-use super::route::Mount::{ByBody, Casare, Demon, Gateway, Ritual, Runbook, Shadowed};
+use super::demon::{approvals, contracts, graphs, rituals, runs, streams};
+use super::route::Mount::{ByBody, Casare, Contracts, Demon, Gateway, Graph, Registry, Ritual, Runbook, Shadowed};
 use super::route::Route;
 use super::{maintenance, services};
 use fleet_operations::Verb::{Delete, Get, Post, Put};
@@ -21,7 +21,8 @@ const PURGE: (&str, &str) = ("ended jobs cannot be deleted on request", "Run `fl
 const ANALYTICS: (&str, &str) = ("Fleet does not compute this report", "Read `/metrics` or `/api/v1/jobs`.");
 
 pub(super) fn all() -> &'static [Route] {
-    static ALL: LazyLock<Vec<Route>> = LazyLock::new(|| collect().into_iter().chain(of_the_runbook()).collect());
+    static ALL: LazyLock<Vec<Route>> =
+        LazyLock::new(|| collect().into_iter().chain(of_the_runbook()).chain(of_graphs_and_contracts()).collect());
     &ALL
 }
 
@@ -37,6 +38,23 @@ fn of_the_runbook() -> Vec<Route> {
         Route::new(Runbook, Get, "/ops/metrics", Method::ServicesListServices, services::metrics),
         Route::new(Gateway, Post, "/circuit-breaker/enable", Method::ServicesSetBreaker, services::open_breaker),
         Route::new(Gateway, Post, "/circuit-breaker/disable", Method::ServicesSetBreaker, services::close_breaker),
+    ]
+}
+
+#[rustfmt::skip]
+fn of_graphs_and_contracts() -> Vec<Route> {
+    vec![
+        Route::new(Graph, Get, "/commits", Method::GraphsListGraphCommits, graphs::commits),
+        Route::new(Graph, Get, "/commits/stream", Method::GraphsListGraphEvents, graphs::stream),
+        Route::new(Graph, Get, "/commits/{commit}", Method::GraphsListGraphCommits, graphs::commit),
+        Route::new(Graph, Get, "/tags", Method::GraphsListGraphTags, graphs::tags),
+        Route::new(Graph, Get, "/tags/{tag}", Method::GraphsListGraphTags, graphs::tag),
+        Route::new(Contracts, Post, "/validate/envelope", Method::SchemasListContracts, contracts::validate),
+        Route::new(Contracts, Post, "/validate/envelope/bulk", Method::SchemasListContracts, contracts::validate_many),
+        Route::new(Contracts, Get, "/status", Method::SchemasListContracts, contracts::status),
+        Route::new(Registry, Get, "", Method::SchemasListContracts, contracts::list),
+        Route::new(Registry, Post, "", Method::SchemasPublishContract, contracts::publish),
+        Route::new(Registry, Get, "/{name}/{version}", Method::SchemasListContracts, contracts::get),
     ]
 }
 

@@ -1,7 +1,9 @@
 //! Loads the document that a request names, and shows the page on which a visitor chooses one.
 
+use fleet_contracts::bundle;
 use fleet_core::{Error, ErrorKind};
-use fleet_operations::{Declaration, workflows};
+use fleet_operations::input::Text;
+use fleet_operations::{Declaration, contracts, workflows};
 use maud::html;
 use serde_json::Value;
 
@@ -13,6 +15,9 @@ use crate::visit::Visit;
 
 /// A caller needs the right to run this operation. Robots may get a workflow, but must not make the node download files.
 pub(super) const READ_RIGHT: &Declaration = &workflows::LIST.declaration;
+
+/// The ritual that every node has, and its name.
+const EXAMPLE: (&str, &str) = ("echo.yaml", include_str!("../../../../../docs/examples/demon/echo.yaml"));
 
 /// A parsed file.
 pub(super) struct Document {
@@ -34,11 +39,16 @@ pub(super) fn parameters(kind: DocumentKind) -> [&'static str; 2] {
 /// The document in the address of `visit`.
 pub(super) async fn of_visit(visit: &Visit, documents: &dyn Documents, kind: DocumentKind) -> Result<Document, Error> {
     visit.check(READ_RIGHT)?;
-    load(documents, kind, parameters(kind).map(|name| visit.query(name))).await
+    load(visit, documents, kind, parameters(kind).map(|name| visit.query(name))).await
 }
 
 /// The document with a local name, or else with a URL.
-pub(super) async fn load(documents: &dyn Documents, kind: DocumentKind, names: [&str; 2]) -> Result<Document, Error> {
+pub(super) async fn load(
+    visit: &Visit,
+    documents: &dyn Documents,
+    kind: DocumentKind,
+    names: [&str; 2],
+) -> Result<Document, Error> {
     match names {
         ["", ""] => {
             let [local, remote] = parameters(kind);
@@ -53,10 +63,36 @@ pub(super) async fn load(documents: &dyn Documents, kind: DocumentKind, names: [
                 DocumentKind::Workflow => (name.to_owned(), &["/document/name", "name", "id"]),
                 DocumentKind::Schema => (format!("{name}.json"), &["$id"]),
             };
-            let content = read(documents.read(kind, &path).await?).await?;
+            let file = match documents.read(kind, &path).await {
+                Err(missing) if missing.kind == ErrorKind::NotFound => {
+                    known(visit, kind, name).await?.ok_or(missing)?
+                }
+                file => file?,
+            };
+            let content = read(file).await?;
             let id = ids.iter().find_map(|key| content.field(key).as_str()).unwrap_or(name).to_owned();
             Ok(Document { content, id, source: "local".to_owned() })
         }
+    }
+}
+
+/// The document `name` among those of the program, or the contract `NAME` or `NAME@VERSION`. Files of the node come first.
+async fn known(visit: &Visit, kind: DocumentKind, name: &str) -> Result<Option<Vec<u8>>, Error> {
+    if kind == DocumentKind::Workflow {
+        return Ok((name == EXAMPLE.0).then(|| EXAMPLE.1.into()));
+    }
+    if let Some(schema) = bundle::schemas().get(&format!("{name}.json")) {
+        return Ok(Some(schema.to_string().into_bytes()));
+    }
+    let (name, version) = name.split_once('@').unwrap_or((name, "latest"));
+    let Some((name, version)) =
+        Text::optional(name).zip(Text::optional(version)).filter(|_| visit.may(&contracts::GET))
+    else {
+        return Ok(None);
+    };
+    match visit.call(contracts::GET, contracts::Which { name, version }).await {
+        Err(error) if matches!(error.kind, ErrorKind::NotFound | ErrorKind::Unsupported) => Ok(None),
+        found => Ok(found?.json_schema.map(String::into_bytes)),
     }
 }
 
@@ -95,9 +131,11 @@ pub(super) async fn choice(
     visit.check(READ_RIGHT)?;
     let ([local, remote], names) = (parameters(kind), local_names(documents, kind).await);
     let error = Some(error).filter(|_| !visit.query(local).is_empty() || !visit.query(remote).is_empty());
-    let (title, label, setting) = match kind {
-        DocumentKind::Workflow => ("Workflow viewer", "URL of a workflow", "viewer.workflows-dir"),
-        DocumentKind::Schema => ("Form renderer", "URL of a JSON Schema", "viewer.schemas-dir"),
+    let (title, label, setting, example) = match kind {
+        DocumentKind::Workflow => ("Workflow viewer", "URL of a workflow", "viewer.workflows-dir", EXAMPLE.0),
+        DocumentKind::Schema => {
+            ("Form renderer", "URL of a JSON Schema", "viewer.schemas-dir", "approval.requested.v1")
+        }
     };
     let start = visit.to(visit.here().path());
     let by_url = html! {
@@ -112,10 +150,10 @@ pub(super) async fn choice(
         }
     };
     let files = html! {
-        @if names.is_empty() {
-            (notice::empty("No files", &format!("Set `{setting}` in fleetd.yaml to a directory with files."), html! {}))
+        @for name in names.iter().map(String::as_str).chain(names.is_empty().then_some(example)) {
+            p { a href=(start.clone().with(local, name)) { (text::name(name)) } }
         }
-        @for name in &names { p { a href=(start.clone().with(local, name)) { (text::name(name)) } } }
+        @if names.is_empty() { p.quiet { "For your own files, set " code { (setting) } " in fleetd.yaml to their directory." } }
     };
     let content = html! {
         (parts::heading(title, html! {}, html! {}))

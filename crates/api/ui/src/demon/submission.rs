@@ -3,6 +3,7 @@
 use axum::Extension;
 use axum::body::Body;
 use axum::response::Response;
+use fleet_contracts::cloud::FormData;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::events::{PUBLISH, Publication};
 use fleet_operations::views::PublishedEvent;
@@ -27,10 +28,10 @@ pub(super) async fn submit(Extension(documents): Port, visit: Visit, body: Body)
             ));
         };
         let schema = match document::parameters(DocumentKind::Schema).map(|name| payload.text(name)) {
-            ["", ""] => local_schema(&*documents, id).await?,
+            ["", ""] => local_schema(&visit, &*documents, id).await?,
             names => {
                 visit.check(READ_RIGHT)?;
-                Some(document::load(&*documents, DocumentKind::Schema, names).await?.content)
+                Some(document::load(&visit, &*documents, DocumentKind::Schema, names).await?.content)
             }
         };
         let is_validated = schema.is_some();
@@ -41,8 +42,8 @@ pub(super) async fn submit(Extension(documents): Port, visit: Visit, body: Body)
 }
 
 /// The local schema with this name or `$id`. An id is never downloaded: it need not be the address of its schema.
-async fn local_schema(documents: &dyn Documents, id: &str) -> Result<Option<Value>, Error> {
-    let load = async |name: &str| document::load(documents, DocumentKind::Schema, [name, ""]).await;
+async fn local_schema(visit: &Visit, documents: &dyn Documents, id: &str) -> Result<Option<Value>, Error> {
+    let load = async |name: &str| document::load(visit, documents, DocumentKind::Schema, [name, ""]).await;
     match load(id).await {
         Ok(schema) => return Ok(Some(schema.content)),
         Err(error) if error.kind == ErrorKind::NotFound => {}
@@ -68,7 +69,7 @@ pub(super) async fn publish(
     data: Value,
 ) -> Result<PublishedEvent, Error> {
     visit.check(&PUBLISH)?;
-    let content = json!({ "schemaId": id, "validated": schema.is_some(), "data": data });
+    let content = json!(FormData { schema_id: id, validated: schema.is_some(), data: &data });
     if let Some(schema) = schema {
         validate(schema, data).await?;
     }

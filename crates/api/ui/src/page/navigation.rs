@@ -1,8 +1,8 @@
 //! The links to all sections, and the help about keys.
 
 use fleet_operations::{
-    Declaration, alerts, approvals, audit, backups, diagnostics, incidents, jobs, maintenance, monitor, nodes, queues,
-    schedules, secrets, services, sites, status, triggers, users, workflows,
+    Declaration, alerts, approvals, audit, backups, contracts, diagnostics, graphs, incidents, jobs, maintenance,
+    monitor, nodes, queues, schedules, secrets, services, sites, status, triggers, users, workflows,
 };
 use maud::{Markup, html};
 use serde_json::Map;
@@ -33,6 +33,8 @@ const MORE: [(&str, &[Section]); 4] = [
             ("/triggers", "Triggers", &triggers::LIST.declaration, "t"),
             ("/queues", "Queues", &queues::LIST.declaration, "q"),
             ("/dead-letters", "Dead letters", &jobs::LIST.declaration, "l"),
+            ("/graph", "Graphs", &graphs::LIST.declaration, "f"),
+            ("/contracts", "Contracts", &contracts::LIST.declaration, "z"),
         ],
     ),
     (

@@ -3,12 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use fleet_tool_server::Failure;
+use fleet_tool_server::{BrowserDefaults, Failure};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-const TIMEOUT_SECONDS_DEFAULT: f64 = 30.0;
 const TIMEOUT_SECONDS_MAX: f64 = 3_600.0;
 
 /// Arguments with a time limit.
@@ -16,7 +15,8 @@ pub(super) trait Timed {
     fn timeout_seconds(&self) -> Option<f64>;
 
     fn limit(&self) -> Result<Duration, Failure> {
-        match self.timeout_seconds().unwrap_or(TIMEOUT_SECONDS_DEFAULT) {
+        let default = Duration::from_millis(BrowserDefaults::of_process()?.timeout_ms);
+        match self.timeout_seconds().unwrap_or(default.as_secs_f64()) {
             seconds @ 0.0..=TIMEOUT_SECONDS_MAX => Ok(Duration::from_secs_f64(seconds)),
             _ => Err(Failure::invalid(format!("`timeoutSeconds` must be between 0 and {TIMEOUT_SECONDS_MAX}"))),
         }

@@ -6,7 +6,7 @@ use std::process::{Child, ChildStderr, Stdio};
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::{Duration, Instant};
 
-use fleet_tool_server::{Failure, FailureKind};
+use fleet_tool_server::{BrowserDefaults, Failure, FailureKind};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -86,9 +86,11 @@ impl Browser {
         let timezone = options.timezone.as_deref().filter(|name| !name.is_empty()).map(zone_name).transpose()?;
         let program = find().map_err(|reason| Failure::new(FailureKind::Failed, reason))?;
         let action = format!("start `{}`", program.display());
-        let mut process = Process::start(&program, &flags(options)?).map_err(|error| Failure::io(&action, &error))?;
+        let is_headless = options.headless.unwrap_or(BrowserDefaults::of_process()?.headless);
+        let mut process =
+            Process::start(&program, &flags(options, is_headless)?).map_err(|error| Failure::io(&action, &error))?;
         // A page in a window follows the size of the window, unless the caller has chosen one.
-        let viewport = options.viewport.or((options.headless != Some(false)).then_some(VIEWPORT_DEFAULT));
+        let viewport = options.viewport.or(is_headless.then_some(VIEWPORT_DEFAULT));
         match process.connect(Model::new(viewport, timezone), deadline) {
             Ok(connection) => Ok(Self { connection, process }),
             Err(cause) => {
@@ -170,17 +172,19 @@ impl Drop for Process {
     }
 }
 
-fn flags(options: &Open) -> Result<Vec<String>, Failure> {
+fn flags(options: &Open, is_headless: bool) -> Result<Vec<String>, Failure> {
     let Viewport { width, height } = options.viewport.unwrap_or(VIEWPORT_DEFAULT);
     if ![width, height].iter().all(|pixels| (1..=VIEWPORT_PIXELS_MAX).contains(pixels)) {
         return Err(Failure::invalid(format!("the sides of `viewport` must have 1 to {VIEWPORT_PIXELS_MAX} pixels")));
     }
     let mut flags: Vec<_> = FLAGS.iter().map(|&flag| flag.to_owned()).collect();
     flags.push(format!("--window-size={width},{height}"));
-    if options.headless != Some(false) {
+    if is_headless {
         flags.extend(["--headless", "--disable-gpu", "--hide-scrollbars", "--mute-audio"].map(str::to_owned));
     } else if let Some(reason) = platform::desktop::obstacle() {
-        return Err(Failure::invalid(format!("cannot show a browser window: {reason}; remove `headless: false`")));
+        return Err(Failure::invalid(format!(
+            "cannot show a browser window: {reason}; remove `headless: false` from the task or from `robot.browser`"
+        )));
     }
     if !sandbox::is_wanted(std::env::var_os(sandbox::VARIABLE).as_deref())? {
         flags.push("--no-sandbox".to_owned());

@@ -30,7 +30,7 @@ const COLUMNS: [Column; 7] = [
     Column::name("REFERENCE").hidden(1),
     Column::name("WORKFLOW").hidden(4),
     Column::whole("FAILED UTC").hidden(3),
-    Column::whole("RETRIES").hidden(5),
+    Column::whole("ATTEMPTS").hidden(5),
     Column::text("ERROR"),
 ];
 
@@ -223,7 +223,7 @@ mod tests {
             ..v1::Job::default()
         };
         for (width, shown) in
-            [(80, "JOB REFERENCE ERROR"), (160, "JOB QUEUE REFERENCE WORKFLOW FAILED UTC RETRIES ERROR")]
+            [(80, "JOB REFERENCE ERROR"), (160, "JOB QUEUE REFERENCE WORKFLOW FAILED UTC ATTEMPTS ERROR")]
         {
             let text = format(&COLUMNS, vec![row(&Job::from(&job))], Long::Cut, Some(width));
             assert!(text.lines().all(|line| line.chars().count() <= usize::from(width)), "{text}");

@@ -1,4 +1,4 @@
-//! `node`: lists, drains, restarts, isolates and removes nodes.
+//! `node`: lists, drains, restarts, stops, isolates and removes nodes.
 
 pub(super) mod restart;
 pub(super) mod verify;
@@ -71,6 +71,17 @@ pub(crate) enum Command {
     /// file and changed settings.
     #[command(after_help = restart::EXAMPLES)]
     Restart(restart::Flags),
+    /// Stop a node gracefully; only its machine can start it again
+    ///
+    /// The node hands over its leadership and its jobs, and its process ends with exit code 0. The command returns when the
+    /// node has accepted that. Replicas of services keep running there; drain the node first to move them.
+    Stop {
+        #[command(flatten)]
+        target: Target,
+        /// Stop it even if the site is then unavailable until the node is back
+        #[arg(long)]
+        force: bool,
+    },
     /// Check that a node is up, healthy, caught up with the log and connected; exit code 1 if not
     Verify(verify::Flags),
     /// Move the jobs of a node at once, and take leadership and vote from it; `node resume` ends that
@@ -150,6 +161,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             Ok(render::data(session.format, &idle, || format!("Node {} runs no jobs.", idle.node))?)
         }
         Command::Restart(flags) => restart::run(session, maintenance::RESTART, &flags).await,
+        Command::Stop { target, force } => {
+            let stop = maintenance::nodes::Stop { node: target.node.clone(), force };
+            let named = target.run(session, maintenance::STOP, stop).await?;
+            Ok(render::data(session.format, &named, || format!("Node {} is stopping.", named.node))?)
+        }
         Command::Verify(flags) => verify::run(session, &flags).await,
         Command::Isolate(target) => {
             let isolated = target.run(session, maintenance::ISOLATE, target.which()).await?;

@@ -2,6 +2,7 @@
 
 mod archive;
 mod printing;
+mod stats;
 
 use std::time::Duration;
 
@@ -30,6 +31,7 @@ Examples:
   fleetctl logs --level warn --since 1h    Warnings and errors of all nodes and sites
   fleetctl logs --node robot-3 -f          Follow one node
   fleetctl logs --job 0192f3a1             The lines about a job, and the output of its processes
+  fleetctl logs stats --since 1d           Count the errors by type
   fleetctl logs archive --older-than 30d   Compress old files";
 
 /// Arguments of `logs`.
@@ -68,6 +70,8 @@ pub(crate) struct Flags {
 enum Command {
     /// Move old log files into a tar.gz archive on each node of a site
     Archive(archive::Flags),
+    /// Count errors, by their type or otherwise
+    Stats(stats::Flags),
 }
 
 /// The result with `-o json`.
@@ -97,8 +101,10 @@ impl Flags {
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    if let Some(Command::Archive(flags)) = flags.command {
-        return archive::run(session, flags).await;
+    match flags.command {
+        Some(Command::Archive(flags)) => return archive::run(session, flags).await,
+        Some(Command::Stats(flags)) => return stats::run(session, flags).await,
+        None => {}
     }
     let (began, mut search) = (SystemClock.now(), Search::new(flags.request()));
     let mut first = session.call(next(session, flags.site.as_deref(), &mut search)).await?;

@@ -125,7 +125,7 @@ pub(super) fn quoted(value: &str) -> String {
 }
 
 /// A time in the past as milliseconds since 1970: RFC 3339, a date or time in UTC, or a duration ago.
-fn parse_past(text: &str) -> Result<u64, String> {
+pub(super) fn parse_past(text: &str) -> Result<u64, String> {
     past(text, SystemClock.now()).filter(|ms| *ms > 0).ok_or_else(|| {
         "use a duration such as 2h or 7d, or a time such as 2026-12-24 or 2026-12-24T18:00:00Z".to_owned()
     })

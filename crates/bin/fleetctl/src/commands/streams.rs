@@ -1,6 +1,9 @@
 //! `streams`: shows the stored events by type, and their consumers.
 
+use std::time::Duration;
+
 use clap::{Args, Subcommand};
+use fleet_contracts::RITUAL_EVENTS;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::views::monitor::{EventStream, StreamConsumer};
 use fleet_operations::{monitor, views};
@@ -15,7 +18,11 @@ const EXAMPLES: &str = "\
 Examples:
   fleetctl streams                               All streams and consumers
   fleetctl streams count com.example.order.paid  The number of stored events of one type
+  fleetctl streams read GRAPH_COMMITS --from 7   Its events from position 7, one in each line
   fleetctl streams consumer events invoices      The position of the schedule `invoices`";
+
+/// The pause before the next look at a stream that has no further events.
+const FOLLOW_EVERY: Duration = Duration::from_millis(250);
 
 const STREAMS: [Column; 7] = [
     Column::text("STREAM"),
@@ -52,19 +59,33 @@ enum Command {
     List,
     /// Show one stream and its consumers
     Info {
-        /// `events` for all events, or a type of events
+        /// `events`, a type of events, RITUAL_EVENTS, GRAPH_COMMITS or GRAPH_TAGS
         stream: String,
     },
     /// Print the number of stored events of a stream
     Count {
-        /// `events` for all events, or a type of events
+        /// `events`, a type of events, RITUAL_EVENTS, GRAPH_COMMITS or GRAPH_TAGS
         stream: String,
+    },
+    /// Print the events of a stream from any position, oldest first
+    Read {
+        /// `events`, a type of events, RITUAL_EVENTS, GRAPH_COMMITS or GRAPH_TAGS
+        stream: String,
+        /// The first position
+        #[arg(long, default_value_t = 1)]
+        from: u64,
+        /// Most events [default: all]
+        #[arg(long)]
+        limit: Option<u64>,
+        /// Wait for further events
+        #[arg(short, long)]
+        follow: bool,
     },
     /// Show one consumer of a stream
     Consumer {
-        /// `events` for all events, or a type of events
+        /// `events`, a type of events, RITUAL_EVENTS, GRAPH_COMMITS or GRAPH_TAGS
         stream: String,
-        /// Name of the schedule, or id of the job
+        /// Name of the schedule, id of the job, or `ttl-worker`
         name: String,
     },
 }
@@ -73,11 +94,16 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
     let command = flags.command.unwrap_or(Command::List);
     let name = match &command {
         Command::List => String::new(),
+        Command::Read { stream, from, limit, follow } => {
+            return Ok(read(session, flags.site.as_deref(), stream, (*from, limit.unwrap_or(u64::MAX)), *follow).await?);
+        }
+        // An earlier release showed all consumers under this name.
+        Command::Consumer { stream, name } if stream == RITUAL_EVENTS && name != "ttl-worker" => "events".to_owned(),
         Command::Info { stream } | Command::Count { stream } | Command::Consumer { stream, .. } => stream.clone(),
     };
     let found = session.run(monitor::STREAMS, flags.site.as_deref(), monitor::Stream { name }).await?;
     Ok(match command {
-        Command::List | Command::Info { .. } => render::data(session.format, &found, || {
+        Command::List | Command::Info { .. } | Command::Read { .. } => render::data(session.format, &found, || {
             let streams = render::columns(&STREAMS, found.streams.iter().map(stream));
             paragraphs([streams, table_if_any(&CONSUMERS, found.consumers.iter().map(consumer))])
         }),
@@ -93,6 +119,33 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
             render::data(session.format, one, || render::columns(&CONSUMERS, [consumer(one)]))
         }
     }?)
+}
+
+/// Prints up to `left` events of the stream `name`, beginning at the position `from`.
+async fn read(
+    session: &Session,
+    site: Option<&str>,
+    name: &str,
+    (from, mut left): (u64, u64),
+    follows: bool,
+) -> Result<(), Error> {
+    let mut after = from.saturating_sub(1);
+    while left > 0 {
+        let reading = monitor::Reading { name: name.to_owned(), after, limit: left.min(1_000) as u32 };
+        let page = session.run(monitor::READ_STREAM, site, reading).await?;
+        for one in &page.events {
+            if !render::item(session.format, one, || format!("{}  {}", one.position, one.event))? {
+                return Ok(());
+            }
+        }
+        (after, left) = (page.next, left.saturating_sub(page.events.len() as u64));
+        match (page.more, follows) {
+            (true, _) => {}
+            (false, true) => tokio::time::sleep(FOLLOW_EVERY).await,
+            (false, false) => break,
+        }
+    }
+    Ok(())
 }
 
 fn stream(stream: &EventStream) -> Vec<String> {

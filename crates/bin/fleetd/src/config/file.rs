@@ -5,6 +5,7 @@ mod backup;
 pub(super) mod health;
 mod log;
 mod oidc;
+mod preferences;
 mod services;
 mod vault;
 
@@ -12,8 +13,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use fleet_diagnostics::config::Document;
-use fleet_effects::{ClientFiles, Proxy, TlsFiles};
-use fleet_grpc_server::ProviderSettings;
+use fleet_effects::{BrowserDefaults, ClientFiles, Proxy, TlsFiles};
+use fleet_grpc_server::{Preferences, ProviderSettings};
 use fleet_job_runtime::job_files::FileLimits;
 use fleet_workflow::dsl::tools::{STANDARD_SERVERS, is_server_name};
 use serde_json::{Map, Value};
@@ -60,6 +61,10 @@ pub struct FileConfig {
     pub admitted_sites: Option<Vec<String>>,
     /// `oidc`
     pub provider: Option<ProviderSettings>,
+    /// `access`, `schedules` and `workflows`
+    pub preferences: Preferences,
+    /// `robot.browser`
+    pub browser: BrowserDefaults,
     /// `health`
     pub health: health::HealthSettings,
     /// `alerts`
@@ -149,6 +154,7 @@ fn read_document(value: Value, problems: &mut Vec<String>) -> FileConfig {
     (config.trusted_sites, config.admitted_sites) = (sites.list("trusted"), sites.list("admitted"));
     sites.finish();
     config.provider = oidc::read(top.section("oidc"));
+    config.preferences = preferences::read(&mut top);
     config.health = health::read(top.section("health"));
     config.alerts = alerts::read(top.section("alerts"));
     config.viewer = read_viewer(top.section("viewer"));
@@ -202,6 +208,7 @@ fn read_robot(mut robot: Section<'_>, config: &mut FileConfig) {
     config.secrets_dir = robot.string("secrets-dir").map(PathBuf::from);
     config.robot_user = robot.string("user");
     config.limits = services::read_limits(robot.section("limits"));
+    config.browser = preferences::read_browser(robot.section("browser"));
     config.tls = read_tls(robot.section("tls"));
     if let Some(Err(problem)) = robot.string("proxy").map(|proxy| proxy.parse().map(|proxy| config.proxy = Some(proxy)))
     {

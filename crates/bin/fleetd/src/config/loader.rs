@@ -13,8 +13,8 @@ use crate::telemetry::level_filter;
 /// The configuration file without `--config`.
 const FILE_DEFAULT: &str = "/etc/fleet/fleetd.yaml";
 /// The files of a directory that `--config` names. Later ones override earlier ones.
-const DIRECTORY_FILES: [&str; 5] =
-    ["app_config.yaml", "settings.yaml", "orchestrator.yaml", "robot.yaml", "fleetd.yaml"];
+const DIRECTORY_FILES: [&str; 6] =
+    ["app_config.yaml", "settings.yaml", "logging.yaml", "orchestrator.yaml", "robot.yaml", "fleetd.yaml"];
 
 /// The inputs of the settings that do not change while the process runs.
 pub(crate) struct Loader {

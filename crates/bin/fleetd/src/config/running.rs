@@ -3,9 +3,11 @@
 //! Invariants: a reload with an error changes nothing. A reload changes only reloadable keys, so a restart of the node within
 //! the process keeps its data directory and addresses.
 
+use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use fleet_core::Error;
+use fleet_alerts::rule::Rule;
+use fleet_core::{Error, ErrorKind};
 use fleet_diagnostics::config::Document;
 use fleet_protocol::pb::v1;
 use serde_json::{Value, json};
@@ -35,6 +37,25 @@ impl Configuration {
     /// Logs the keys and variables that have no effect.
     pub fn log_warnings(&self) {
         self.running().warnings.iter().for_each(|warning| tracing::warn!("configuration: {warning}"));
+    }
+
+    /// Refuses to found a fleet with the file of a robot that names its orchestrator.
+    ///
+    /// # Errors
+    /// `InvalidInput` for such a file.
+    pub fn check_founder(&self) -> Result<(), Error> {
+        let Some(place) = self.running().orchestrator.clone() else { return Ok(()) };
+        let message = format!("{place}: orchestrator.url: this robot is meant to join a fleet, but it has no seeds");
+        Err(Error::new(ErrorKind::InvalidInput, message).with_next_step(
+            "Set `fleet.seeds: [HOST:7000]` and `fleet.token-file`. To found a new fleet here, remove `orchestrator.url`.",
+        ))
+    }
+
+    /// The files of `alerts.rules`.
+    pub(crate) fn rule_files(&self) -> Vec<PathBuf> {
+        let document = self.running().to_value();
+        let files = document["alerts"]["rules"].as_array().into_iter().flatten();
+        files.filter_map(Value::as_str).map(PathBuf::from).collect()
     }
 
     /// The current `settings` with their origins, and how the files differ.
@@ -88,7 +109,9 @@ impl Configuration {
         let new = self.loader.resolve(&reloaded)?;
         // The files of rules can change without their names.
         if new.alerts.rules != old.alerts.rules && changes.iter().all(|change| !change.key.starts_with("alerts.")) {
-            let (from, to) = (format!("{} rules", old.alerts.rules.len()), format!("{} rules", new.alerts.rules.len()));
+            let (old, new) = (&old.alerts.rules, &new.alerts.rules);
+            let (from, to) =
+                (format!("{} rules", old.len()), format!("{} rules ({})", new.len(), differences(old, new)));
             changes.push(v1::ConfigChange { key: "alerts.rules".to_owned(), from, to, reloadable: true });
         }
         // Logged first, because a new log level may hide these lines.
@@ -156,4 +179,14 @@ impl Configuration {
     fn running(&self) -> MutexGuard<'_, Document> {
         self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// The names of the rules that were added, changed or removed.
+fn differences(old: &[Rule], new: &[Rule]) -> String {
+    let has = |rules: &[Rule], rule: &Rule| rules.iter().any(|other| other.name == rule.name);
+    let written = new.iter().filter(|rule| !old.contains(rule));
+    let written = written.map(|rule| format!("{} {}", rule.name, if has(old, rule) { "changed" } else { "added" }));
+    let removed = old.iter().filter(|rule| !has(new, rule)).map(|rule| format!("{} removed", rule.name));
+    let all: Vec<String> = written.chain(removed).collect();
+    if all.is_empty() { "in another order".to_owned() } else { all.join(", ") }
 }

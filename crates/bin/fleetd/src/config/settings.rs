@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use clap::Args;
 use fleet_core::{Error, ErrorKind, SiteName, limits};
-use fleet_effects::{InstalledTools, Proxy, SPEAKS_KAFKA, TlsFiles};
-use fleet_grpc_server::ProviderSettings;
+use fleet_effects::{BrowserDefaults, InstalledTools, Proxy, SPEAKS_KAFKA, TlsFiles};
+use fleet_grpc_server::{Preferences, ProviderSettings};
 use fleet_http_server::Base;
 use fleet_job_runtime::job_files::FileLimits;
 use fleet_node::decisions::placement::HOST_CAPABILITY;
@@ -247,6 +247,10 @@ pub struct Settings {
     pub admitted_sites: SiteSet,
     /// The OpenID provider.
     pub provider: Option<ProviderSettings>,
+    /// Limits and defaults of requests.
+    pub preferences: Preferences,
+    /// The defaults of browser tasks.
+    pub browser: BrowserDefaults,
     /// Alert rules and receivers.
     pub alerts: fleet_alerts::settings::AlertSettings,
     /// The sources of the workflow viewer and the form renderer.
@@ -349,6 +353,8 @@ impl Settings {
             admitted_sites: parse_sites("sites.admitted", file.admitted_sites, &mut problems).unwrap_or_default(),
             provider: file.provider.clone(),
             health: HealthSettings { listen: flags.robot_http.or(file.health.listen), ..file.health },
+            preferences: file.preferences,
+            browser: file.browser,
             alerts: file.alerts.clone(),
             viewer: file.viewer.clone(),
             tags,

@@ -3,6 +3,7 @@
 mod alerts;
 mod backup;
 pub(super) mod diagnostics;
+mod graphs;
 mod logs;
 mod maintenance;
 mod monitor;
@@ -31,6 +32,7 @@ pub(super) fn start(around: &Around, parts: &Parts) -> Result<Operations, Error>
     let alerting = alerts::start(around, parts, &mut operations);
     backup::start(around, parts, &mut operations)?;
     diagnostics::start(around, parts, &mut operations)?;
+    graphs::start(around, parts, &mut operations);
     logs::start(around, parts, &mut operations)?;
     maintenance::start(around, parts, &mut operations)?;
     monitor::start(around, parts, &mut operations)?;

@@ -56,7 +56,8 @@ pub(super) const DESCRIPTIONS: &[(&str, &str)] = &[
     ("fleet_events_total", "Events that the site stored. Add up all nodes"),
     ("fleet_function_calls_total", "Calls of built-in functions by playbooks, by outcome"),
     ("fleet_group_blobs_missing", "Large inputs and results that this node still has to fetch"),
-    ("fleet_group_elections_started", "Elections that this node requested"),
+    ("fleet_group_elections_started", "The same as `fleet_group_elections_started_total`"),
+    ("fleet_group_elections_started_total", "Elections that this node requested among several voters"),
     ("fleet_group_entry_commands", "Commands per log entry"),
     ("fleet_history_writes_total", "Writes of the history for reports, on the leader"),
     ("fleet_job_files", "Files of jobs on this node"),
@@ -132,7 +133,9 @@ pub(super) fn register() {
         // The exporter takes the type from the metric itself.
         describe_gauge!(*name, *text);
     }
-    counter!(DROPPED_LINES).increment(0);
+    for name in [DROPPED_LINES, "fleet_group_elections_started", "fleet_group_elections_started_total"] {
+        counter!(name).increment(0);
+    }
 }
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ pub(super) fn directives(text: &str) -> Option<String> {
     let has_default = parts.iter().any(|part| level(part).is_some());
     let read: Vec<String> = parts.iter().map(|part| directive(part, has_default)).collect::<Option<_>>()?;
     let all = if has_default { read.join(",") } else { format!("error,{}", read.join(",")) };
-    Some(if all.contains('=') { with_moved_modules(&all) } else { format!("{all},openraft=off,ractor_cluster=warn") })
+    Some(if all.contains('=') { with_moved_modules(&all) } else { format!("{all},openraft=off,ractor_cluster=error") })
 }
 
 /// One directive with the usual spelling of its level. Beside a level for everything, a single word is a module.
@@ -93,10 +93,10 @@ mod tests {
     #[test]
     fn no_spelling_of_a_level_hides_errors() {
         for (text, expected) in [
-            ("WARNING", Some("warn,openraft=off,ractor_cluster=warn")),
-            ("Error", Some("error,openraft=off,ractor_cluster=warn")),
-            (" info ", Some("info,openraft=off,ractor_cluster=warn")),
-            ("critical", Some("error,openraft=off,ractor_cluster=warn")),
+            ("WARNING", Some("warn,openraft=off,ractor_cluster=error")),
+            ("Error", Some("error,openraft=off,ractor_cluster=error")),
+            (" info ", Some("info,openraft=off,ractor_cluster=error")),
+            ("critical", Some("error,openraft=off,ractor_cluster=error")),
             ("info,fleet_node=DEBUG", Some("info,fleet_node=debug")),
             ("fleet_node=debug", Some("error,fleet_node=debug")),
             ("fleet_node", Some("error,fleet_node=trace")),

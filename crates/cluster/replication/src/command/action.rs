@@ -8,8 +8,8 @@ use fleet_store::record::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    AccessCommand, ApprovalCommand, DocumentCommand, DraftCommand, ImportedJob, LeaseCommand, Moving, Publication,
-    QueueCommand, ScheduleCommand, Taken, TriggerCommand,
+    AccessCommand, ApprovalCommand, DocumentCommand, DraftCommand, GraphCommand, ImportedJob, LeaseCommand, Moving,
+    Publication, QueueCommand, ScheduleCommand, Taken, TriggerCommand,
 };
 
 /// The version of all commands in the first release. Every program knows them.
@@ -251,6 +251,8 @@ pub enum Action {
     Import(Box<ImportedJob>),
     /// A command about the journal of a job that continues an ended one.
     Draft(Box<DraftCommand>),
+    /// A command about graphs.
+    Graph(Box<GraphCommand>),
 }
 
 impl Action {
@@ -266,7 +268,7 @@ impl Action {
             Self::Continue { .. } | Self::Queue(_) | Self::Trigger(_) | Self::Approval(_) => CONTINUE_VERSION,
             Self::Access(_) | Self::Lease(_) => ACCESS_VERSION,
             Self::Documents(_) | Self::Import(_) => OPERATIONS_VERSION,
-            Self::Draft(_) => TEAMS_VERSION,
+            Self::Draft(_) | Self::Graph(_) => TEAMS_VERSION,
             Self::Record(records) => records.version(),
             _ => BASELINE_VERSION,
         }

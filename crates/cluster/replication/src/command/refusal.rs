@@ -340,6 +340,8 @@ pub enum ManagedObject {
     Policy,
     /// A document.
     Document,
+    /// A graph.
+    Graph,
 }
 
 impl ManagedObject {
@@ -367,6 +369,7 @@ impl fmt::Display for ManagedObject {
             Self::Role => "role",
             Self::Policy => "policy",
             Self::Document => "document",
+            Self::Graph => "graph",
         })
     }
 }

@@ -8,6 +8,7 @@ use fleet_core::limits::APPROVALS_PER_ENTRY_MAX;
 use fleet_core::{JobId, Timestamp};
 use fleet_store::record::approval::ApprovalStep;
 use fleet_store::record::reason::excerpt;
+use fleet_store::record::run::RunStep;
 use fleet_store::record::{
     Approval, ApprovalRequest, ApprovalVerdict, Decision, Ending, EventPlace, JournalMark, OriginKind, Reason,
 };
@@ -98,6 +99,7 @@ fn publish(scope: &mut Scope<'_, '_>, step: ApprovalStep, id: JobId, approval: &
     let Some(site) = scope.site.founding.as_ref().map(|founding| founding.site.clone()) else { return Ok(()) };
     let place = EventPlace(kept::log(scope.transaction)?.last + 1);
     let event = step.event(id, approval, &site, place, scope.now)?;
+    scope.marks.push((approval.job, RunStep::Approval { id, step, level: approval.level }));
     events::keep_of_job(scope, (OriginKind::Fleet, approval.job), &step.type_name(), &event)
 }
 

@@ -14,7 +14,7 @@ use fleet_store::state::{jobs, members, moves, queue};
 use fleet_store::{Error, StateRead};
 
 use super::scope::{Halt, Scope};
-use super::{approvals, definitions, drafts, mirrors, terms};
+use super::{approvals, definitions, drafts, mirrors, runs, terms};
 use crate::command::{Outcome, Refusal};
 
 /// Deletes data that ended before `before`, within the limits of one entry.
@@ -34,6 +34,7 @@ pub(super) fn forget(scope: &mut Scope<'_, '_>, before: Timestamp) -> Result<Out
     let mirrors = forget_mirrors(scope, before, &mut rows_left)?;
     more |= mirrors.1;
     forgotten += mirrors.0;
+    more |= runs::forget(scope, before)?;
     drafts::forget(scope, before, &mut rows_left)?;
     forget_tokens(scope, before, rows_left)?;
     Ok(Outcome::Forgotten { jobs: forgotten, more })

@@ -15,6 +15,7 @@ use fleet_store::state::{events as kept, jobs};
 use fleet_store::{Error, StateRead, StateTable};
 
 use super::events::keep_of_job;
+use super::runs;
 use super::scope::{Halt, Scope};
 use crate::command::Outcome;
 
@@ -43,8 +44,9 @@ pub(super) fn note(scope: &mut Scope<'_, '_>, id: JobId, job: &Job, from: Option
     scope.milestones.extend(reached.map(|reached| (id, reached)));
 }
 
-/// Stores the events about the command's changes, if they are wanted.
+/// Marks the command's changes, and stores the events about them if they are wanted.
 pub(super) fn store_events(scope: &mut Scope<'_, '_>) -> Result<(), Halt> {
+    runs::store_marks(scope)?;
     for (job, milestone) in std::mem::take(&mut scope.milestones) {
         if !is_wanted(scope)? {
             continue;

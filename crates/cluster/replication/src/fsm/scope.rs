@@ -2,6 +2,7 @@
 //! events.
 
 use fleet_core::{Fence, JobId, Timestamp};
+use fleet_store::record::run::RunStep;
 use fleet_store::record::{BlobUse, CommandId, Content, Ending, Milestone, Site};
 use fleet_store::state::tables::{BLOB_USES, JOB_ENDINGS};
 use fleet_store::state::{jobs, queue};
@@ -48,6 +49,8 @@ pub(super) struct Scope<'a, 'txn> {
     pub(super) fence: Fence,
     /// The lifecycle changes of jobs by this command.
     pub(super) milestones: Vec<(JobId, Milestone)>,
+    /// Its steps of jobs and approvals, which get their positions when it has been applied.
+    pub(super) marks: Vec<(JobId, RunStep)>,
     /// Who wants lifecycle events; `None` if that must be read again.
     pub(super) wanted: Option<Wanted>,
     events: Vec<Event>,
@@ -57,7 +60,7 @@ impl<'a, 'txn> Scope<'a, 'txn> {
     pub(super) fn new(transaction: &'a mut StateTransaction<'txn>, entry: EntryPosition, site: Site) -> Self {
         let (id, now, fence) = (CommandId::default(), Timestamp::default(), Fence::default());
         let (milestones, events) = (Vec::new(), Vec::new());
-        Self { transaction, entry, site, id, now, fence, milestones, wanted: None, events }
+        Self { transaction, entry, site, id, now, fence, milestones, marks: Vec::new(), wanted: None, events }
     }
 
     /// Starts the next command of the entry.
@@ -66,6 +69,7 @@ impl<'a, 'txn> Scope<'a, 'txn> {
         self.now = command.at;
         self.fence = fence;
         self.milestones.clear();
+        self.marks.clear();
         self.site.latest = self.site.latest.max(command.at);
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use fleet_contracts::cloud::{Attributes, CloudEvent, Definition, JobData};
 use fleet_core::{JobId, SiteName, Timestamp};
 use fleet_journal::error::ErrorObject;
 use fleet_journal::lifecycle::{event_type, event_word};
@@ -58,18 +59,6 @@ struct Kept<D> {
     cloud_event: CloudEvent<D>,
 }
 
-#[derive(Serialize)]
-struct CloudEvent<D> {
-    specversion: &'static str,
-    id: String,
-    source: String,
-    #[serde(rename = "type")]
-    type_name: String,
-    time: String,
-    subject: String,
-    data: D,
-}
-
 /// The attributes of an event about a job.
 pub(super) struct Headers<'a> {
     /// Its id, unique at the site.
@@ -87,29 +76,10 @@ pub(super) struct Headers<'a> {
 /// An event as it is stored. The order of its fields is fixed, because all members must write the same bytes.
 pub(super) fn event_about(headers: Headers<'_>, data: impl Serialize) -> Result<Content, Error> {
     let Headers { id, type_name, site, job, at } = headers;
-    let cloud_event = CloudEvent {
-        specversion: "1.0",
-        id,
-        source: format!("/fleet/{site}"),
-        type_name,
-        time: at.to_string(),
-        subject: job.to_string(),
-        data,
-    };
+    let (source, time, subject) = (format!("/fleet/{site}"), at.to_string(), Some(job.to_string()));
+    let cloud_event = Attributes { id, source, type_name, time, subject }.with(data);
     let json = serde_json::to_vec(&Kept { cloud_event });
     json.map(Content::inline).map_err(|error| Error::corrupt("event's JSON", error.to_string()))
-}
-
-/// Each field has a fixed place, because all members must write the same bytes.
-#[derive(Serialize)]
-struct Data {
-    name: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    definition: Option<WorkflowName>,
-    #[serde(flatten)]
-    at: BTreeMap<String, String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    error: Option<ErrorObject>,
 }
 
 impl Milestone {
@@ -147,9 +117,10 @@ impl Milestone {
     pub fn event(self, about: &About<'_>, place: EventPlace, at: Timestamp) -> Result<Content, Error> {
         let About { job, workflow, site, error } = *about;
         let word = self.word();
-        let data = Data {
+        let WorkflowName { namespace, name, version } = workflow.clone();
+        let data = JobData {
             name: format!("{}-{job}.{}", workflow.name, workflow.namespace),
-            definition: (self == Self::Started).then(|| workflow.clone()),
+            definition: (self == Self::Started).then_some(Definition { namespace, name, version }),
             at: BTreeMap::from([(format!("{word}At"), at.to_string())]),
             error: (self == Self::Faulted).then(|| error_of(error)),
         };

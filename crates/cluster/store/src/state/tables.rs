@@ -4,6 +4,10 @@ use fleet_core::{Digest, GroupId, JobId, NodeId, Timestamp};
 
 use crate::StateTable;
 use crate::codec::Record;
+use crate::record::graph::{
+    Graph, GraphDraft, GraphEvent, GraphPosition, GraphTag, GraphTotals, ItemKey, ItemVersion, MutationText,
+};
+use crate::record::run::RunMark;
 use crate::record::{
     AccessRow, Approval, Arrival, Audience, AuditLog, AuditRow, AuditSender, Backfill, BlobUse, Content, DefinitionUse,
     DocumentCount, DocumentKey, DocumentRow, Draft, Ending, EventLog, EventOrigin, EventPlace, FailedAttempt, Job,
@@ -166,6 +170,69 @@ pub const NAMESPACE_REFERENCES: StateTable<(String, String, String), JobId> =
 pub const QUEUE_NAMESPACES: StateTable<String, QueueNamespaces> = StateTable::new(127, "queue_namespaces");
 /// The limits of policies for slots and priorities, by namespace and capability.
 pub const POLICY_SHARES: StateTable<PolicyKey, Share> = StateTable::new(128, "policy_shares");
+/// The steps of all jobs, by position.
+pub const RUN_MARKS: StateTable<u64, RunMark> = StateTable::new(129, "run_marks");
+
+/// What all graphs have together.
+pub const GRAPH_TOTALS: StateTable<(), GraphTotals> = StateTable::new(130, "graph_totals");
+/// Graphs, by name.
+pub const GRAPHS: StateTable<String, Graph> = StateTable::new(131, "graphs");
+/// Commits and changes of tags, by (graph, position).
+pub const GRAPH_EVENTS: StateTable<(u64, u64), GraphEvent> = StateTable::new(132, "graph_events");
+/// The graph of each position.
+pub const GRAPH_STREAM: StateTable<u64, GraphPosition> = StateTable::new(133, "graph_stream");
+/// The positions of commits, by (graph, id).
+pub const GRAPH_COMMIT_IDS: StateTable<(u64, Digest), GraphPosition> = StateTable::new(134, "graph_commit_ids");
+/// Mutations, by (graph, position, index).
+pub const GRAPH_MUTATIONS: StateTable<(u64, u64, u32), MutationText> = StateTable::new(135, "graph_mutations");
+/// The versions of nodes and edges.
+pub const GRAPH_ITEMS: StateTable<ItemKey, ItemVersion> = StateTable::new(136, "graph_items");
+/// The edges that have touched a node at any commit, by (graph, node, edge).
+pub const GRAPH_LINKS: StateTable<(u64, String, String), ()> = StateTable::new(137, "graph_links");
+/// Current tags, by (graph, name).
+pub const GRAPH_TAGS: StateTable<(u64, String), GraphTag> = StateTable::new(138, "graph_tags");
+/// The graph of each position at which a current tag was set.
+pub const GRAPH_TAG_STREAM: StateTable<u64, GraphPosition> = StateTable::new(139, "graph_tag_stream");
+/// The first parts of the next commit, by number.
+pub const GRAPH_DRAFTS: StateTable<u32, GraphDraft> = StateTable::new(140, "graph_drafts");
+/// Deleted graphs that still have rows.
+pub const DELETED_GRAPHS: StateTable<u64, ()> = StateTable::new(141, "deleted_graphs");
+
+impl Record for RunMark {
+    const NAME: &'static str = "step of a job";
+}
+
+impl Record for GraphTotals {
+    const NAME: &'static str = "totals of graphs";
+}
+
+impl Record for Graph {
+    const NAME: &'static str = "graph";
+}
+
+impl Record for GraphEvent {
+    const NAME: &'static str = "event of a graph";
+}
+
+impl Record for GraphPosition {
+    const NAME: &'static str = "position in a graph";
+}
+
+impl Record for MutationText {
+    const NAME: &'static str = "mutation";
+}
+
+impl Record for ItemVersion {
+    const NAME: &'static str = "version of a node or edge";
+}
+
+impl Record for GraphTag {
+    const NAME: &'static str = "tag of a graph";
+}
+
+impl Record for GraphDraft {
+    const NAME: &'static str = "draft of a commit";
+}
 
 impl Record for Site {
     const NAME: &'static str = "site";

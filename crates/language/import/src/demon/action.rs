@@ -1,5 +1,6 @@
 //! Converts the actions of a state. The result of an action is merged into the data of the ritual.
 
+use fleet_workflow::dsl::call::graph::{GRAPH, OPERATIONS};
 use fleet_workflow::expr::expression_body;
 use fleet_workflow::source::Content;
 use serde_json::{Map, Value, json};
@@ -65,6 +66,7 @@ fn call(function: &Place<'_>, ritual: &mut Ritual<'_>) -> Option<Task> {
         "echo" => echo(function, ritual),
         SCHEDULE_TIMER => timer(function, ritual),
         "approval" | "requestApproval" => approval(function, ritual),
+        GRAPH if is_capsule_call(function) => graph(function, ritual),
         COMPENSATE => Some(compensate(ritual)),
         _ => Some(deployed(function, &name, ritual)),
     }
@@ -122,6 +124,25 @@ fn approval(function: &Place<'_>, ritual: &mut Ritual<'_>) -> Option<Task> {
         ritual.error(&arguments, "an approval needs `reason` or `gateId`: it is the question to the approvers");
     }
     Some(Task::new(json!({ "call": "approval", "with": with })).output(MERGE))
+}
+
+/// Whether a call of `graph` means the capsule of Demon, and not a deployed workflow with that name.
+fn is_capsule_call(function: &Place<'_>) -> bool {
+    function
+        .get("arguments")
+        .is_some_and(|arguments| arguments.get("operation").or_else(|| arguments.get("scope")).is_some())
+}
+
+/// As in Demon, the data of the ritual receives the result in an envelope.
+fn graph(function: &Place<'_>, ritual: &mut Ritual<'_>) -> Option<Task> {
+    let arguments = ritual.required(function, "arguments")?;
+    let operation = ritual.required(&arguments, "operation")?;
+    ritual.required(&arguments, "scope")?;
+    if !operation.as_text().is_some_and(|text| OPERATIONS.contains(&text) || expression_body(text).is_some()) {
+        ritual.error(&operation, format!("`operation` must be one of {}", OPERATIONS.join(", ")));
+    }
+    let task = Task::new(json!({ "call": GRAPH, "with": ritual.template(&arguments) }));
+    Some(task.output("$input + {result: {success: true, data: .}}"))
 }
 
 /// Runs the pending compensations.

@@ -5,6 +5,7 @@ pub mod a2a;
 pub mod approval;
 pub mod asyncapi;
 pub mod function;
+pub mod graph;
 pub mod grpc;
 pub mod http;
 pub mod log;
@@ -49,7 +50,7 @@ pub enum Call {
     Approval(Box<ApprovalCall>),
     /// `call: log`.
     Log(LogCall),
-    /// `call: SERVER.TOOL` or `call: fleet/NAME`.
+    /// `call: SERVER.TOOL`, `call: fleet/NAME` or `call: graph`.
     Tool(ToolCall),
     /// A function.
     Function(FunctionCall),
@@ -67,7 +68,7 @@ impl Call {
 }
 
 /// The values of `call` that Fleet implements itself. Any other value is the name of a function or tool.
-pub const BUILT_IN: [&str; 8] = ["http", "openapi", "grpc", "asyncapi", "a2a", "mcp", "approval", "log"];
+pub const BUILT_IN: [&str; 9] = ["http", "openapi", "grpc", "asyncapi", "a2a", "mcp", "approval", "log", graph::GRAPH];
 
 pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Call> {
     let place = fields.take("call")?;
@@ -95,6 +96,7 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<Call>
             reader.requires_interpreter(TOOLS_SINCE);
             fields.required("with", reader, log::read).map(Call::Log)
         }
+        Some(graph::GRAPH) if !is_own => graph::read(fields, reader).map(Call::Tool),
         _ => {
             if !is_own && let Some(call) = playbook::read(&place, &function, fields, reader) {
                 return Some(Call::Tool(call));

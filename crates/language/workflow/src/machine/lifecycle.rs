@@ -1,6 +1,7 @@
 //! Lifecycle events of tasks, as defined by the DSL. They are recorded only while there are subscribers.
 
-use serde_json::{Map, Value, json};
+use fleet_contracts::cloud::{Attributes, TaskData};
+use serde_json::{Value, json};
 
 use super::event::ErrorObject;
 use super::plan::TaskId;
@@ -47,23 +48,17 @@ impl Machine {
     fn task_event(&self, note: &Note, source: &str) -> Result<CloudEvent, String> {
         let (word, time) = (note.milestone.word(), iso8601(note.at_ms));
         let (job, document) = (&self.context.job_id, &self.workflow.workflow.document);
-        let mut data = Map::new();
-        data.insert("workflow".to_owned(), format!("{}-{job}.{}", document.name, document.namespace).into());
-        data.insert("task".to_owned(), self.workflow.tasks[note.task].pointer.clone().into());
-        data.insert(format!("{word}At"), time.clone().into());
-        if let Some(error) = &note.error {
-            data.insert("error".to_owned(), json!(error));
-        }
+        let data = TaskData {
+            workflow: format!("{}-{job}.{}", document.name, document.namespace),
+            task: self.workflow.tasks[note.task].pointer.clone(),
+            at: [(format!("{word}At"), time.clone())].into(),
+            error: note.error.clone(),
+        };
         let attempt = note.attempt.map(|attempt| format!("/{attempt}")).unwrap_or_default();
-        let event = json!({
-            "specversion": "1.0",
-            "id": format!("{job}/{}/{word}{attempt}", note.run),
-            "source": source,
-            "type": note.milestone.type_name(),
-            "time": time,
-            "subject": job,
-            "data": data,
-        });
+        let (id, type_name) = (format!("{job}/{}/{word}{attempt}", note.run), note.milestone.type_name());
+        let event = json!(
+            Attributes { id, source: source.to_owned(), type_name, time, subject: Some(job.to_string()) }.with(data)
+        );
         match event {
             Value::Object(members) => CloudEvent::new(members),
             _ => Err("no event".to_owned()),

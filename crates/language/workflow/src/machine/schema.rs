@@ -48,7 +48,15 @@ impl fmt::Debug for Schema {
 
 impl Schema {
     pub(super) fn compile(document: &Value) -> Result<Self, String> {
-        let built = jsonschema::options().offline().build(document);
+        Self::of(jsonschema::options().offline().build(document))
+    }
+
+    /// A schema that also checks formats such as `email`, whatever its draft says. People make such mistakes in forms.
+    pub(super) fn compile_form(document: &Value) -> Result<Self, String> {
+        Self::of(jsonschema::options().offline().should_validate_formats(true).build(document))
+    }
+
+    fn of(built: Result<Validator, jsonschema::ValidationError<'_>>) -> Result<Self, String> {
         built.map(|validator| Self(Box::new(validator))).map_err(|error| {
             format!("the schema is not valid: {}", cut(&error.masked().to_string(), MESSAGE_BYTES_MAX))
         })

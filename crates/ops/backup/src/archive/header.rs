@@ -16,6 +16,8 @@ use super::{damaged, unwritten};
 
 const MAGIC: &[u8; 12] = b"FLEETBACKUP\n";
 const VERSION: u8 = 1;
+/// The version of an archive that may have files of its node.
+const VERSION_WITH_NODE_FILES: u8 = 2;
 /// Bytes between the version and the checksum.
 const FIELDS_BYTES: usize = 1 + 4 + 4 + 16 + 16;
 /// The costs of new archives: memory in KiB, and passes.
@@ -24,11 +26,16 @@ const COSTS: (u32, u32) = (Params::DEFAULT_M_COST, Params::DEFAULT_T_COST);
 const COSTS_MAX: (u32, u32) = (256 * 1024, 16);
 
 /// Writes a header with a new salt.
-pub(super) fn write(file: &mut impl Write, passphrase: Option<&Passphrase>) -> Result<Seal, Error> {
+pub(super) fn write(
+    file: &mut impl Write,
+    passphrase: Option<&Passphrase>,
+    has_node_files: bool,
+) -> Result<Seal, Error> {
+    let version = if has_node_files { VERSION_WITH_NODE_FILES } else { VERSION };
     let mut salt = [0; 16];
     aws_lc_rs::rand::fill(&mut salt).map_err(|_| unwritten("no random bytes"))?;
     let (key, check) = passphrase.map(|passphrase| derive(passphrase, &salt, COSTS)).transpose()?.unzip();
-    let (flags, check) = ([VERSION, u8::from(key.is_some())], check.unwrap_or_default());
+    let (flags, check) = ([version, u8::from(key.is_some())], check.unwrap_or_default());
     let header = [&MAGIC[..], &flags, &COSTS.0.to_be_bytes(), &COSTS.1.to_be_bytes(), &salt, &check].concat();
     let digest = Digest::of(&header);
     file.write_all(&header).and_then(|()| file.write_all(&digest.0)).map_err(unwritten)?;
@@ -46,7 +53,7 @@ pub(super) fn read(file: &mut impl Read, passphrase: Option<&Passphrase>) -> Res
     if take(file)? != digest.0 {
         return Err(damaged("its header has a wrong checksum"));
     }
-    if version != VERSION {
+    if ![VERSION, VERSION_WITH_NODE_FILES].contains(&version) {
         return Err(Error::new(ErrorKind::Unsupported, format!("the archive has the unknown format {version}"))
             .with_next_step("Use the release of Fleet that wrote it, or a later one."));
     }

@@ -5,6 +5,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
+use fleet_core::limits::WORKFLOW_FILE_BYTES_MAX;
 use serde_json::Value;
 
 use super::document::{Document, Leaf, path_of};
@@ -16,8 +17,10 @@ const HOST: &str = "orchestrator.host";
 const PORT: &str = "orchestrator.port";
 const PORT_DEFAULT: u16 = 8000;
 /// The sections that only the other systems have.
-const SECTIONS: [&str; 4] = ["app", "logging", "orchestrator", "queue"];
+const SECTIONS: [&str; 6] = ["app", "browser", "logging", "orchestrator", "queue", "scheduler"];
 const HANDLERS: &str = "logging.handlers";
+/// The keys that name the environment.
+const ENVIRONMENT: [&str; 2] = ["app.environment", "environment"];
 
 /// The values of an alias.
 #[derive(Clone, Copy)]
@@ -27,8 +30,12 @@ enum Form {
     Format,
     /// A folder, or a log file in it.
     Folder,
-    /// A whole number from 1 to this one.
-    Count(u64),
+    /// A whole number from the first to the second one.
+    Count(u64, u64),
+    /// A size in MiB, for a key in bytes.
+    Mebibytes,
+    /// A web address without user, query and fragment.
+    Address,
     /// The value for true, and the one for false.
     Switch(&'static str, &'static str),
     /// An address that every machine has.
@@ -39,12 +46,22 @@ enum Form {
 /// also a key at the top of a file.
 const ALIASES: &[(&str, &str, Form)] = &[
     ("robot.name", "node.name", Form::Text),
-    ("robot.max_concurrent_jobs", "robot.slots", Form::Count(4_096)),
-    ("orchestrator.workers", "robot.slots", Form::Count(4_096)),
-    ("ORCHESTRATOR_WORKERS", "robot.slots", Form::Count(4_096)),
+    ("robot.max_concurrent_jobs", "robot.slots", Form::Count(1, 4_096)),
+    ("orchestrator.workers", "robot.slots", Form::Count(1, 4_096)),
+    ("ORCHESTRATOR_WORKERS", "robot.slots", Form::Count(1, 4_096)),
     ("ORCHESTRATOR_HOST", HOST, Form::LocalHost),
-    ("ORCHESTRATOR_PORT", PORT, Form::Count(65_535)),
-    ("orchestrator.rate_limit.requests_per_minute", "node.http-rate", Form::Count(1_000_000_000)),
+    ("ORCHESTRATOR_PORT", PORT, Form::Count(1, 65_535)),
+    ("orchestrator.rate_limit.requests_per_minute", "node.http-rate", Form::Count(1, 1_000_000_000)),
+    ("orchestrator.token_expiry_hours", "access.session-hours", Form::Count(1, 8_784)),
+    ("CASARE_WEBHOOK_URL", "node.public-url", Form::Address),
+    ("CASARE_API_URL", "node.public-url", Form::Address),
+    ("scheduler.timezone", "schedules.zone", Form::Text),
+    ("browser.headless", "robot.browser.headless", Form::Switch("true", "false")),
+    ("browser.timeout", "robot.browser.timeout-ms", Form::Count(1, 3_600_000)),
+    ("MAX_PATTERN_SIZE", "workflows.file-bytes", Form::Count(1_024, WORKFLOW_FILE_BYTES_MAX as u64)),
+    ("CACHE_SIZE", "store.cache-bytes", Form::Mebibytes),
+    ("app.name", "log.service", Form::Text),
+    ("APP_NAME", "log.service", Form::Text),
     ("logging.level", "log.level", Form::Level),
     ("CASARE_LOG_LEVEL", "log.level", Form::Level),
     ("LOG_LEVEL", "log.level", Form::Level),
@@ -65,29 +82,22 @@ const ALIASES: &[(&str, &str, Form)] = &[
 
 /// The keys and variables without a meaning in Fleet, with the reason.
 const UNUSED: &[(&[&str], &str)] = &[
-    (&["app.name", "APP_NAME"], "a node has the name in `node.name`"),
-    (&["app.environment", "environment"], "the variable FLEET_ENV selects the environment"),
     (&["database", "DATABASE_URL"], "each node has its own store in `node.data-dir`"),
     (&["orchestrator.url", "RUNTIME_API_URL"], "there is no central server; nodes join through `fleet.seeds`"),
     (
         &["orchestrator.api_key", "ORCHESTRATOR_API_KEY", "ROBOT_API_KEY"],
-        "nodes join with a token from `fleetctl token create`",
+        "nodes join with a token from `fleetctl token create`, and clients use FLEET_API_KEY",
     ),
     (&["orchestrator.heartbeat_interval", "queue.visibility_timeout_seconds"], "robots renew their leases themselves"),
     (&["orchestrator.secret_key", "ORCHESTRATOR_SECRET_KEY"], "the authority of the site signs keys and sessions"),
-    (&["orchestrator.token_expiry_hours"], "each key has its own expiry; see `fleetctl key create`"),
     (&["orchestrator.rate_limit.burst"], "a fifth of `node.http-rate` may arrive at once"),
     (
         &["queue.max_retries", "queue.retry_delay_seconds"],
         "each queue has its own retries; see `fleetctl queue create`",
     ),
-    (&["scheduler"], "each schedule has its own time zone and limits; see `fleetctl schedule create`"),
+    (&["scheduler.max_concurrent_schedules"], "the queue `schedules` has this limit; see `fleetctl queue set`"),
     (&["logging.handlers.http.format"], "servers always receive JSON"),
-    (&["browser"], "each browser task has its own settings"),
-    (&["CASARE_API_URL", "CASARE_WEBHOOK_URL"], "every node serves the API and webhooks at `node.http`"),
     (&["CASARE_CONFIG_PATH"], "name the directory with --config or FLEET_CONFIG"),
-    (&["MAX_PATTERN_SIZE"], "the size limit of workflows is fixed"),
-    (&["CACHE_SIZE"], "the cache has a size in bytes, `store.cache-bytes`"),
     (&["ENABLE_ANALYTICS", "ENABLE_TELEMETRY"], "Fleet sends no usage data"),
 ];
 
@@ -110,10 +120,16 @@ impl Form {
                 Ok(text.rsplit_once(['/', '\\']).map_or(".", |(folder, _)| folder).into())
             }
             (Self::Folder, _) => Ok(text.into()),
-            (Self::Count(max), _) => {
-                let count = word.parse::<u64>().ok().filter(|count| (1..=max).contains(count));
-                count.map(Value::from).ok_or_else(|| format!("a whole number from 1 to {max}"))
+            (Self::Count(min, max), _) => {
+                let count = word.parse::<u64>().ok().filter(|count| (min..=max).contains(count));
+                count.map(Value::from).ok_or_else(|| format!("a whole number from {min} to {max}"))
             }
+            (Self::Mebibytes, _) => {
+                let size = word.parse::<u64>().ok().filter(|size| (1..=4_096).contains(size));
+                size.map(|size| Value::from(size << 20)).ok_or_else(|| "a size from 1 to 4096, in MiB".to_owned())
+            }
+            (Self::Address, _) if is_address(&word) => Ok(text.into()),
+            (Self::Address, _) => Err("an address such as https://fleet.example.com".to_owned()),
             (Self::Switch(on, _), "true" | "1" | "yes" | "on") => Ok(on.into()),
             (Self::Switch(_, off), "false" | "0" | "no" | "off") => Ok(off.into()),
             (Self::Switch(..), _) => Err("true or false".to_owned()),
@@ -123,13 +139,34 @@ impl Form {
     }
 }
 
+fn is_address(text: &str) -> bool {
+    let Some(("http" | "https", rest)) = text.split_once("://") else { return false };
+    let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
+    let (host, port) = authority.split_once(':').unwrap_or((authority, "443"));
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._/".contains(&byte);
+    !host.is_empty() && port.parse::<u16>().is_ok() && host.bytes().chain(path.bytes()).all(is_plain)
+}
+
+/// The warning for a `value` that names a log file which Fleet does not write.
+fn file_name_warning(form: Form, value: &Value) -> Option<String> {
+    let name = value.as_str()?.trim().rsplit(['/', '\\']).next()?;
+    let is_other_file = name.to_ascii_lowercase().ends_with(".log") && name != "application.log";
+    (matches!(form, Form::Folder) && is_other_file)
+        .then(|| "the file's name is ignored: Fleet writes application.log in its folder".to_owned())
+}
+
 fn is_variable(name: &str) -> bool {
     name.starts_with(|first: char| first.is_ascii_uppercase())
 }
 
 /// Removes the keys of one file that have no meaning.
 pub(super) fn remove_unused(file: &mut Document) {
-    split_handlers(file);
+    for key in [HANDLERS, "handlers"] {
+        split_handlers(file, key);
+    }
+    if file.has("robot") && file.has("orchestrator.url") {
+        file.orchestrator = Some(file.place("orchestrator.url").to_owned());
+    }
     for (names, reason) in UNUSED {
         for key in names.iter().map(|name| name.to_ascii_lowercase()) {
             let place = file.remove(&key);
@@ -138,16 +175,17 @@ pub(super) fn remove_unused(file: &mut Document) {
     }
 }
 
-/// Turns the list of handlers into a mapping by their types.
-fn split_handlers(file: &mut Document) {
-    let Some(handlers) = file.leaves.get(&path_of(HANDLERS)).and_then(|leaf| leaf.value.as_array()).cloned() else {
+/// Turns the list of handlers in `key` into a mapping by their types.
+fn split_handlers(file: &mut Document, key: &str) {
+    let Some(handlers) = file.leaves.get(&path_of(key)).and_then(|leaf| leaf.value.as_array()).cloned() else {
         return;
     };
+    file.leaves.remove(&path_of(key));
     for (index, handler) in handlers.iter().enumerate() {
         let kind = handler["type"].as_str().unwrap_or("other");
         let members = handler.as_object().into_iter().flatten();
         for (name, value) in members.filter(|(name, _)| *name != "type" || kind == "stdout") {
-            let place = file.place(&format!("{HANDLERS}[{index}].{name}")).to_owned();
+            let place = file.place(&format!("{key}[{index}].{name}")).to_owned();
             file.set(&format!("{HANDLERS}.{kind}.{name}"), value.clone(), &place);
             file.places.insert(format!("{HANDLERS}.{kind}.{name}"), place);
         }
@@ -156,10 +194,18 @@ fn split_handlers(file: &mut Document) {
 
 /// Gives the aliases in one file their keys in Fleet.
 pub(super) fn rename(file: &mut Document) {
+    for key in ENVIRONMENT {
+        let name =
+            file.leaves.get(&path_of(key)).and_then(|leaf| leaf.value.as_str()).map(|name| (key, name.to_owned()));
+        file.named_environment = file.named_environment.take().or(name);
+        file.remove(key);
+    }
     for (name, key, form) in ALIASES {
         let alias = name.to_ascii_lowercase();
         let Some(leaf) = file.leaves.remove(&path_of(&alias)).filter(|leaf| !leaf.value.is_null()) else { continue };
         let place = file.place(&alias).to_owned();
+        file.warnings
+            .extend(file_name_warning(*form, &leaf.value).map(|warning| format!("{place}: {alias}: {warning}")));
         match form.convert(&leaf.value) {
             Err(expected) => file.problems.push(format!("{place}: {alias}: expected {expected}")),
             Ok(value) if file.leaves.get(&path_of(key)).is_some_and(|set| set.value == value) => {}
@@ -187,6 +233,7 @@ impl Document {
             match read(name).map(|text| form.convert(&text.into())) {
                 None => {}
                 Some(Err(expected)) => self.warnings.push(format!("{name} is ignored: expected {expected}")),
+                Some(Ok(value)) if self.leaves.get(&path_of(key)).is_some_and(|set| set.value == value) => {}
                 Some(Ok(_)) if self.has(key) => self.warnings.push(format!("{name} is ignored: {key} is set")),
                 Some(Ok(value)) => self.set(key, value, name),
             }
@@ -216,7 +263,7 @@ impl Document {
             Some(text) => text.parse::<IpAddr>().ok(),
             None => Some(Ipv4Addr::UNSPECIFIED.into()),
         };
-        let number = |port: &Leaf| u16::try_from(Form::Count(65_535).convert(&port.value).ok()?.as_u64()?).ok();
+        let number = |port: &Leaf| u16::try_from(Form::Count(1, 65_535).convert(&port.value).ok()?.as_u64()?).ok();
         match (address, port.as_ref().map_or(Some(PORT_DEFAULT), number)) {
             (Some(address), Some(port)) => {
                 self.set("node.http", SocketAddr::new(address, port).to_string().into(), &origin);

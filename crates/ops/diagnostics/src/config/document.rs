@@ -33,6 +33,10 @@ pub struct Document {
     pub files: Vec<String>,
     /// The name of the selected environment.
     pub environment: Option<String>,
+    /// The key that names an environment in the files, and that name.
+    pub(super) named_environment: Option<(&'static str, String)>,
+    /// The place at which the file of a robot names its orchestrator. Such a node is meant to join a fleet.
+    pub orchestrator: Option<String>,
     /// The errors that were found before the settings are read.
     pub problems: Vec<String>,
     /// The keys and variables that have no effect, each with the reason.
@@ -58,6 +62,8 @@ impl Document {
         layer.leaves.into_iter().for_each(|(path, leaf)| self.insert(path, leaf));
         self.places.extend(layer.places);
         self.files.extend(layer.files);
+        self.named_environment = layer.named_environment.or(self.named_environment.take());
+        self.orchestrator = layer.orchestrator.or(self.orchestrator.take());
         self.problems.extend(layer.problems);
         self.warnings.extend(layer.warnings);
     }

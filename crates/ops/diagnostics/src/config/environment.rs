@@ -23,10 +23,10 @@ pub struct Environment {
 }
 
 impl Environment {
-    /// The environment that the variables select. Reports an invalid name in `document`.
+    /// The environment that the variables select, or else the files. Reports an invalid name in `document`.
     pub fn select(lookup: Lookup<'_>, document: &mut Document) -> Option<Self> {
         let read = |variable| Some((variable, lookup(variable).filter(|name| !name.trim().is_empty())?));
-        let (variable, name) = VARIABLES.into_iter().find_map(read)?;
+        let (variable, name) = VARIABLES.into_iter().find_map(read).or_else(|| document.named_environment.clone())?;
         let environment = Self { name: name.trim().to_ascii_lowercase(), variable };
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
         if environment.name.len() <= NAME_BYTES_MAX && environment.name.bytes().all(is_plain) {

@@ -7,6 +7,7 @@ pub const RELOADABLE: &[&str] = &[
     "health.cpu",
     "health.disk",
     "health.memory",
+    "log.access",
     "log.backups",
     "log.console",
     "log.dir",
@@ -16,13 +17,25 @@ pub const RELOADABLE: &[&str] = &[
     "log.keep-days",
     "log.level",
     "log.otlp",
+    "log.performance",
     "log.stream",
     "log.total-bytes",
     "node.http-rate",
 ];
 
 /// The keys that all nodes of a site need with the same value: the behavior would depend on the leader or the called node.
-const EQUAL_IN_SITE: &[&str] = &["alerts", "backup", "jobs", "node.public-url", "node.trust-sites", "oidc", "sites"];
+const EQUAL_IN_SITE: &[&str] = &[
+    "access",
+    "alerts",
+    "backup",
+    "jobs",
+    "node.public-url",
+    "node.trust-sites",
+    "oidc",
+    "schedules",
+    "sites",
+    "workflows",
+];
 
 /// The keys that name a node or its places. A comparison of nodes omits them.
 const PER_NODE: &[&str] = &[
@@ -38,6 +51,7 @@ const PER_NODE: &[&str] = &[
 
 /// The keys for identity, ports and permissions. See [`Environment`](super::Environment).
 pub(super) const PROTECTED: &[&str] = &[
+    "access",
     "fleet",
     "health.listen",
     "node",

@@ -20,12 +20,13 @@ fn orchestrator_file_becomes_keys_of_fleet() {
     let document = complete(text, &[], false);
     let expected = json!({
         "log": { "format": "json", "level": "warn" },
+        "schedules": { "zone": "UTC" },
         "node": { "http": "127.0.0.1:8080", "http-rate": 100 },
         "robot": { "slots": 4 },
     });
     assert_eq!(document.to_value(), expected);
     assert_eq!(shown(&document, "robot.slots").1, "f.yaml:4 (orchestrator.workers)");
-    assert_eq!(document.warnings.len(), 5, "{:?}", document.warnings);
+    assert_eq!(document.warnings.len(), 4, "{:?}", document.warnings);
     assert!(
         document.warnings[0].starts_with("f.yaml:7: database is ignored: each node has"),
         "{:?}",
@@ -43,10 +44,33 @@ fn log_handlers_become_outputs() {
     let log =
         json!({ "console": "false", "dir": "/var/log/casare", "format": "json", "http": http, "stream": "stdout" });
     assert_eq!(document.to_value(), json!({ "log": log }));
+    assert!(document.warnings[1].contains("Fleet writes application.log"), "{:?}", document.warnings);
+    let alone = complete(text.strip_prefix("logging:\n").unwrap(), &[("LOG_TO_CONSOLE", "0")], false);
+    assert_eq!(alone.to_value(), document.to_value(), "the handlers may be a file of their own");
     assert_eq!(
-        document.warnings[1],
+        document.warnings[2],
         "f.yaml:6: logging.handlers.syslog.facility is ignored: Fleet has no such setting"
     );
+}
+
+#[test]
+fn limits_addresses_and_names_become_keys_of_fleet() {
+    let text = "app: {name: shop, environment: staging}\nbrowser: {headless: false, timeout: 5000}\n";
+    let variables =
+        [("CACHE_SIZE", "100"), ("MAX_PATTERN_SIZE", "1000000"), ("CASARE_API_URL", "https://a.example:8443/x")];
+    let mut document = complete(text, &variables, false);
+    let expected = json!({
+        "log": { "service": "shop" },
+        "node": { "public-url": "https://a.example:8443/x" },
+        "robot": { "browser": { "headless": "false", "timeout-ms": 5000 } },
+        "store": { "cache-bytes": 100 << 20 },
+        "workflows": { "file-bytes": 1_000_000 },
+    });
+    assert_eq!((document.to_value(), document.warnings.len()), (expected, 0));
+    for (variables, name) in [([].as_slice(), "staging"), (&[("ENVIRONMENT", "test")], "test")] {
+        let selected = fleet_diagnostics::config::Environment::select(&lookup(variables), &mut document).unwrap();
+        assert!(selected.name == name && !selected.is_own());
+    }
 }
 
 #[test]
@@ -60,6 +84,8 @@ fn foreign_variables_never_fail_or_override_a_file() {
     let odd = [
         ("DEBUG", "express:*"),
         ("LOG_LEVEL", "verbose"),
+        ("CACHE_SIZE", "1000000"),
+        ("CASARE_API_URL", "https://ada:canary@a.example"),
         ("ORCHESTRATOR_PORT", "tcp://10.0.0.1:8000"),
         ("ORCHESTRATOR_HOST", "orchestrator.example"),
         ("DATABASE_URL", "postgres://ada:canary@db"),

@@ -77,7 +77,7 @@ fn span(span: &Span) -> Value {
 
 fn resource(origin: &Origin) -> Value {
     let texts = [
-        ("service.name", "fleet"),
+        ("service.name", origin.service.as_deref().unwrap_or("fleet")),
         ("service.version", env!("CARGO_PKG_VERSION")),
         ("service.instance.id", origin.node.as_str()),
         ("fleet.site", origin.site.as_str()),

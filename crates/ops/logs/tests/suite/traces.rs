@@ -93,7 +93,7 @@ fn job_that_never_ran_was_queued_until_its_end() {
 /// The specification requires hexadecimal ids, numbers for enums, strings for 64 bits, and keys in lowerCamelCase.
 #[test]
 fn bodies_follow_the_json_encoding_of_otlp() {
-    let origin = Origin { node: "a".to_owned(), site: "plant".to_owned() };
+    let origin = Origin { node: "a".to_owned(), site: "plant".to_owned(), service: None };
     let (trace, root) = ("ab".repeat(16), SpanId::of_job(JOB).to_string());
     let text = |key: &str, text: &str| json!({ "key": key, "value": { "stringValue": text } });
     let failure = json!({ "err": { "type": "runtime", "status": 500 } });

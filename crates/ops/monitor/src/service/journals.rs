@@ -64,14 +64,17 @@ impl Reading<'_> {
                 break;
             }
             let workflow = workflow_of(spec);
-            self.timings.add_job(&workflow, duration_ms);
-            self.steps(*id, job, &workflow)?;
+            // A job counts as started when the log has its first record, which may be after its first step.
+            let of_steps_ms = self.steps(*id, job, &workflow)?;
+            self.timings.add_job(&workflow, duration_ms.max(of_steps_ms));
         }
         let queue_depth = jobs::site(&self.state)?.counters.jobs_in(JobState::Queued);
         Ok(v1::PerformanceReport { queue_depth, partial, ..self.timings.report() })
     }
 
-    fn steps(&mut self, id: JobId, job: &Job, workflow: &str) -> Result<(), fleet_store::Error> {
+    /// Adds the steps of a job. Returns the time from the start of the first to the end of the last, milliseconds.
+    fn steps(&mut self, id: JobId, job: &Job, workflow: &str) -> Result<u64, fleet_store::Error> {
+        let (mut first, mut last) = (u64::MAX, 0);
         for from in (0..job.journal_length).step_by(RECORDS_PER_READ) {
             let records = jobs::journal(&self.state, id, from, RECORDS_PER_READ)?;
             self.bytes_left = self.bytes_left.saturating_sub(records.iter().map(|record| record.event.length()).sum());
@@ -87,10 +90,11 @@ impl Reading<'_> {
                     && !is_copy(&self.state, id, job, at_ms)?
                 {
                     self.timings.add_step(id, workflow, &path.0, started_ms, at_ms.saturating_sub(started_ms));
+                    (first, last) = (first.min(started_ms), last.max(at_ms));
                 }
             }
         }
-        Ok(())
+        Ok(last.saturating_sub(first))
     }
 }
 

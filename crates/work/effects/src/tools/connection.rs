@@ -78,7 +78,9 @@ impl Connector {
         };
         let folders = serde_json::to_string(&self.options.reserved);
         let folders = folders.map_err(|error| mcp::failed(&request.server, &error.to_string()))?;
-        let environment = [server.environment, &[(reserved::VARIABLE.to_owned(), folders)]].concat();
+        let browser =
+            (crate::BrowserDefaults::VARIABLE.to_owned(), serde_json::json!(self.options.browser).to_string());
+        let environment = [server.environment, &[(reserved::VARIABLE.to_owned(), folders), browser]].concat();
         let server = Server { environment: &environment, ..server };
         let process = ServerProcess::start(&self.options, context, server).await?;
         Ok(Connection::over(Channel::Process(Box::new(process))))

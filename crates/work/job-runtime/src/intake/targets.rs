@@ -4,6 +4,7 @@ use fleet_store::record::schedule::SCHEDULES_QUEUE;
 use fleet_workflow::Workflow;
 use fleet_workflow::dsl::call::Call;
 use fleet_workflow::dsl::call::function::Whereabouts;
+use fleet_workflow::dsl::call::graph::GRAPH;
 use fleet_workflow::dsl::call::playbook::FUNCTIONS_SERVER;
 use fleet_workflow::dsl::run::{Run, RunTarget};
 use fleet_workflow::dsl::task::TaskKind;
@@ -19,6 +20,8 @@ pub struct Targets {
     pub loads_functions: bool,
     /// Its calls of built-in functions: the name of each, and those of its arguments.
     pub functions: Vec<(String, Vec<String>)>,
+    /// Whether it calls `graph`.
+    pub uses_graphs: bool,
     /// The site that it names.
     pub site: Option<String>,
     /// The queue for the jobs of its schedule, if it has a schedule or names such a queue.
@@ -28,7 +31,7 @@ pub struct Targets {
 impl Targets {
     pub(super) fn of(workflow: &Workflow) -> Self {
         let (mut children, mut functions, mut loads_functions) = (Vec::new(), Vec::new(), false);
-        let document = &workflow.document;
+        let (document, mut uses_graphs) = (&workflow.document, false);
         for task in workflow.all_tasks() {
             match &task.kind {
                 TaskKind::Run(Run { target: RunTarget::Workflow(child), .. }) => {
@@ -39,6 +42,9 @@ impl Targets {
                     Whereabouts::Fleet { name, version } => children.push(named(&document.namespace, name, version)),
                     Whereabouts::File(_) | Whereabouts::Catalog { .. } => loads_functions = true,
                 },
+                TaskKind::Call(Call::Tool(call)) if call.server == FUNCTIONS_SERVER && call.tool == GRAPH => {
+                    uses_graphs = true
+                }
                 TaskKind::Call(Call::Tool(call)) if call.server == FUNCTIONS_SERVER => {
                     functions.push((call.tool.clone(), call.arguments.keys().cloned().collect()));
                 }
@@ -51,6 +57,7 @@ impl Targets {
             children,
             loads_functions,
             functions,
+            uses_graphs,
             site: document.fleet.site.clone(),
             schedule_queue: document.fleet.schedule.queue.clone().or(default_queue),
         }

@@ -104,6 +104,11 @@ pub(super) fn merged(base: v1::SchedulePlan, changes: v1::SchedulePlan) -> v1::S
     }
 }
 
+/// `plan` in the site's default `zone`, unless it names a zone.
+pub(super) fn in_zone(plan: v1::SchedulePlan, zone: Option<&str>) -> v1::SchedulePlan {
+    v1::SchedulePlan { zone: plan.zone.filter(|own| !own.is_empty()).or(zone.map(str::to_owned)), ..plan }
+}
+
 /// The settings as stored, for jobs with `spec` and `input`. Times and numbers that are 0, and empty texts, mean their
 /// defaults.
 ///

@@ -38,7 +38,7 @@ async fn decide(
     match request.run(operation, input).await {
         Ok(result) if !result.changed => ok(json!({ "status": "noop" })),
         Ok(result) => {
-            let mut event = decision(&job, &result.approval).unwrap_or_default();
+            let mut event = json!(decision(&job, &result.approval));
             event["approver"] = approver.into();
             ok(event)
         }

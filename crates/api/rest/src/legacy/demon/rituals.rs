@@ -1,6 +1,7 @@
 //! Runs in the runtime API.
 
 use axum::http::StatusCode;
+use fleet_contracts::envelope::Envelope;
 use fleet_core::{Error, ErrorKind};
 use fleet_operations::jobs;
 use fleet_operations::views::Job;
@@ -57,14 +58,15 @@ pub(in crate::legacy) async fn cancel(request: Request) -> Reply {
 
 /// The result of a completed or failed job.
 pub(super) fn envelope(job: &Job) -> Option<Value> {
-    let result = match STATUSES.of(&job.state) {
-        "Completed" => json!({ "success": true, "data": job.output }),
-        "Failed" => {
-            json!({ "success": false, "error": { "code": job.error["type"], "message": error_message(job) } })
-        }
+    let envelope = match STATUSES.of(&job.state) {
+        "Completed" => Envelope::success(job.output.clone()),
+        "Failed" => Envelope::failure(
+            job.error["type"].as_str().map(str::to_owned),
+            error_message(job).unwrap_or(&job.state).to_owned(),
+        ),
         _ => return None,
     };
-    Some(json!({ "result": result, "diagnostics": [], "metrics": { "duration": { "total_ms": duration_ms(job) } } }))
+    Some(json!(envelope.took(duration_ms(job).and_then(|ms| ms.try_into().ok()))))
 }
 
 fn summary(job: &Job) -> Value {

@@ -6,6 +6,7 @@ use std::future::ready;
 use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use axum::response::sse::{Event, KeepAlive, Sse};
+use fleet_contracts::runs::RunEvent;
 use fleet_core::Error;
 use fleet_operations::views::{Job, Task};
 use fleet_protocol::methods::Method;
@@ -13,7 +14,7 @@ use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::rituals::envelope;
 use super::timeline::{Timeline, end};
@@ -51,8 +52,8 @@ impl Follower {
         let change = self.changes.next().await?;
         let approvals = approvals_of(&self.request, &self.job).await.ok()?;
         let tasks: Vec<Task> = change.tasks.iter().map(Task::from).collect();
-        let append = |event: Value| {
-            let data = json!({ "type": "event", "runId": event["runId"], "event": event });
+        let append = |event: RunEvent| {
+            let data = json!({ "type": "event", "runId": event.run_id, "event": event });
             Event::default().event("append").data(data.to_string())
         };
         let mut events: Vec<Event> =

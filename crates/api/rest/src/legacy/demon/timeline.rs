@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use fleet_contracts::runs::{self, Decision, RunEvent, RunStep};
 use fleet_operations::views::{Approval, Job, Task};
-use serde_json::{Value, json};
 
 use crate::legacy::job::{WorkflowName, error_message, has_ended};
 use crate::legacy::request::time_ms;
@@ -13,35 +13,40 @@ use crate::legacy::request::time_ms;
 pub(super) struct Timeline {
     reported: BTreeSet<(&'static str, String)>,
     /// Name of the task that started last.
-    state: Value,
+    state: Option<String>,
 }
 
 impl Timeline {
     /// The new events, oldest first.
-    pub(super) fn advance(&mut self, job: &Job, tasks: &[Task], approvals: &[Approval]) -> Vec<Value> {
+    pub(super) fn advance(&mut self, job: &Job, tasks: &[Task], approvals: &[Approval]) -> Vec<RunEvent> {
         let mut events = Vec::new();
         if self.is_new("started", job.job_id.as_deref()) {
-            events.push(event(job, "ritual.started", job.created_at.as_deref(), json!({})));
+            events.push(event(job, job.created_at.as_deref(), RunStep::Started));
         }
         for approval in approvals {
             if self.is_new("requested", approval.approval_id.as_deref()) {
-                let details = json!({ "gateId": gate(approval), "requester": null, "reason": approval.title });
-                events.push(event(job, "approval.requested", approval.opened_at.as_deref(), details));
+                let step = RunStep::Requested {
+                    gate_id: gate(approval).to_owned(),
+                    requester: None,
+                    reason: approval.title.clone(),
+                };
+                events.push(event(job, approval.opened_at.as_deref(), step));
             }
             events.extend(decision(job, approval).filter(|_| self.is_new("decided", approval.approval_id.as_deref())));
         }
         for task in tasks.iter().filter(|task| task.started_at.is_some()) {
             if self.is_new("task", Some(&task.task)) {
-                let details = json!({ "toState": task.name });
-                events.push(event(job, "ritual.state.transitioned", task.started_at.as_deref(), details));
+                let (to_state, state_to) = (task.name.clone(), Some(task.name.clone()));
+                let step = RunStep::Transitioned { to_state, state_to, from_state: None, state_from: None };
+                events.push(event(job, task.started_at.as_deref(), step));
             }
         }
-        events.sort_by_cached_key(|event| time_ms(event["ts"].as_str()));
-        for event in events.iter_mut().filter(|event| event.get("toState").is_some()) {
-            event["fromState"] = std::mem::replace(&mut self.state, event["toState"].clone());
-            // The event schemas and the operator API of Demon use different names.
-            event["stateFrom"] = event["fromState"].clone();
-            event["stateTo"] = event["toState"].clone();
+        events.sort_by_cached_key(|event| time_ms(Some(&event.ts)));
+        for event in &mut events {
+            if let RunStep::Transitioned { to_state, from_state, state_from, .. } = &mut event.step {
+                *from_state = self.state.replace(to_state.clone());
+                state_from.clone_from(from_state);
+            }
         }
         events
     }
@@ -52,43 +57,32 @@ impl Timeline {
 }
 
 /// The last event, if the job has ended.
-pub(super) fn end(job: &Job) -> Option<Value> {
-    let (name, details) = match job.state.as_str() {
+pub(super) fn end(job: &Job) -> Option<RunEvent> {
+    let step = match job.state.as_str() {
         _ if !has_ended(job) => return None,
-        "completed" => ("ritual.completed", json!({ "outputs": job.output })),
-        "cancelled" => ("ritual.canceled", json!({})),
-        _ => ("ritual.failed", json!({ "error": error_message(job) })),
+        "completed" => RunStep::Completed { outputs: job.output.clone() },
+        "cancelled" => RunStep::Canceled,
+        _ => RunStep::Failed { error: error_message(job).map(str::to_owned) },
     };
-    Some(event(job, name, job.ended_at.as_deref(), details))
+    Some(event(job, job.ended_at.as_deref(), step))
 }
 
 /// The event about the decision, if there is one.
-pub(super) fn decision(job: &Job, approval: &Approval) -> Option<Value> {
-    let (by, note) = (&approval.decided_by, &approval.note);
-    let (name, mut details) = match approval.state.as_str() {
-        "granted" if approval.overridden => {
-            ("approval.override", json!({ "approver": by, "overrideLevel": approval.level + 1, "note": note }))
-        }
-        "granted" => ("approval.granted", json!({ "approver": by, "note": note })),
-        "denied" => ("approval.denied", json!({ "approver": by, "reason": note })),
-        "expired" => ("approval.denied", json!({ "approver": "system", "reason": "expired" })),
-        _ => return None,
-    };
-    details["gateId"] = gate(approval).into();
-    Some(event(job, name, approval.decided_at.as_deref(), details))
+pub(super) fn decision(job: &Job, approval: &Approval) -> Option<RunEvent> {
+    let state = Some(approval.state.as_str()).filter(|state| matches!(*state, "granted" | "denied" | "expired"))?;
+    let (by, note) = (approval.decided_by.as_deref().unwrap_or_default(), approval.note.as_deref().unwrap_or_default());
+    let decision = Decision { state, by, note, overridden_level: approval.overridden.then_some(approval.level) };
+    Some(event(job, approval.decided_at.as_deref(), decision.step(&approval.task)))
 }
 
 /// The id of the gate: the name of the task.
 pub(super) fn gate(approval: &Approval) -> &str {
-    approval.task.rsplit('/').next().unwrap_or_default()
+    runs::gate(&approval.task)
 }
 
-fn event(job: &Job, name: &str, at: Option<&str>, mut event: Value) -> Value {
+fn event(job: &Job, at: Option<&str>, step: RunStep) -> RunEvent {
     let workflow = WorkflowName::parse(&job.workflow);
-    event["event"] = format!("{name}:v1").into();
-    event["ts"] = at.into();
-    event["tenantId"] = workflow.namespace.into();
-    event["runId"] = json!(job.job_id);
-    event["ritualId"] = workflow.name.into();
-    event
+    let (ts, run_id) =
+        (at.or(job.created_at.as_deref()).unwrap_or_default().to_owned(), job.job_id.clone().unwrap_or_default());
+    RunEvent { step, ts, tenant_id: workflow.namespace.to_owned(), run_id, ritual_id: workflow.name.to_owned() }
 }

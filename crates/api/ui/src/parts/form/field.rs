@@ -70,6 +70,9 @@ impl<'a> Builder<'a> {
         if let values @ [_, ..] = schema.items("enum") {
             return Kind::Choice(values);
         }
+        if let Some(value) = schema.get("const") {
+            return Kind::Choice(std::slice::from_ref(value));
+        }
         let mut types = schema.items("type").iter().filter_map(Value::as_str).filter(|kind| *kind != "null");
         let kind = match (types.next(), types.next()) {
             (Some(kind), None) => kind,
@@ -175,7 +178,8 @@ impl<'a> Field<'a> {
     }
 
     pub(super) fn write(&self, value: &Value, filled: &mut Filled) {
-        let value = if value.is_null() { self.keyword("default") } else { value };
+        let is_fixed = self.is_required && !self.keyword("const").is_null();
+        let value = if value.is_null() { self.keyword(if is_fixed { "const" } else { "default" }) } else { value };
         let text = match (&self.kind, value) {
             (Kind::Group(fields), _) => return fields.iter().for_each(|field| field.write(&value[field.key], filled)),
             (_, Value::Null) => return,

@@ -53,7 +53,7 @@ impl Printer {
         self.said = notes.iter().map(without_numbers).collect();
     }
 
-    fn notes_about(&self, source: &v1::NodeLogSource) -> Vec<String> {
+    pub(super) fn notes_about(&self, source: &v1::NodeLogSource) -> Vec<String> {
         let name = self.name(&source.site, &source.node);
         match (source.problem.as_str(), source.node.as_str()) {
             ("", _) => source.warnings.iter().map(|warning| format!("Warning of node {name}: {warning}")).collect(),

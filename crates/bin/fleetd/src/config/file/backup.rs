@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use fleet_archives::Place;
-use fleet_backup::{Schedule, Settings};
+use fleet_backup::{Folder, Schedule, Settings};
 
 use super::Section;
 
@@ -15,6 +15,7 @@ pub(super) fn read(mut backup: Section<'_>) -> Settings {
     let to = backup.string("to").map(|text| place(&text));
     let zone = read_zone(&mut backup).unwrap_or_else(|| "UTC".to_owned());
     let schedule = backup.string("schedule").map(|expression| Schedule::new(expression, zone));
+    let included = backup.strings_of("include", &Folder::ALL.map(Folder::name));
     let has_place = to.is_some();
     let settings = Settings {
         to: to.and_then(|to| to.map_err(|problem| backup.problems.push(format!("backup.to: {problem}"))).ok()),
@@ -25,6 +26,7 @@ pub(super) fn read(mut backup: Section<'_>) -> Settings {
         deletes_old: backup.boolean("delete-old").unwrap_or(default.deletes_old),
         passphrase_file: backup.string("passphrase-file").map(PathBuf::from),
         encrypt: backup.boolean("encrypt").unwrap_or(default.encrypt),
+        includes: Folder::ALL.into_iter().filter(|folder| included.iter().any(|name| name == folder.name())).collect(),
     };
     if settings.schedule.is_some() && !has_place {
         backup.problems.push("backup.schedule: it needs `backup.to`".to_owned());
@@ -36,9 +38,10 @@ pub(super) fn read(mut backup: Section<'_>) -> Settings {
     settings
 }
 
-fn read_zone(backup: &mut Section<'_>) -> Option<String> {
-    let zone = backup.string("zone")?;
-    Schedule::check_zone(&zone).map_err(|problem| backup.problems.push(format!("backup.zone: {problem}"))).ok()?;
+/// The key `zone` of `section`, if it is a time zone.
+pub(super) fn read_zone(section: &mut Section<'_>) -> Option<String> {
+    let (zone, key) = (section.string("zone")?, section.key("zone"));
+    Schedule::check_zone(&zone).map_err(|problem| section.problems.push(format!("{key}: {problem}"))).ok()?;
     Some(zone)
 }
 

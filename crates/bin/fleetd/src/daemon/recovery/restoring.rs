@@ -9,7 +9,7 @@ use std::fs;
 use std::path::Path;
 
 use fleet_archives::{ArchiveName, Passphrase, Storage};
-use fleet_backup::{Refounded, Unpacked};
+use fleet_backup::{RESTORED, Refounded, Unpacked};
 use fleet_core::time::age;
 use fleet_core::{Clock, Error, ErrorKind, FleetId, SystemClock};
 use fleet_trust::authority::{Authority, SigningRequest};
@@ -45,6 +45,9 @@ pub async fn restore(flags: &RestoreFlags, settings: &Settings) -> Result<(), Er
         say("The backup can be restored, and a test job completed on a temporary copy. Nothing was changed.");
         return Ok(());
     }
+    if let Some(target) = &flags.files_to {
+        return Box::pin(restore_files(flags, settings, target)).await;
+    }
     let directory = DataDir::open(&settings.data_dir)?;
     let (staging, repeats) = (directory.path().join(STAGING), is_interrupted(&directory)?);
     if !repeats && (directory.store_file().exists() || directory.load_identity()?.is_some()) {
@@ -63,6 +66,33 @@ pub async fn restore(flags: &RestoreFlags, settings: &Settings) -> Result<(), Er
     };
     install(prepared, settings, &directory)?;
     remove(&staging)
+}
+
+/// Writes the settings and the files of the node that wrote the backup into `target`. It appears whole or not at all.
+async fn restore_files(flags: &RestoreFlags, settings: &Settings, target: &Path) -> Result<(), Error> {
+    if target.exists() && !names_in(target).is_ok_and(|names| names.is_empty()) {
+        return Err(Error::new(ErrorKind::Conflict, format!("restore the settings: {} exists", target.display()))
+            .with_next_step("Name a new or empty directory."));
+    }
+    let absolute = std::path::absolute(target).map_err(failed)?;
+    let parent = absolute.parent().unwrap_or(&absolute);
+    let scratch = fs::create_dir_all(parent).and_then(|()| tempfile::tempdir_in(parent)).map_err(failed)?;
+    fleet_trust::platform::make_private(scratch.path()).map_err(failed)?;
+    let backup = unpack(flags, settings, scratch.path()).await?;
+    let Some(text) = &backup.contents.configuration else {
+        return Err(Error::new(ErrorKind::NotFound, "restore the settings: the backup has none"));
+    };
+    let files = scratch.path().join(UNPACKED).join(RESTORED);
+    fs::create_dir_all(&files).and_then(|()| fleet_trust::platform::make_private(&files)).map_err(failed)?;
+    write_secret(&files, "fleetd.yaml", text.as_bytes())
+        .and_then(|()| fs::rename(&files, &absolute))
+        .map_err(failed)?;
+    let folders = backup.contents.folders.iter().map(|folder| format!(", {}/", folder.name())).collect::<String>();
+    say(format_args!("Written to {}: fleetd.yaml{folders}. No node was changed.", target.display()));
+    if !backup.contents.is_encrypted {
+        say("The backup is not encrypted, so its settings have `(hidden)` in place of each secret.");
+    }
+    Ok(())
 }
 
 /// Refuses a start in a directory whose restore was interrupted. The node would found an empty fleet there.
@@ -220,6 +250,9 @@ fn tell(backup: &Unpacked, Refounded { schedules, triggers, .. }: Refounded, dir
     }
     if backup.contents.configuration.is_some() {
         say(format_args!("The settings of the node that wrote the backup are in {CONFIGURATION} there."));
+    }
+    for folder in &backup.contents.folders {
+        say(format_args!("Its {0} are in {RESTORED}/{0}.", folder.name()));
     }
     say(format_args!(
         "It starts no jobs until you release it. Paused schedules: {schedules}. Paused triggers: {triggers}."

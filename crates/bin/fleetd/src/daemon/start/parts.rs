@@ -137,6 +137,7 @@ impl Parts {
                 restart: self.restart.clone(),
                 provider: provider(settings)?,
                 public_url: settings.public_url.clone(),
+                preferences: settings.preferences.clone(),
                 doctor: crate::daemon::operations::diagnostics::doctor(around, self),
             },
             trust: self.trust.clone(),
@@ -161,6 +162,7 @@ impl Parts {
         // The task ends with the listener.
         tokio::spawn(crate::daemon::tasks::actor_mesh::take_over(self.links.clone(), links));
         let (stranger, verifier) = (self.stranger(), keys.clone());
+        let api = api.fallback(fleet_http_server::unknown_path);
         let api = api.layer(middleware::from_fn(fleet_http_server::report_route));
         let local = api.layer(middleware::from_fn(move |request: Request, next: Next| {
             let caller = verifier.caller(&stranger, request.headers());
@@ -409,6 +411,7 @@ pub(crate) async fn open_effects(
         // A development fleet gives every caller all rights.
         marks_requests: !settings.dev,
         reserved: crate::daemon::start::job_rights::reserved_folders(settings)?,
+        browser: settings.browser,
         user: crate::daemon::start::job_rights::user(settings)?,
         secrets: vec![
             Arc::new(SecretFiles { directory: settings.secrets_dir.clone() }),

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_contracts::cloud::{Attributes, FileData};
 use fleet_core::error::chain;
 use fleet_core::{Clock, Digest, Error, NodeId, SystemClock, Timestamp};
 use fleet_effects::ReservedFolders;
@@ -196,20 +197,17 @@ impl Watcher {
     /// The event for a new file, JSON.
     fn event(&self, trigger_name: &str, trigger: &Trigger, new: &NewFile) -> Vec<u8> {
         let NewFile { path, file, found_at } = new;
-        let event = json!({
-            "specversion": "1.0",
-            "id": format!("{}-{}-{}", self.node, found_at.0, Digest::of(path.as_bytes())),
-            "source": format!("/triggers/{trigger_name}"),
-            "type": trigger.event_type,
-            "time": found_at.to_string(),
-            "data": {
-                "node": self.node_name,
-                "path": path,
-                "name": path.rsplit('/').next(),
-                "bytes": file.bytes,
-                "modifiedAt": Timestamp(file.modified_ms).to_string(),
-            },
-        });
+        let attributes = Attributes {
+            id: format!("{}-{}-{}", self.node, found_at.0, Digest::of(path.as_bytes())),
+            source: format!("/triggers/{trigger_name}"),
+            type_name: trigger.event_type.clone(),
+            time: found_at.to_string(),
+            subject: None,
+        };
+        let (name, modified_at) =
+            (path.rsplit('/').next().unwrap_or_default(), Timestamp(file.modified_ms).to_string());
+        let event =
+            json!(attributes.with(FileData { node: &self.node_name, path, name, bytes: file.bytes, modified_at }));
         event.to_string().into_bytes()
     }
 }

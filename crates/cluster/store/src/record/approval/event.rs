@@ -1,7 +1,8 @@
 //! Events about approvals. They let other programs notify the approvers.
 
+use fleet_contracts::cloud::{ApprovalData, DecisionData};
 use fleet_core::{JobId, SiteName, Timestamp};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::super::content::Content;
 use super::super::event::EventPlace;
@@ -9,8 +10,8 @@ use super::super::lifecycle::{Headers, event_about};
 use super::Approval;
 use crate::Error;
 
-/// A change of an approval.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// A change of an approval. It is stored, so new variants go at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ApprovalStep {
     /// It was opened.
     Requested,
@@ -28,37 +29,13 @@ pub enum ApprovalStep {
     Withdrawn,
 }
 
-/// Each field has a fixed place, because all members must write the same bytes.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Data<'a> {
-    approval: String,
-    job: String,
-    task: &'a str,
-    title: &'a str,
-    approvers: &'a [String],
-    level: u32,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    due_at: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    decision: Option<DecisionData<'a>>,
-}
-
-#[derive(Serialize)]
-struct DecisionData<'a> {
-    state: &'static str,
-    by: &'a str,
-    note: &'a str,
-    #[serde(rename = "override")]
-    is_override: bool,
-}
-
 impl ApprovalStep {
     /// All variants.
     pub const ALL: [Self; 7] =
         [Self::Requested, Self::Granted, Self::Denied, Self::Expired, Self::Escalated, Self::Reminded, Self::Withdrawn];
 
-    const fn word(self) -> &'static str {
+    /// Its name, such as `requested`.
+    pub const fn word(self) -> &'static str {
         match self {
             Self::Requested => "requested",
             Self::Granted => "granted",
@@ -100,7 +77,7 @@ impl ApprovalStep {
             is_override: decision.is_override,
         });
         let due = if decision.is_none() { approval.due } else { None };
-        let data = Data {
+        let data = ApprovalData {
             approval: id.to_string(),
             job: approval.job.to_string(),
             task: &approval.request.task,

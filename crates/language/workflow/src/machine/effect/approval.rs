@@ -38,7 +38,7 @@ pub struct QuestionLevel {
 /// # Errors
 /// The first problems of the data, or that of the schema.
 pub fn check_response(form: &Value, data: &Value) -> Result<(), String> {
-    Schema::compile(form)?.check(&Val::from(data))
+    Schema::compile_form(form)?.check(&Val::from(data))
 }
 
 #[cfg(test)]
@@ -46,6 +46,20 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn response_must_have_the_formats_of_the_form() {
+        for (format, good, bad) in [
+            ("email", "ada@example.com", "nope"),
+            ("date-time", "2026-12-24T18:00:00Z", "yesterday"),
+            ("uri", "https://a.example", "no uri"),
+        ] {
+            let form = json!({"type": "string", "format": format});
+            assert_eq!(check_response(&form, &json!(good)), Ok(()));
+            assert!(check_response(&form, &json!(bad)).unwrap_err().contains(format), "{format}");
+        }
+        assert_eq!(check_response(&json!({"format": "textarea"}), &json!("any text")), Ok(()));
+    }
 
     #[test]
     fn response_must_fit_the_form() {

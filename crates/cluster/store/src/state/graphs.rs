@@ -1,0 +1,23 @@
+//! Queries about graphs.
+
+use super::tables::{GRAPH_EVENTS, GRAPH_TOTALS, GRAPHS};
+use crate::record::graph::{Commit, Graph, GraphChange, GraphEvent, GraphTotals};
+use crate::{Error, StateRead};
+
+/// What all graphs have together.
+pub fn totals(state: &impl StateRead) -> Result<GraphTotals, Error> {
+    Ok(state.get(&GRAPH_TOTALS, &())?.unwrap_or_default())
+}
+
+/// The graph called `name`.
+pub fn graph(state: &impl StateRead, name: &str) -> Result<Option<Graph>, Error> {
+    state.get(&GRAPHS, &name.to_owned())
+}
+
+/// The commit at `position` in the graph `number`, and its event. Other rows refer to it, so it must exist.
+pub fn commit(state: &impl StateRead, number: u64, position: u64) -> Result<(Commit, GraphEvent), Error> {
+    match state.get(&GRAPH_EVENTS, &(number, position))? {
+        Some(event @ GraphEvent { change: GraphChange::Commit(commit), .. }) => Ok((commit, event)),
+        _ => Err(Error::corrupt("graph", format!("the commit at position {position} is missing"))),
+    }
+}

@@ -1,0 +1,209 @@
+//! The requests that change graphs, on the leader. Each is decided on the current state, and applies only to that state.
+
+use std::time::Duration;
+
+use fleet_contracts::graph::{Code, check_name};
+use fleet_core::limits::DOCUMENT_BYTES_MAX;
+use fleet_core::{Digest, Error, ErrorKind};
+use fleet_protocol::pb::v1;
+use fleet_replication::command::{Action, GraphCommand, GraphEdit, Outcome, TEAMS_VERSION};
+use fleet_site_access::{check_gate, check_reserve, read_failed};
+use fleet_store::record::graph::{CommitPlace, GraphDraft, GraphMutation};
+use fleet_store::state::graphs;
+use fleet_store::state::tables::DELETED_GRAPHS;
+use fleet_store::{StateRead, StateReader};
+use uuid::Uuid;
+
+use crate::Shared;
+use crate::mutations::Mutations;
+use crate::reading::{Found, check_reach, info, missing_graph, tag_message};
+
+/// Most graphs of a site, and most tags of a graph. Their lists must fit into a message.
+pub(crate) const GRAPHS_MAX: u64 = 10_000;
+pub(crate) const TAGS_MAX: u64 = 10_000;
+/// The time between two looks for rows that an earlier leader did not delete.
+const PURGE_EVERY: Duration = Duration::from_secs(60);
+
+/// What a request for a commit means.
+enum Plan {
+    /// The graph has it at this position.
+    Known(u64),
+    New {
+        id: Digest,
+        parent: Option<CommitPlace>,
+    },
+}
+
+fn plan(state: &StateReader, asked: &v1::CommitGraphRequest, mutations: &Mutations) -> Result<Plan, Error> {
+    let name = &asked.graph;
+    let Some(found) = Found::optional(state, name, &asked.within)? else {
+        if !asked.parent.is_empty() {
+            return Err(missing_graph(name, Code::ParentNotFound));
+        }
+        if graphs::totals(state).map_err(read_failed)?.graphs >= GRAPHS_MAX {
+            return Err(Error::new(ErrorKind::FailedPrecondition, format!("a site has at most {GRAPHS_MAX} graphs")));
+        }
+        return Ok(Plan::New { id: mutations.id(name, None), parent: None });
+    };
+    let parent = found.resolve(&asked.parent, Code::ParentNotFound)?;
+    let id = mutations.id(name, (!asked.parent.is_empty()).then_some(parent.id));
+    let known = found.by_id(id)?;
+    if asked.is_first && known.is_none_or(|known| known.position != found.graph.number) {
+        return Err(Code::GraphExists
+            .error(format!("graph {name} already exists, with another first commit"))
+            .with_next_step("Change it with `fleetctl graph commit`."));
+    }
+    let Some(known) = known else { return Ok(Plan::New { id, parent: Some(parent) }) };
+    let name_the_parent = format!("To apply them now, name the parent: `--parent-ref {}`.", found.graph.newest.id);
+    if asked.parent.is_empty() && !asked.is_first && known != found.graph.newest {
+        let message = format!("the earlier commit {id} has the same mutations, so they would get its id");
+        return Err(Code::CommitConflict.error(message).with_next_step(name_the_parent));
+    }
+    if !mutations.has_effect_of(&Mutations::parse(&found.mutations(known.position)?, Code::EmptyMutations)?) {
+        let message = format!("commit {id} has the same mutations in another order, which gives another graph");
+        return Err(Code::CommitConflict.error(message).with_next_step(name_the_parent));
+    }
+    Ok(Plan::Known(known.position))
+}
+
+/// `mutations` in parts that each fit into a log entry.
+fn parts(mutations: Vec<GraphMutation>) -> Vec<Vec<GraphMutation>> {
+    let (mut parts, mut last, mut bytes) = (Vec::new(), Vec::new(), 0);
+    for mutation in mutations {
+        let ids = mutation
+            .effects
+            .iter()
+            .map(|one| one.id.len() + one.ends.as_ref().map_or(0, |(from, to)| from.len() + to.len()));
+        let size = mutation.text.0.as_slice().len() + ids.sum::<usize>() + 32;
+        if bytes + size > DOCUMENT_BYTES_MAX {
+            parts.push(std::mem::take(&mut last));
+            bytes = 0;
+        }
+        bytes += size;
+        last.push(mutation);
+    }
+    parts.push(last);
+    parts
+}
+
+impl Shared {
+    async fn propose(&self, command: GraphCommand) -> Result<Outcome, Error> {
+        // Only a request that had no result in time can come between. The client repeats its own.
+        let again = |error: Error| match error.kind {
+            ErrorKind::Conflict => Error::new(ErrorKind::Unavailable, "another change of a graph came first"),
+            _ => error,
+        };
+        self.site.propose(Action::Graph(Box::new(command))).await.map_err(again)
+    }
+
+    /// The current state, if the site can have graphs.
+    async fn current(&self) -> Result<StateReader, Error> {
+        let state = self.site.current_reader().await?;
+        check_gate(&state, TEAMS_VERSION, "has graphs", "change a graph").map(|()| state)
+    }
+
+    /// Commits an `edit` of `graph` that was decided on `state`, and returns its position.
+    async fn change(&self, state: StateReader, graph: &str, by: String, edit: GraphEdit) -> Result<u64, Error> {
+        let after = graphs::totals(&state).map_err(read_failed)?.position;
+        drop(state);
+        self.propose(GraphCommand::Change { after, graph: graph.to_owned(), by, edit }).await?;
+        self.changed.notify_waiters();
+        Ok(after + 1)
+    }
+
+    pub(crate) async fn commit(
+        &self,
+        asked: v1::CommitGraphRequest,
+        by: String,
+    ) -> Result<v1::CommitGraphResponse, Error> {
+        check_reach(&asked.graph, &asked.within)?;
+        if asked.is_first && !asked.parent.is_empty() {
+            return Err(Error::new(ErrorKind::InvalidInput, "the first commit of a graph has no parent"));
+        }
+        let mutations =
+            Mutations::parse(&asked.mutations, if asked.is_first { Code::EmptySeed } else { Code::EmptyMutations })?;
+        let _writing = self.writing.lock().await;
+        let state = self.current().await?;
+        let (position, is_new) = match plan(&state, &asked, &mutations)? {
+            Plan::Known(position) => (position, false),
+            Plan::New { id, parent } => {
+                check_reserve(&self.site, self.reserve_bytes)?;
+                let (mut parts, attempt, mut count) = (parts(mutations.stored()), Uuid::new_v4().as_u128(), 0);
+                let last = parts.pop().unwrap_or_default();
+                for mutations in parts {
+                    self.propose(GraphCommand::Draft { part: count, draft: GraphDraft { attempt, mutations } }).await?;
+                    count += 1;
+                }
+                let is_parent_implied = parent.is_some() && asked.parent.is_empty();
+                let edit =
+                    GraphEdit::Commit { id, parent, is_parent_implied, drafted: (attempt, count), mutations: last };
+                (self.change(state, &asked.graph, by, edit).await?, true)
+            }
+        };
+        let state = self.site.reader()?;
+        let found = Found::new(&state, &asked.graph, &[], Code::GraphNotFound)?;
+        let commit = found.message(position, found.commit(position)?.1, false)?;
+        Ok(v1::CommitGraphResponse { commit: Some(commit), is_new })
+    }
+
+    pub(crate) async fn set_tag(&self, asked: v1::GraphTagRequest, by: String) -> Result<v1::GraphTag, Error> {
+        check_name("tag", &asked.tag)?;
+        if Digest::from_hex(&asked.tag).is_some() {
+            return Err(Code::InvalidName.error("a tag must not look like the id of a commit"));
+        }
+        let _writing = self.writing.lock().await;
+        let state = self.current().await?;
+        let found = Found::new(&state, &asked.graph, &asked.within, Code::CommitNotFound)?;
+        let (commit, known) = (found.resolve(&asked.commit, Code::CommitNotFound)?, found.tag(&asked.tag)?);
+        if known.is_none() && found.graph.size.tags >= TAGS_MAX {
+            return Err(Error::new(ErrorKind::FailedPrecondition, format!("a graph has at most {TAGS_MAX} tags")));
+        }
+        if known.is_none_or(|known| known.commit != commit) {
+            self.change(state, &asked.graph, by, GraphEdit::Tag { name: asked.tag.clone(), commit: Some(commit) })
+                .await?;
+        }
+        let state = self.site.reader()?;
+        let tag = Found::new(&state, &asked.graph, &[], Code::GraphNotFound)?.existing_tag(&asked.tag)?;
+        Ok(tag_message(asked.tag, tag))
+    }
+
+    pub(crate) async fn delete_tag(&self, asked: v1::GraphTagRequest, by: String) -> Result<v1::GraphTag, Error> {
+        let _writing = self.writing.lock().await;
+        let state = self.current().await?;
+        let tag = Found::new(&state, &asked.graph, &asked.within, Code::TagNotFound)?.existing_tag(&asked.tag)?;
+        self.change(state, &asked.graph, by, GraphEdit::Tag { name: asked.tag.clone(), commit: None }).await?;
+        let at = Found::new(&self.site.reader()?, &asked.graph, &[], Code::GraphNotFound)?.graph.changed_at;
+        Ok(v1::GraphTag { at_ms: at.0, ..tag_message(asked.tag, tag) })
+    }
+
+    pub(crate) async fn delete(&self, asked: v1::DeleteGraphRequest, by: String) -> Result<v1::GraphInfo, Error> {
+        let _writing = self.writing.lock().await;
+        let state = self.current().await?;
+        let graph = Found::new(&state, &asked.graph, &asked.within, Code::GraphNotFound)?.graph;
+        self.change(state, &asked.graph, by, GraphEdit::Delete).await?;
+        self.deleted.notify_one();
+        Ok(info(asked.graph, &graph))
+    }
+
+    /// Deletes the rows of deleted graphs whenever this node leads.
+    pub(crate) async fn purge(&self) {
+        loop {
+            if let Err(error) = self.purge_all().await
+                && !error.kind.is_retryable()
+            {
+                tracing::warn!(%error, "the space of a deleted graph was not freed");
+            }
+            let _is_due = tokio::time::timeout(PURGE_EVERY, self.deleted.notified()).await.is_err();
+        }
+    }
+
+    async fn purge_all(&self) -> Result<(), Error> {
+        let has_rows = || {
+            Ok::<_, Error>(!self.site.reader()?.scan(&DELETED_GRAPHS, &(), None, 1).map_err(read_failed)?.is_empty())
+        };
+        while self.site.group().serving_term().is_some() && has_rows()? {
+            self.propose(GraphCommand::Purge).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,119 @@
+//! Writes a line to the log of the leader for each failed job and each step of an approval, so that runbooks can search for them.
+//!
+//! Invariant: a change of the leader may repeat the lines of its last seconds, but loses none.
+
+use std::time::Duration;
+
+use fleet_core::error::chain;
+use fleet_core::text::cut;
+use fleet_core::{Clock, Error, SystemClock};
+use fleet_site_access::{Site, read_failed};
+use fleet_store::record::JobState;
+use fleet_store::record::approval::ApprovalStep;
+use fleet_store::record::run::{RunMark, RunStep};
+use fleet_store::state::tables::RUN_MARKS;
+use fleet_store::state::{approvals, jobs, runs};
+use fleet_store::{StateRead, StateReader};
+
+use crate::observer::duration_ms;
+
+/// The target of the lines with durations. The setting `log.performance` switches it on.
+pub const PERFORMANCE_TARGET: &str = "fleet_performance";
+/// How far a new leader goes back. Its predecessor may have ended before it wrote these lines.
+const OVERLAP: Duration = Duration::from_secs(10);
+/// The least time between two looks at a busy log.
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+const MARKS_PER_READ: usize = 1_000;
+/// Most bytes of the message of an error in a line.
+const MESSAGE_BYTES_MAX: usize = 1_000;
+
+/// Writes the lines while this node leads, until the group ends.
+pub(crate) async fn write(site: &Site) {
+    let mut status = site.group().status();
+    // A node that starts again does not repeat its own lines.
+    let mut written = site.reader().and_then(|state| runs::last(&state).map_err(read_failed)).unwrap_or(0);
+    let mut term = None;
+    loop {
+        let serving = status.borrow_and_update().serving_term;
+        if serving.is_some() {
+            match write_new(site, &mut written, term != serving).await {
+                Ok(()) => term = serving,
+                Err(error) => tracing::debug!(error = %chain(&error), "the lines about jobs are delayed"),
+            }
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+        let is_open = if serving.is_some() {
+            status.changed().await.is_ok()
+        } else {
+            status.wait_for(|now| now.serving_term.is_some()).await.is_ok()
+        };
+        if !is_open {
+            return;
+        }
+    }
+}
+
+/// Writes the lines after the position `written`. A node that `is_new` as the leader skips those of its predecessor.
+async fn write_new(site: &Site, written: &mut u64, is_new: bool) -> Result<(), Error> {
+    if is_new {
+        let recent = site
+            .reader()?
+            .range_back(&RUN_MARKS, &written.saturating_add(1), &u64::MAX, MARKS_PER_READ)
+            .map_err(read_failed)?;
+        let is_old = |mark: &RunMark| SystemClock.now().saturating_since(mark.at) > OVERLAP;
+        let old = recent.iter().find(|(_, mark)| is_old(mark)).map(|(position, _)| *position);
+        *written = old.or_else(|| Some(recent.last()?.0 - 1)).unwrap_or(*written);
+    }
+    loop {
+        let state = site.reader()?;
+        let marks = runs::after(&state, *written, MARKS_PER_READ).map_err(read_failed)?;
+        for (position, mark) in &marks {
+            write_one(site, &state, *mark).await?;
+            *written = *position;
+        }
+        if marks.len() < MARKS_PER_READ {
+            return Ok(());
+        }
+        tokio::task::yield_now().await;
+    }
+}
+
+async fn write_one(site: &Site, state: &StateReader, RunMark { job, step, .. }: RunMark) -> Result<(), Error> {
+    let workflow = || {
+        Ok::<_, Error>(
+            jobs::spec(state, job).map_err(read_failed)?.map(|spec| spec.workflow.to_string()).unwrap_or_default(),
+        )
+    };
+    match step {
+        RunStep::Forgotten | RunStep::Started => {}
+        RunStep::Ended => {
+            let Some(row) = jobs::job(state, job).map_err(read_failed)? else { return Ok(()) };
+            if let Some(ms) =
+                duration_ms(&row).filter(|_| tracing::enabled!(target: PERFORMANCE_TARGET, tracing::Level::INFO))
+            {
+                tracing::info!(target: PERFORMANCE_TARGET, job_id = %job, "Performance: {} took {ms}.00ms", workflow()?);
+            }
+            if matches!(row.state, JobState::Completed | JobState::Cancelled) {
+                return Ok(());
+            }
+            // The line must not wait for a large error that no node has at the moment.
+            let error = super::error_of(site, jobs::ending(state, job).map_err(read_failed)?).await;
+            let error = error
+                .unwrap_or_else(|unread| super::ErrorObject { detail: Some(chain(&unread)), ..Default::default() });
+            let (workflow, task, message) =
+                (workflow()?, error.instance.as_deref().unwrap_or_default(), super::message(&error, &row));
+            let kind = error.type_uri.rsplit('/').next().filter(|kind| !kind.is_empty()).unwrap_or(row.state.as_str());
+            let (state, error) = (row.state.as_str(), cut(&message, MESSAGE_BYTES_MAX));
+            tracing::error!(%job, workflow, task, state, error_type = kind, error, "job failed");
+        }
+        RunStep::Approval { id, step, level } => {
+            let Some(approval) = approvals::approval(state, id).map_err(read_failed)? else { return Ok(()) };
+            let is_open = matches!(step, ApprovalStep::Requested | ApprovalStep::Reminded | ApprovalStep::Escalated);
+            let by = approval.decision.as_ref().filter(|_| !is_open).map(|decision| decision.by.as_str());
+            let (workflow, request) = (workflow()?, &approval.request);
+            let (task, title) = (request.task.as_str(), request.title.as_str());
+            tracing::info!(%job, approval = %id, workflow, task, title, approval_level = level + 1, by, "approval {}", step.word());
+        }
+    }
+    Ok(())
+}
