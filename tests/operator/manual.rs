@@ -111,3 +111,70 @@ async fn snippets_of_tasks_work_as_printed() {
 async fn guide_to_services_works_as_printed() {
     follow("manual-services", "docs/guides/services.md").await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn migration_from_casare_works_as_printed() {
+    follow("manual-casare", "docs/migration/casare.md").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn migration_from_containers_works_as_printed() {
+    follow("manual-containers", "docs/migration/containers.md").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn migration_from_upload_bridge_works_as_printed() {
+    follow("manual-upload-bridge", "docs/migration/upload-bridge.md").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn migration_from_demon_works_as_printed() {
+    follow("manual-demon", "docs/migration/demon.md").await;
+}
+
+/// The help of `program` for the subcommand in `path`, if that subcommand exists.
+fn help(program: &str, path: &[&str]) -> Option<String> {
+    let mut command = std::process::Command::new(binary(program));
+    let output = command.args(path).arg("--help").output().expect("the program can be started");
+    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Whether the help of the program has the subcommands and flags of `command`.
+fn exists(command: &str) -> bool {
+    let parts: Vec<&str> = command.split(' ').collect();
+    let (program, arguments) = parts.split_first().expect("a command has a program");
+    let mut text = help(program, &[]).expect("the program has a help");
+    for (index, argument) in arguments.iter().enumerate() {
+        if argument.starts_with('-') || !text.contains("\nCommands:") {
+            break;
+        }
+        let Some(next) = help(program, &arguments[..=index]) else { return false };
+        text = next;
+    }
+    // Descriptions and examples also mention flags, so only the start of a line counts.
+    let flags: Vec<&str> = text
+        .lines()
+        .flat_map(|line| line.split_whitespace().take_while(|word| word.starts_with('-')))
+        .map(|flag| flag.trim_end_matches([',', '.']))
+        .collect();
+    let usage = text.lines().find(|line| line.starts_with("Usage:")).expect("a help has a usage");
+    let lacks_subcommand = text.contains("\nCommands:") && usage.ends_with("<COMMAND>");
+    !lacks_subcommand && arguments.iter().all(|word| !word.starts_with('-') || flags.contains(word))
+}
+
+#[test]
+fn tables_of_migration_pages_name_real_commands() {
+    for wrong in ["fleetctl nodes", "fleetctl node", "fleetctl logs count", "fleetctl logs --gre", "fleetd start -x"] {
+        assert!(!exists(wrong), "`{wrong}` was accepted");
+    }
+    for name in ["casare", "containers", "upload-bridge", "demon"] {
+        let page = fs::read_to_string(format!("docs/migration/{name}.md")).unwrap();
+        let rows = page.lines().filter(|line| line.starts_with('|'));
+        let spans = rows.flat_map(|row| row.split('`').skip(1).step_by(2));
+        let commands: Vec<_> =
+            spans.filter(|span| span.starts_with("fleetctl ") || span.starts_with("fleetd ")).collect();
+        assert!(!commands.is_empty(), "{name}.md has no command in its tables");
+        let unknown: Vec<_> = commands.into_iter().filter(|command| !exists(command)).collect();
+        assert!(unknown.is_empty(), "{name}.md has unknown commands or flags: {unknown:?}");
+    }
+}
