@@ -47,9 +47,9 @@ fn mutations(number: usize, random: &mut Random) -> Vec<Value> {
     all
 }
 
-async fn commit(client: &FleetConnection, mutations: Vec<Value>) -> Result<String, String> {
+async fn commit(client: &FleetConnection, mutations: Vec<Value>, is_first: bool) -> Result<String, String> {
     let mutations = Value::from(mutations).to_string().into();
-    let request = v1::CommitGraphRequest { graph: GRAPH.to_owned(), mutations, ..Default::default() };
+    let request = v1::CommitGraphRequest { graph: GRAPH.to_owned(), mutations, is_first, ..Default::default() };
     let response = client.call(GraphsClient::commit_graph, request).await.map_err(|error| error.to_string())?;
     Ok(response.commit.unwrap_or_default().commit)
 }
@@ -59,11 +59,11 @@ async fn measure(options: &Options, commits: usize) {
     let (client, report, mut random) = (cluster.client(), Report::new(options, 1), Random::new(1));
     let name = |figure: &str| format!("graph of {} nodes: {figure}", commits * NODES_PER_COMMIT);
     let first = mutations(0, &mut random);
-    let mut ids = vec![until("the first commit", START_BOUND, || commit(&client, first.clone())).await];
+    let mut ids = vec![until("the first commit", START_BOUND, || commit(&client, first.clone(), true)).await];
     let mut times = Vec::new();
     for number in 1..commits {
         let (mutations, started) = (mutations(number, &mut random), Instant::now());
-        ids.push(commit(&client, mutations).await.expect("the commit is valid"));
+        ids.push(commit(&client, mutations, false).await.expect("the commit is valid"));
         times.push(started.elapsed());
     }
     report.print_times(&name("commit"), &mut times, &[50, 95], 1);

@@ -15,7 +15,15 @@ use crate::operations::backup::restore;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn wrong_commit_is_refused_whole() {
     let (_cluster, operator, _) = one_node("graph-refusals").await;
+    let typo = graph(&operator, "commit -", &json!([node("ada")])).await.json(1);
+    assert_eq!(typo["result"]["error"]["code"], "GRAPH_NOT_FOUND", "only `create` makes a graph");
     let first = text(&written(&operator, "create -", &json!([node("ada")])).await["commit_id"]);
+    for members in [r#""nodeId":"b""#, r#""properties":{"v":123456789012345678901234567890}"#] {
+        let (line, file) =
+            (format!("graph commit - -g {GRAPH}"), format!(r#"[{{"op":"add-node","nodeId":"a",{members}}}]"#));
+        let refused = operator.run_with(&words(&line), file.as_bytes()).await.json(1);
+        assert_eq!(refused["result"]["error"]["code"], "INVALID_MUTATION", "nothing may be lost: {members}");
+    }
     let remove = json!({ "op": "remove-node", "nodeId": "x" });
     let on_first = format!("commit - --parent-ref {first}");
     written(&operator, &on_first, &json!([node("x"), remove])).await;

@@ -20,6 +20,8 @@ async fn breaking_change_needs_a_new_major_version() {
     assert!(refused.code == Some(1) && refused.stderr.contains("id"), "{refused:?}");
     assert!(publish("2.0.0", &["id"]).await.stdout.contains("breaking changes since 1.0.0"));
     assert!(publish("2.1.0", &[]).await.stdout.contains("no breaking change since 2.0.0"));
+    assert_eq!(publish("3.2.0", &["id"]).await.code, Some(0));
+    assert!(publish("3.1.0", &[]).await.stderr.contains("version 3.2.0 would break"));
     assert_eq!(publish("2.1.0", &["id"]).await.code, Some(1), "a version never changes");
 
     let (status, found) = send(port, "GET", "/registry/contracts/order/2.0.0", &[], "").await;
@@ -48,4 +50,7 @@ async fn new_node_has_the_form_and_the_ritual_of_demon() {
     fs::write(&file, r#"{"result":{"success":true},"extra":1}"#).expect("the folder is writable");
     let verdict = operator.run(&["contracts", "validate-envelope", &file.display().to_string()]).await;
     assert!(verdict.code == Some(1) && verdict.stdout.contains("extra"), "{verdict:?}");
+    let lenient =
+        operator.run_with(&words("contracts validate-envelope --stdin"), br#"{"result":{"success":true},}"#).await;
+    assert!(lenient.code == Some(2) && lenient.stderr.contains("not standard JSON"), "{lenient:?}");
 }

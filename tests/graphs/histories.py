@@ -111,7 +111,7 @@ def history(name, length):
         else:
             made = ask("POST", "", {"graph": name, "mutations": mutations})
         state = applied(states.get(parent or newest, ({}, {})), mutations)
-        newest = made["commit"]["commitId"]
+        newest = made["commitId"]
         assert newest == commit_id(name, parent, mutations), mutations
         states[newest] = state
         compare(path, states)

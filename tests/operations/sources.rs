@@ -38,7 +38,8 @@ async fn imported_files_work_wherever_a_workflow_does() {
             format!("workflow deploy docs/examples/{file} --trigger schedule --cron @daily"),
             format!("schedule create {name} docs/examples/{file} --cron @daily"),
             format!("trigger create {name}-hook --webhook --auth none --workflow docs/examples/{file}"),
-            format!("queue create {name} --workflow docs/examples/{file}"),
+            format!("queue create {name}"),
+            format!("queue add {name} --data {{}} --workflow docs/examples/{file}"),
             format!("schedule trigger {name} --wait"),
         ] {
             operator.must(&words(&line)).await;
@@ -64,7 +65,7 @@ async fn settings_of_other_systems_take_effect() {
         let refused = operator.run_with(&words(line), &large).await;
         assert!(refused.stderr.contains("at most 2000"), "{refused:?}");
     }
-    let password = text(&operator.json(&words("user add ann --role viewer")).await["password"]);
+    let password = text(&operator.json(&words("user create ann --role viewer")).await["password"]);
     let request = fleet_protocol::pb::v1::LogInRequest { user: "ann".to_owned(), password, ..Default::default() };
     let log_in = fleet_protocol::pb::v1::fleet_client::FleetClient::log_in;
     let session = cluster.client().call(log_in, request).await.expect("the password is right");
@@ -118,6 +119,10 @@ async fn log_has_failed_jobs_and_on_request_more() {
         fail(kind).await;
     }
     until_logged(&operator, "Performance: test/pay.* took").await;
+    operator.must(&words("queue create again --retries 1 --retry-delay 1h --retry-from beginning")).await;
+    let call = json!([{ "ask": { "call": "http", "with": { "method": "get", "endpoint": format!("http://127.0.0.1:{}/", crate::harness::cluster::free_port()) } } }]);
+    assert_eq!(operator.run_with(&words("submit - --queue again"), &document("ask", &call)).await.code, Some(0));
+    until_logged(&operator, "attempt failed.*task=/do/0/ask robot=node-1 attempt=1 error_type=communication").await;
     let counted = operator.json(&words("logs stats")).await;
     let counts: Vec<Value> =
         (0..2).map(|at| json!([counted["groups"][at]["name"], counted["groups"][at]["count"]])).collect();

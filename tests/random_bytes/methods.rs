@@ -194,7 +194,8 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::SecretsListSecrets | Method::ServicesListBreakers | Method::GraphsListGraphs => Vec::new(),
         Method::GraphsCommitGraph => {
             let mutations = br#"[{"op":"add-edge","edgeId":"e","from":"a","to":"b"}]"#.to_vec();
-            v1::CommitGraphRequest { graph: text("a/b/c/d"), mutations, ..Default::default() }.encode_to_vec()
+            v1::CommitGraphRequest { graph: text("a/b/c/d"), mutations, is_first: true, ..Default::default() }
+                .encode_to_vec()
         }
         Method::GraphsSetGraphTag
         | Method::GraphsDeleteGraphTag

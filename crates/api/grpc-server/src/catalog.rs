@@ -68,6 +68,7 @@ impl CatalogService {
         }
         let (mut files, mut schedules) = (Vec::with_capacity(count), Vec::with_capacity(count));
         for (position, file) in (1..).zip(request.files) {
+            self.fleet.preferences.check_workflow(&file).map_err(|error| at_file(error, position, count))?;
             let file = self.intake.standard(fleet_workflow::source::portable(file)).await;
             let file = file.map_err(|error| at_file(error, position, count))?;
             let name = self.intake.check(&file).await.map_err(|error| at_file(error, position, count))?;

@@ -98,7 +98,7 @@ pub(crate) struct Shared {
     log_ins: LogIns,
     provider: Option<Arc<Provider>>,
     public_url: Option<Base>,
-    preferences: Preferences,
+    pub(crate) preferences: Preferences,
     doctor: RunDoctor,
 }
 
@@ -166,7 +166,7 @@ impl FleetService {
             doctor,
         } = parts;
         let jobs = Jobs::new(site.clone(), interpreter.clone());
-        let intake = Intake::new(identity.site.clone(), interpreter).for_files_up_to(preferences.workflow_bytes);
+        let intake = Intake::new(identity.site.clone(), interpreter);
         let output = ProcessOutput::new(site.clone(), membership.clone(), logs);
         let files = Files::new(site.clone(), membership.clone(), LocalFiles::new(files));
         let events = Events::new(site.clone(), node.clone(), reserve_bytes);
@@ -204,6 +204,7 @@ impl FleetService {
 
     async fn submit_here(self, request: v1::SubmitRequest) -> Result<v1::SubmitResponse, Error> {
         self.check_reserve()?;
+        self.preferences.check_workflow(&request.workflow)?;
         if queues::has_terms(&request) || self.has_default_rules(&request).await? {
             // Boxed, because its future is large and most jobs do not need it.
             return Box::pin(self.submit_with_terms(request)).await;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fleet_core::limits;
+use fleet_core::{Error, ErrorKind, limits};
 
 /// Limits and defaults of requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,5 +18,17 @@ pub struct Preferences {
 impl Default for Preferences {
     fn default() -> Self {
         Self { session: Duration::from_secs(24 * 3_600), zone: None, workflow_bytes: limits::WORKFLOW_FILE_BYTES_MAX }
+    }
+}
+
+impl Preferences {
+    /// Refuses a workflow `file` of a client that is above the configured limit. The intake applies the fixed one.
+    pub(crate) fn check_workflow(&self, file: &[u8]) -> Result<(), Error> {
+        let (length, bound) = (file.len(), self.workflow_bytes);
+        if length <= bound || bound == limits::WORKFLOW_FILE_BYTES_MAX {
+            return Ok(());
+        }
+        let message = format!("the workflow file has {length} bytes, at most {bound} are allowed");
+        Err(Error::new(ErrorKind::InvalidInput, message).with_next_step("Shorten it, or raise `workflows.file-bytes`."))
     }
 }

@@ -36,8 +36,9 @@ pub fn check_name(what: &str, name: &str) -> Result<(), Error> {
         return Ok(());
     }
     let name = fleet_core::text::cut(name, 2 * NAME_BYTES_MAX).escape_debug();
-    Err(Code::InvalidName
-        .error(format!("the {what} `{name}` must have 1 to {NAME_BYTES_MAX} letters, digits, `.`, `_` or `-`")))
+    Err(Code::InvalidName.error(format!(
+        "the {what} `{name}` must have 1 to {NAME_BYTES_MAX} letters, digits, `.`, `_` or `-`, and not only dots"
+    )))
 }
 
 impl GraphScope {

@@ -53,6 +53,14 @@ pub enum RunStep {
         /// The message of its error.
         error: Option<String>,
     },
+    /// An attempt of a run has failed, and its queue makes another one.
+    #[serde(rename = "ritual.attempt.failed:v1")]
+    AttemptFailed {
+        /// Its number, from 1.
+        attempt: u32,
+        /// The cause.
+        error: String,
+    },
     /// A run was cancelled.
     #[serde(rename = "ritual.canceled:v1")]
     Canceled,

@@ -62,15 +62,37 @@ pub(crate) fn read_event(file: &str) -> Result<Map<String, Value>, Error> {
 
 /// The JSON in a file; `-` is standard input.
 pub(crate) fn read_json(path: &str, bytes_max: usize, kind_of_file: &str) -> Result<Value, Error> {
+    json_in(&read_bounded(path, bytes_max, kind_of_file)?, path, kind_of_file)
+}
+
+/// The same for JSON that is stored for good. It refuses repeated names, and numbers that would be rounded.
+pub(crate) fn read_whole_json(path: &str, bytes_max: usize, kind_of_file: &str) -> Result<Value, Error> {
     let bytes = read_bounded(path, bytes_max, kind_of_file)?;
+    let value = json_in(&bytes, path, kind_of_file)?;
+    match fleet_batch::json_losses(&text::decode(&bytes).unwrap_or_default()).first() {
+        Some((item, loss)) if value.is_array() => Err(invalid(format!("item {item} of the {kind_of_file}: {loss}"))),
+        Some((_, loss)) => Err(invalid(format!("the {kind_of_file}: {loss}"))),
+        None => Ok(value),
+    }
+}
+
+/// The same for a file that other programs will read: it must be standard JSON, without comments.
+pub(crate) fn read_strict_json(path: &str, bytes_max: usize, kind_of_file: &str) -> Result<Value, Error> {
+    let bytes = read_bounded(path, bytes_max, kind_of_file)?;
+    json_in(&bytes, path, kind_of_file)?;
+    serde_json::from_str(&text::decode(&bytes).unwrap_or_default())
+        .map_err(|error| invalid(format!("the {kind_of_file} is not standard JSON: {path}: {error}")))
+}
+
+fn json_in(bytes: &[u8], path: &str, kind_of_file: &str) -> Result<Value, Error> {
     let place = if path == STDIN { "standard input" } else { path };
     // For these two, advice about the syntax of JSON would hide the cause.
     let text =
-        text::decode(&bytes).map_err(|error| invalid(format!("cannot read the {kind_of_file}: {place}, {error}")))?;
+        text::decode(bytes).map_err(|error| invalid(format!("cannot read the {kind_of_file}: {place}, {error}")))?;
     if text.trim().is_empty() {
         return Err(invalid(format!("the {kind_of_file} is empty: {place}")));
     }
-    source::read_json(&bytes).map_err(|error| {
+    source::read_json(bytes).map_err(|error| {
         not_json(kind_of_file, &format!("{place}, "), &error).with_next_step(format!(
             "The {kind_of_file} must be JSON, with names and texts in double quotes, as in `{{\"name\": \"Ada\"}}`."
         ))

@@ -33,13 +33,19 @@ pub fn run() -> ExitCode {
 
 fn execute(command: Command) -> Result<ExitCode, Error> {
     match command {
-        Command::Start(StartFlags { node, .. }) | Command::Join(JoinFlags { node, .. }) if node.check => {
+        Command::Join(JoinFlags { node, .. }) if node.check => {
             daemon::check_files(&resolve(&node)?).map(|()| ExitCode::SUCCESS)
         }
-        Command::Start(flags) => {
-            let (configuration, settings) = Configuration::load(&flags.node)?;
-            let seeds = if flags.seeds.is_empty() { seeds_for_join(&settings) } else { flags.seeds };
-            run_node((configuration, settings), (seeds, flags.token, flags.token_file))
+        Command::Start(StartFlags { node, seeds, token, token_file, .. }) => {
+            let (configuration, settings) = Configuration::load(&node)?;
+            let seeds = if seeds.is_empty() { seeds_for_join(&settings) } else { seeds };
+            if seeds.iter().all(String::is_empty) && settings.seeds.is_empty() && is_new(&settings) && !settings.dev {
+                configuration.check_founder()?;
+            }
+            if node.check {
+                return daemon::check_files(&settings).map(|()| ExitCode::SUCCESS);
+            }
+            run_node((configuration, settings), (seeds, token, token_file))
         }
         Command::Config(ConfigCommand::Lint(flags)) => Ok(lint(flags)),
         Command::Join(flags) => {
@@ -106,9 +112,6 @@ fn has_token(settings: &Settings, (_, token, token_file): &JoinWords) -> bool {
 fn run_node((configuration, settings): (Configuration, Settings), join: JoinWords) -> Result<ExitCode, Error> {
     let (has_token, beginning) = (has_token(&settings, &join), beginning(&settings, join));
     let founds = matches!(beginning, Beginning::Found) && is_new(&settings);
-    if founds && !settings.dev {
-        configuration.check_founder()?;
-    }
     let metrics = telemetry::start_metrics()?;
     let log = telemetry::start_logs(&settings)?;
     if has_token && founds {

@@ -27,6 +27,7 @@ mod totals;
 pub use batch::Batch;
 pub use entry::{Entry, Item, Problem, Refusal};
 pub use items::Items;
+pub use loss::in_json as json_losses;
 pub use options::{Format, Options, Spelling};
 pub use preview::Preview;
 pub use schema::{Schema, unchecked};

@@ -22,7 +22,7 @@ struct Open<'a> {
 }
 
 /// The losses in `text`, which is valid JSON apart from comments and trailing commas.
-pub(crate) fn in_json(text: &str) -> Vec<(u64, Problem)> {
+pub fn in_json(text: &str) -> Vec<(u64, Problem)> {
     let (mut losses, mut open, mut string, mut rest) = (Vec::new(), Vec::<Open<'_>>::new(), "", text);
     while let Some(first) = rest.chars().next() {
         let (token, after) = rest.split_at(token_bytes(rest, first));

@@ -97,7 +97,10 @@ pub const SECRET_WORD: &str = "secret:";
 /// The capability to read files of the robot at `file:` addresses. Only policies restrict it; every robot fits.
 pub const FILE_WORD: &str = "file";
 
-/// The capabilities that a robot needs to run the whole workflow, sorted: `container`, `file`, `http`, `kafka`, `script:js`,
+/// The capability to use the graphs of the site. Every robot fits, and a job with it stays at its site.
+pub const GRAPH_WORD: &str = crate::dsl::call::graph::GRAPH;
+
+/// The capabilities that a robot needs to run the whole workflow, sorted: `container`, `file`, `graph`, `http`, `kafka`, `script:js`,
 /// `script:python`, `shell`, `secret:NAME` for each secret, `tool:NAME` for each tool server of the robot, and
 /// `http:HOST` for each host written literally in the file.
 pub fn needs(workflow: &Workflow) -> Vec<String> {
@@ -169,7 +172,9 @@ impl<'a> Needs<'a> {
             }
             TaskKind::Call(Call::Grpc(call)) => self.grpc(call),
             TaskKind::Call(Call::Mcp(call)) => self.transport(&call.transport),
-            TaskKind::Call(Call::Tool(call)) if call.server == FUNCTIONS_SERVER => {}
+            TaskKind::Call(Call::Tool(call)) if call.server == FUNCTIONS_SERVER => {
+                self.found.extend((call.tool == GRAPH_WORD).then(|| GRAPH_WORD.to_owned()));
+            }
             TaskKind::Call(Call::Tool(call)) => self.tool_server(&call.server),
             TaskKind::Call(Call::Log(_)) => {}
             TaskKind::Call(Call::A2a(call)) => {

@@ -10,8 +10,8 @@ use fleet_core::{SessionId, SiteName};
 use fleet_store::StateReader;
 use fleet_store::record::{JobSpec, NodeStanding, PeerSite};
 use fleet_store::state::members;
-use fleet_workflow::FILE_WORD;
 use fleet_workflow::machine::INTERPRETER_VERSION;
+use fleet_workflow::{FILE_WORD, GRAPH_WORD};
 
 use crate::decisions::placement::{Needs, RobotView, tags_of_node, unplaced};
 use crate::ports::{KnownSites, RobotOffer};
@@ -25,9 +25,10 @@ pub struct Route {
     pub because: String,
 }
 
-/// The site for a job with `needs`. `None` if it stays, because a robot in `own` is suitable or no site has one.
+/// The site for a job with `needs`. `None` if it stays, because a robot in `own` is suitable, no site has one, or it
+/// uses the graphs of this site.
 pub fn route(needs: &Needs, own: &[RobotView], known: &KnownSites) -> Option<Route> {
-    if own.iter().any(|robot| robot.fits(needs)) {
+    if own.iter().any(|robot| robot.fits(needs)) || needs.capabilities.iter().any(|word| word == GRAPH_WORD) {
         return None;
     }
     let slots = |robots: &[RobotOffer]| -> u64 {
@@ -167,6 +168,8 @@ mod tests {
         let known = KnownSites::from([allowing(1, &["other.example"]), allowing(2, &["*.example"])]);
         assert_eq!(route(&needs, &[], &known).unwrap().to.site.as_str(), "site-2");
         let closed = KnownSites::from([allowing(1, &["other.example"])]);
+        let with_graphs = Needs { tags: needs.tags.clone(), capabilities: vec![GRAPH_WORD.to_owned()] };
+        assert_eq!(route(&with_graphs, &[], &known), None, "another site has other graphs");
         assert_eq!(route(&needs, &[], &closed), None, "it stays here, where its reason names the missing capability");
         let spec = JobSpec { interpreter: INTERPRETER_VERSION, tags: needs.tags.clone(), capabilities, ..job_spec() };
         let robots = |known: &KnownSites| known.values().map(|site| view(&site.robots[0])).collect::<Vec<_>>();

@@ -40,6 +40,9 @@ fn plan(state: &StateReader, asked: &v1::CommitGraphRequest, mutations: &Mutatio
         if !asked.parent.is_empty() {
             return Err(missing_graph(name, Code::ParentNotFound));
         }
+        if !asked.is_first {
+            return Err(missing_graph(name, Code::GraphNotFound));
+        }
         if graphs::totals(state).map_err(read_failed)?.graphs >= GRAPHS_MAX {
             return Err(Error::new(ErrorKind::FailedPrecondition, format!("a site has at most {GRAPHS_MAX} graphs")));
         }

@@ -9,10 +9,12 @@ use fleet_core::{Error, ErrorKind};
 use fleet_journal::error::ErrorObject;
 use fleet_protocol::pb::v1;
 use fleet_site_access::{Site, read_failed};
+use fleet_store::StateRead;
 use fleet_store::StateReader;
 use fleet_store::record::approval::ApprovalStep;
 use fleet_store::record::run::{RunMark, RunStep};
 use fleet_store::record::{Approval, Content, Ending, Job, JobState};
+use fleet_store::state::tables::FAILED_ATTEMPTS;
 use fleet_store::state::{approvals, jobs, runs};
 use serde::de::DeserializeOwned;
 
@@ -36,8 +38,15 @@ pub(crate) async fn list(site: &Site, asked: v1::ListRunEventsRequest) -> Result
         if bytes >= PAGE_BYTES {
             break;
         }
+        let event = match event(site, &state, mark).await {
+            Ok(event) => event,
+            Err(_) if page.next > asked.after => break,
+            Err(error) => {
+                return Err(error.with_next_step(format!("To skip this event, read from position {}.", position + 1)));
+            }
+        };
         page.next = position;
-        let Some(event) = event(site, &state, mark).await? else { continue };
+        let Some(event) = event else { continue };
         let event = serde_json::to_vec(&event)
             .map_err(|source| Error::new(ErrorKind::Internal, "write an event").with_source(source))?;
         bytes += event.len();
@@ -58,6 +67,12 @@ async fn event(site: &Site, state: &StateReader, mark: RunMark) -> Result<Option
             Some(Ending::Output(output)) => contract::RunStep::Completed { outputs: json(site, output).await? },
             ending => contract::RunStep::Failed { error: Some(message(&error_of(site, ending).await?, &job)) },
         }),
+        (RunStep::AttemptFailed(attempt), _) => {
+            let Some(failed) = state.get(&FAILED_ATTEMPTS, &(mark.job, attempt)).map_err(read_failed)? else {
+                return Ok(None);
+            };
+            Some(contract::RunStep::AttemptFailed { attempt, error: message(&json(site, failed.error).await?, &job) })
+        }
         (RunStep::Approval { id, step, level }, _) => {
             approvals::approval(state, id).map_err(read_failed)?.map(|approval| of_approval(&approval, step, level))
         }

@@ -29,8 +29,8 @@ const ANNOTATIONS: [&str; 16] = [
 ];
 const LOWER_BOUNDS: [&str; 5] = ["minimum", "exclusiveMinimum", "minLength", "minItems", "minProperties"];
 const UPPER_BOUNDS: [&str; 5] = ["maximum", "exclusiveMaximum", "maxLength", "maxItems", "maxProperties"];
-/// Keywords whose removal passes values on to another keyword.
-const DIVIDING: [&str; 2] = ["patternProperties", "prefixItems"];
+/// Keywords whose removal leaves values to another keyword, or to a stricter default.
+const DIVIDING: [&str; 3] = ["minContains", "patternProperties", "prefixItems"];
 /// Most pairs of schemas that are compared, and most levels of them.
 const STEPS_MAX: usize = 100_000;
 const DEPTH_MAX: usize = 100;
@@ -106,8 +106,9 @@ impl<'a> Comparison<'a> {
             changes.extend(self.keyword(place, key, old, value));
         }
         let is_closed = rules(new).any(|(key, _)| key.starts_with("unevaluated"));
-        let gone =
-            rules(old).filter(|(key, _)| new.get(key).is_none() && (is_closed || DIVIDING.contains(&key.as_str())));
+        let gone = rules(old).filter(|(key, value)| {
+            new.get(key).is_none() && (is_closed || DIVIDING.contains(&key.as_str()) || may_have_properties(key, value))
+        });
         changes.extend(gone.map(|(key, _)| at(place, &format!("`{key}` was removed"))));
         self.open.pop();
         changes
@@ -123,7 +124,10 @@ impl<'a> Comparison<'a> {
             }
         }
         // A map gives its keys a meaning, so a new property may take one of them.
-        if let Some(others) = old.get("additionalProperties").filter(|others| rules(others).next().is_some()) {
+        let patterns = old["patternProperties"].as_object().into_iter().flat_map(Map::values);
+        for others in
+            old.get("additionalProperties").filter(|others| rules(others).next().is_some()).into_iter().chain(patterns)
+        {
             let added = new["properties"]
                 .as_object()
                 .into_iter()
@@ -214,6 +218,15 @@ impl<'a> Comparison<'a> {
         }
         true
     }
+}
+
+/// Whether properties may go with the keyword `key`. Those of `properties` itself are compared one by one.
+fn may_have_properties(key: &str, value: &Value) -> bool {
+    fn names_any(part: &Value) -> bool {
+        let members = part.as_object().into_iter().flat_map(Map::values);
+        part.get("properties").or(part.get("$ref")).is_some() || members.chain(list(part)).any(names_any)
+    }
+    key == "$ref" || key != "properties" && names_any(value)
 }
 
 /// The targets of all references in `part`.

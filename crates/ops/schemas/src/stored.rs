@@ -65,7 +65,8 @@ impl Content {
         let schema = serde_json::from_str(text).map_err(|error| invalid(format!("the schema is not JSON: {error}")))?;
         let built = jsonschema::options().offline().build(&schema);
         built.map_err(|error| {
-            invalid(format!("the schema is not valid: {}", fleet_core::text::cut(&error.masked().to_string(), 300)))
+            let (place, cause) = (error.instance_path().to_string(), error.to_string());
+            invalid(format!("the schema is not valid at `{place}`: {}", fleet_core::text::cut(&cause, 300)))
         })?;
         Ok(Some(schema))
     }
@@ -105,6 +106,17 @@ fn may_break(old: &Version, new: &Version) -> bool {
     new.major > old.major || new.major == 0 && new.minor > old.minor || !old.pre.is_empty()
 }
 
+/// Refuses a version between two others if its users would break with the next release.
+fn check_successor(number: &Version, schema: &Value, versions: &[Stored<Contract>]) -> Result<(), Error> {
+    let is_later = |other: &&Content| other.number() > *number && other.number().pre.is_empty();
+    let next =
+        versions.iter().map(|other| &other.content).find(is_later).filter(|next| !may_break(number, &next.number()));
+    let Some((next, later)) = next.zip(next.map(Content::schema).transpose()?.flatten()) else { return Ok(()) };
+    let Some(change) = breaking_changes(schema, &later).into_iter().next() else { return Ok(()) };
+    let message = format!("the existing version {} would break users of version {number}: {change}", next.version);
+    Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step("Use a higher version, or `--force`."))
+}
+
 impl Contract {
     /// The contract with `content`. `versions` are the other versions of its name, in order.
     pub(crate) fn new(
@@ -120,8 +132,12 @@ impl Contract {
             versions.iter().map(|other| &other.content).filter(is_earlier).rfind(|other| other.json_schema.is_some());
         let mut changes = match (previous.map(Content::schema).transpose()?.flatten(), &schema) {
             (Some(old), Some(new)) => breaking_changes(&old, new),
-            _ => Vec::new(),
+            (Some(_), None) => vec!["/: the schema was removed".to_owned()],
+            (None, _) => Vec::new(),
         };
+        if let Some(schema) = schema.as_ref().filter(|_| !asked.is_forced) {
+            check_successor(&number, schema, versions)?;
+        }
         if changes.len() > CHANGES_MAX {
             let more = changes.drain(CHANGES_MAX..).count();
             changes.push(format!("and {more} more"));

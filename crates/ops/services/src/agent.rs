@@ -121,7 +121,12 @@ impl Agent<'_> {
             self.publish(report);
             return Ok(());
         }
-        self.publish(host.order(&wanted.0, &wanted.1).await.map_err(unreachable)?);
+        let mut report = host.order(&wanted.0, &wanted.1).await;
+        // A host without work exits, also in the middle of a call.
+        if report.is_err() && !wanted.1.has_work() {
+            report = host.order(&wanted.0, &wanted.1).await;
+        }
+        self.publish(report.map_err(unreachable)?);
         self.secrets.keep_only(&wanted.1);
         contact.sent = Some(wanted);
         Ok(())

@@ -101,8 +101,11 @@ impl State {
 
     /// Refuses another version of a task that is at work, unless that `is_emergency`. It would be stopped in the middle.
     pub(crate) fn check_idle(&self, service: &Service, is_emergency: bool) -> Result<(), Error> {
-        let is_working =
-            |one: &Replica| one.is_active() && one.health == Health::Healthy && self.spec(service, one.version).is_task;
+        let is_working = |one: &Replica| {
+            one.is_active()
+                && matches!(one.health, Health::Starting | Health::Healthy)
+                && self.spec(service, one.version).is_task
+        };
         if is_emergency || service.is_removed || !service.replicas.iter().any(is_working) {
             return Ok(());
         }

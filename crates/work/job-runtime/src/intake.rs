@@ -61,8 +61,6 @@ pub struct Intake {
     heavy: Arc<Semaphore>,
     /// Permits for checks of inputs.
     checks: Arc<Semaphore>,
-    /// Largest workflow file.
-    file_bytes_max: usize,
 }
 
 impl Intake {
@@ -74,18 +72,7 @@ impl Intake {
             kept: Kept::bounded(limits::CACHED_DEFINITIONS_BYTES_MAX),
             heavy: Arc::new(Semaphore::new(HEAVY_AT_ONCE)),
             checks: Arc::new(Semaphore::new(input::CHECKS_AT_ONCE)),
-            file_bytes_max: limits::WORKFLOW_FILE_BYTES_MAX,
         }
-    }
-
-    /// The same with a lower limit for workflow files.
-    #[must_use]
-    pub fn for_files_up_to(self, bytes: usize) -> Self {
-        Self { file_bytes_max: bytes.min(self.file_bytes_max), ..self }
-    }
-
-    fn check_file(&self, file: &[u8]) -> Result<(), Error> {
-        check_size("the workflow file", file.len(), self.file_bytes_max)
     }
 
     /// The job that `request` describes. Large files are parsed on separate threads, few at a time: parsing may take a
@@ -102,7 +89,7 @@ impl Intake {
     /// # Errors
     /// As [`Self::take`].
     pub async fn check(&self, file: &[u8]) -> Result<WorkflowName, Error> {
-        self.check_file(file)?;
+        check_file(file)?;
         let file = file.to_vec();
         self.heavily(file.len(), move |intake| intake.definition(&file).map(|known| known.name.clone())).await
     }
@@ -130,7 +117,7 @@ impl Intake {
     /// # Errors
     /// `InvalidInput` if the file is too large.
     pub async fn standard(&self, file: Vec<u8>) -> Result<Vec<u8>, Error> {
-        self.check_file(&file)?;
+        check_file(&file)?;
         self.heavily(file.len(), move |_| match fleet_import::convert(&file) {
             Some(Ok(converted)) => Ok(converted.yaml().into_bytes()),
             _ => Ok(file),
@@ -143,7 +130,7 @@ impl Intake {
     /// # Errors
     /// As [`Self::take`].
     pub async fn targets(&self, file: Vec<u8>) -> Result<Targets, Error> {
-        self.check_file(&file)?;
+        check_file(&file)?;
         self.heavily(file.len(), move |intake| intake.definition(&file).map(|known| known.targets.clone())).await
     }
 
@@ -152,7 +139,7 @@ impl Intake {
     /// # Errors
     /// `InvalidInput` if the file is too large.
     pub async fn problems(&self, file: Vec<u8>) -> Result<Vec<Problem>, Error> {
-        self.check_file(&file)?;
+        check_file(&file)?;
         self.heavily(file.len(), move |_| Ok(fleet_import::problems(&file))).await
     }
 
@@ -173,7 +160,7 @@ impl Intake {
     }
 
     fn read_request(&self, request: v1::SubmitRequest) -> Result<JobRequest, Error> {
-        self.check_file(&request.workflow)?;
+        check_file(&request.workflow)?;
         check_sizes(&request)?;
         let definition = self.definition(&request.workflow)?;
         self.job(&definition, &request, definition.settings.priority)
@@ -272,6 +259,10 @@ pub fn describe(file: &[u8]) -> Option<FileFacts> {
 
 fn refused(message: String) -> Error {
     Error::new(ErrorKind::InvalidInput, format!("submit: {message}"))
+}
+
+fn check_file(file: &[u8]) -> Result<(), Error> {
+    check_size("the workflow file", file.len(), limits::WORKFLOW_FILE_BYTES_MAX)
 }
 
 fn check_sizes(request: &v1::SubmitRequest) -> Result<(), Error> {

@@ -11,12 +11,12 @@ use fleet_site_access::has_principals;
 use fleet_store::record::{JobPrincipal, JobSpec};
 use fleet_trust::principal::Requester;
 use fleet_trust::sender::Sender;
+use fleet_workflow::GRAPH_WORD;
 use fleet_workflow::validate::SECRET_WORD;
 use tonic::Request;
 
 use super::FleetService;
 use crate::elsewhere::OtherSites;
-use fleet_workflow::dsl::call::graph::GRAPH;
 
 impl FleetService {
     /// The service for the sender of `request`. If the request is forwarded, the leader learns who that is.
@@ -43,20 +43,8 @@ impl FleetService {
         // A client that runs a workflow by its name sends the file, but is not its author.
         let is_trusted = self.trust_of(&job.spec).await?;
         self.admit_playbook(job, is_trusted == Some(false)).await?;
-        self.keep_with_graphs(job).await?;
         let may_use_secrets = is_trusted.unwrap_or_else(|| self.sender.may_deploy(&job.spec.workflow.namespace));
         job.spec.principal = self.principal(may_use_secrets)?;
-        Ok(())
-    }
-
-    /// Keeps a job that uses graphs at this site, unless it names another one. Each site has its own graphs.
-    async fn keep_with_graphs(&self, job: &mut JobRequest) -> Result<(), Error> {
-        let definition = job.definition.as_slice();
-        // Most definitions need not be read again.
-        let may_use = job.site.is_none() && definition.windows(GRAPH.len()).any(|word| word == GRAPH.as_bytes());
-        if may_use && self.intake.targets(definition.to_vec()).await?.uses_graphs {
-            job.site = Some(self.identity.site.clone());
-        }
         Ok(())
     }
 
@@ -64,13 +52,14 @@ impl FleetService {
     /// that is not deployed does with its input.
     pub(super) async fn admit_input(&self, spec: &JobSpec) -> Result<(), Error> {
         let gets_secrets = spec.principal.as_ref().is_none_or(|principal| principal.may_use_secrets)
-            && spec.capabilities.iter().any(|word| word.starts_with(SECRET_WORD));
+            && spec.capabilities.iter().any(|word| word.starts_with(SECRET_WORD) || word == GRAPH_WORD);
         let namespace = &spec.workflow.namespace;
         if self.trust_of(spec).await?.unwrap_or_else(|| self.sender.may_deploy(namespace)) || !gets_secrets {
             return Ok(());
         }
         let (name, workflow) = (&self.sender.name, &spec.workflow);
-        let message = format!("{name} may not change the input of {workflow}: it gets secrets, and is not deployed");
+        let message =
+            format!("{name} may not change the input of {workflow}: it gets secrets or graphs, and is not deployed");
         Err(Error::new(ErrorKind::PermissionDenied, message)
             .with_next_step("Have its file deployed with `fleetctl workflow deploy`."))
     }

@@ -146,6 +146,7 @@ impl FleetService {
         self.check_reserve()?;
         let v1::AddJobsRequest { queue: name, workflow, items } = request;
         check_items(&items)?;
+        self.preferences.check_workflow(&workflow)?;
         let rules = self.rules_of(&name)?;
         let file = if workflow.is_empty() { self.workflow_of(&name, &rules).await? } else { workflow };
         let requests = items.into_iter().map(|item| submission(&name, item)).collect();

@@ -147,6 +147,9 @@ impl FleetService {
             self.check_deployed_schedule(&request.name)?;
         }
         self.check_reserve()?;
+        if request.create && !request.deployed {
+            self.preferences.check_workflow(&request.workflow).map_err(during(&operation))?;
+        }
         let mut file = None;
         if !request.workflow.is_empty() {
             request.workflow = self.intake.standard(request.workflow).await.map_err(during(&operation))?;

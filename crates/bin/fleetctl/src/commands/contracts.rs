@@ -12,7 +12,7 @@ use fleet_operations::views::contract::{Contract, EnvelopeError, EnvelopeVerdict
 use serde::Serialize;
 
 use crate::error::{Failure, invalid};
-use crate::input::{STDIN, read_json};
+use crate::input::{STDIN, read_strict_json, read_whole_json};
 use crate::render::{self, Format, minute};
 use crate::session::Session;
 
@@ -82,6 +82,7 @@ pub(crate) struct Envelopes {
 #[derive(Debug, Subcommand)]
 pub(crate) enum Published {
     /// Publish a version of a schema, and report its breaking changes
+    #[command(disable_version_flag = true)]
     Publish {
         /// Name of the contract
         #[arg(long)]
@@ -105,6 +106,7 @@ pub(crate) enum Published {
     /// List the published contracts
     List,
     /// Print the schema of a published contract
+    #[command(disable_version_flag = true)]
     Get {
         /// Name of the contract
         name: String,
@@ -113,6 +115,7 @@ pub(crate) enum Published {
         version: String,
     },
     /// Delete a version of a published contract
+    #[command(disable_version_flag = true)]
     Delete {
         /// Name of the contract
         name: String,
@@ -173,7 +176,7 @@ fn validate(Envelopes { file, bulk, .. }: &Envelopes, format: Format) -> Result<
     }
     files.sort();
     let check = |name: String| {
-        let verdict = match read_json(&name, FILE_BYTES_MAX, "envelope") {
+        let verdict = match read_strict_json(&name, FILE_BYTES_MAX, "envelope") {
             Ok(envelope) => contracts::verdict(&envelope)?,
             Err(error) if bulk.is_none() => return Err(error),
             Err(error) => EnvelopeVerdict {
@@ -213,7 +216,7 @@ pub(crate) async fn run(session: &Session, command: Published) -> Result<(), Fai
     let format = session.format;
     Ok(match command {
         Published::Publish { name, version, json_schema, description, force, dry_run } => {
-            let json_schema = Some(read_json(&json_schema, FILE_BYTES_MAX, "schema")?.to_string());
+            let json_schema = Some(read_whole_json(&json_schema, FILE_BYTES_MAX, "schema")?.to_string());
             let publication =
                 Publication { name, version, description, json_schema, force, dry_run, ..Publication::default() };
             let new = session.run(contracts::PUBLISH, None, publication).await?;

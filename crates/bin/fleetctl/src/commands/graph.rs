@@ -17,7 +17,7 @@ use fleet_operations::input::Text;
 use serde_json::Value;
 
 use crate::error::{Failure, invalid, report};
-use crate::input::{milliseconds, read_json};
+use crate::input::{milliseconds, read_whole_json};
 use crate::render::{self, Format};
 use crate::session::Session;
 
@@ -208,7 +208,13 @@ enum Query {
 }
 
 fn mutations(file: &str) -> Result<Vec<Value>, Error> {
-    match read_json(file, FILE_BYTES_MAX, "file of mutations")? {
+    let coded = |mut error: Error| {
+        if error.kind == ErrorKind::InvalidInput {
+            error.message = Code::InvalidMutation.error(&error.message).message;
+        }
+        error
+    };
+    match read_whole_json(file, FILE_BYTES_MAX, "file of mutations").map_err(coded)? {
         Value::Array(mutations) => Ok(mutations),
         _ => Err(Code::InvalidMutation.error(format!("{file} must have a JSON array of mutations"))),
     }
@@ -313,7 +319,9 @@ async fn query(session: &Session, site: Option<&str>, at: Version, query: Query)
             return render::data(session.format, &found, || showing::path(&found.path));
         }
         Query::Sample { node } => {
+            let center = node.as_ref().map(|id| id.0.clone());
             let found = session.run(graphs::SAMPLE, site, Sampling { at, node }).await?;
+            exists(center.filter(|id| found.nodes.iter().all(|node| node.node_id != *id)).as_slice())?;
             return render::data(session.format, &found, || showing::sample(&found));
         }
     };

@@ -89,7 +89,7 @@ pub(crate) struct Start {
     /// Cron expression of the schedule, such as `0 9 * * *`
     #[arg(long, requires = "trigger", value_name = "EXPRESSION")]
     cron: Option<String>,
-    /// Time zone of the cron expression, such as Europe/Berlin [default: UTC]
+    /// Time zone of the cron expression, such as Europe/Berlin [default: the site's `schedules.zone`]
     #[arg(long, requires = "cron", value_name = "ZONE")]
     timezone: Option<String>,
 }

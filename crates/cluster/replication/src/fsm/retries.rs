@@ -8,6 +8,7 @@
 use fleet_core::limits::CHILDREN_PER_ENTRY_MAX;
 use fleet_core::{Digest, JobId, Timestamp};
 use fleet_store::record::queue::{may_have_happened, retried, title_of};
+use fleet_store::record::run::RunStep;
 use fleet_store::record::{
     Content, Ending, FailedAttempt, JobState, JournalMark, Reason, Retries, RetryStart, StopCause,
 };
@@ -89,6 +90,7 @@ pub(super) fn fault(
     let failure = FailedAttempt { node: transition.job.node, at: scope.now, error: error.clone() };
     scope.count_blob(error)?;
     scope.transaction.put(&FAILED_ATTEMPTS, &(id, failures), &failure)?;
+    scope.marks.push((id, RunStep::AttemptFailed(failures)));
     // The robot has stopped these effects.
     transition.job.in_flight.clear();
     if has_journal {

@@ -54,4 +54,5 @@ fn graph_rows_keep_their_bytes() {
     check_in(rows, "tag", &GraphTag { commit: place(), position: 7, at });
     check_in(rows, "item", &ItemVersion { line: 5, mutation: Some(6), ends: ends() });
     check_in(rows, "run-mark", &RunMark { job: job_id(2), at, step: RunStep::Ended });
+    check_in(rows, "attempt-mark", &RunMark { job: job_id(2), at, step: RunStep::AttemptFailed(3) });
 }

@@ -34,4 +34,6 @@ pub enum RunStep {
         /// The level of approvers after the change, from 0.
         level: u32,
     },
+    /// Its attempt with this number has failed, and another one follows.
+    AttemptFailed(u32),
 }

@@ -6,6 +6,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use fleet_core::limits::WORKFLOW_FILE_BYTES_MAX;
+use fleet_http_server::Base;
 use serde_json::Value;
 
 use super::document::{Document, Leaf, path_of};
@@ -34,7 +35,7 @@ enum Form {
     Count(u64, u64),
     /// A size in MiB, for a key in bytes.
     Mebibytes,
-    /// A web address without user, query and fragment.
+    /// A public address of the site.
     Address,
     /// The value for true, and the one for false.
     Switch(&'static str, &'static str),
@@ -128,8 +129,10 @@ impl Form {
                 let size = word.parse::<u64>().ok().filter(|size| (1..=4_096).contains(size));
                 size.map(|size| Value::from(size << 20)).ok_or_else(|| "a size from 1 to 4096, in MiB".to_owned())
             }
-            (Self::Address, _) if is_address(&word) => Ok(text.into()),
-            (Self::Address, _) => Err("an address such as https://fleet.example.com".to_owned()),
+            (Self::Address, _) if text.parse::<Base>().is_ok() => Ok(text.into()),
+            (Self::Address, _) => {
+                Err("an address such as https://example.com/fleet, without a route of Fleet".to_owned())
+            }
             (Self::Switch(on, _), "true" | "1" | "yes" | "on") => Ok(on.into()),
             (Self::Switch(_, off), "false" | "0" | "no" | "off") => Ok(off.into()),
             (Self::Switch(..), _) => Err("true or false".to_owned()),
@@ -137,14 +140,6 @@ impl Form {
             (Self::LocalHost, _) => Err("127.0.0.1 or 0.0.0.0".to_owned()),
         }
     }
-}
-
-fn is_address(text: &str) -> bool {
-    let Some(("http" | "https", rest)) = text.split_once("://") else { return false };
-    let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
-    let (host, port) = authority.split_once(':').unwrap_or((authority, "443"));
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._/".contains(&byte);
-    !host.is_empty() && port.parse::<u16>().is_ok() && host.bytes().chain(path.bytes()).all(is_plain)
 }
 
 /// The warning for a `value` that names a log file which Fleet does not write.
@@ -211,8 +206,11 @@ pub(super) fn rename(file: &mut Document) {
             Ok(value) if file.leaves.get(&path_of(key)).is_some_and(|set| set.value == value) => {}
             Ok(_) if file.has(key) => file.warnings.push(format!("{place}: {alias} is ignored: {key} is set")),
             Ok(value) => {
-                let public =
-                    if leaf.public == leaf.value { redaction::public(&path_of(key), &value) } else { HIDDEN.into() };
+                let public = if leaf.public == leaf.value || leaf.value.is_number() {
+                    redaction::public(&path_of(key), &value)
+                } else {
+                    HIDDEN.into()
+                };
                 file.insert(path_of(key), Leaf { value, public, origin: format!("{} ({alias})", leaf.origin) });
                 file.places.insert((*key).to_owned(), place);
             }
@@ -234,7 +232,10 @@ impl Document {
                 None => {}
                 Some(Err(expected)) => self.warnings.push(format!("{name} is ignored: expected {expected}")),
                 Some(Ok(value)) if self.leaves.get(&path_of(key)).is_some_and(|set| set.value == value) => {}
-                Some(Ok(_)) if self.has(key) => self.warnings.push(format!("{name} is ignored: {key} is set")),
+                Some(Ok(_)) if self.has(key) => {
+                    let origin = self.leaves.get(&path_of(key)).map(|set| format!(" by {}", set.origin));
+                    self.warnings.push(format!("{name} is ignored: {key} is set{}", origin.unwrap_or_default()));
+                }
                 Some(Ok(value)) => self.set(key, value, name),
             }
         }

@@ -85,6 +85,7 @@ fn foreign_variables_never_fail_or_override_a_file() {
         ("DEBUG", "express:*"),
         ("LOG_LEVEL", "verbose"),
         ("CACHE_SIZE", "1000000"),
+        ("CASARE_WEBHOOK_URL", "http://localhost:8000"),
         ("CASARE_API_URL", "https://ada:canary@a.example"),
         ("ORCHESTRATOR_PORT", "tcp://10.0.0.1:8000"),
         ("ORCHESTRATOR_HOST", "orchestrator.example"),

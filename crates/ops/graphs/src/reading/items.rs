@@ -15,7 +15,12 @@ use crate::queries;
 use crate::snapshot::Snapshot;
 
 pub(crate) fn items(state: &StateReader, asked: &v1::GetGraphItemsRequest) -> Result<v1::GraphItems, Error> {
-    let found = Found::new(state, &asked.graph, &asked.within, Code::MaterializationFailed)?;
+    let found = Found::new(
+        state,
+        &asked.graph,
+        &asked.within,
+        if asked.commit.is_empty() { Code::GraphNotFound } else { Code::MaterializationFailed },
+    )?;
     let commit = found.resolve(&asked.commit, Code::MaterializationFailed)?;
     let (graph, node) = (Snapshot::at(state, found.graph.number, Some(commit.position))?, asked.node.as_str());
     let mut page = v1::GraphItems { commit: commit.id.to_string(), ..Default::default() };

@@ -1,17 +1,19 @@
 //! Writes a line to the log of the leader for each failed job and each step of an approval, so that runbooks can search for them.
 //!
-//! Invariant: a change of the leader may repeat the lines of its last seconds, but loses none.
+//! A new leader repeats the lines of the last seconds, because its predecessor may not have written them. A node that is killed may
+//! still lose its last ones; the stream `RITUAL_EVENTS` loses nothing.
 
 use std::time::Duration;
 
 use fleet_core::error::chain;
 use fleet_core::text::cut;
-use fleet_core::{Clock, Error, SystemClock};
+use fleet_core::{Clock, Error, JobId, NodeId, SystemClock};
+use fleet_journal::event::Event;
 use fleet_site_access::{Site, read_failed};
-use fleet_store::record::JobState;
 use fleet_store::record::approval::ApprovalStep;
 use fleet_store::record::run::{RunMark, RunStep};
-use fleet_store::state::tables::RUN_MARKS;
+use fleet_store::record::{Content, Ending, Job, JobState, JournalMark};
+use fleet_store::state::tables::{FAILED_ATTEMPTS, NODES, RUN_MARKS};
 use fleet_store::state::{approvals, jobs, runs};
 use fleet_store::{StateRead, StateReader};
 
@@ -88,23 +90,26 @@ async fn write_one(site: &Site, state: &StateReader, RunMark { job, step, .. }: 
         RunStep::Forgotten | RunStep::Started => {}
         RunStep::Ended => {
             let Some(row) = jobs::job(state, job).map_err(read_failed)? else { return Ok(()) };
-            if let Some(ms) =
-                duration_ms(&row).filter(|_| tracing::enabled!(target: PERFORMANCE_TARGET, tracing::Level::INFO))
+            if tracing::enabled!(target: PERFORMANCE_TARGET, tracing::Level::INFO)
+                && let Some(ms) = whole_duration_ms(state, job, &row).map_err(read_failed)?
             {
                 tracing::info!(target: PERFORMANCE_TARGET, job_id = %job, "Performance: {} took {ms}.00ms", workflow()?);
             }
             if matches!(row.state, JobState::Completed | JobState::Cancelled) {
                 return Ok(());
             }
-            // The line must not wait for a large error that no node has at the moment.
-            let error = super::error_of(site, jobs::ending(state, job).map_err(read_failed)?).await;
-            let error = error
-                .unwrap_or_else(|unread| super::ErrorObject { detail: Some(chain(&unread)), ..Default::default() });
-            let (workflow, task, message) =
-                (workflow()?, error.instance.as_deref().unwrap_or_default(), super::message(&error, &row));
-            let kind = error.type_uri.rsplit('/').next().filter(|kind| !kind.is_empty()).unwrap_or(row.state.as_str());
-            let (state, error) = (row.state.as_str(), cut(&message, MESSAGE_BYTES_MAX));
-            tracing::error!(%job, workflow, task, state, error_type = kind, error, "job failed");
+            let Failure { task, error_type, error } =
+                Failure::of(site, jobs::ending(state, job).map_err(read_failed)?, &row).await;
+            let last_task = if task.is_none() { last_task(state, job, &row).map_err(read_failed)? } else { None };
+            let (workflow, robot, state) = (workflow()?, robot(state, row.node)?, row.state.as_str());
+            tracing::error!(%job, workflow, task, last_task, robot, state, error_type, error, "job failed");
+        }
+        RunStep::AttemptFailed(attempt) => {
+            let failed = state.get(&FAILED_ATTEMPTS, &(job, attempt)).map_err(read_failed)?;
+            let Some((row, failed)) = jobs::job(state, job).map_err(read_failed)?.zip(failed) else { return Ok(()) };
+            let Failure { task, error_type, error } = Failure::of(site, Some(Ending::Error(failed.error)), &row).await;
+            let (workflow, robot) = (workflow()?, robot(state, failed.node)?);
+            tracing::warn!(%job, workflow, task, robot, attempt, error_type, error, "attempt failed");
         }
         RunStep::Approval { id, step, level } => {
             let Some(approval) = approvals::approval(state, id).map_err(read_failed)? else { return Ok(()) };
@@ -116,4 +121,51 @@ async fn write_one(site: &Site, state: &StateReader, RunMark { job, step, .. }: 
         }
     }
     Ok(())
+}
+
+/// The fields about an error.
+struct Failure {
+    task: Option<String>,
+    error_type: String,
+    error: String,
+}
+
+impl Failure {
+    async fn of(site: &Site, ending: Option<Ending>, row: &Job) -> Self {
+        // The line must not wait for a large error that no node has at the moment.
+        let error = super::error_of(site, ending).await;
+        let error =
+            error.unwrap_or_else(|unread| super::ErrorObject { detail: Some(chain(&unread)), ..Default::default() });
+        let kind = error.type_uri.rsplit('/').next().filter(|kind| !kind.is_empty()).unwrap_or(row.state.as_str());
+        Self {
+            error_type: if kind == JobState::TimedOut.as_str() { "timeout" } else { kind }.to_owned(),
+            error: cut(&super::message(&error, row), MESSAGE_BYTES_MAX).to_owned(),
+            task: error.instance.filter(|task| !task.is_empty()),
+        }
+    }
+}
+
+fn robot(state: &StateReader, node: Option<NodeId>) -> Result<Option<String>, Error> {
+    let record = node.map(|node| state.get(&NODES, &node)).transpose().map_err(read_failed)?;
+    Ok(record.flatten().map(|record| record.profile.name))
+}
+
+/// The task of the latest effect among the last records of a job.
+fn last_task(state: &StateReader, job: JobId, row: &Job) -> Result<Option<String>, fleet_store::Error> {
+    let records = jobs::journal(state, job, row.journal_length.saturating_sub(4), 4)?;
+    Ok(records.into_iter().rev().find_map(|record| match record.mark {
+        JournalMark::EffectStarted(path) | JournalMark::EffectEnded(path) => Some(crate::performance::task_of(&path)),
+        _ => None,
+    }))
+}
+
+/// The time from the first record of a job to its end. The log receives that record only with the first result.
+fn whole_duration_ms(state: &StateReader, job: JobId, row: &Job) -> Result<Option<u64>, fleet_store::Error> {
+    let first = jobs::journal(state, job, 0, 1)?.pop().and_then(|record| match record.event {
+        Content::Inline(event) => serde_json::from_slice::<Event>(event.as_slice()).ok(),
+        Content::Blob { .. } => None,
+    });
+    // A job that continues another one begins with copies of its records.
+    let began_ms = first.map(|event| event.at_ms()).filter(|at_ms| *at_ms >= row.created_at.0);
+    Ok(duration_ms(row).max(row.ended_at.zip(began_ms).map(|(end, began_ms)| end.0.saturating_sub(began_ms))))
 }

@@ -35,3 +35,20 @@ fn removed_property_breaks_and_a_new_one_does_not() {
     let changes = breaking_changes(&two, &one);
     assert!(changes.len() == 1 && changes[0].contains('b'), "{changes:?}");
 }
+
+#[test]
+fn removed_keyword_can_break() {
+    let object = json!({ "properties": { "a": {} } });
+    let patterns = json!({ "^x": { "type": "string" } });
+    for (old, new) in [
+        (json!({ "items": object }), json!({})),
+        (json!({ "allOf": [object] }), json!({})),
+        (json!({ "contains": { "type": "string" }, "minContains": 0 }), json!({ "contains": { "type": "string" } })),
+        (
+            json!({ "patternProperties": patterns }),
+            json!({ "patternProperties": patterns, "properties": { "x1": { "type": "integer" } } }),
+        ),
+    ] {
+        assert_ne!(breaking_changes(&old, &new), [""; 0], "{old} to {new}");
+    }
+}

@@ -11,7 +11,7 @@ use fleet_workflow::expr::{Names, Program, Val, begin_event, expression_body};
 use fleet_workflow::machine::INTERPRETER_VERSION;
 use serde_json::Value;
 
-use super::{Definition, Intake, check_size, check_sizes, refused};
+use super::{Definition, Intake, check_file, check_size, check_sizes, refused};
 
 impl Intake {
     /// The jobs that `requests` describe, in their order. All run the workflow in `file`, in one queue with `rules`.
@@ -27,7 +27,7 @@ impl Intake {
     ) -> Result<Vec<Result<(JobRequest, Terms), Error>>, Error> {
         let bytes = file.len() + requests.iter().map(|request| request.input.len()).sum::<usize>();
         self.heavily(bytes, move |intake| {
-            intake.check_file(&file)?;
+            check_file(&file)?;
             let definition = intake.definition(&file)?;
             let key = rules.key.as_deref().map(compile_key).transpose()?;
             // All keys of a call share the budget of one event, so that no expression can occupy the leader for long.

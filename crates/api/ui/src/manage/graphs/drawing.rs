@@ -1,6 +1,6 @@
 //! Draws nodes and edges as SVG. Pure.
 //!
-//! Each pair of nodes wants a distance in proportion to the edges between them, and the layout moves every node to the best
+//! Each pair of nodes wants a distance that grows with the edges between them, but more slowly, so that long chains bend. And the layout moves every node to the best
 //! place for the others again and again. It begins on a circle, so the same graph always gives the same picture.
 
 use std::collections::BTreeMap;
@@ -43,7 +43,7 @@ fn layout(count: usize, links: &[(usize, usize)]) -> Vec<Point> {
     for node in (0..count).cycle().take(if count > 1 { ROUNDS * count } else { 0 }) {
         let (mut sum, mut weights) = ((0.0, 0.0), 0.0);
         for (other, place) in places.iter().enumerate().filter(|(other, _)| *other != node) {
-            let wanted = length * if hops[node][other].is_finite() { hops[node][other] } else { apart };
+            let wanted = length * if hops[node][other].is_finite() { hops[node][other].powf(0.6) } else { apart };
             let (dx, dy) = (places[node].0 - place.0, places[node].1 - place.1);
             let (scale, weight) = (wanted / dx.hypot(dy).max(0.01), wanted.powi(-2));
             sum = (sum.0 + weight * (place.0 + scale * dx), sum.1 + weight * (place.1 + scale * dy));
@@ -69,7 +69,8 @@ fn curve(from: Point, to: Point, twin: usize) -> (String, Point) {
     let (control, end) = (middle(bend), (to.0 - unit.0 * (RADIUS + 2.0), to.1 - unit.1 * (RADIUS + 2.0)));
     (
         format!("M{:.0},{:.0} Q{:.0},{:.0} {:.0},{:.0}", from.0, from.1, control.0, control.1, end.0, end.1),
-        middle(bend / 2.0),
+        // The labels of edges between the same nodes are in different lines.
+        (middle(bend / 2.0).0, middle(bend / 2.0).1 + (bend / 2.0).copysign(unit.0)),
     )
 }
 

@@ -1,6 +1,6 @@
 //! `logs stats`: counts the lines of all nodes by their error, workflow, task or node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{Args, ValueEnum};
 use fleet_operations::views;
@@ -47,7 +47,7 @@ enum By {
     Workflow,
     /// The workflow and the task of a job
     Task,
-    /// The node that wrote the line
+    /// The robot of a job; for other lines, the node that wrote them
     Node,
 }
 
@@ -90,7 +90,10 @@ pub(super) async fn run(session: &Session, Flags { by, level, since, grep, site 
             group.last_line.clone(),
         ]
     };
-    render::data(session.format, &counted, || render::columns(&COLUMNS, counted.groups.iter().map(row)))?;
+    render::data(session.format, &counted, || match counted.groups.is_empty() {
+        true => "No line matches.".to_owned(),
+        false => render::columns(&COLUMNS, counted.groups.iter().map(row)),
+    })?;
     printer.note(notes);
     Ok(())
 }
@@ -98,8 +101,13 @@ pub(super) async fn run(session: &Session, Flags { by, level, since, grep, site 
 /// The groups of `lines`, the largest first.
 fn groups(lines: &[v1::NodeLogLine], by: By) -> Vec<Group> {
     let mut groups: BTreeMap<String, Group> = BTreeMap::new();
+    let mut seen = BTreeSet::new();
     for line in lines {
         let (message, fields) = parts(&line.message);
+        // A new leader may repeat these lines.
+        if fields.contains_key("error_type") && !seen.insert(&line.message) {
+            continue;
+        }
         let field = |name: &str| fields.get(name).cloned();
         let name = match by {
             By::Error => field("error_type").map_or_else(|| message.to_owned(), |kind| format!("{message}: {kind}")),
@@ -107,7 +115,7 @@ fn groups(lines: &[v1::NodeLogLine], by: By) -> Vec<Group> {
             By::Task => field("workflow")
                 .zip(field("task"))
                 .map_or_else(|| "(none)".to_owned(), |(workflow, task)| format!("{workflow} {task}")),
-            By::Node => format!("{}/{}", line.site, line.node),
+            By::Node => format!("{}/{}", line.site, fields.get("robot").unwrap_or(&line.node)),
         };
         let group = groups.entry(name.clone()).or_default();
         *group =
@@ -144,6 +152,7 @@ mod tests {
         let line = |message: &str| v1::NodeLogLine { message: message.to_owned(), ..Default::default() };
         let lines = [
             line("the store failed"),
+            line("job failed workflow=a/c:1 task=/do/0/x error_type=timeout error=late"),
             line(r#"job failed workflow=a/b:1 task="" error_type=timeout error="x error_type=other \" workflow=c""#),
             line("job failed workflow=a/c:1 task=/do/0/x error_type=timeout error=late"),
         ];

@@ -32,7 +32,7 @@ pub(crate) struct SettingFlags {
     /// Start a job for each event of this type, or for a strategy of the workflow language as JSON
     #[arg(long, group = "timing", value_name = "TYPE|JSON")]
     on: Option<String>,
-    /// Time zone of the cron expression, the calendar and times without an offset, such as Europe/Berlin [default: UTC; for
+    /// Time zone of the cron expression, the calendar and times without an offset, such as Europe/Berlin [default: `schedules.zone`; for
     /// times, that of this machine]
     #[arg(long, alias = "zone", value_name = "ZONE")]
     timezone: Option<String>,
