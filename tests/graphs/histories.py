@@ -1,5 +1,5 @@
-"""Builds random histories with branches on a node. It computes each id as `docs/guides/graphs.md` describes it, and asks
-NetworkX the same queries. Arguments: the HTTP port, and the number of commits."""
+"""Builds random histories with branches on a node. It computes each id as `docs/guides/graphs.md` describes it, and
+asks NetworkX the same queries. Arguments: the HTTP port, and the number of commits."""
 
 import hashlib
 import http.client
@@ -59,7 +59,7 @@ def mutation():
         made["properties"] = [{"value": value(), "key": key} for key in rng.sample("abc", rng.randrange(3))]
     if op in {"add-edge", "update-edge"}:
         made |= {"from": rng.choice(NODES), "to": rng.choice(NODES)} | rng.choice([{}, {"label": "knows"}])
-    elif op != "remove-node" and (op == "update-node" or rng.random() < 0.5):
+    elif op == "update-node" or (op == "add-node" and rng.random() < 0.5):
         made["labels"] = rng.sample(["B", "A"], rng.randrange(3))
     return dict(rng.sample(list(made.items()), len(made)))
 
@@ -96,7 +96,8 @@ def compare(path, states):
     assert not way or (nx.is_path(network, way) and (way[0], way[-1]) == (start, end))
     found = ask("GET", f"{path}/diff", to=commit, **{"from": other})["differences"]
     sides = zip(states[other], states[commit], strict=True)
-    changed = {key: (old.get(key), new.get(key)) for old, new in sides for key in old | new if old.get(key) != new.get(key)}
+    pairs = {key: (old.get(key), new.get(key)) for old, new in sides for key in old | new}
+    changed = {key: (before, after) for key, (before, after) in pairs.items() if before != after}
     assert {one["id"]: (one["before"], one["after"]) for one in found} == changed
 
 

@@ -40,7 +40,7 @@ async fn imported_files_work_wherever_a_workflow_does() {
             format!("trigger create {name}-hook --webhook --auth none --workflow docs/examples/{file}"),
             format!("queue create {name}"),
             format!("queue add {name} --data {{}} --workflow docs/examples/{file}"),
-            format!("schedule trigger {name} --wait"),
+            format!("submit docs/examples/{file} --wait"),
         ] {
             operator.must(&words(&line)).await;
         }

@@ -74,12 +74,17 @@ fn calling(port: u16, job: &str) -> Vec<(Value, Guard)> {
 /// Tasks that stay on their robot.
 fn local() -> Vec<(Value, Guard)> {
     let error = json!({ "type": "https://alpha.example/no", "status": 500, "title": "own", "detail": EVERYTHING });
+    let of_beta = json!({ "tenantId": "beta", "projectId": "a", "namespace": "b", "graphId": "c" });
     let completes = Guard::Reaches("completed");
     vec![
         (json!({ "run": { "shell": { "command": "true" } } }), Guard::NoRobot),
         (json!({ "run": { "script": { "language": "python", "code": "pass" } } }), Guard::NoRobot),
         (json!({ "run": { "container": { "image": "none" } } }), Guard::NoRobot),
         (json!({ "call": "files.list", "with": { "path": "." } }), Guard::NoRobot),
+        (
+            json!({ "call": "graph", "with": { "operation": "list-tags", "scope": of_beta } }),
+            Guard::Fails("outside your scope"),
+        ),
         (emit("io.fleet.trigger.pay"), Guard::Fails("event not allowed")),
         (json!({ "raise": { "error": error } }), Guard::Fails("own")),
         (json!({ "set": { "all": EVERYTHING } }), completes),
@@ -107,6 +112,7 @@ fn kinds(task: &TaskKind) -> [&'static str; 2] {
                 Call::Mcp(_) => "mcp",
                 Call::Approval(_) => "approval",
                 Call::Log(_) => "log",
+                Call::Tool(call) if call.tool == "graph" => "graph",
                 Call::Tool(_) => "tool",
                 Call::Function(_) => "function",
             },

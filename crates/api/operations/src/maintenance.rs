@@ -6,7 +6,7 @@ pub mod sites;
 use crate::Nothing;
 use crate::declaration::operations;
 use crate::nodes::Which;
-use crate::views::maintenance::{IdleNode, NamedNode, Pauses, Stores, VerifiedNode, Versions};
+use crate::views::maintenance::{NamedNode, Pauses, Stores, VerifiedNode, Versions};
 
 operations! {
     /// Show which sites are paused
@@ -18,7 +18,7 @@ operations! {
     /// List the versions of all nodes
     VERSION: Nothing => Versions = "version", MaintenanceGetCommandVersions, Get "/versions", sites::versions, at_all_sites;
     /// Wait until a node runs no jobs
-    WAIT: nodes::Wait => IdleNode = "node wait", MaintenanceGetNodeLoad, Get "/nodes/{node}/wait", nodes::wait;
+    WAIT: nodes::Wait => NamedNode = "node wait", MaintenanceGetNodeLoad, Get "/nodes/{node}/wait", nodes::wait;
     /// Fail unless a node is up, healthy, caught up and connected
     VERIFY: nodes::Verify => VerifiedNode = "node verify", MaintenanceGetNodeChecks, Get "/nodes/{node}/verify", nodes::verify;
     /// Begin the graceful restart of a node; `node verify` waits for its end

@@ -59,6 +59,7 @@ mod tests {
         (Method::FleetGetJobFile, "its route returns bytes instead of JSON"),
         (Method::FleetCorrectJobs, "`job retry` and `job change` call it for a correction"),
         (Method::FleetPublishEvents, "`/events` outside the API takes batches"),
+        (Method::MonitorListRunEvents, "`streams read` calls it for `RITUAL_EVENTS`"),
         (Method::FleetFireTrigger, "nodes call it for webhooks"),
         (Method::AlertsGetAlertSamples, "the leader calls it for its rules"),
         (Method::BackupExportBackup, "`fleetctl` transfers the archive itself"),

@@ -17,6 +17,8 @@ pub const PARAMETERS: &[(&str, &str)] = &[
     // Retries
     ("again", "again"), ("keep", "keep"), ("input", "input"), ("from-beginning", "fromBeginning"),
     ("workflow-version", "workflowVersion"),
+    // Graphs
+    ("parent-ref", "parent"),
     // Triggers
     ("audience", "audience"), ("auth", "auth"), ("delivery-header", "deliveryHeader"), ("files", "directory"),
     ("header", "header"), ("max-body", "maxBodyBytes"), ("method", "methods"), ("pattern", "patterns"),

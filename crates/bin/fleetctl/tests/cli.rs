@@ -133,7 +133,7 @@ fn help_lists_every_command() {
         ("schedule", "create list get set pause resume trigger backfill cancel-backfill delete preview"),
         ("trigger", "create list get set enable disable delete"),
         ("approval", "list get grant deny"),
-        ("node", "list get drain resume wait restart verify isolate remove"),
+        ("node", "list get drain resume wait restart stop verify isolate remove"),
         ("site", "list get remove recover"),
         ("event", "publish list subscribe unsubscribe subscriptions"),
         ("outbox", "list abandon"),

@@ -25,7 +25,7 @@ pub struct Entry {
 
 /// Word, name, summary and body.
 #[rustfmt::skip]
-const EXAMPLES: [(&str, &str, &str, &str); 22] = [
+const EXAMPLES: [(&str, &str, &str, &str); 23] = [
     ("http", "request", "Send an HTTP request", "call: http\nwith:\n  method: get\n  endpoint: https://example.com/"),
     ("openapi", "operation", "Call an OpenAPI operation",
         "call: openapi\nwith:\n  document:\n    endpoint: https://example.com/openapi.json\n  operationId: listItems"),
@@ -42,6 +42,9 @@ const EXAMPLES: [(&str, &str, &str, &str); 22] = [
         "call: mcp\nwith:\n  method: tools/list\n  transport:\n    http:\n      endpoint: https://example.com/mcp"),
     ("approval", "approve", "Wait for a person's decision", "call: approval\nwith:\n  title: Continue?"),
     ("log", "note", "Write to the job's log", "call: log\nwith:\n  message: Hello"),
+    ("graph", "neighbors", "Query or change a graph",
+        "call: graph\nwith:\n  operation: neighbors\n  nodeId: ada\n  scope:\n    tenantId: default\n    \
+         projectId: shop\n    namespace: prod\n    graphId: team"),
     ("container", "container", "Run a container", "run:\n  container:\n    image: alpine\n    command: echo Hello"),
     ("script", "script", "Run Python or JavaScript",
         "run:\n  script:\n    language: python\n    code: |\n      print(\"Hello\")"),

@@ -222,7 +222,7 @@ fn dry(text: &str, input: &Value, samples: &str) -> DryRun {
 #[test]
 fn every_kind_has_an_example_that_runs() {
     assert_eq!(palette::entries().len(), palette::words().len());
-    assert_eq!(palette::words().len(), 22);
+    assert_eq!(palette::words().len(), 23);
     for entry in palette::entries() {
         let (text, task) = edited(&format!("{HEAD}do: []\n"), &insert(Target::Inside("/do".to_owned()), entry.body));
         assert!(entry.kind == "do" || form::fields(&text, &task).unwrap().iter().any(|field| !field.is_common));

@@ -80,7 +80,7 @@ fn missing_swapped_and_added_frames_are_detected() {
 
 #[test]
 fn header_cannot_demand_unknown_format_or_all_memory() {
-    for (position, byte, cause) in [(12, 2, "unknown format 2"), (14, 0xff, "too much memory")] {
+    for (position, byte, cause) in [(12, 3, "unknown format 3"), (14, 0xff, "too much memory")] {
         let mut archive = write(&[], None);
         (archive[13], archive[position]) = (1, byte);
         let checksum = Digest::of(&archive[..HEADER_BYTES - 32]);

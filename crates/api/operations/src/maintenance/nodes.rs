@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::views::maintenance::{Finding, IdleNode, NamedNode, Store, Stores, VerifiedNode};
+use crate::views::maintenance::{Finding, NamedNode, Store, Stores, VerifiedNode};
 use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -50,15 +50,15 @@ pub struct Wait {
     pub timeout_ms: Option<u64>,
 }
 
-pub(super) async fn wait(calls: Calls, wait: Wait) -> Result<IdleNode, Error> {
+pub(super) async fn wait(calls: Calls, wait: Wait) -> Result<NamedNode, Error> {
     until_ok(wait.timeout_ms.map_or(WAIT_DEFAULT, Duration::from_millis), || idle(&calls, &wait.node)).await
 }
 
-async fn idle(calls: &Calls, node: &str) -> Result<IdleNode, Error> {
+async fn idle(calls: &Calls, node: &str) -> Result<NamedNode, Error> {
     let v1::NodeLoad { node, jobs, replicas, staying } =
         calls.fleet(MaintenanceClient::get_node_load, v1::NamedNode { node: node.to_owned() }).await?;
     if jobs == 0 && replicas == 0 {
-        return Ok(IdleNode { node, warnings: staying });
+        return Ok(NamedNode { node, warnings: staying });
     }
     if jobs == 0 {
         return Err(Error::new(
@@ -118,7 +118,7 @@ pub(super) async fn compact(calls: Calls, restart: Restart) -> Result<NamedNode,
 async fn begin_restart(calls: &Calls, Restart { node, force }: Restart, compact: bool) -> Result<NamedNode, Error> {
     let process = calls.fleet(MaintenanceClient::get_node_process, v1::NamedNode { node: node.clone() }).await?;
     let request = v1::RestartNodeRequest { node, started_ms: process.started_ms, force, compact };
-    Ok(NamedNode { node: calls.fleet(MaintenanceClient::restart_node, request).await?.node })
+    Ok(NamedNode { node: calls.fleet(MaintenanceClient::restart_node, request).await?.node, warnings: Vec::new() })
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -133,11 +133,14 @@ pub struct Stop {
 pub(super) async fn stop(calls: Calls, Stop { node, force }: Stop) -> Result<NamedNode, Error> {
     let process = calls.fleet(MaintenanceClient::get_node_process, v1::NamedNode { node: node.clone() }).await?;
     let request = v1::RestartNodeRequest { node, started_ms: process.started_ms, force, compact: false };
-    Ok(NamedNode { node: calls.fleet(MaintenanceClient::stop_node, request).await?.node })
+    Ok(NamedNode { node: calls.fleet(MaintenanceClient::stop_node, request).await?.node, warnings: Vec::new() })
 }
 
 pub(super) async fn isolate(calls: Calls, Which { node }: Which) -> Result<NamedNode, Error> {
-    Ok(NamedNode { node: calls.fleet(MaintenanceClient::isolate_node, v1::NamedNode { node }).await?.node })
+    Ok(NamedNode {
+        node: calls.fleet(MaintenanceClient::isolate_node, v1::NamedNode { node }).await?.node,
+        warnings: Vec::new(),
+    })
 }
 
 pub(super) async fn stores(calls: Calls, _: Nothing) -> Result<Stores, Error> {

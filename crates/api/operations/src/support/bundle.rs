@@ -21,6 +21,8 @@ use crate::{Declaration, alerts, diagnostics, nodes, sites, status};
 const ROOT: &str = "fleet-support";
 /// The latest lines of each log that a bundle has.
 const LOG_LINES: u32 = 2_000;
+/// The module that logs failed jobs and approvals.
+const TARGET_OF_JOB_LINES: &str = "fleet_monitor::runs";
 /// The operations about the whole site, each with its file.
 const PARTS: &[(&str, Declaration)] = &[
     ("status.json", status::STATUS.declaration),
@@ -88,10 +90,15 @@ async fn log_of(calls: &Calls, (node, diagnostics): &Diagnosed) -> Option<Result
         // Checked first, so that the audit log has no refusal for a part that the caller did not name.
         LOGS.check(calls)?;
         let conditions = Conditions { node: Text(node.name.clone()), limit: LOG_LINES, ..Conditions::default() };
-        let found = LOGS.call(calls.clone().at_site(&node.site)?, conditions).await?;
+        let mut found = LOGS.call(calls.clone().at_site(&node.site)?, conditions).await?;
         if found.lines.is_empty() {
             let problem = found.sources.first().and_then(|source| source.problem.as_deref());
             return Err(Error::new(ErrorKind::NotFound, problem.unwrap_or("the log files are empty or turned off")));
+        }
+        // The errors of jobs and the titles of approvals may quote the data of jobs.
+        for line in found.lines.iter_mut().filter(|line| line.target.starts_with(TARGET_OF_JOB_LINES)) {
+            let data = [" error=", " title="].iter().filter_map(|field| line.message.find(field)).min();
+            line.message.truncate(data.unwrap_or(usize::MAX));
         }
         Ok(found.lines.iter().map(|line| format!("{}\n", json!(line))).collect())
     };

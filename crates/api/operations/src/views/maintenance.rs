@@ -50,21 +50,14 @@ impl From<v1::SitePause> for Pause {
     }
 }
 
-/// A node that runs no jobs.
-#[derive(Clone, Debug, JsonSchema, Serialize)]
-pub struct IdleNode {
-    /// Its name.
-    pub node: String,
-    /// The replicas of services that stay on it despite its drain, each with the reason.
-    #[serde(skip_serializing_if = "Vec::is_empty", default)]
-    pub warnings: Vec<String>,
-}
-
-/// A node that was restarted or isolated.
+/// A node that was restarted, stopped or isolated, or that runs no jobs.
 #[derive(Clone, Debug, JsonSchema, Serialize)]
 pub struct NamedNode {
     /// Its name.
     pub node: String,
+    /// After a wait, the replicas of services that stay on it despite its drain, each with the reason.
+    #[serde(skip_serializing_if = "Vec::is_empty", default)]
+    pub warnings: Vec<String>,
 }
 
 /// A node that has passed all checks.

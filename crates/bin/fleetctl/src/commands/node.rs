@@ -10,7 +10,7 @@ use fleet_core::{Error, ErrorKind};
 use fleet_operations::maintenance::nodes::{Verify, Wait};
 use fleet_operations::nodes::{self, Drain, Which};
 use fleet_operations::views::Node;
-use fleet_operations::views::maintenance::{IdleNode, VerifiedNode};
+use fleet_operations::views::maintenance::{NamedNode, VerifiedNode};
 use fleet_operations::{Nothing, Operation, maintenance};
 
 use crate::error::Failure;
@@ -127,7 +127,7 @@ impl Target {
     }
 
     /// Waits until the node runs no jobs.
-    pub(super) async fn wait(&self, session: &Session, timeout: Duration) -> Result<IdleNode, Error> {
+    pub(super) async fn wait(&self, session: &Session, timeout: Duration) -> Result<NamedNode, Error> {
         let wait = Wait { node: self.node.clone(), timeout_ms: Some(milliseconds(timeout)) };
         let idle = self.run(session, maintenance::WAIT, wait).await?;
         idle.warnings.iter().for_each(|warning| render::say(&format!("warning: {warning}")));
