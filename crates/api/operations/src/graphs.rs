@@ -83,6 +83,7 @@ pub struct Seed {
     /// Name of the graph: `TENANT/PROJECT/NAMESPACE/GRAPH`.
     pub graph: String,
     /// The changes, in order. Each has an `op`, such as `add-node`.
+    #[schemars(with = "Vec<serde_json::Map<String, Value>>")]
     pub mutations: Vec<Value>,
 }
 

@@ -60,6 +60,7 @@ mod tests {
         (Method::FleetCorrectJobs, "`job retry` and `job change` call it for a correction"),
         (Method::FleetPublishEvents, "`/events` outside the API takes batches"),
         (Method::MonitorListRunEvents, "`streams read` calls it for `RITUAL_EVENTS`"),
+        (Method::GraphsListGraphEvents, "`streams read` calls it for the streams of graphs"),
         (Method::FleetFireTrigger, "nodes call it for webhooks"),
         (Method::AlertsGetAlertSamples, "the leader calls it for its rules"),
         (Method::BackupExportBackup, "`fleetctl` transfers the archive itself"),

@@ -61,6 +61,7 @@ pub struct GraphCommit {
     pub mutations_count: u32,
     /// Its changes, if they were requested.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<serde_json::Map<String, Value>>")]
     pub mutations: Vec<Value>,
 }
 
