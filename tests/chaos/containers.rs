@@ -79,7 +79,7 @@ pub(crate) async fn check_that_a_stack_runs() {
     admin.until_service("store", "measured", |service| service["replicas"][0]["memoryBytes"].as_u64() > Some(0)).await;
 
     // The tags of their versions are added to one image at the same time.
-    let task = json!({ "image": IMAGE, "command": "true", "restart": "no" });
+    let task = json!({ "image": IMAGE, "command": "busybox true", "restart": "no" });
     let tasks: serde_json::Map<_, _> = (0..8).map(|number| (format!("t{number}"), task.clone())).collect();
     let deployed = admin.deploy_with(&json!({ "services": tasks }), &[]).await;
     assert_eq!(deployed.code, Some(0), "{deployed:#?}");
