@@ -5,6 +5,7 @@ use redb::{Database, ReadableDatabase, ReadableTable, Table, TableDefinition, Wr
 
 use crate::Error;
 use crate::transaction::StateTransaction;
+use crate::write_ahead::{LogTable, Rows};
 
 /// Definition of a table of byte rows.
 type ByteTable = TableDefinition<'static, &'static [u8], &'static [u8]>;
@@ -49,11 +50,23 @@ pub(crate) struct Tables<'txn> {
     log: Option<ByteRows<'txn>>,
     log_facts: Option<ByteRows<'txn>>,
     state: Option<StateTransaction<'txn>>,
+    /// Receives copies of the logged rows.
+    logged: &'txn mut Rows,
 }
 
 impl<'txn> Tables<'txn> {
-    pub(crate) fn new(transaction: &'txn WriteTransaction) -> Self {
-        Self { transaction, log: None, log_facts: None, state: None }
+    pub(crate) fn new(transaction: &'txn WriteTransaction, logged: &'txn mut Rows) -> Self {
+        Self { transaction, log: None, log_facts: None, state: None, logged }
+    }
+
+    /// Writes a row of the log, and keeps a copy for the write-ahead file.
+    pub(crate) fn put_logged(&mut self, table: LogTable, key: &[u8], value: &[u8]) -> Result<(), Error> {
+        let rows = match table {
+            LogTable::Entries => self.log()?,
+            LogTable::Facts => self.log_facts()?,
+        };
+        rows.insert(key, value).map_err(|error| Error::database("write to the log", error))?;
+        self.logged.push(table, key, value)
     }
 
     /// The log entries.
@@ -143,9 +156,14 @@ fn check_schema(bytes: &[u8]) -> Result<u32, Error> {
     }
 }
 
+/// The schema of the file.
+pub(crate) fn schema(meta: &Table<'_, &'static str, &'static [u8]>) -> Result<u32, Error> {
+    check_schema(&read_meta_row(meta, SCHEMA_ROW)?.unwrap_or_default())
+}
+
 /// Raises the schema to `version`, unless it is that high already.
 pub(crate) fn raise_schema(meta: &mut Table<'_, &'static str, &'static [u8]>, version: u32) -> Result<(), Error> {
-    if check_schema(&read_meta_row(meta, SCHEMA_ROW)?.unwrap_or_default())? >= version {
+    if schema(meta)? >= version {
         return Ok(());
     }
     write_meta_row(meta, SCHEMA_ROW, &version.to_be_bytes())

@@ -55,6 +55,9 @@ pub enum Error {
         /// Newest schema that this version knows.
         known: u32,
     },
+    /// The store was not closed, and its write-ahead file has this problem.
+    #[error("open the store: acknowledged log entries may be lost, because its write-ahead file {0}")]
+    EntriesLost(&'static str),
     /// An operation outside the database file failed.
     #[error("{operation}")]
     Io {
@@ -76,7 +79,9 @@ impl Error {
             Self::Poisoned { .. } | Self::Closed { .. } => ErrorKind::Unavailable,
             Self::QueueFull { .. } => ErrorKind::ResourceExhausted,
             Self::NewerSchema { .. } => ErrorKind::Unsupported,
-            Self::Database { .. } | Self::Io { .. } | Self::Corrupt { .. } => ErrorKind::Internal,
+            Self::Database { .. } | Self::Io { .. } | Self::Corrupt { .. } | Self::EntriesLost(_) => {
+                ErrorKind::Internal
+            }
         }
     }
 

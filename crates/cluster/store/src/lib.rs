@@ -1,8 +1,9 @@
 //! The node's storage: one redb file, written by one thread, with group commit.
 //!
 //! One file holds the log of the site's group, its replicated state, known members, blobs and facts about the node, so
-//! that one sync covers all of them. The store has no async runtime, makes no decisions about jobs and does not read
-//! log entries. Every record starts with a version byte.
+//! that one transaction covers all of them. A small write-ahead file beside it makes new log entries durable between two
+//! synced commits. The store has no async runtime, makes no decisions about jobs and does not read log entries. Every
+//! record starts with a version byte.
 
 mod blob;
 mod catalog;
@@ -25,6 +26,7 @@ pub mod state;
 mod store;
 mod sweep;
 mod transaction;
+mod write_ahead;
 mod writer;
 
 pub use catalog::CatalogChange;

@@ -15,6 +15,7 @@ use crate::database::{self, LOG, LOG_FACTS, Tables};
 use crate::pending::{self, Pending};
 use crate::snapshot;
 use crate::transaction::StateTransaction;
+use crate::write_ahead::LogTable;
 use crate::writer::Urgency;
 use crate::{Error, Store};
 
@@ -127,11 +128,7 @@ fn fact_key(group: GroupId, fact: LogFact) -> [u8; 17] {
 }
 
 fn put_fact(tables: &mut Tables<'_>, group: GroupId, fact: LogFact, value: &[u8]) -> Result<(), Error> {
-    let facts = tables.log_facts()?;
-    facts
-        .insert(fact_key(group, fact).as_slice(), value)
-        .map_err(|error| Error::database("write a fact of the log", error))?;
-    Ok(())
+    tables.put_logged(LogTable::Facts, &fact_key(group, fact), value)
 }
 
 impl Store {
@@ -151,14 +148,11 @@ impl Store {
         let append = cache.lock().insert(group, &entries);
         let bytes = entries.iter().map(|(_, bytes)| bytes.len()).sum();
         let work = move |tables: &mut Tables<'_>| {
-            let log = tables.log()?;
-            for (index, entry) in &entries {
-                log.insert(log_key(group, *index).as_slice(), entry.as_ref())
-                    .map_err(|error| Error::database("append to the log", error))?;
-            }
-            Ok(())
+            let put =
+                |(index, entry): &(u64, Bytes)| tables.put_logged(LogTable::Entries, &log_key(group, *index), entry);
+            entries.iter().try_for_each(put)
         };
-        self.submit_with("append to the log", Urgency::Synced, bytes, work, move |result| {
+        self.submit_with("append to the log", Urgency::Logged, bytes, work, move |result| {
             if result.is_ok() {
                 cache.lock().synced(group, range, append);
             }

@@ -16,6 +16,21 @@ struct Content {
     undo: Vec<Undo>,
 }
 
+impl Content {
+    fn drop_unsynced(&mut self) {
+        while let Some(undo) = self.undo.pop() {
+            match undo {
+                Undo::Write { offset, bytes } => self.bytes[offset..offset + bytes.len()].copy_from_slice(&bytes),
+                Undo::Resize { length, tail } => {
+                    self.bytes.truncate(length);
+                    self.bytes.extend_from_slice(&tail);
+                    self.bytes.resize(length, 0);
+                }
+            }
+        }
+    }
+}
+
 #[derive(Debug)]
 enum Undo {
     /// These bytes were here.
@@ -26,7 +41,8 @@ enum Undo {
 
 #[derive(Debug, Default)]
 struct Shared {
-    content: Mutex<Content>,
+    /// The database and the write-ahead file. A sync of one does not cover the other.
+    files: Mutex<[Content; 2]>,
     fails: AtomicBool,
 }
 
@@ -46,7 +62,7 @@ impl MemoryDisk {
 
     /// Opens the store on this disk. An empty disk gets a new store.
     pub fn open(&self) -> Result<Store, Error> {
-        Store::with_backend(Plugged(self.clone()))
+        Store::with_backends(Plugged(self.clone(), 0), Plugged(self.clone(), 1))
     }
 
     /// Makes every write and sync fail, or succeed again.
@@ -58,27 +74,18 @@ impl MemoryDisk {
     /// fail.
     #[must_use]
     pub fn lose_power(&self) -> Self {
-        let mut content = self.content();
+        let mut files = self.files();
         self.unplugged.store(true, Ordering::SeqCst);
-        while let Some(undo) = content.undo.pop() {
-            match undo {
-                Undo::Write { offset, bytes } => content.bytes[offset..offset + bytes.len()].copy_from_slice(&bytes),
-                Undo::Resize { length, tail } => {
-                    content.bytes.truncate(length);
-                    content.bytes.extend_from_slice(&tail);
-                    content.bytes.resize(length, 0);
-                }
-            }
-        }
-        drop(content);
+        files.iter_mut().for_each(Content::drop_unsynced);
+        drop(files);
         Self { shared: Arc::clone(&self.shared), unplugged: Arc::default() }
     }
 
-    fn content(&self) -> MutexGuard<'_, Content> {
-        self.shared.content.lock().unwrap_or_else(PoisonError::into_inner)
+    fn files(&self) -> MutexGuard<'_, [Content; 2]> {
+        self.shared.files.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether the disk works. Call it with the content locked, so that the result stays valid.
+    /// Whether the disk works. Call it with the files locked, so that the result stays valid.
     fn check(&self) -> io::Result<()> {
         if self.unplugged.load(Ordering::SeqCst) {
             return Err(io::Error::other("the disk is unplugged"));
@@ -87,9 +94,9 @@ impl MemoryDisk {
     }
 }
 
-/// A disk while a store is open on it.
+/// The file with this number while a store is open on the disk.
 #[derive(Debug)]
-struct Plugged(MemoryDisk);
+struct Plugged(MemoryDisk, usize);
 
 /// `length` bytes from `offset`, or an error if the disk is shorter.
 fn place(offset: u64, length: usize, end: usize) -> io::Result<std::ops::Range<usize>> {
@@ -101,11 +108,11 @@ fn place(offset: u64, length: usize, end: usize) -> io::Result<std::ops::Range<u
 
 impl StorageBackend for Plugged {
     fn len(&self) -> io::Result<u64> {
-        Ok(self.0.content().bytes.len() as u64)
+        Ok(self.0.files()[self.1].bytes.len() as u64)
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        let content = self.0.content();
+        let content = &self.0.files()[self.1];
         let range = place(offset, out.len(), content.bytes.len())?;
         out.copy_from_slice(&content.bytes[range]);
         Ok(())
@@ -113,7 +120,7 @@ impl StorageBackend for Plugged {
 
     fn set_len(&self, length: u64) -> io::Result<()> {
         let length = usize::try_from(length).map_err(io::Error::other)?;
-        let mut content = self.0.content();
+        let content = &mut self.0.files()[self.1];
         self.0.check()?;
         let before = content.bytes.len();
         let tail = content.bytes.get(length..).unwrap_or_default().to_vec();
@@ -123,14 +130,14 @@ impl StorageBackend for Plugged {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        let mut content = self.0.content();
+        let content = &mut self.0.files()[self.1];
         self.0.check()?;
         content.undo.clear();
         Ok(())
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        let mut content = self.0.content();
+        let content = &mut self.0.files()[self.1];
         self.0.check()?;
         let range = place(offset, data.len(), content.bytes.len())?;
         let bytes = content.bytes[range.clone()].to_vec();

@@ -11,6 +11,8 @@ use crate::Error;
 struct Slot<T> {
     value: Option<Result<T, Error>>,
     waker: Option<Waker>,
+    /// Whether a thread waits. A notification is a system call even without one.
+    has_thread: bool,
 }
 
 struct Shared<T> {
@@ -32,7 +34,10 @@ pub(crate) struct Delivery<T> {
 
 /// A pending result of `operation`, and the end that delivers it.
 pub(crate) fn pending<T>(operation: &'static str) -> (Delivery<T>, Pending<T>) {
-    let shared = Arc::new(Shared { slot: Mutex::new(Slot { value: None, waker: None }), filled: Condvar::new() });
+    let shared = Arc::new(Shared {
+        slot: Mutex::new(Slot { value: None, waker: None, has_thread: false }),
+        filled: Condvar::new(),
+    });
     (Delivery { shared: Arc::clone(&shared), operation }, Pending { shared })
 }
 
@@ -47,9 +52,11 @@ impl<T> Delivery<T> {
         if slot.value.is_none() {
             slot.value = Some(result);
         }
-        let waker = slot.waker.take();
+        let (waker, has_thread) = (slot.waker.take(), std::mem::take(&mut slot.has_thread));
         drop(slot);
-        self.shared.filled.notify_all();
+        if has_thread {
+            self.shared.filled.notify_all();
+        }
         if let Some(waker) = waker {
             waker.wake();
         }
@@ -71,6 +78,7 @@ impl<T> Pending<T> {
             if let Some(value) = slot.value.take() {
                 return value;
             }
+            slot.has_thread = true;
             slot = self.shared.filled.wait(slot).unwrap_or_else(PoisonError::into_inner);
         }
     }

@@ -1,10 +1,9 @@
 //! The free space on the store's disk, and the check that a reserve of it is left.
 
-use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::{Error, Store};
+use crate::{Error, Store, platform};
 
 /// How long a measurement shows that there is enough space. Every submit asks, and a measurement is a system call.
 const VALID_FOR: Duration = Duration::from_millis(10);
@@ -35,8 +34,7 @@ impl Store {
     /// Free bytes on the file system of the store; `None` in memory.
     pub fn free_bytes(&self) -> Result<Option<u64>, Error> {
         let Some(path) = self.path() else { return Ok(None) };
-        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-        let free = crate::platform::free_bytes(folder.unwrap_or(Path::new(".")));
+        let free = platform::free_bytes(platform::folder_of(path));
         free.map(Some).map_err(|error| Error::io("measure the free space of the store", error))
     }
 

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::thread::JoinHandle;
 
 use fleet_core::{GroupId, NodeId};
+use redb::backends::{FileBackend, InMemoryBackend};
 use redb::{Database, StorageBackend};
 
 use crate::Error;
@@ -18,10 +19,13 @@ use crate::pending::{self, Pending};
 use crate::reserve::FreeSpace;
 use crate::sweep::UnusedBlobs;
 use crate::transaction::{StateReader, StateTransaction};
-use crate::writer::{self, FileSize, Operation, Queued, Urgency};
+use crate::write_ahead::{self, WriteAhead};
+use crate::writer::{self, Operation, Queued, Urgency};
 
 /// Default size of the database cache, bytes.
 pub const CACHE_BYTES_DEFAULT: usize = 64 * 1024 * 1024;
+/// Size of the write-ahead file of a store in memory, bytes. Tests fill it quickly.
+const MEMORY_AHEAD_BYTES: usize = 64 * 1024;
 /// Most operations that may wait for the writer.
 const QUEUE_OPERATIONS_MAX: usize = 1_024;
 
@@ -45,7 +49,7 @@ struct Shared {
 }
 
 impl Store {
-    /// Opens the store at `path`, or creates it.
+    /// Opens the store at `path`, or creates it. Its write-ahead file has the same name with the extension `wal`.
     pub fn open(path: &Path) -> Result<Self, Error> {
         Self::open_with_cache(path, CACHE_BYTES_DEFAULT)
     }
@@ -56,29 +60,34 @@ impl Store {
             .set_cache_size(cache_bytes)
             .create(path)
             .map_err(|error| Error::database("open the store", error))?;
-        Self::start(database, Some(path.to_owned()))
+        let ahead = crate::platform::open_private(&path.with_extension("wal"))
+            .map_err(|error| Error::io("open the write-ahead file", error))?;
+        let ahead = FileBackend::new(ahead).map_err(|error| Error::database("open the write-ahead file", error))?;
+        Self::start(database, Box::new(ahead), Some(path.to_owned()))
     }
 
     /// A store in memory.
     pub fn in_memory() -> Result<Self, Error> {
-        Self::with_backend(redb::backends::InMemoryBackend::new())
+        Self::with_backends(InMemoryBackend::new(), InMemoryBackend::new())
     }
 
-    pub(crate) fn with_backend(backend: impl StorageBackend) -> Result<Self, Error> {
+    pub(crate) fn with_backends(backend: impl StorageBackend, ahead: impl StorageBackend) -> Result<Self, Error> {
         let database = redb::Builder::new()
             .set_cache_size(CACHE_BYTES_DEFAULT)
             .create_with_backend(backend)
             .map_err(|error| Error::database("open the store", error))?;
-        Self::start(database, None)
+        Self::start(database, Box::new(ahead), None)
     }
 
-    fn start(mut database: Database, path: Option<PathBuf>) -> Result<Self, Error> {
+    fn start(mut database: Database, ahead: Box<dyn StorageBackend>, path: Option<PathBuf>) -> Result<Self, Error> {
         let node = database::prepare(&database)?;
+        let capacity = if path.is_some() { write_ahead::FILE_BYTES } else { MEMORY_AHEAD_BYTES };
+        let ahead = WriteAhead::recover(&database, ahead, capacity)?;
         crate::compaction::run_if_requested(&mut database)?;
         writer::check_readable(&database)?;
         let database = Arc::new(OpenFile::new(database));
         let poisoned = Arc::new(AtomicBool::new(false));
-        let size = FileSize::of(path.clone());
+        let file = path.clone();
         let (sender, receiver) = sync_channel(QUEUE_OPERATIONS_MAX);
         let shared = Arc::new(Shared {
             node,
@@ -95,7 +104,7 @@ impl Store {
         let thread = std::thread::Builder::new()
             .name("store-writer".to_owned())
             .spawn(move || {
-                writer::run(&database, size, &receiver, |_| {
+                writer::run(&database, ahead, file.as_deref(), &receiver, |_| {
                     poisoned.store(true, Ordering::SeqCst);
                     if let Some(shared) = weak.upgrade() {
                         shared.release();
@@ -124,7 +133,7 @@ impl Store {
     }
 
     /// Runs `work` on the state of `group` in the next commit. The result arrives when that commit is readable; the
-    /// sync follows shortly after. An error of `work` poisons the store, because the state must remain a prefix of the
+    /// sync follows within a second. An error of `work` poisons the store, because the state must remain a prefix of the
     /// log.
     pub fn apply<T: Send + 'static>(
         &self,

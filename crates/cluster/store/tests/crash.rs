@@ -54,7 +54,11 @@ fn check(path: &Path, acknowledged: u64) {
 /// The process to kill.
 fn victim(path: &Path) {
     let store = Store::open(path).unwrap();
+    // The first entries are in synced commits, and later ones in the write-ahead file.
     for index in 0.. {
+        if index == 100 {
+            store.raise_schema(fleet_store::SCHEMA_VERSION).wait().unwrap();
+        }
         work(&store, index);
         println!("acknowledged {index}");
     }

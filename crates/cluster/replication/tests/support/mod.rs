@@ -253,6 +253,8 @@ impl Site {
     /// Starts a node on `disk`.
     pub(crate) async fn boot(&self, disk: MemoryDisk, epoch: u64) -> Node {
         let store = disk.open().unwrap();
+        // As in a site whose nodes are all upgraded: power losses then meet the write-ahead file.
+        store.raise_schema(fleet_store::SCHEMA_VERSION).await.unwrap();
         let id = store.node_id();
         let group = self.open(&store, epoch).await.unwrap();
         self.router.attach(id, group.clone());

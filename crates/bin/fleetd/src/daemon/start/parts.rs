@@ -264,13 +264,18 @@ pub(crate) async fn open_store(directory: &DataDir, cache_bytes: u64) -> Result<
             .with_next_step("Check the disk and its free space.")
             .with_source(source)
     };
-    // The file holds the journals of all jobs and the gossip keys; the store itself would create it with the umask.
-    make_secret(&file).map_err(|source| failed(source.into()))?;
+    // The files hold the journals of all jobs and the gossip keys, and copies of them may have any permissions.
+    for file in [&file, &file.with_extension("wal")] {
+        make_secret(file).map_err(|source| failed(source.into()))?;
+    }
     let opened = tokio::task::spawn_blocking(move || Store::open_with_cache(&file, cache_bytes)).await;
     opened.map_err(|source| failed(source.into()))?.map_err(|source| match source {
         fleet_store::Error::NewerSchema { .. } => Error::new(source.kind(), format!("use {shown}"))
             .with_next_step("Install the release that the other nodes run. The data is unchanged.")
             .with_source(source),
+        fleet_store::Error::EntriesLost(_) => failed(source.into()).with_next_step(
+            "If you copied the data directory, copy `fleet.wal` too. Otherwise join with an empty directory, or restore a backup.",
+        ),
         _ => failed(source.into()),
     })
 }
