@@ -139,6 +139,8 @@ struct PoolState {
 #[derive(Default)]
 struct WorkQueue {
     waiting: VecDeque<Work>,
+    /// Threads that sleep, and were not notified yet. A notification is a system call even without one.
+    sleepers: usize,
     is_closed: bool,
 }
 
@@ -165,8 +167,13 @@ impl PoolState {
     }
 
     fn push(&self, work: Work) {
-        self.queue().waiting.push_back(work);
-        self.has_work.notify_one();
+        let mut queue = self.queue();
+        queue.waiting.push_back(work);
+        if queue.sleepers > 0 {
+            queue.sleepers -= 1;
+            drop(queue);
+            self.has_work.notify_one();
+        }
     }
 
     /// The next work item; `None` after the pool was closed.
@@ -179,6 +186,7 @@ impl PoolState {
             if let Some(work) = queue.waiting.pop_front() {
                 return Some(work);
             }
+            queue.sleepers += 1;
             queue = self.has_work.wait(queue).unwrap_or_else(PoisonError::into_inner);
         }
     }
