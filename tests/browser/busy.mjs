@@ -36,6 +36,10 @@ const deployService = async word => {
   await until('the rollout', async () => (await api.get('/services/worker')).problem === null);
 };
 for (const word of facts.half === 'management' ? ['first', 'second'] : []) await deployService(word);
+const reports = { bob: 'ada', cleo: 'ada', dan: 'bob', eve: 'bob', finn: 'cleo', gus: 'finn' };
+const people = ['ada', ...Object.keys(reports)].map(nodeId => ({ op: 'add-node', nodeId, labels: ['Person'] }));
+const edges = Object.entries(reports).map(([from, to]) => ({ op: 'add-edge', edgeId: `${from}-${to}`, from, to, label: 'reports-to' }));
+await api.post('/graphs', { graph: 'acme/shop/prod/team', mutations: [...people, ...edges] });
 const completed = await api.run('shop/greet', 'completed', { input: { name: 'Ada' } });
 const asking = await api.run('shop/payment', 'awaiting_approval');
 const running = await api.submit('shop/shipping');
@@ -55,9 +59,13 @@ const named = {
   renderer: '/ui/form?schemaName=payment',
   parts: '/ui/parts',
 };
+const drawn = {
+  'graph-drawing': '/graph?tenantId=acme&projectId=shop&namespace=prod&graphId=team',
+  contract: '/contracts?name=approval.requested',
+};
 const halves = {
   work: { sections: WORK, named, expected: ['job-logs', 'job-children', 'workflow-versions', 'approval', 'form-job_cancel'] },
-  management: { sections: MANAGEMENT, expected: ['queue', 'schedule', 'trigger', 'node', 'site', 'service', 'service-output', 'service-history', 'form-schedule_set', 'form-service_rollback'] },
+  management: { sections: MANAGEMENT, named: drawn, expected: ['queue', 'schedule', 'trigger', 'node', 'site', 'service', 'service-output', 'service-history', 'form-schedule_set', 'form-service_rollback'] },
 };
 await scenario(`tour of a busy fleet: ${facts.half}`, {}, person => tour(person, 'busy', { ...halves[facts.half], withForms: true, audits: () => true }));
 await api.post(`/jobs/${running}/cancel`);

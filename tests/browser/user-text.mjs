@@ -94,6 +94,14 @@ await scenario('an approval form with such text', {}, async person => {
   await check(person);
 });
 
+await withLongest(text => api.post('/graphs', {
+  graph: 'acme/shop/prod/texts',
+  mutations: [
+    { op: 'add-node', nodeId: text, labels: [text], properties: { [text]: LONG } },
+    { op: 'add-edge', edgeId: text, from: text, to: 'absent', label: text },
+  ],
+}));
+
 const forms = new Map();
 await scenario('all pages and filters with such text', {}, async person => {
   person.expects = response => [400, 404].includes(response.status()) && response.url().includes('%3Cscript');
@@ -106,11 +114,12 @@ await scenario('all pages and filters with such text', {}, async person => {
     'job-dead-letter': `/jobs/${dead}`,
     workflow: '/workflows/shop/failing',
     queue: '/queues/texts',
+    'graph-drawing': '/graph?tenantId=acme&projectId=shop&namespace=prod&graphId=texts',
     viewer: '/ui/workflow?workflowPath=workflow.json&task=/do/1/print',
     renderer: '/ui/form?schemaName=form',
     'designer-workflow': `/designer?workflow=shop/failing&job=${failed}`,
   };
-  const withText = ['overview', 'jobs', 'approvals', 'approval', 'job', 'job-logs', 'job-data', 'workflow', 'workflow-source', 'schedule'];
+  const withText = ['overview', 'jobs', 'approvals', 'approval', 'job', 'job-logs', 'job-data', 'workflow', 'workflow-source', 'schedule', 'graph-drawing'];
   const names = await visitAll(person, { named }, async name => {
     await check(person, (name in named || name === 'overview') && name);
     if (name.startsWith('form-')) return forms.set(name, person.page.url().replace(person.url, ''));

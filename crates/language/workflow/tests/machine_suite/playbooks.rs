@@ -11,10 +11,16 @@ fn in_namespace(namespace: &str, rest: &str) -> String {
     format!("document: {{dsl: 1.0.3, namespace: {namespace}, name: b, version: 1.0.0}}\n{rest}")
 }
 
-/// A workflow for the stored journals.
+/// Workflows for the stored journals.
 pub(crate) fn fixtures() -> Vec<Fixture<'static>> {
     let workflow = compile(&in_namespace("fleet", DRAIN));
-    vec![Fixture { name: "built-in functions", workflow, input: json!({"node": "n"}) }]
+    let scope = "{tenantId: t, projectId: p, namespace: n, graphId: g}";
+    let query =
+        format!("do: [{{a: {{call: graph, with: {{scope: {scope}, operation: neighbors, nodeId: '${{ .node }}'}}}}}}]");
+    vec![
+        Fixture { name: "built-in functions", workflow, input: json!({"node": "n"}) },
+        Fixture { name: "graphs", workflow: compile(&in_namespace("shop", &query)), input: json!({"node": "ada"}) },
+    ]
 }
 
 #[test]

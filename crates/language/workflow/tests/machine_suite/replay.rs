@@ -275,6 +275,14 @@ fn fixtures_have_the_expected_results() {
         ("approvals", Ok(serde_json::json!({"caught": "Approval denied"}))),
         ("tools", Ok(serde_json::json!({"tool": "repo.status", "got": {}}))),
         ("built-in functions", Ok(serde_json::json!({"tool": "node-drain", "got": {"node": "n"}}))),
+        (
+            "graphs",
+            Ok(serde_json::json!({"tool": "graph", "got": {
+                "scope": {"tenantId": "t", "projectId": "p", "namespace": "n", "graphId": "g"},
+                "operation": "neighbors",
+                "nodeId": "ada",
+            }})),
+        ),
         ("results of version 9", Ok(serde_json::json!({"status": 400}))),
     ];
     assert_eq!(results, expected);
