@@ -10,3 +10,4 @@ mod references;
 mod secrets;
 mod sites;
 mod tasks;
+mod waiting;

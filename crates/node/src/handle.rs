@@ -39,7 +39,7 @@ use crate::execution::site_events::SiteEvents;
 use crate::execution::task_events::TaskEventPublisher;
 use crate::ports::{Effects, Group, Interpreter, OwnJournal, RobotLink, Sites};
 use crate::robot_stream::RobotReport;
-use crate::watch::{JobChanges, Watchers};
+use crate::watch::{Interest, JobChanges, Watchers};
 
 /// Timeout of a request to an actor.
 const OBSERVE_TIMEOUT_MS: u64 = 1_000;
@@ -222,8 +222,8 @@ impl Node {
     }
 
     /// Notifies about changes of `job`.
-    pub fn watch(&self, job: JobId) -> JobChanges {
-        self.shared.watchers.watch(job)
+    pub fn watch(&self, job: JobId, interest: Interest) -> JobChanges {
+        self.shared.watchers.watch(job, interest)
     }
 
     /// Submits a job. Returns when a majority has stored it.
@@ -339,12 +339,14 @@ impl Node {
         if let Err(error) = stopped {
             tracing::warn!(%error, "the supervisor did not stop in time");
         }
+        self.shared.watchers.close();
         left
     }
 
     /// Kills the actors like a crash: no job is handed back, and effects end with their executions.
     pub fn abandon(&self) {
         self.shared.supervisor.kill();
+        self.shared.watchers.close();
     }
 
     async fn wait_for_jobs(&self, bound: Duration) -> usize {

@@ -28,4 +28,4 @@ pub use actors::scheduler::{LeaderState, LinkServer, RobotConnections, Scheduler
 pub use error::Error;
 pub use group::SiteGroup;
 pub use handle::{JobAction, JobRequest, Node, NodeConfig, NodeObservation, NodePorts};
-pub use watch::JobChanges;
+pub use watch::{Interest, JobChanges};

@@ -1,6 +1,7 @@
 //! Notifications about job changes. One task follows the applied entries and wakes the affected watchers.
 
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::{broadcast, watch};
@@ -11,13 +12,22 @@ use fleet_replication::fsm::Event;
 use fleet_store::record::JobState;
 
 /// Watched jobs, each with a sender that counts changes.
-type Watched = HashMap<JobId, watch::Sender<u64>>;
+type Watched = HashMap<(JobId, Interest), watch::Sender<u64>>;
+
+/// The changes of a job that wake a watcher.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Interest {
+    /// All changes of the job and of its journal.
+    All,
+    /// Those that may be its end.
+    End,
+}
 
 /// Notifications about one job. Several changes may cause one notification, so the receiver reads the state.
 #[derive(Debug)]
 pub struct JobChanges {
     watchers: Watchers,
-    job: JobId,
+    key: (JobId, Interest),
     changes: watch::Receiver<u64>,
 }
 
@@ -31,7 +41,7 @@ impl JobChanges {
 
 impl Drop for JobChanges {
     fn drop(&mut self) {
-        self.watchers.remove_unused(self.job);
+        self.watchers.remove_unused(self.key);
     }
 }
 
@@ -39,6 +49,7 @@ impl Drop for JobChanges {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Watchers {
     watched: Arc<Mutex<Watched>>,
+    is_closed: Arc<AtomicBool>,
     /// Counts changes that may concern listening jobs.
     revision: watch::Sender<u64>,
 }
@@ -49,9 +60,19 @@ impl Watchers {
     }
 
     /// Notifications about `job` from now on.
-    pub(crate) fn watch(&self, job: JobId) -> JobChanges {
-        let changes = self.lock().entry(job).or_insert_with(|| watch::channel(0).0).subscribe();
-        JobChanges { watchers: self.clone(), job, changes }
+    pub(crate) fn watch(&self, job: JobId, interest: Interest) -> JobChanges {
+        let key = (job, interest);
+        let changes = self.lock().entry(key).or_insert_with(|| watch::channel(0).0).subscribe();
+        if self.is_closed.load(Ordering::SeqCst) {
+            self.close();
+        }
+        JobChanges { watchers: self.clone(), key, changes }
+    }
+
+    /// Ends all notifications about jobs, also those that are requested later.
+    pub(crate) fn close(&self) {
+        self.is_closed.store(true, Ordering::SeqCst);
+        self.lock().clear();
     }
 
     /// Changes when there is a new site event, when a child job ended, and when an assignment was applied here, which
@@ -60,11 +81,11 @@ impl Watchers {
         self.revision.subscribe()
     }
 
-    /// Removes `job` after its last watcher was dropped.
-    fn remove_unused(&self, job: JobId) {
+    /// Removes `key` after its last watcher was dropped.
+    fn remove_unused(&self, key: (JobId, Interest)) {
         let mut watched = self.lock();
-        if watched.get(&job).is_some_and(|sender| sender.receiver_count() <= 1) {
-            watched.remove(&job);
+        if watched.get(&key).is_some_and(|sender| sender.receiver_count() <= 1) {
+            watched.remove(&key);
         }
     }
 
@@ -94,10 +115,14 @@ impl Watchers {
         }
         let watched = self.lock();
         for event in events {
-            if let Event::JobChanged { job, .. } | Event::JournalAppended { job, .. } | Event::MirrorChanged { job } =
-                event
-                && let Some(sender) = watched.get(job)
-            {
+            let (job, may_be_end) = match event {
+                Event::JobChanged { job, to, .. } => (*job, to.is_ended()),
+                Event::MirrorChanged { job } => (*job, true),
+                Event::JournalAppended { job, .. } => (*job, false),
+                _ => continue,
+            };
+            let interests = std::iter::once(Interest::All).chain(may_be_end.then_some(Interest::End));
+            for sender in interests.filter_map(|interest| watched.get(&(job, interest))) {
                 sender.send_modify(|changes| *changes += 1);
             }
         }
@@ -127,18 +152,27 @@ mod tests {
         let watchers = Watchers::default();
         let (entries, applied) = broadcast::channel(4);
         tokio::spawn(watchers.clone().follow(applied));
-        let (mut first, mut second, unmoved) = (watchers.watch(one), watchers.watch(one), watchers.watch(other));
+        let [mut first, mut second, unmoved] = [one, one, other].map(|job| watchers.watch(job, Interest::All));
+        let end = watchers.watch(one, Interest::End);
         entries.send(appended(one)).unwrap();
         assert!(first.changed().await && second.changed().await);
-        assert!(!unmoved.changes.has_changed().unwrap());
-        drop((first, second, unmoved));
+        assert!(!unmoved.changes.has_changed().unwrap() && !end.changes.has_changed().unwrap());
+        drop((first, second, unmoved, end));
         assert!(watchers.lock().is_empty());
+    }
+
+    #[tokio::test]
+    async fn nobody_keeps_waiting_on_a_stopped_node() {
+        let (watchers, job) = (Watchers::default(), JobId::from_bytes([1; 16]));
+        let mut early = watchers.watch(job, Interest::End);
+        watchers.close();
+        assert!(!early.changed().await && !watchers.watch(job, Interest::End).changed().await);
     }
 
     #[test]
     fn snapshot_wakes_all_watchers() {
         let watchers = Watchers::default();
-        let (revision, job) = (watchers.revision(), watchers.watch(JobId::from_bytes([1; 16])));
+        let (revision, job) = (watchers.revision(), watchers.watch(JobId::from_bytes([1; 16]), Interest::End));
         watchers.wake(&[Event::StateReplaced]);
         assert!(revision.has_changed().unwrap() && job.changes.has_changed().unwrap());
     }

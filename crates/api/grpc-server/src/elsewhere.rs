@@ -21,6 +21,8 @@ use bytes::Bytes;
 use fleet_core::{Error, ErrorKind, SiteName};
 use fleet_node::ports::{SiteTopic, Sites};
 use fleet_protocol::client::SITE_HEADER;
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
 use fleet_protocol::status::status_of;
 use fleet_site_access::forward::{TIMEOUT_HEADER, parse_timeout};
 use fleet_trust::caller::PeerIdentity;
@@ -172,6 +174,19 @@ where
     }
 }
 
+/// The request `message` without its wait for a job, which would occupy one of the few calls that a link carries at a time.
+fn without_wait(method: Method, message: Vec<u8>) -> Vec<u8> {
+    // The site explains a message that cannot be decoded.
+    let changed = match method {
+        Method::FleetSubmit => (v1::SubmitRequest::decode(message.as_slice()).ok().filter(|submit| submit.wait_ms > 0))
+            .map(|submit| v1::SubmitRequest { wait_ms: 0, ..submit }.encode_to_vec()),
+        Method::FleetGetJob => (v1::GetJobRequest::decode(message.as_slice()).ok().filter(|get| get.wait_ms > 0))
+            .map(|get| v1::GetJobRequest { wait_ms: 0, ..get }.encode_to_vec()),
+        _ => None,
+    };
+    changed.unwrap_or(message)
+}
+
 async fn pass_on(others: &OtherSites, site: &SiteName, request: Request<Body>) -> Result<Bytes, Error> {
     let method = method_of(request.uri().path())?;
     let timeout = request.headers().get(TIMEOUT_HEADER).and_then(|value| parse_timeout(value.to_str().ok()?));
@@ -189,7 +204,7 @@ async fn pass_on(others: &OtherSites, site: &SiteName, request: Request<Body>) -
         }
         _ => None,
     };
-    let message = only_message(request.into_body()).await?;
+    let message = without_wait(method, only_message(request.into_body()).await?.to_vec());
     let patience = timeout.map_or(PATIENCE_MAX, |timeout| timeout.min(PATIENCE_MAX));
     // Only a site that demands the key for a change receives it.
     let call = Call { method, key: key.filter(|_| method.rules().is_proven), message: &message };

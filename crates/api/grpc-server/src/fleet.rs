@@ -14,6 +14,7 @@ mod rpc;
 pub(crate) mod schedules;
 mod triggers;
 mod voters;
+mod waiting;
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -36,6 +37,7 @@ use fleet_sites::SiteLinks;
 use fleet_store::StateReader;
 use fleet_store::record::{JobState, NodeRecord, NodeStanding};
 use fleet_store::state::{jobs as state, sites};
+use fleet_trust::api_key::KeyVerifier;
 use fleet_trust::identity::Identity;
 use fleet_trust::principal::Requester;
 use fleet_trust::sender::Sender;
@@ -83,6 +85,7 @@ pub(crate) struct Shared {
     membership: Membership,
     root: Digest,
     keeper: TrustKeeper,
+    keys: KeyVerifier,
     pub(crate) intake: Intake,
     jobs: Jobs,
     output: ProcessOutput,
@@ -144,7 +147,7 @@ pub struct FleetServiceParts {
 
 impl FleetService {
     /// Serves with `parts`. `keeper` has the key of the site's authority.
-    pub(crate) fn new(parts: FleetServiceParts, keeper: TrustKeeper) -> Self {
+    pub(crate) fn new(parts: FleetServiceParts, keeper: TrustKeeper, keys: KeyVerifier) -> Self {
         let FleetServiceParts {
             site,
             node,
@@ -177,6 +180,7 @@ impl FleetService {
             membership,
             root,
             keeper,
+            keys,
             intake,
             jobs,
             output,
@@ -213,7 +217,7 @@ impl FleetService {
         self.admit(&mut request).await?;
         let warnings = self.warnings(&request).await?;
         let job = self.node.submit(request).await.map_err(|error| self.site.node_failed(error))?;
-        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing: false, warnings })
+        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing: false, warnings, job: None })
     }
 
     /// The reasons to expect that `job` fails.

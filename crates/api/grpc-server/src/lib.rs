@@ -9,6 +9,7 @@ mod catalog;
 mod contents;
 mod convert;
 mod elsewhere;
+mod ending;
 mod events;
 mod feed;
 mod files;

@@ -104,7 +104,7 @@ impl ServiceParts {
         let outbox = OutboxServer::new(outbox).max_encoding_message_size(GRPC_MESSAGE_BYTES_MAX);
         let outbox = ToMeantSite::new(own_site.clone(), Arc::clone(&sites), outbox);
         let reserve_bytes = parts.reserve_bytes;
-        let service = FleetService::new(parts, trust.clone());
+        let service = FleetService::new(parts, trust.clone(), keys.clone());
         service.follow_releases();
         let feed = feed::start(&site, service.clone(), membership.view());
         let catalog = CatalogService::new(catalog, site.clone(), membership, reserve_bytes, service.clone());

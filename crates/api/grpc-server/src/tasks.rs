@@ -2,6 +2,9 @@
 //!
 //! The interpreter does not know operators, leases or lost robots. For it, a task of a cancelled job still runs.
 
+use std::io;
+use std::sync::LazyLock;
+
 use fleet_core::{Error, ErrorKind, JobId, NodeId};
 use fleet_job_runtime::InterpreterPort;
 use fleet_protocol::pb::v1;
@@ -11,9 +14,15 @@ use fleet_store::record::{Job, JobSpec, JobState};
 use fleet_store::state::jobs as state;
 use fleet_workflow::machine::event::Event;
 use fleet_workflow::machine::retrying::effective;
-use fleet_workflow::machine::{Machine, TaskReport, TaskState, on_big_stack};
+use fleet_workflow::machine::stack::STACK_BYTES;
+use fleet_workflow::machine::{Machine, TaskReport, TaskState};
+use tokio::runtime::{Builder, Runtime};
 
 use super::contents::{Contents, Names, Records};
+
+/// Only its pool of blocking threads is used. A new thread for each replay would cost more than most replays.
+static BIG_STACKS: LazyLock<io::Result<Runtime>> =
+    LazyLock::new(|| Builder::new_current_thread().thread_name("replay").thread_stack_size(STACK_BYTES).build());
 
 /// A job's interpreter, with the journal applied up to a position.
 pub(super) struct Replay {
@@ -112,8 +121,8 @@ pub(super) async fn with_big_stack<T: Send + 'static>(
     let failed = |source: Box<dyn std::error::Error + Send + Sync>| {
         Error::new(ErrorKind::Internal, format!("replay job {job}")).with_source(source)
     };
-    let done = tokio::task::spawn_blocking(move || on_big_stack(work)).await;
-    done.map_err(|source| failed(source.into()))?.map_err(|source| failed(source.into()))
+    let threads = BIG_STACKS.as_ref().map_err(|source| failed(source.to_string().into()))?;
+    threads.spawn_blocking(work).await.map_err(|source| failed(source.into()))
 }
 
 /// The phase of a task by the job's `row`. A task that runs or waits by the interpreter pauses and ends with its job.

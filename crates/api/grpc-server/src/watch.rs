@@ -8,7 +8,7 @@
 pub(super) mod there;
 
 use fleet_core::{Error, ErrorKind, JobId, NodeId};
-use fleet_node::Node;
+use fleet_node::{Interest, Node};
 use fleet_protocol::pb::v1;
 use fleet_protocol::status::status_of;
 use fleet_site_access::Site;
@@ -41,7 +41,7 @@ pub(super) async fn follow(
 ) -> Result<impl Stream<Item = Result<v1::JobChange, Status>> + Send + use<>, Error> {
     let id = jobs.id(&site.current_reader().await?, &request.job)?;
     // Subscribed before the first read, so that no change is missed.
-    let mut changes = node.watch(id);
+    let mut changes = node.watch(id, Interest::All);
     let (sender, receiver) = mpsc::channel(CHANGES_WAITING_MAX);
     let tasks = request.tasks.then(TaskFollower::default);
     let mut follower = Follower { site, jobs, others, id, sender, told: None, tasks, asks_again: false };

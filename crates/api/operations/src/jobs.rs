@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
-use crate::views::{Job, JobDefinition, JobFiles, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob};
-use fleet_core::{Error, JobId};
+use crate::views::{Job, JobDefinition, JobFiles, JobJournal, JobLogs, Jobs, MovedJob, SubmittedJob, job_id};
+use fleet_core::limits::JOB_WAIT_MAX;
+use fleet_core::{Error, ErrorKind, JobId};
+use fleet_protocol::methods::Method;
 use fleet_protocol::pages;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
@@ -12,7 +14,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
 use super::filter::Conditions;
 use super::workflows::Source;
@@ -22,8 +24,8 @@ use crate::input::{Moment, Text};
 
 /// Jobs in a response, unless the request says otherwise.
 const LIMIT_DEFAULT: u32 = 50;
-/// Longest wait for the end of a job in one request.
-const WAIT_MAX: Duration = Duration::from_secs(60);
+/// The pause before a wait that ended early is repeated.
+const ASK_AGAIN_AFTER: Duration = Duration::from_millis(250);
 /// Jobs that are read with all their tasks at the same time. Each may need several times the 64 MiB of its journal.
 static WHOLE_JOBS: Semaphore = Semaphore::const_new(8);
 
@@ -94,9 +96,23 @@ pub struct Submission {
     /// Time until which the job must have ended.
     #[serde(default)]
     pub deadline: Moment,
+    /// Respond when the job has ended, with its `state` and its `output` or `error`. After `timeoutMs`, `state` is the current one.
+    #[serde(default)]
+    pub wait: bool,
+    /// Longest wait, milliseconds, at most a minute. The default is a minute.
+    pub timeout_ms: Option<u64>,
+}
+
+/// `timeout_ms` for a request that waits. It is never 0, which would mean a request without a wait.
+fn wait_ms(timeout_ms: Option<u64>) -> u32 {
+    let longest = u32::try_from(JOB_WAIT_MAX.as_millis()).unwrap_or(u32::MAX);
+    timeout_ms.and_then(|ms| u32::try_from(ms).ok()).map_or(longest, |ms| ms.clamp(1, longest))
 }
 
 async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
+    if job.timeout_ms.is_some() && !job.wait {
+        return Err(Error::new(ErrorKind::InvalidInput, "timeoutMs: it requires `wait`"));
+    }
     let input = if job.input.is_null() { json!({}) } else { job.input };
     let request = v1::SubmitRequest {
         job_id: JobId::generate().as_bytes().to_vec(),
@@ -110,8 +126,14 @@ async fn submit(calls: Calls, job: Submission) -> Result<SubmittedJob, Error> {
         reference: job.reference.0,
         not_before_ms: job.not_before.ms(),
         deadline_ms: job.deadline.ms(),
+        wait_ms: if job.wait { wait_ms(job.timeout_ms) } else { 0 },
     };
-    Ok(SubmittedJob::from(&calls.fleet(FleetClient::submit, request).await?))
+    let mut response = calls.fleet(FleetClient::submit, request).await?;
+    if job.wait && response.job.is_none() && response.warnings.is_empty() {
+        let reason = "the node is too old to wait, or passed the request to another site";
+        response.warnings.push(format!("the job was accepted, but its state is unknown: {reason}"));
+    }
+    Ok(SubmittedJob::from(&response))
 }
 
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
@@ -177,17 +199,30 @@ pub struct Wait {
 }
 
 async fn wait(calls: Calls, wait: Wait) -> Result<Job, Error> {
-    let longest = wait.timeout_ms.map_or(WAIT_MAX, |timeout| Duration::from_millis(timeout).min(WAIT_MAX));
-    let until = Instant::now() + longest;
-    let request = v1::WatchJobRequest { job: wait.job.clone(), tasks: false };
-    let mut changes = calls.fleet(FleetClient::watch_job, request).await?;
-    // A broken stream ends the wait early, and the job shows that it has not ended.
-    while let Ok(Ok(Some(change))) = timeout_at(until, changes.message()).await {
-        if change.job.is_some_and(|job| job.ended_ms > 0) {
+    let until = Instant::now() + Duration::from_millis(u64::from(wait_ms(wait.timeout_ms)));
+    let mut job = wait.job;
+    // The wait is a request of its own, so that it holds no permit. An election ends it early, and so do earlier releases
+    // and other sites.
+    loop {
+        let left = u64::try_from(until.saturating_duration_since(Instant::now()).as_millis()).ok();
+        let request = v1::GetJobRequest { job: job.clone(), wait_ms: wait_ms(left), brief: true, ..Default::default() };
+        match calls.fleet_once(FleetClient::get_job, request).await {
+            Ok(seen) => {
+                job = job_id(&seen.job_id).unwrap_or(job);
+                if seen.ended_ms > 0 {
+                    break;
+                }
+            }
+            Err(error) if matches!(error.kind, ErrorKind::Unavailable | ErrorKind::NotLeader) => {}
+            Err(error) => return Err(error),
+        }
+        tokio::time::sleep_until(until.min(Instant::now() + ASK_AGAIN_AFTER)).await;
+        calls.check(Method::FleetGetJob)?;
+        if Instant::now() >= until {
             break;
         }
     }
-    get(calls, Which { job: wait.job }).await
+    get(calls, Which { job }).await
 }
 
 async fn definition(calls: Calls, which: Which) -> Result<JobDefinition, Error> {

@@ -89,7 +89,13 @@ async fn retry(calls: Calls, retry: Retry) -> Result<SubmittedJob, Error> {
     }
     let plan = retries::only_plan(calls.fleet(FleetClient::correct_jobs, retries::request(retry.job, options)).await?)?;
     let job_id = job_id(&plan.new_job_id).unwrap_or_default();
-    Ok(SubmittedJob { job_id, existing: None, warnings: Vec::new(), plan: Some(Box::new((&plan).into())) })
+    Ok(SubmittedJob {
+        job_id,
+        existing: None,
+        warnings: Vec::new(),
+        outcome: None,
+        plan: Some(Box::new((&plan).into())),
+    })
 }
 
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]

@@ -200,6 +200,8 @@ pub const WEBHOOK_BODY_BYTES_MAX: usize = MIB;
 /// Most requests to webhooks that each HTTP port of a node processes at the same time; further ones are refused. Callers with and
 /// without a credential are counted separately.
 pub const WEBHOOKS_IN_PROGRESS_MAX: usize = 64;
+/// Longest time that a request of a client waits for the end of a job.
+pub const JOB_WAIT_MAX: Duration = Duration::from_secs(60);
 /// Longest time that a webhook waits for the end of its job.
 pub const WEBHOOK_WAIT_MAX: Duration = Duration::from_secs(60);
 /// Longest name of a queue, schedule or trigger, bytes. A schedule can have the name of its workflow.

@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use fleet_core::limits::JOB_WAIT_MAX;
 use fleet_core::{Error, ErrorKind, SiteName};
 use prost::Message;
 use tonic::metadata::AsciiMetadataValue;
@@ -199,7 +200,14 @@ impl FleetConnection {
             }
             _ => false,
         };
-        if retries_jobs { self.for_retries() } else { self.clone() }
+        let wait_ms = match method {
+            Method::FleetSubmit => v1::SubmitRequest::decode(request).map_or(0, |submit| submit.wait_ms),
+            Method::FleetGetJob => v1::GetJobRequest::decode(request).map_or(0, |get| get.wait_ms),
+            _ => 0,
+        };
+        let wait = Duration::from_millis(u64::from(wait_ms)).min(JOB_WAIT_MAX);
+        let (deadline, try_timeout) = (self.deadline.saturating_add(wait), self.try_timeout.saturating_add(wait));
+        if retries_jobs { self.for_retries() } else { Self { deadline, try_timeout, ..self.clone() } }
     }
 
     /// Carries a call of a generated client. `send` makes one attempt, and gets its timeout.

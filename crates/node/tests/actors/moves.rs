@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use fleet_core::limits::{COURIER_BATCH_ITEMS_MAX, QUEUE_JOBS_MAX};
 use fleet_core::{Error, ErrorKind, GroupId, JobId, SiteName};
 use fleet_node::ports::{KnownSite, KnownSites, RobotOffer, SiteServer, SiteTopic, Sites};
-use fleet_node::{JobAction, JobRequest, Node};
+use fleet_node::{Interest, JobAction, JobRequest, Node};
 use fleet_replication::command::{Action, Moving};
 use fleet_replication::outgoing;
 use fleet_store::record::{Content, Ending, JobState, NodeProfile, Payload, PeerSite, Reason};
@@ -180,7 +180,7 @@ impl Pair {
 async fn job_runs_at_its_site_and_reports_to_the_source() {
     let pair = Pair::start().await;
     let job = pair.submit("call").await;
-    let mut changes = pair.sites[0].node(1).watch(job);
+    let mut changes = pair.sites[0].node(1).watch(job, Interest::All);
     let run = pair.sites[1].effects.next().await;
     pair.until_seen(0, job, JobState::Running).await;
     run.end.send(done()).unwrap();

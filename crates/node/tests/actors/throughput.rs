@@ -12,7 +12,7 @@ use fleet_core::timing::Timing;
 use fleet_core::{Clock, FleetId, JobId, NodeId, SiteName, SystemClock};
 use fleet_node::ports::{EffectContext, EffectReport, Effects, Group as _};
 use fleet_node::robot_stream::RobotReport;
-use fleet_node::{JobRequest, Node, NodeConfig, NodePorts, SiteGroup};
+use fleet_node::{Interest, JobRequest, Node, NodeConfig, NodePorts, SiteGroup};
 use fleet_replication::command::{Action, NodeAdmission};
 use fleet_replication::{CallError, CallFuture, Group, GroupConfig, GroupNetwork, fsm};
 use fleet_sim::TestSize;
@@ -109,7 +109,7 @@ fn request() -> JobRequest {
 /// Submits a job and waits until it has completed.
 async fn one_job(node: &Node, group: &Group) {
     let request = request();
-    let mut changes = node.watch(request.job);
+    let mut changes = node.watch(request.job, Interest::End);
     let job = node.submit(request).await.unwrap();
     loop {
         let row = jobs::job(&group.reader().unwrap(), job).unwrap().unwrap();

@@ -54,7 +54,7 @@ impl FleetService {
 
     /// Adds the reason why a job is queued, or the time since its robot disconnected, if the scheduler knows more than
     /// the row.
-    async fn explained(&self, reader: &StateReader, mut job: v1::Job, id: JobId) -> Result<v1::Job, Error> {
+    pub(super) async fn explained(&self, reader: &StateReader, mut job: v1::Job, id: JobId) -> Result<v1::Job, Error> {
         let is_held = JobState::from_word(&job.state).is_some_and(JobState::has_holder);
         if (is_held || job.state == JobState::Queued.as_str())
             && let Some(reason) = self.node.explain(id).await

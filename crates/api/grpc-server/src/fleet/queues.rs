@@ -182,7 +182,7 @@ impl FleetService {
         let (job, existing) = accept(&self.node, &self.site, job, terms).await?;
         // The earlier job has its own input.
         warnings.retain(|_| !existing);
-        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing, warnings })
+        Ok(v1::SubmitResponse { job_id: job.as_bytes().to_vec(), existing, warnings, job: None })
     }
 
     /// The rules of a queue, if the site can accept jobs with terms. An empty name means the default queue.

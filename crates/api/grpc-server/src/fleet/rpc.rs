@@ -49,7 +49,6 @@ fn for_anyone<T>(service: &FleetService, _: &mut Request<T>) -> FleetService {
 #[tonic::async_trait]
 impl Fleet for FleetService {
     at_leader! { for_anyone:
-        get_job(GetJobRequest) -> Job = |here, r| here.get_here(r);
         list_jobs(ListJobsRequest) -> ListJobsResponse = |here, r| here.list_here(&r);
         get_journal(GetJournalRequest) -> GetJournalResponse = |here, r| here.journal_here(r);
         get_logs(GetLogsRequest) -> GetLogsResponse = |here, r| here.logs_here(r);
@@ -79,7 +78,6 @@ impl Fleet for FleetService {
     }
 
     at_leader! { FleetService::for_sender:
-        submit(SubmitRequest) -> SubmitResponse = |here, r| here.submit_here(r);
         control_job(ControlJobRequest) -> Job = |here, r| here.control_here(r);
         retry_job(RetryJobRequest) -> SubmitResponse = |here, r| here.retry_here(r);
         add_jobs(AddJobsRequest) -> AddJobsResponse = |here, r| here.add_jobs_here(r);
@@ -88,6 +86,14 @@ impl Fleet for FleetService {
         control_schedule(ControlScheduleRequest) -> ControlScheduleResponse = |here, r| here.control_schedule_here(r);
         put_trigger(PutTriggerRequest) -> Trigger = |here, r| Box::pin(here.put_trigger_here(r));
         control_trigger(ControlTriggerRequest) -> Trigger = |here, r| here.control_trigger_here(r);
+    }
+
+    async fn submit(&self, request: Request<v1::SubmitRequest>) -> Result<Response<v1::SubmitResponse>, Status> {
+        self.submit_and_wait(request).await
+    }
+
+    async fn get_job(&self, request: Request<v1::GetJobRequest>) -> Result<Response<v1::Job>, Status> {
+        self.wait_and_get(request).await
     }
 
     async fn watch_job(&self, request: Request<v1::WatchJobRequest>) -> Result<Response<jobs::Changes>, Status> {

@@ -11,16 +11,17 @@ use fleet_store::record::{
     Ending, Envelope, EventOrigin, EventPlace, OccurrenceResult, OriginKind, Schedule, SeenFile, Timing, Trigger,
 };
 use fleet_store::state::listing::listed;
+use fleet_store::state::listing::listed;
 use fleet_store::state::tables::EVENT_KEYS;
 use fleet_store::state::{jobs, schedules, triggers};
 use fleet_store::{StateRead, StateReader};
 use fleet_workflow::cloud_event::CloudEvent;
 use serde_json::{Map, Value, json};
-use tokio::time::Instant;
 
 use super::request::plain_input;
 use super::{Hooks, deliveries};
 use crate::contents::Contents;
+use crate::ending::until_ended;
 use fleet_site_access::check_reserve;
 
 /// The longest wait for a job in one request. It is shorter than the deadline of forwarded requests.
@@ -153,27 +154,18 @@ impl Hooks {
         if wait.is_zero() {
             return Ok(response);
         }
-        // Subscribed before the first read, so that no change is missed.
-        let (mut changes, until) = (self.node.watch(job), Instant::now() + wait);
-        loop {
-            let (row, ending) = {
-                let reader = self.site.reader()?;
-                (jobs::job(&reader, job).map_err(read_failed)?, jobs::ending(&reader, job).map_err(read_failed)?)
-            };
-            if let Some(row) = row.filter(|row| row.state.is_ended()) {
-                response.state = row.state.as_str().to_owned();
-                if let Some(Ending::Output(output)) = ending {
-                    response.output = Contents::new(self.site.clone()).read(output).await?;
-                }
-                return Ok(response);
-            }
-            tokio::select! {
-                more = changes.changed() => if !more {
-                    return Err(Error::new(ErrorKind::Unavailable, "wait for a job: the node is stopping"));
-                },
-                () = tokio::time::sleep_until(until) => return Ok(response),
+        until_ended(&self.site, &self.node, job, wait).await?;
+        let (row, ending) = {
+            let reader = self.site.reader()?;
+            (listed(&reader, job).map_err(read_failed)?, jobs::ending(&reader, job).map_err(read_failed)?)
+        };
+        if let Some(state) = row.map(|row| row.state()).filter(|state| state.is_ended()) {
+            response.state = state.as_str().to_owned();
+            if let Some(Ending::Output(output)) = ending {
+                response.output = Contents::new(self.site.clone()).read(output).await?;
             }
         }
+        Ok(response)
     }
 
     /// Forgets removed files, and records deliveries and an error.

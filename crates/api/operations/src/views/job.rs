@@ -225,15 +225,43 @@ pub struct SubmittedJob {
     /// Reasons to expect that the job fails. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
+    /// Present if the request has waited.
+    #[serde(flatten)]
+    pub outcome: Option<Box<JobOutcome>>,
     /// What a retry with a correction keeps and runs.
     #[serde(skip)]
     pub plan: Option<Box<RetryPlan>>,
 }
 
+/// A job after a wait for its end. The members are those of a whole job.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct JobOutcome {
+    pub workflow: String,
+    pub site: String,
+    pub state: String,
+    pub reason: Option<String>,
+    pub node: Option<String>,
+    pub attempt: u32,
+    pub created_at: Option<String>,
+    pub ended_at: Option<String>,
+    pub output: Value,
+    pub error: Value,
+}
+
+impl From<&v1::Job> for JobOutcome {
+    fn from(job: &v1::Job) -> Self {
+        let Job { workflow, site, state, reason, node, attempt, created_at, ended_at, output, error, .. } = job.into();
+        Self { workflow, site, state, reason, node, attempt, created_at, ended_at, output, error }
+    }
+}
+
 impl From<&v1::SubmitResponse> for SubmittedJob {
     fn from(response: &v1::SubmitResponse) -> Self {
         let job_id = job_id(&response.job_id).unwrap_or_default();
-        Self { job_id, existing: response.existing.then_some(true), warnings: response.warnings.clone(), plan: None }
+        let (existing, outcome) =
+            (response.existing.then_some(true), response.job.as_ref().map(|job| Box::new(job.into())));
+        Self { job_id, existing, warnings: response.warnings.clone(), outcome, plan: None }
     }
 }
 

@@ -31,6 +31,8 @@ pub(crate) async fn run(session: &Session, flags: SubmitFlags) -> Result<(), Fai
         reference: flags.reference.unwrap_or_default(),
         not_before_ms: flags.not_before.unwrap_or_default(),
         deadline_ms: flags.deadline.unwrap_or_default(),
+        // The id is printed before the wait, which has no time limit.
+        wait_ms: 0,
     };
     // With an idempotency key, the job always has another id. Otherwise, another id means that the reference is in use,
     // which an older leader does not state.

@@ -1,0 +1,99 @@
+//! Requests that respond with the end of a job. The called node waits itself, and the leader sees a request without a wait.
+
+use std::time::Duration;
+
+use fleet_core::limits::JOB_WAIT_MAX;
+use fleet_core::{Error, ErrorKind, JobId};
+use fleet_protocol::methods::Method;
+use fleet_protocol::pb::v1;
+use fleet_protocol::pb::v1::fleet_client::FleetClient;
+use fleet_protocol::status::status_of;
+use fleet_site_access::forward::answer;
+use fleet_store::record::DEFAULT_QUEUE;
+use fleet_trust::access::{self, Protocol};
+use fleet_trust::caller::PeerIdentity;
+use tonic::{Request, Response, Status};
+
+use super::FleetService;
+use crate::ending::{until_ended, until_known};
+
+/// Removes the wait from a request.
+fn take_wait(wait_ms: &mut u32) -> Option<Duration> {
+    let wait = Duration::from_millis(u64::from(std::mem::take(wait_ms)));
+    (!wait.is_zero()).then(|| wait.min(JOB_WAIT_MAX))
+}
+
+impl FleetService {
+    pub(super) async fn submit_and_wait(
+        &self,
+        mut request: Request<v1::SubmitRequest>,
+    ) -> Result<Response<v1::SubmitResponse>, Status> {
+        let wait = take_wait(&mut request.get_mut().wait_ms);
+        let waiter = wait.map(|wait| (wait, PeerIdentity::of_request(request.extensions())));
+        if let Some((_, caller)) = &waiter {
+            // Before the job exists, so that a refusal has no effect.
+            access::check(Protocol::Client, Method::FleetGetJob.path(), caller).map_err(|error| status_of(&error))?;
+        }
+        let here = self.for_sender(&mut request);
+        let mut response =
+            answer(&self.site, request, |request| here.submit_here(request), FleetClient::submit).await?;
+        if let Some((wait, caller)) = waiter {
+            let submitted = response.get_mut();
+            // An error would make the caller submit the accepted job again.
+            match self.result_after(&submitted.job_id, wait, &caller).await {
+                Ok(job) => submitted.job = Some(job),
+                Err(error) => {
+                    submitted.warnings.push(format!("the job was accepted, but its state is unknown: {error}"))
+                }
+            }
+        }
+        Ok(response)
+    }
+
+    /// The job with its result, as this node knows it at its end or after `wait`.
+    async fn result_after(&self, id: &[u8], wait: Duration, caller: &PeerIdentity) -> Result<v1::Job, Error> {
+        let id = JobId::from_slice(id).ok_or_else(|| Error::new(ErrorKind::Internal, "the leader sent no job id"))?;
+        if !until_ended(&self.site, &self.node, id, wait).await? {
+            until_known(&self.site, &self.node, id).await?;
+        }
+        self.confirm(caller)?;
+        let reader = self.site.reader()?;
+        let job = self.jobs.result(&reader, &self.jobs.rows(&reader, id)?).await?;
+        // An idempotency key can name an earlier job of another queue.
+        let queue = if job.queue.is_empty() { DEFAULT_QUEUE } else { &job.queue };
+        if let Some(scope) = caller.scope().filter(|scope| !scope.has_jobs(&job.workflow, queue, &job.site)) {
+            return Err(scope.refusal(format!("job {id}")));
+        }
+        self.explained(&reader, job, id).await
+    }
+
+    pub(super) async fn wait_and_get(
+        &self,
+        mut request: Request<v1::GetJobRequest>,
+    ) -> Result<Response<v1::Job>, Status> {
+        if let Some(wait) = take_wait(&mut request.get_mut().wait_ms) {
+            let id = self.id_of(&request.get_ref().job).await?;
+            until_ended(&self.site, &self.node, id, wait).await.map_err(|error| status_of(&error))?;
+            self.confirm(&PeerIdentity::of_request(request.extensions())).map_err(|error| status_of(&error))?;
+            // A prefix may have more jobs by now.
+            request.get_mut().job = id.to_string();
+        }
+        answer(&self.site, request, |request| self.clone().get_here(request), FleetClient::get_job).await
+    }
+
+    /// Fails if the key of `caller` has lost its rights during a wait.
+    fn confirm(&self, caller: &PeerIdentity) -> Result<(), Error> {
+        if let PeerIdentity::Key(holder) = caller { self.keys.confirm(holder) } else { Ok(()) }
+    }
+
+    /// The job that `named` names. Only the leader can tell that it does not exist, or that a prefix is unique.
+    async fn id_of(&self, named: &str) -> Result<JobId, Status> {
+        let is_here = |id: &JobId| self.site.reader().is_ok_and(|reader| self.jobs.rows(&reader, *id).is_ok());
+        if let Some(id) = named.parse().ok().filter(is_here) {
+            return Ok(id);
+        }
+        let request = Request::new(v1::GetJobRequest { job: named.to_owned(), brief: true, ..Default::default() });
+        let job = answer(&self.site, request, |request| self.clone().get_here(request), FleetClient::get_job).await?;
+        JobId::from_slice(&job.get_ref().job_id).ok_or_else(|| Status::internal("the leader sent no job id"))
+    }
+}
