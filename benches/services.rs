@@ -10,7 +10,7 @@ mod support;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use harness::cluster::{Cluster, START_BOUND, free_port};
@@ -21,7 +21,8 @@ use rustix::process::Signal;
 use serde_json::json;
 use support::options::Options;
 use support::report::Report;
-use support::runtime;
+use support::server::Server;
+use support::{median, runtime};
 
 const ROUNDS_DEFAULT: usize = 5;
 const SECONDS_DEFAULT: usize = 5;
@@ -31,22 +32,6 @@ const CONNECTIONS: usize = 64;
 
 fn local(port: u16) -> SocketAddr {
     (Ipv4Addr::LOCALHOST, port).into()
-}
-
-/// A server that ends with this value.
-struct Server(Child);
-
-impl Server {
-    fn start(command: &mut Command) -> Self {
-        Self(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the program is installed"))
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        signal(&self.0.id().to_string(), Signal::INT);
-        let _ended = self.0.wait();
-    }
 }
 
 fn output(command: &mut Command) -> Result<String, String> {
@@ -138,7 +123,7 @@ impl System {
             Self::Fleet { data_dir, node, .. } => {
                 vec![node.to_string(); 1].into_iter().chain(host_of(data_dir)).collect()
             }
-            Self::Nomad { agent, .. } => vec![agent.0.id().to_string()],
+            Self::Nomad { agent, .. } => vec![agent.pid().to_string()],
         };
         let mut found = Vec::new();
         while let Some(id) = left.pop() {
@@ -265,11 +250,7 @@ async fn measure_balancer(operator: &Operator, root: &Path, report: &Report, (ro
     until("nginx", START_BOUND, || fetch(local(theirs), "/")).await;
     let pairs: Vec<_> =
         (0..rounds).map(|_| (requests_per_second(ours, seconds), requests_per_second(theirs, seconds))).collect();
-    let median = |value: fn(&(f64, f64)) -> f64| {
-        let mut values: Vec<f64> = pairs.iter().map(value).collect();
-        values.sort_by(f64::total_cmp);
-        values[values.len() / 2]
-    };
+    let median = |value: fn(&(f64, f64)) -> f64| median(pairs.iter().map(value));
     report.print("balancer: Fleet", median(|pair| pair.0), "/s", CONNECTIONS);
     report.print("balancer: nginx", median(|pair| pair.1), "/s", CONNECTIONS);
     report.print("balancer: Fleet relative to nginx", median(|pair| pair.0 / pair.1), "", CONNECTIONS);

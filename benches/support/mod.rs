@@ -5,12 +5,14 @@
 
 pub(crate) mod compare;
 pub(crate) mod disk;
+pub(crate) mod http;
 pub(crate) mod load;
 pub(crate) mod null_server;
 pub(crate) mod options;
 pub(crate) mod process;
 pub(crate) mod ready;
 pub(crate) mod report;
+pub(crate) mod server;
 
 use std::time::Duration;
 
@@ -23,6 +25,13 @@ pub(crate) fn runtime() -> tokio::runtime::Runtime {
 pub(crate) fn percentile(samples: &mut [Duration], percent: usize) -> Duration {
     samples.sort_unstable();
     samples.get((samples.len().saturating_sub(1)) * percent / 100).copied().unwrap_or_default()
+}
+
+/// The median of `values`, which are not empty.
+pub(crate) fn median(values: impl Iterator<Item = f64>) -> f64 {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values[values.len() / 2]
 }
 
 /// Milliseconds, with their fraction.

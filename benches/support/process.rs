@@ -42,6 +42,13 @@ pub(crate) fn processor_time_of(pids: &[u32]) -> Duration {
     pids.iter().map(|pid| processor_time(*pid)).sum()
 }
 
+/// Bytes that these processes have sent to disks so far.
+pub(crate) fn written_bytes_of(pids: &[u32]) -> u64 {
+    let of =
+        |pid: &u32| read(*pid, "io").lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse::<u64>().ok());
+    pids.iter().map(|pid| of(pid).expect("the kernel reports it")).sum()
+}
+
 fn read(pid: u32, file: &str) -> String {
     let path = format!("/proc/{pid}/{file}");
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("read {path}: {error}"))
