@@ -156,14 +156,17 @@ fn check_schema(bytes: &[u8]) -> Result<u32, Error> {
     }
 }
 
-/// The schema of the file.
-pub(crate) fn schema(meta: &Table<'_, &'static str, &'static [u8]>) -> Result<u32, Error> {
-    check_schema(&read_meta_row(meta, SCHEMA_ROW)?.unwrap_or_default())
+/// The schema of the file, also if this program does not know it.
+pub(crate) fn written_schema(meta: &Table<'_, &'static str, &'static [u8]>) -> Result<u32, Error> {
+    match check_schema(&read_meta_row(meta, SCHEMA_ROW)?.unwrap_or_default()) {
+        Err(Error::NewerSchema { found, .. }) => Ok(found),
+        checked => checked,
+    }
 }
 
 /// Raises the schema to `version`, unless it is that high already.
 pub(crate) fn raise_schema(meta: &mut Table<'_, &'static str, &'static [u8]>, version: u32) -> Result<(), Error> {
-    if schema(meta)? >= version {
+    if written_schema(meta)? >= version {
         return Ok(());
     }
     write_meta_row(meta, SCHEMA_ROW, &version.to_be_bytes())

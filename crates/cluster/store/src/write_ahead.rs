@@ -132,7 +132,7 @@ impl WriteAhead {
     /// it. If the checkpoint fails, this value must not be used again.
     pub(crate) fn checkpoint(&mut self, tables: &Tables<'_>, continues: bool) -> Result<(), Error> {
         (self.next, self.rows) = (BLOCK_BYTES, Rows::default());
-        if !continues || database::schema(&tables.meta()?)? < SCHEMA_MIN {
+        if !continues || database::written_schema(&tables.meta()?)? < SCHEMA_MIN {
             return self.round.take().map_or(Ok(()), |_| end_round(tables));
         }
         let mut round = match self.round {
