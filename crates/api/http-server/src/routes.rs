@@ -45,7 +45,11 @@ impl PlainRoutes {
 /// All `routes` of a port as one service, which counts requests and responds 404 to unknown paths.
 pub fn service(routes: impl IntoIterator<Item = Router>) -> Router {
     let all: Router = routes.into_iter().fold(Router::new(), |all, one| all.merge(one));
-    all.fallback(unknown_path).layer(middleware::map_response(unbuffered)).layer(middleware::from_fn(count))
+    // Without `with_state`, each request would build the layers of its handler again.
+    all.fallback(unknown_path)
+        .layer(middleware::map_response(unbuffered))
+        .layer(middleware::from_fn(count))
+        .with_state(())
 }
 
 /// The response to a path without a route.

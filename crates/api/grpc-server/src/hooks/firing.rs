@@ -11,7 +11,6 @@ use fleet_store::record::{
     Ending, Envelope, EventOrigin, EventPlace, OccurrenceResult, OriginKind, Schedule, SeenFile, Timing, Trigger,
 };
 use fleet_store::state::listing::listed;
-use fleet_store::state::listing::listed;
 use fleet_store::state::tables::EVENT_KEYS;
 use fleet_store::state::{jobs, schedules, triggers};
 use fleet_store::{StateRead, StateReader};
