@@ -14,6 +14,7 @@ mod job_search;
 mod jobs;
 mod joining;
 mod kills;
+mod large_data;
 mod links;
 mod links_between_sites;
 mod live_logs;

@@ -161,7 +161,7 @@ impl Robot {
                     }
                 }
             }
-            WorkCommand::Journal { .. } => {}
+            WorkCommand::Journal { .. } | WorkCommand::JournalStored { .. } => {}
         }
     }
 
@@ -182,6 +182,7 @@ impl Robot {
         }
         let Some(definition) = assignment.definition_text else { return };
         let job = AssignedJob {
+            stored_len: None,
             held_job,
             definition,
             input: assignment.input,

@@ -102,6 +102,17 @@ pub trait JobMachine: Send {
     fn sessions_until(&self) -> Option<Timestamp> {
         None
     }
+    /// Applies an event that causes no commands, and that the execution has journaled on its own.
+    fn note(&mut self, _event: &Event) {}
+    /// Its state, if it can be saved now.
+    fn snapshot(&self) -> Option<Vec<u8>> {
+        None
+    }
+    /// Takes the state in `snapshot`. Returns the outstanding commands, each with whether its start is journaled. `None` if
+    /// it cannot read the snapshot; then it is unchanged.
+    fn restore(&mut self, _snapshot: &[u8]) -> Option<Vec<(Command, bool)>> {
+        None
+    }
     /// Whether the listener at `path` accepts the event at `place`.
     fn wants(&self, _path: &EffectPath, _place: u64, _event: &CloudEvent) -> bool {
         false

@@ -140,6 +140,14 @@ pub enum WorkCommand {
         /// The time.
         scheduled_at: Timestamp,
     },
+    /// Takes the place of the records of a long journal: the robot reads them from its own copy of the state. Only for jobs
+    /// from interpreter version 9 on.
+    JournalStored {
+        /// The session.
+        session: SessionId,
+        /// The job and fence.
+        held_job: HeldJob,
+    },
 }
 
 /// A message from the robot on the work stream.

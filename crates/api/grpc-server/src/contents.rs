@@ -9,6 +9,7 @@ use fleet_store::StateReader;
 use fleet_store::record::{Content, JournalRecord, Payload};
 use fleet_store::state::jobs as state;
 use fleet_workflow::machine::event::Event;
+use futures_util::future::BoxFuture;
 
 /// Journal records per read.
 pub(super) const RECORDS_PER_READ: usize = 256;
@@ -43,6 +44,12 @@ impl Contents {
     /// The bytes of `content`.
     pub(super) async fn read(&self, content: Content) -> Result<Vec<u8>, Error> {
         self.site.read(content).await
+    }
+
+    /// As [`Self::read`], without a borrow.
+    pub(super) fn payload(&self, content: Content) -> BoxFuture<'static, Result<Payload, Error>> {
+        let site = self.site.clone();
+        Box::pin(async move { site.read(content).await.map(Payload::from) })
     }
 
     /// `payload` for a command: as a blob if it is too large for the log.

@@ -257,6 +257,7 @@ impl Jobs {
         reader: &StateReader,
         id: JobId,
         from: u32,
+        offset: Option<u64>,
     ) -> Result<v1::GetJournalResponse, Error> {
         let job = self.rows(reader, id)?.job;
         let names = self.names()?;
@@ -269,11 +270,14 @@ impl Jobs {
             }
             for (position, record) in more {
                 let node = names.of_some(record.node);
-                let record = v1::JournalRecord { position, node, event: self.contents.read(record.event).await? };
-                if !room.takes(record.encoded_len()) {
+                let length = usize::try_from(record.event.length()).unwrap_or(usize::MAX);
+                if !room.takes(length.saturating_add(node.len() + RECORD_FRAME_BYTES)) {
                     return Ok(v1::GetJournalResponse { records, total: job.journal_length });
                 }
-                records.push(record);
+                let event = self.contents.read(record.event).await?;
+                let (event, next_offset) =
+                    part_of(event, offset.map(|offset| if position == from { offset } else { 0 }))?;
+                records.push(v1::JournalRecord { position, node, event, next_offset });
             }
         }
     }
@@ -303,6 +307,28 @@ impl Jobs {
             }
         }
     }
+}
+
+/// The bytes of a journal record beside its event and its node.
+const RECORD_FRAME_BYTES: usize = 32;
+/// Most bytes of one event in a response.
+const EVENT_PART_BYTES_MAX: usize = 3 * 1024 * 1024;
+
+/// The part of `event` from `offset`, and the offset of the next part. Without an offset, the client knows no parts.
+fn part_of(event: Vec<u8>, offset: Option<u64>) -> Result<(Vec<u8>, Option<u64>), Error> {
+    let Some(offset) = offset else {
+        if event.len() > EVENT_PART_BYTES_MAX {
+            let message = format!("read a journal: a record of {} bytes does not fit into a response", event.len());
+            return Err(Error::new(ErrorKind::ResourceExhausted, message)
+                .with_next_step("Upgrade fleetctl, or read it in parts with `offset`."));
+        }
+        return Ok((event, None));
+    };
+    let rest = usize::try_from(offset).ok().and_then(|offset| event.get(offset..));
+    let rest =
+        rest.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "read a journal: `offset` is behind the record"))?;
+    let part = &rest[..rest.len().min(EVENT_PART_BYTES_MAX)];
+    Ok((part.to_vec(), (part.len() < rest.len()).then_some(offset + part.len() as u64)))
 }
 
 /// The job that ran an effect of `job` at `at_ms`. A retried job may have records of earlier jobs.

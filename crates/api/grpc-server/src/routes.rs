@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use fleet_core::limits::GRPC_MESSAGE_BYTES_MAX;
+use fleet_core::limits::PEER_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind};
 use fleet_http_server::feed::Feed;
 use fleet_node::catalog::Catalog;
@@ -112,7 +113,7 @@ impl ServiceParts {
         let catalog = CatalogServer::new(catalog).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
         let webhooks = Arc::new(Webhooks::new(Hooks::new(site.clone(), node.clone(), reserve_bytes)));
         let peer = PeerServer::new(PeerService::new(site.clone(), node, gossip_keys, trust, output, files))
-            .messages_up_to(GRPC_MESSAGE_BYTES_MAX);
+            .messages_up_to(PEER_MESSAGE_BYTES_MAX);
         let fleet = FleetServer::new(service.clone()).messages_up_to(GRPC_MESSAGE_BYTES_MAX);
         let verifier = keys.clone();
         let verify = Box::new(move |key: Option<&str>| verifier.client(key));

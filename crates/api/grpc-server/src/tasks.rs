@@ -2,23 +2,23 @@
 //!
 //! The interpreter does not know operators, leases or lost robots. For it, a task of a cancelled job still runs.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::LazyLock;
 
 use fleet_core::{Error, ErrorKind, JobId, NodeId};
 use fleet_job_runtime::InterpreterPort;
+use fleet_node::execution::stored_journal::{Attempt, ReadRecord, StoredJournal};
 use fleet_protocol::pb::v1;
 use fleet_site_access::read_failed;
 use fleet_store::StateReader;
 use fleet_store::record::{Job, JobSpec, JobState};
 use fleet_store::state::jobs as state;
-use fleet_workflow::machine::event::Event;
-use fleet_workflow::machine::retrying::effective;
 use fleet_workflow::machine::stack::STACK_BYTES;
 use fleet_workflow::machine::{Machine, TaskReport, TaskState};
 use tokio::runtime::{Builder, Runtime};
 
-use super::contents::{Contents, Names, Records};
+use super::contents::{Contents, Names};
 
 /// Only its pool of blocking threads is used. A new thread for each replay would cost more than most replays.
 static BIG_STACKS: LazyLock<io::Result<Runtime>> =
@@ -33,8 +33,8 @@ pub(super) struct Replay {
     machine: Option<Machine>,
     /// Number of journal records that were read.
     read: u32,
-    /// The node that wrote each applied record.
-    nodes: Vec<Option<NodeId>>,
+    /// The node that wrote each applied record that a task names, by the number of records applied before it.
+    nodes: BTreeMap<u64, NodeId>,
 }
 
 impl Replay {
@@ -49,12 +49,12 @@ impl Replay {
         let definition = state::definition(reader, spec.definition).map_err(read_failed)?;
         let input = state::input(reader, job).map_err(read_failed)?;
         let (Some(definition), Some(input)) = (definition, input) else {
-            return Ok(Self { job, new_machine: None, machine: None, read: 0, nodes: Vec::new() });
+            return Ok(Self { job, new_machine: None, machine: None, read: 0, nodes: BTreeMap::new() });
         };
         let (definition, input) = (contents.read(definition).await?, contents.read(input).await?);
         let (interpreter, version) = (interpreter.clone(), spec.interpreter);
         let machine = with_big_stack(job, move || interpreter.machine(job, &definition, version, &input).ok()).await?;
-        Ok(Self { job, new_machine: machine.clone(), machine, read: 0, nodes: Vec::new() })
+        Ok(Self { job, new_machine: machine.clone(), machine, read: 0, nodes: BTreeMap::new() })
     }
 
     /// Applies new journal records, and returns the tasks of the job with the row `row`.
@@ -65,50 +65,55 @@ impl Replay {
         row: &Job,
         names: &Names,
     ) -> Result<Vec<v1::Task>, Error> {
-        let mut records = Records::from(reader, self.job, self.read);
-        loop {
-            let (mut nodes, mut events) = (Vec::new(), Vec::new());
-            for (_, record) in records.more()? {
-                nodes.push(record.node);
-                events.push(contents.event(record).await?);
+        // Until the next attempt starts, the job shows the tasks of the failed one with their errors.
+        let is_between = state::is_retried(reader, self.job, row).map_err(read_failed)?;
+        let (job, length) = (self.job, row.journal_length - u32::from(is_between));
+        let journal = StoredJournal { reader, read_blob: &|blob| contents.payload(blob), job, length };
+        let mut is_restarted = self.read == 0;
+        let mut attempt = if is_restarted { self.restart(journal).await? } else { Attempt::default() };
+        while self.read < length {
+            let mut page = journal.page(&mut self.read).await?;
+            if !is_restarted && page.iter().any(|record| record.ends_attempt()) {
+                (attempt, is_restarted) = (self.restart(journal).await?, true);
+                continue;
             }
-            if events.is_empty() {
-                break;
-            }
-            if events.iter().any(|event| matches!(event, Event::Retried { .. })) {
-                self.read_attempts(contents, reader).await?;
-                break;
-            }
-            self.read = self.read.saturating_add(u32::try_from(events.len()).unwrap_or(u32::MAX));
-            self.apply(events).await?;
-            self.nodes.append(&mut nodes);
+            page.retain(|record| attempt.counts(record.position));
+            self.apply(page).await?;
         }
         let reports = self.machine.as_ref().map(Machine::tasks).unwrap_or_default();
+        let named: BTreeSet<u64> = reports.iter().filter_map(|report| report.last_event).collect();
+        self.nodes.retain(|event, _| named.contains(event));
         Ok(reports.into_iter().map(|report| task(report, &self.nodes, row, names)).collect())
     }
 
-    /// Reads the whole journal of a job with several attempts, and applies the records that count for the latest one.
-    async fn read_attempts(&mut self, contents: &Contents, reader: &StateReader) -> Result<(), Error> {
-        let (nodes, mut events) = contents.journal(reader, self.job).await?;
-        // Until the next attempt starts, the job shows the tasks of the failed one with their errors.
-        events.pop_if(|event| matches!(event, Event::Retried { .. }));
-        self.read = u32::try_from(events.len()).unwrap_or(u32::MAX);
-        let (positions, events): (Vec<u32>, Vec<Event>) = effective(events).events.into_iter().unzip();
-        let node = |position: u32| nodes.get(usize::try_from(position).ok()?).copied().flatten();
-        self.nodes = positions.into_iter().map(node).collect();
-        self.machine = self.new_machine.clone();
-        self.apply(events).await
+    /// Goes back to the checkpoint of the latest attempt, or to the first record. Returns which records count from there.
+    async fn restart(&mut self, journal: StoredJournal<'_>) -> Result<Attempt, Error> {
+        (self.machine, self.read, self.nodes) = (self.new_machine.clone(), 0, BTreeMap::new());
+        let Some((new, (position, checkpoint))) = self.new_machine.clone().zip(journal.checkpoint().await?) else {
+            return journal.attempt().await;
+        };
+        let Ok(machine) = with_big_stack(self.job, move || new.restored(checkpoint.machine.as_slice())).await? else {
+            return journal.attempt().await;
+        };
+        // The numbers of events are their positions, unless an earlier attempt has records that do not count.
+        if machine.events_applied() == u64::from(position) {
+            for event in machine.tasks().into_iter().filter_map(|report| report.last_event) {
+                let record = state::journal(journal.reader, self.job, u32::try_from(event).unwrap_or(u32::MAX), 1);
+                self.nodes.extend(record.map_err(read_failed)?.pop().and_then(|record| Some((event, record.node?))));
+            }
+        }
+        (self.machine, self.read) = (Some(machine), position);
+        Ok(Attempt::default())
     }
 
-    async fn apply(&mut self, events: Vec<Event>) -> Result<(), Error> {
+    async fn apply(&mut self, page: Vec<ReadRecord>) -> Result<(), Error> {
         let Some(mut machine) = self.machine.take() else { return Ok(()) };
+        let numbered = (machine.events_applied()..).zip(&page);
+        self.nodes.extend(numbered.filter_map(|(event, record)| Some((event, record.node?))));
         let applied = with_big_stack(self.job, move || {
-            for event in &events {
-                machine.apply(event);
-            }
-            machine
+            page.iter().try_for_each(|record| record.event().map(|event| drop(machine.apply(&event)))).map(|()| machine)
         });
-        self.machine = Some(applied.await?);
+        self.machine = Some(applied.await??);
         Ok(())
     }
 }
@@ -134,10 +139,9 @@ fn phase(state: TaskState, row: &Job) -> TaskState {
     }
 }
 
-fn task(report: TaskReport, nodes: &[Option<NodeId>], row: &Job, names: &Names) -> v1::Task {
+fn task(report: TaskReport, nodes: &BTreeMap<u64, NodeId>, row: &Job, names: &Names) -> v1::Task {
     let json = |value: Option<serde_json::Value>| value.map(|value| value.to_string().into_bytes()).unwrap_or_default();
-    let event = report.last_event.and_then(|event| usize::try_from(event).ok());
-    let recorded = event.and_then(|event| nodes.get(event).copied().flatten());
+    let recorded = report.last_event.and_then(|event| nodes.get(&event).copied());
     // The journal has the node that last changed a task. A running task is on the node that has the job.
     let node = if report.state == TaskState::Running { row.node.or(recorded) } else { recorded };
     let state = phase(report.state, row);
@@ -185,7 +189,7 @@ mod tests {
     fn shown(state: TaskState, job: JobState) -> v1::Task {
         let ended_at = job.is_ended().then_some(Timestamp(9));
         let row = Job { state: job, ended_at, node: Some(US), ..Job::queued(1, 10, Timestamp(1)) };
-        task(report(state), &[None], &row, &Names::default())
+        task(report(state), &BTreeMap::new(), &row, &Names::default())
     }
 
     #[test]

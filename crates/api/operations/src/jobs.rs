@@ -26,7 +26,7 @@ use crate::input::{Moment, Text};
 const LIMIT_DEFAULT: u32 = 50;
 /// The pause before a wait that ended early is repeated.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(250);
-/// Jobs that are read with all their tasks at the same time. Each may need several times the 64 MiB of its journal.
+/// Jobs that are read with all their tasks at the same time. Each may need several times the 64 MiB of a page of its journal.
 static WHOLE_JOBS: Semaphore = Semaphore::const_new(8);
 
 operations! {
@@ -238,12 +238,15 @@ pub struct Journal {
     /// Omit the tasks. The node then does not replay the journal.
     #[serde(default)]
     pub records_only: bool,
+    /// Position of the first record: `next` of the previous response. The default is 0.
+    #[serde(default)]
+    pub from: u32,
 }
 
 async fn journal(calls: Calls, which: Journal) -> Result<JobJournal, Error> {
     let _permit = WHOLE_JOBS.acquire().await;
     let read = |request| calls.fleet(FleetClient::get_journal, request);
-    let records = pages::all_records(read, which.job.clone()).await?;
+    let records = pages::records(read, which.job.clone(), which.from).await?;
     let tasks = if which.records_only { Vec::new() } else { whole(&calls, which.job).await?.tasks };
     Ok(JobJournal::new(&records, &tasks))
 }

@@ -37,6 +37,7 @@ pub fn record(event: &Value) -> &str {
         "childEnded" if has_failed => "child failed",
         "childEnded" => "child completed",
         "childLeft" => "child cancelled",
+        "checkpoint" => "state saved",
         "kept" => "steps kept for later",
         "continued" => "earlier job continued",
         "retried" => "attempt failed",

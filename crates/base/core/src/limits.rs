@@ -19,8 +19,14 @@ pub const COMPILED_BYTES_MAX: usize = 64 * MIB;
 pub const INPUT_BYTES_MAX: usize = MIB;
 /// Largest job output, bytes of JSON.
 pub const OUTPUT_BYTES_MAX: usize = MIB;
+/// The interpreter version from which jobs may have large results and journals. Earlier nodes can neither receive nor replay them.
+pub const LARGE_DATA_SINCE: u32 = 9;
 /// Largest result of one effect, bytes of JSON.
-pub const EFFECT_RESULT_BYTES_MAX: usize = MIB;
+pub const EFFECT_RESULT_BYTES_MAX: usize = 32 * MIB;
+/// The same before [`LARGE_DATA_SINCE`].
+pub const EARLY_RESULT_BYTES_MAX: usize = MIB;
+/// Most values in the JSON of one result. Each takes about 250 bytes of memory, however short its text is.
+pub const EFFECT_RESULT_VALUES_MAX: usize = 2_000_000;
 /// Deepest nesting of arrays and objects in a value that a workflow receives or creates.
 pub const VALUE_DEPTH_MAX: u32 = 100;
 /// Largest event, bytes of JSON.
@@ -60,7 +66,15 @@ pub const PROTO_FILES_MAX: usize = 64;
 /// Most messages that a call reads from a stream.
 pub const CALL_MESSAGES_MAX: usize = 10_000;
 /// Largest journal of one job, bytes.
-pub const JOURNAL_BYTES_MAX: u64 = 64 * MIB as u64;
+pub const JOURNAL_BYTES_MAX: u64 = 2_048 * MIB as u64;
+/// The same before [`LARGE_DATA_SINCE`].
+pub const EARLY_JOURNAL_BYTES_MAX: u64 = 64 * MIB as u64;
+/// Most bytes of a job's records that a disconnected robot stores on its own disk.
+pub const OWN_JOURNAL_BYTES_MAX: u64 = 64 * MIB as u64;
+/// Most bytes of records after which `job journal` names its next page.
+pub const JOURNAL_PAGE_BYTES_MAX: usize = 64 * MIB;
+/// Largest journal of a job that an operator can continue, bytes. The plan has all its results in memory.
+pub const CONTINUED_JOURNAL_BYTES_MAX: u64 = 256 * MIB as u64;
 /// Most journal records that a retried job keeps; they are copied in one log entry.
 pub const CONTINUED_RECORDS_MAX: usize = 2_000;
 /// Most queued jobs of a site.
@@ -85,6 +99,8 @@ pub const INLINE_BYTES_MAX: usize = 32 * KIB;
 pub const CHUNK_BYTES: usize = 128 * KIB;
 /// Largest gRPC message accepted, bytes.
 pub const GRPC_MESSAGE_BYTES_MAX: usize = 4 * MIB;
+/// Largest message between two nodes of a site, bytes: one record with the largest result, beside the content of other messages.
+pub const PEER_MESSAGE_BYTES_MAX: usize = EFFECT_RESULT_BYTES_MAX + GRPC_MESSAGE_BYTES_MAX;
 /// Most client and peer connections of one node.
 pub const CONNECTIONS_MAX: usize = 1_024;
 /// Most connections of the HTTP listener, including those of live clients; further ones wait until one closes.

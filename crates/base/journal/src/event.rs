@@ -170,6 +170,13 @@ pub enum Event {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         first_number: Option<u64>,
     },
+    /// The state of the interpreter after all earlier records. It only shortens a replay, and changes nothing in the job.
+    Checkpoint {
+        /// When, milliseconds since the epoch.
+        at_ms: u64,
+        /// The state in the robot's format, as Base64.
+        state: String,
+    },
 }
 
 impl Event {
@@ -201,6 +208,7 @@ impl Event {
             | Self::Continued { at_ms, .. }
             | Self::Retried { at_ms, .. }
             | Self::Kept { at_ms, .. }
+            | Self::Checkpoint { at_ms, .. }
             | Self::Overrun { at_ms } => *at_ms,
         }
     }
@@ -222,6 +230,7 @@ impl Event {
             | Self::Overrun { .. }
             | Self::Continued { .. }
             | Self::Retried { .. }
+            | Self::Checkpoint { .. }
             | Self::Kept { .. } => None,
         }
     }

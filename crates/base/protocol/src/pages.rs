@@ -3,6 +3,7 @@
 
 use std::future::Future;
 
+use fleet_core::limits::JOURNAL_PAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind};
 
 use crate::output::{Selection, joined};
@@ -68,26 +69,38 @@ pub fn check_filtered(request: &v1::ListJobsRequest, found: &v1::ListJobsRespons
     Err(Error::new(ErrorKind::Unsupported, message).with_next_step("Upgrade fleetd on all nodes."))
 }
 
-/// The whole journal of `job`.
+/// Whole records of the journal of `job` from the position `from`, until they reach [`JOURNAL_PAGE_BYTES_MAX`].
 ///
 /// # Errors
 /// Those of `get`.
-pub async fn all_records<Reply>(
+pub async fn records<Reply>(
     get: impl Fn(v1::GetJournalRequest) -> Reply,
     job: String,
-) -> Result<Vec<v1::JournalRecord>, Error>
+    from: u32,
+) -> Result<v1::GetJournalResponse, Error>
 where
     Reply: Future<Output = Result<v1::GetJournalResponse, Error>>,
 {
-    let mut records: Vec<v1::JournalRecord> = Vec::new();
+    let (mut records, mut bytes) = (Vec::<v1::JournalRecord>::new(), 0);
+    let mut request = v1::GetJournalRequest { job, from, offset: Some(0) };
     loop {
-        let from = records.last().map_or(0, |last| last.position + 1);
-        let page = get(v1::GetJournalRequest { job: job.clone(), from }).await?;
-        let is_last =
-            page.records.is_empty() || page.records.last().is_some_and(|last| last.position + 1 >= page.total);
-        records.extend(page.records);
-        if is_last {
-            return Ok(records);
+        let page = get(request.clone()).await?;
+        let is_empty = page.records.is_empty();
+        for mut record in page.records {
+            bytes += record.event.len();
+            (request.from, request.offset) = match record.next_offset {
+                Some(offset) => (record.position, Some(offset)),
+                None => (record.position + 1, Some(0)),
+            };
+            if let Some(mut begun) = records.pop_if(|last| last.next_offset.is_some()) {
+                begun.event.append(&mut record.event);
+                record.event = begun.event;
+            }
+            records.push(record);
+        }
+        if is_empty || request.offset == Some(0) && (request.from >= page.total || bytes > JOURNAL_PAGE_BYTES_MAX) {
+            records.pop_if(|last| last.next_offset.is_some());
+            return Ok(v1::GetJournalResponse { records, total: page.total });
         }
     }
 }

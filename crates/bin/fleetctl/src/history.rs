@@ -125,6 +125,7 @@ fn value(event: Event) -> String {
         | Event::EffectStarted { .. }
         | Event::EffectLost { .. }
         | Event::TimerFired { .. }
+        | Event::Checkpoint { .. }
         | Event::Overrun { .. } => String::new(),
     }
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use fleet_core::limits::PEER_MESSAGE_BYTES_MAX;
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_protocol::PeerDialer;
 use fleet_protocol::pb::peer::peer_client::PeerClient;
@@ -114,7 +115,7 @@ impl Peers {
     /// # Errors
     /// `Unavailable` if the node's address is not known.
     pub fn client(&self, node: NodeId, purpose: Purpose) -> Result<PeerClient, Error> {
-        Ok(PeerClient::over(self.channel(node, purpose)?))
+        Ok(PeerClient::new(self.channel(node, purpose)?).max_decoding_message_size(PEER_MESSAGE_BYTES_MAX))
     }
 
     /// A client of the peer service of any node of the fleet at `address`. Its connection is not reused.

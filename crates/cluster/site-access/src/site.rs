@@ -104,7 +104,7 @@ impl Site {
                 let blob = self.group.blob(digest).await.map_err(|error| self.explain(error))?;
                 let missing =
                     || Error::new(ErrorKind::Unavailable, format!("read blob {digest}: no connected node has it"));
-                Ok(blob.ok_or_else(missing)?.to_vec())
+                Ok(blob.ok_or_else(missing)?.into())
             }
         }
     }

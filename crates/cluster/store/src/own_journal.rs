@@ -5,7 +5,7 @@
 //! group again, and deletes them once the group has them. Journals that the group refuses are kept as evidence, up to a
 //! number and a size.
 
-use fleet_core::limits::JOURNAL_BYTES_MAX;
+use fleet_core::limits::OWN_JOURNAL_BYTES_MAX;
 use fleet_core::{Fence, JobId, Timestamp};
 use redb::ReadableTable;
 use serde::{Deserialize, Serialize};
@@ -23,7 +23,7 @@ use crate::{Error, Store};
 pub const REFUSED_JOURNALS_MAX: usize = 64;
 /// Total size of all refused journals, bytes: as much as one journal may have, because no check of free disk space
 /// applies to them. The oldest are dropped first; the last refused one is always kept.
-pub const REFUSED_JOURNALS_BYTES_MAX: u64 = JOURNAL_BYTES_MAX;
+pub const REFUSED_JOURNALS_BYTES_MAX: u64 = OWN_JOURNAL_BYTES_MAX;
 
 /// Length of a key without the record's position: job, epoch, index and position of the fence.
 const HEAD_BYTES: usize = 16 + 8 + 8 + 4;

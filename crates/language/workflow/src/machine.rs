@@ -148,6 +148,10 @@ impl Machine {
 
     /// Applies the next event of the journal and returns the resulting commands in order.
     pub fn apply(&mut self, event: &Event) -> Vec<Command> {
+        if matches!(event, Event::Checkpoint { .. }) {
+            self.state.events += 1;
+            return Vec::new();
+        }
         self.set_clock(event);
         self.take_in(event);
         self.reuse(&mut |machine, _, kept| machine.take_in(kept));

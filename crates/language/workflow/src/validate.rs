@@ -164,7 +164,11 @@ impl<'a> Needs<'a> {
             self.schemas(None, each.output.as_ref(), each.export.as_ref());
         }
         match &task.kind {
-            TaskKind::Call(Call::Http(call)) => self.endpoint(&call.endpoint),
+            TaskKind::Call(Call::Http(call)) => {
+                self.endpoint(&call.endpoint);
+                let has_file = call.send_file.is_some() || call.save_to.is_some();
+                self.found.extend(has_file.then(|| crate::machine::effect::HttpFiles::CAPABILITY.to_owned()));
+            }
             TaskKind::Call(Call::OpenApi(call)) => {
                 // The address of the API is in its document, which has not been read yet.
                 self.endpoint(&call.document.endpoint);

@@ -61,6 +61,11 @@ impl Children {
         self.abandoned.remove(path);
     }
 
+    /// Whether an abandoned child needs a record.
+    pub(super) fn has_abandoned(&self) -> bool {
+        !self.abandoned.is_empty()
+    }
+
     /// Takes the abandoned children that need a record.
     pub(super) fn take_abandoned(&mut self) -> BTreeMap<EffectPath, String> {
         std::mem::take(&mut self.abandoned)

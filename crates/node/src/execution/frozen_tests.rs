@@ -137,6 +137,7 @@ async fn begun(stopped: StoppedWhile) -> (Vec<bool>, Option<EndKind>) {
     };
     let (_keeper, end) = watch::channel(LEASE_END);
     let job = AssignedJob {
+        stored_len: None,
         held_job: HeldJob { job: JobId::generate(), fence: Fence::mint(1, 5, 0) },
         definition: Payload::from("{}"),
         input: Payload::from("{}"),

@@ -12,6 +12,7 @@ use fleet_workflow::machine::command::{Command, EffectPath};
 use fleet_workflow::machine::event::{ErrorObject, Event};
 use fleet_workflow::machine::retrying::{self, Effective, RetryFrom};
 
+use super::checkpoint::Checkpoint;
 use super::interpreter_pool::StepProgress;
 use super::runner::AssignedJob;
 use super::site_events::Page;
@@ -42,9 +43,7 @@ pub struct AppliedEvent {
 /// events.
 const REPUBLISH_WITHIN: Duration = Duration::from_secs(EVENT_RETENTION.as_secs() / 2);
 
-/// Builds the machine and the execution state of `job` by replaying its journal. An invalid definition fails the job.
-/// If task events are wanted (`has_audience`), the machine also records those of the last record, because its writer
-/// may have stopped before publishing them.
+/// Builds the machine and the execution state of `job` by replaying the journal that came with it.
 pub fn replay(
     interpreter: &dyn Interpreter,
     job: &AssignedJob,
@@ -53,73 +52,133 @@ pub fn replay(
     has_audience: bool,
     progress: &StepProgress,
 ) -> Result<(Box<dyn JobMachine>, ExecutionState), Error> {
-    let journal_len = u32::try_from(job.journal.len()).unwrap_or(u32::MAX);
-    let mut state = ExecutionState::new(node, job.held_job.job, job.held_job.fence, journal_len);
-    let begun = interpreter.begin(job.held_job.job, job.definition.as_slice(), job.interpreter, job.input.as_slice());
-    let mut machine = match begun {
-        Ok(machine) => machine,
-        Err(error) => {
-            state.fail(&error)?;
-            return Ok((Box::new(InertMachine), state));
-        }
-    };
-    let (events, earlier_runs) = counting_events(&job.journal);
-    state.set_earlier_runs(earlier_runs);
-    for event in events {
-        progress.next_step();
-        match event {
-            Ok((position, event)) => {
-                if position + 1 == journal_len {
-                    let age = now.saturating_since(Timestamp(event.at_ms()));
-                    machine.watch_tasks(has_audience && age < REPUBLISH_WITHIN);
-                }
-                state.replayed(&event);
-                let commands = machine.apply(&event);
-                let retry_from = retry_from(&*machine, &event, &commands);
-                state.add_commands(commands)?;
-                state.may_retry(retry_from, &event, position);
-                state.timed_out(machine.is_timed_out());
-            }
-            Err(error) => {
-                let detail = format!("cannot read a journal record: {error}");
-                state.fail(&ErrorObject::standard("runtime", 500, "journal damaged", detail))?;
-                return Ok((Box::new(InertMachine), state));
-            }
+    let mut replay = Replay::begin(interpreter, job, node, now, has_audience)?;
+    let mut positions: Vec<u32> = (0..job.journal_len()).collect();
+    if job.journal.iter().any(|record| is_retried(record.as_slice())) {
+        // The replay reports a record that cannot be read.
+        let outline = |record: &Payload| serde_json::from_slice(record.as_slice()).map(retrying::outline);
+        if let Ok(outlines) = job.journal.iter().map(outline).collect() {
+            let Effective { events, earlier_runs, .. } = retrying::effective(outlines);
+            positions = events.into_iter().map(|(position, _)| position).collect();
+            replay.set_earlier_runs(earlier_runs);
         }
     }
-    machine.watch_tasks(has_audience);
-    state.set_listeners(machine.listeners());
-    let lost = state.lost_effects();
-    if !state.is_new() {
-        state.announce();
+    for position in positions {
+        replay.add(position, &job.journal[position as usize], progress)?;
     }
-    let is_new_attempt = job.journal.last().is_none_or(|last| is_retried(last.as_slice()));
-    let scheduled_ms = job.scheduled_at.map(|time| time.0);
-    let started = is_new_attempt.then_some(Event::Started { at_ms: now.0, scheduled_ms });
-    let lost = lost.into_iter().map(|path| Event::EffectLost { path, at_ms: now.0 });
-    for applied in apply_events(&mut *machine, node, lost.chain(started).collect(), progress)? {
-        state.apply(applied)?;
-    }
-    Ok((machine, state))
+    replay.set_last(job.journal.last());
+    replay.finish(progress)
 }
 
-/// Events with their positions in the journal.
-type NumberedEvents<'a> = Box<dyn Iterator<Item = Result<(u32, Event), serde_json::Error>> + 'a>;
+/// A machine and its execution state while they receive the records of a journal. An invalid definition or record fails
+/// the job.
+pub(super) struct Replay {
+    /// `None` if the job has failed for that reason.
+    machine: Option<Box<dyn JobMachine>>,
+    state: ExecutionState,
+    node: NodeId,
+    now: Timestamp,
+    /// Whether task events are wanted. Then the machine also records those of the last record, because its writer may have
+    /// stopped before publishing them.
+    has_audience: bool,
+    scheduled_at: Option<Timestamp>,
+    restored_at: u32,
+    is_new_attempt: bool,
+}
 
-/// The events of `journal` that count for the current attempt, and the known earlier runs of each effect.
-fn counting_events(journal: &[Payload]) -> (NumberedEvents<'_>, BTreeMap<EffectPath, u32>) {
-    let read = |record: &Payload| serde_json::from_slice::<Event>(record.as_slice());
-    if !journal.iter().any(|record| is_retried(record.as_slice())) {
-        // Reads one record at a time, because the journal can be large.
-        let events = (0_u32..).zip(journal).map(move |(position, record)| read(record).map(|event| (position, event)));
-        return (Box::new(events), BTreeMap::new());
-    }
-    match journal.iter().map(read).collect::<Result<Vec<_>, _>>() {
-        Ok(events) => {
-            let Effective { events, earlier_runs, .. } = retrying::effective(events);
-            (Box::new(events.into_iter().map(Ok)), earlier_runs)
+impl Replay {
+    pub(super) fn begin(
+        interpreter: &dyn Interpreter,
+        job: &AssignedJob,
+        node: NodeId,
+        now: Timestamp,
+        has_audience: bool,
+    ) -> Result<Self, Error> {
+        let mut state = ExecutionState::new(node, job.held_job.job, job.held_job.fence, job.journal_len());
+        let begun =
+            interpreter.begin(job.held_job.job, job.definition.as_slice(), job.interpreter, job.input.as_slice());
+        if let Err(error) = &begun {
+            state.fail(error)?;
         }
-        Err(error) => (Box::new(std::iter::once(Err(error))), BTreeMap::new()),
+        let (machine, scheduled_at) = (begun.ok(), job.scheduled_at);
+        Ok(Self { machine, state, node, now, has_audience, scheduled_at, restored_at: 0, is_new_attempt: true })
+    }
+
+    /// Skips the records before the `checkpoint` at `position`, if the machine can read it.
+    pub(super) fn restore(&mut self, position: u32, checkpoint: Checkpoint) -> Result<(), Error> {
+        let snapshot = checkpoint.machine.as_slice();
+        let Some(outstanding) = self.machine.as_mut().and_then(|machine| machine.restore(snapshot)) else {
+            return Ok(());
+        };
+        self.restored_at = position;
+        self.state.pace.restart(snapshot.len());
+        self.state.set_earlier_runs(checkpoint.earlier_runs);
+        for (command, is_started) in outstanding {
+            if let (Command::Start { path, .. }, true) = (&command, is_started) {
+                self.state.replayed(&Event::EffectStarted { path: path.clone(), at_ms: self.now.0 });
+            }
+            self.state.add_commands(vec![command])?;
+        }
+        Ok(())
+    }
+
+    /// The position of the first record that it needs.
+    pub(super) fn restored_at(&self) -> u32 {
+        self.restored_at
+    }
+
+    pub(super) fn set_earlier_runs(&mut self, earlier_runs: BTreeMap<EffectPath, u32>) {
+        self.state.set_earlier_runs(earlier_runs);
+    }
+
+    /// Tells it the last record of the journal.
+    pub(super) fn set_last(&mut self, last: Option<&Payload>) {
+        self.is_new_attempt = last.is_none_or(|last| is_retried(last.as_slice()));
+    }
+
+    /// Applies the next record that counts.
+    pub(super) fn add(&mut self, position: u32, record: &Payload, progress: &StepProgress) -> Result<(), Error> {
+        let Some(machine) = &mut self.machine else { return Ok(()) };
+        progress.next_step();
+        let event: Event = match serde_json::from_slice(record.as_slice()) {
+            Ok(event) => event,
+            Err(error) => {
+                self.machine = None;
+                let detail = format!("cannot read a journal record: {error}");
+                return self.state.fail(&ErrorObject::standard("runtime", 500, "journal damaged", detail));
+            }
+        };
+        if position + 1 == self.state.committed_len() {
+            let age = self.now.saturating_since(Timestamp(event.at_ms()));
+            machine.watch_tasks(self.has_audience && age < REPUBLISH_WITHIN);
+        }
+        self.state.pace.add(record.as_slice().len() as u64);
+        self.state.replayed(&event);
+        let commands = machine.apply(&event);
+        let retry_from = retry_from(&**machine, &event, &commands);
+        self.state.add_commands(commands)?;
+        self.state.may_retry(retry_from, &event, position);
+        self.state.timed_out(machine.is_timed_out());
+        Ok(())
+    }
+
+    /// Adds the events with which the job continues here.
+    pub(super) fn finish(self, progress: &StepProgress) -> Result<(Box<dyn JobMachine>, ExecutionState), Error> {
+        let Self { machine, mut state, node, now, .. } = self;
+        let Some(mut machine) = machine else { return Ok((Box::new(InertMachine), state)) };
+        machine.watch_tasks(self.has_audience);
+        state.set_listeners(machine.listeners());
+        let lost = state.lost_effects();
+        if !state.is_new() {
+            state.announce();
+        }
+        let scheduled_ms = self.scheduled_at.map(|time| time.0);
+        let started = self.is_new_attempt.then_some(Event::Started { at_ms: now.0, scheduled_ms });
+        let lost = lost.into_iter().map(|path| Event::EffectLost { path, at_ms: now.0 });
+        for applied in apply_events(&mut *machine, node, lost.chain(started).collect(), progress)? {
+            state.apply(applied)?;
+        }
+        Ok((machine, state))
     }
 }
 

@@ -176,6 +176,7 @@ async fn control_is_processed_during_a_long_backlog() {
     let (_keeper, end) = watch::channel(BootInstant(Duration::MAX));
     let (definition, input) = (Payload::from("{}"), Payload::from("{}"));
     let job = AssignedJob {
+        stored_len: None,
         held_job,
         definition,
         input,

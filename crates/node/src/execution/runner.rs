@@ -12,6 +12,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::{mpsc, watch};
 use tracing::Instrument;
 
+use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::{BootInstant, Clock, NodeId, Timestamp};
 use fleet_replication::command::{Next, Records};
 use fleet_store::record::{ApprovalRequest, ChildJob, Content, JournalMark, Payload, StopCause};
@@ -21,11 +22,13 @@ use fleet_workflow::machine::command::EffectPath;
 use fleet_workflow::machine::effect::Effect as EffectRequest;
 use fleet_workflow::machine::event::{ErrorObject, Event, Outcome as EffectOutcome};
 
+use super::checkpoint::Checkpoint;
 use super::children;
 use super::input::{self, AppliedEvent, InertMachine};
 use super::interpreter_pool::{InterpreterPool, PoolResult, StepProgress};
 use super::site_events::SiteEvents;
 use super::state::{EffectStart, ExecutionCommand, ExecutionState, NextInput};
+use super::stored_replay::StoredReplay;
 use super::task_events::{TaskEventPublisher, UnpublishedEvents};
 use crate::Error;
 use crate::decisions::session::{EndKind, HeldJob};
@@ -73,10 +76,18 @@ pub struct AssignedJob {
     pub interpreter: u32,
     /// Its journal: events as JSON.
     pub journal: Vec<Payload>,
+    /// The length of its journal, if the robot must read that from its own copy of the state.
+    pub stored_len: Option<u32>,
     /// How long it may continue while the robot is disconnected, if allowed.
     pub finish_within: Option<Duration>,
     /// The time for which a schedule has started it.
     pub scheduled_at: Option<Timestamp>,
+}
+
+impl AssignedJob {
+    pub(super) fn journal_len(&self) -> u32 {
+        self.stored_len.unwrap_or(u32::try_from(self.journal.len()).unwrap_or(u32::MAX))
+    }
 }
 
 /// Control messages for an execution.
@@ -161,7 +172,7 @@ pub(crate) async fn run(
     mut control: mpsc::Receiver<Control>,
     send: &(dyn Fn(Box<Records>) + Send + Sync),
 ) -> EndKind {
-    let committed = u32::try_from(job.journal.len()).unwrap_or(u32::MAX);
+    let committed = job.journal_len();
     let mut execution = Execution {
         deps,
         held_job: job.held_job,
@@ -178,7 +189,7 @@ pub(crate) async fn run(
         unreadable_since: None,
         unpublished: UnpublishedEvents::default(),
     };
-    let exit = match execution.begin(job).await {
+    let exit = match execution.begin(job, &control).await {
         Ok(()) => execution.run_loop(&mut control).await,
         Err(exit) => exit,
     };
@@ -197,14 +208,22 @@ pub(crate) async fn run(
 
 impl Execution<'_> {
     /// Builds the machine by replaying the journal.
-    async fn begin(&mut self, job: AssignedJob) -> Result<(), ExitReason> {
+    async fn begin(&mut self, job: AssignedJob, control: &mpsc::Receiver<Control>) -> Result<(), ExitReason> {
         let interpreter = Arc::clone(&self.deps.interpreter);
         let (node, now) = (self.deps.node, self.deps.clock.now());
         let source = self.deps.task_events.source();
         let has_audience = source.is_some();
-        let begin =
-            move |progress: &StepProgress| input::replay(&*interpreter, &job, node, now, has_audience, progress);
-        let begun = self.deps.interpreter_pool.run(begin).await;
+        let begun = if job.stored_len.is_some() {
+            let stored =
+                StoredReplay { deps: self.deps, job: Arc::new(job), has_audience, is_aborted: &|| control.is_closed() };
+            let replayed = Box::pin(stored.run()).await.ok_or(ExitReason::Ended(EndKind::Stopped))?;
+            let Some(replay) = self.handle_result(replayed)? else { return Ok(()) };
+            self.deps.interpreter_pool.run(move |progress| replay.finish(progress)).await
+        } else {
+            let begin =
+                move |progress: &StepProgress| input::replay(&*interpreter, &job, node, now, has_audience, progress);
+            self.deps.interpreter_pool.run(begin).await
+        };
         if let Some((mut machine, state)) = self.handle_result(begun)? {
             tracing::Span::current().record("workflow", machine.workflow());
             self.unpublished.add(source.as_deref(), &mut *machine, state.written_len());
@@ -324,6 +343,9 @@ impl Execution<'_> {
                 break;
             }
         }
+        if self.interpreter >= LARGE_DATA_SINCE && self.state.wants_checkpoint() {
+            Box::pin(self.write_checkpoint()).await?;
+        }
         let now = self.deps.clock.now();
         for command in self.state.next(now).map_err(failed)? {
             match command {
@@ -346,6 +368,19 @@ impl Execution<'_> {
                 }
             }
         }
+        Ok(())
+    }
+
+    /// Journals the state of the machine, unless it is too large or cannot be saved now.
+    async fn write_checkpoint(&mut self) -> Result<(), ExitReason> {
+        let (earlier_runs, now) = (self.state.earlier_runs.clone(), self.deps.clock.now());
+        let saved = self.run_machine(move |machine, _| {
+            let checkpoint = machine.snapshot().map(|bytes| Checkpoint { machine: bytes.into(), earlier_runs });
+            Ok((Vec::new(), checkpoint.map(|checkpoint| (checkpoint.machine.as_slice().len(), checkpoint.event(now)))))
+        });
+        let (bytes, event) = saved.await?.flatten().unwrap_or_default();
+        event.map_or(Ok(()), |event| self.state.append_own(event)).map_err(failed)?;
+        self.state.pace.restart(bytes);
         Ok(())
     }
 
@@ -575,7 +610,9 @@ impl Execution<'_> {
         let Some(mut machine) = self.machine.take() else { return Ok(None) };
         let source = self.deps.task_events.source();
         machine.watch_tasks(source.is_some());
+        let own_events = std::mem::take(&mut self.state.own_events);
         let result = self.deps.interpreter_pool.run(move |progress| {
+            own_events.into_iter().for_each(|event| machine.note(&event));
             let done = work(&mut *machine, progress)?;
             Ok::<_, Error>((machine, done))
         });

@@ -88,6 +88,7 @@ async fn continue_job(definition: &'static str, journal: Vec<Event>, deps: &Exec
     let held_job = HeldJob { job: JobId::generate(), fence: Fence::mint(1, 5, 0) };
     let input = Payload::from("{}");
     let job = AssignedJob {
+        stored_len: None,
         held_job,
         definition: Payload::from(definition),
         input,
@@ -275,6 +276,7 @@ async fn aborted_execution_completes_its_write() {
     let finish_within = Some(Duration::from_secs(60));
     let (definition, input) = (Payload::from("quick"), Payload::from("{}"));
     let job = AssignedJob {
+        stored_len: None,
         held_job,
         definition,
         input,

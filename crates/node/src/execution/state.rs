@@ -11,7 +11,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use fleet_core::limits::{
-    ENTRY_BYTES_MAX, GRPC_MESSAGE_BYTES_MAX, INLINE_BYTES_MAX, JOURNAL_BYTES_MAX, OUTPUT_BYTES_MAX,
+    ENTRY_BYTES_MAX, GRPC_MESSAGE_BYTES_MAX, INLINE_BYTES_MAX, OUTPUT_BYTES_MAX, OWN_JOURNAL_BYTES_MAX,
 };
 use fleet_core::{Fence, JobId, NodeId, Timestamp};
 use fleet_replication::command::{Next, Records};
@@ -23,6 +23,7 @@ use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::{ErrorObject, Event};
 use fleet_workflow::machine::retrying::{RetryFrom, ends_with};
 
+use super::checkpoint::Pace;
 use super::children::Children;
 use super::input::AppliedEvent;
 use crate::Error;
@@ -163,7 +164,10 @@ pub struct ExecutionState {
     read_at: BTreeMap<EffectPath, u64>,
     children: Children,
     /// For effects that run again: see [`EffectStart::earlier_runs`].
-    earlier_runs: BTreeMap<EffectPath, u32>,
+    pub(super) earlier_runs: BTreeMap<EffectPath, u32>,
+    /// Events that were journaled here and not applied to the machine yet. A replay applies them, so a checkpoint needs them.
+    pub(super) own_events: Vec<Event>,
+    pub(super) pace: Pace,
 }
 
 impl ExecutionState {
@@ -198,6 +202,8 @@ impl ExecutionState {
             read_at: BTreeMap::new(),
             children: Children::default(),
             earlier_runs: BTreeMap::new(),
+            own_events: Vec::new(),
+            pace: Pace::default(),
         }
     }
 
@@ -229,7 +235,7 @@ impl ExecutionState {
             Event::EventEmitted { path, .. } | Event::ChildBegun { path, .. } => self.remove_effect(path),
             Event::ChildEnded { path, .. } | Event::ChildLeft { path, .. } => self.children.settle(path),
             Event::Started { .. } | Event::Overrun { .. } | Event::EventReceived { .. } | Event::EventsRead { .. } => {}
-            Event::Continued { .. } | Event::Retried { .. } | Event::Kept { .. } => {}
+            Event::Continued { .. } | Event::Retried { .. } | Event::Kept { .. } | Event::Checkpoint { .. } => {}
         }
     }
 
@@ -243,9 +249,23 @@ impl ExecutionState {
     }
 
     fn append(&mut self, record: JournalRecord) {
+        self.pace.add(record.event.length());
         self.uncommitted_bytes += content_bytes(&record);
         self.uncommitted.push_back(record);
         self.written += 1;
+    }
+
+    /// Journals an event that causes no commands.
+    pub(super) fn append_own(&mut self, event: Event) -> Result<(), Error> {
+        let record = self.record(&event)?;
+        self.append(record);
+        self.own_events.push(event);
+        Ok(())
+    }
+
+    /// Whether to write a checkpoint now. The state of the machine lacks the children that it has abandoned.
+    pub(super) fn wants_checkpoint(&self) -> bool {
+        self.pace.is_due() && self.accepts_input() && !self.is_disconnected && !self.children.has_abandoned()
     }
 
     /// Adds a new event and the machine's response to it.
@@ -554,8 +574,7 @@ impl ExecutionState {
             return Ok(commands);
         }
         for (path, job) in self.children.take_abandoned() {
-            let record = self.record(&Event::ChildLeft { path, at_ms: now.0, job })?;
-            self.append(record);
+            self.append_own(Event::ChildLeft { path, at_ms: now.0, job })?;
         }
         self.start_ready_effects(now, &mut commands)?;
         commands.extend(self.save_locally());
@@ -586,16 +605,13 @@ impl ExecutionState {
     /// Starts effects whose records are safe. For `onLost: fail`, journals the start first.
     fn start_ready_effects(&mut self, now: Timestamp, commands: &mut Vec<ExecutionCommand>) -> Result<(), Error> {
         let safe = self.safe();
-        // The own journal has the same size limit as the group's journal. Beyond it the job waits until the robot is
-        // connected.
-        let is_full = self.is_disconnected && self.uncommitted_bytes > JOURNAL_BYTES_MAX;
+        // Beyond the limit of the own journal, the job waits until the robot is connected.
+        let is_full = self.is_disconnected && self.uncommitted_bytes > OWN_JOURNAL_BYTES_MAX;
         for mut waiting in std::mem::take(&mut self.waiting) {
             if waiting.after > safe || is_full {
                 self.waiting.push_back(waiting);
             } else if waiting.record == StartRecord::Needed {
-                let started = Event::EffectStarted { path: waiting.start.path.clone(), at_ms: now.0 };
-                let record = self.record(&started)?;
-                self.append(record);
+                self.append_own(Event::EffectStarted { path: waiting.start.path.clone(), at_ms: now.0 })?;
                 waiting.after = self.written;
                 waiting.record = StartRecord::Written;
                 self.waiting.push_back(waiting);
@@ -665,7 +681,7 @@ pub(crate) fn batch_length<'a>(records: impl IntoIterator<Item = &'a JournalReco
         let length = record.event.length();
         // The path of a nested effect can be long and is stored next to the event.
         let extra = match &record.mark {
-            JournalMark::Plain | JournalMark::ChildLeft(_) => 0,
+            JournalMark::Plain | JournalMark::Checkpoint | JournalMark::ChildLeft(_) => 0,
             JournalMark::EffectStarted(path) | JournalMark::EffectEnded(path) => path.len() as u64,
             JournalMark::EventEmitted { path, type_name } => (path.len() + type_name.len()) as u64,
             JournalMark::ChildBegun(child) => {

@@ -32,6 +32,7 @@ pub(in super::super) fn start(text: &str, on_lost: OnLost) -> Command {
         output: HttpOutput::Content,
         redirect: false,
         authentication: None,
+        files: Default::default(),
     };
     let effect = Effect::Http(request);
     Command::Start { path: path(text), task: "/do/0".to_owned(), effect, on_lost, deadline_ms: None }
@@ -449,7 +450,7 @@ fn begins(input: u64, definition: u64) -> JournalRecord {
 #[test]
 fn child_contents_count_towards_the_local_limit() {
     let mut state = disconnected();
-    state.append(begins(JOURNAL_BYTES_MAX / 2, JOURNAL_BYTES_MAX / 2));
+    state.append(begins(OWN_JOURNAL_BYTES_MAX / 2, OWN_JOURNAL_BYTES_MAX / 2));
     state.next(NOW).unwrap();
     state.saved();
     assert!(split(state.next(NOW).unwrap()).0.is_empty(), "no effect starts without space for its result");

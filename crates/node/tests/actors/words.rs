@@ -35,6 +35,7 @@ impl WordMachine {
                 output: fleet_workflow::machine::effect::HttpOutput::Content,
                 redirect: false,
                 authentication: None,
+                files: Default::default(),
             }),
             on_lost,
             deadline_ms: None,
@@ -67,6 +68,7 @@ impl JobMachine for WordMachine {
             | Event::Overrun { .. }
             | Event::Continued { .. }
             | Event::Kept { .. }
+            | Event::Checkpoint { .. }
             | Event::ChildBegun { .. }
             | Event::ChildEnded { .. }
             | Event::ChildLeft { .. }

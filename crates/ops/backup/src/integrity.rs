@@ -54,10 +54,15 @@ fn is_complete(unpacked: &Unpacked, state: &StateReader, id: JobId, job: &Job) -
     let (Some(spec), Some(input)) = (jobs::spec(state, id)?, jobs::input(state, id)?) else { return Ok(false) };
     let Some(definition) = jobs::definition(state, spec.definition)? else { return Ok(false) };
     let ending = jobs::ending(state, id)?.map(|(Ending::Output(content) | Ending::Error(content))| content);
-    let journal = jobs::journal(state, id, 0, job.journal_length as usize)?;
-    let contents = [&input, &definition].into_iter().chain(&ending).chain(journal.iter().map(|record| &record.event));
-    let blobs = contents.filter_map(Content::blob).filter(|digest| !unpacked.contents.lost_blobs.contains(digest));
-    Ok(journal.len() == job.journal_length as usize
+    let mut blobs: Vec<_> = [&input, &definition].into_iter().chain(&ending).filter_map(Content::blob).collect();
+    let mut length = 0;
+    for from in (0..job.journal_length).step_by(ROWS_PER_READ) {
+        let records = jobs::journal(state, id, from, ROWS_PER_READ)?;
+        length += records.len();
+        blobs.extend(records.iter().filter_map(|record| record.event.blob()));
+    }
+    blobs.retain(|digest| !unpacked.contents.lost_blobs.contains(digest));
+    Ok(length == job.journal_length as usize
         && state.get(&JOBS_BY_STATE, &state_key(job))? == Some(id)
-        && unpacked.store.missing_blobs(blobs.collect())?.is_empty())
+        && unpacked.store.missing_blobs(blobs)?.is_empty())
 }

@@ -10,12 +10,11 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use fleet_core::limits::EFFECT_RESULT_BYTES_MAX;
 use fleet_core::{Clock, JobId, SystemClock, Timestamp};
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
 use fleet_tool_server::files::reserved::ReservedFolders;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
-use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
+use fleet_workflow::machine::effect::{Effect, HttpFiles, WorkflowRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use futures_util::future::BoxFuture;
 
@@ -31,6 +30,7 @@ use crate::messages::Messages;
 use crate::platform::Account;
 use crate::process::{OutputReceiver, Processes};
 use crate::resource::Resources;
+use crate::result_size;
 use crate::secret_guard::SecretGuard;
 use crate::secrets::{Mask, SecretProvider, SecretService, Secrets, not_served};
 use crate::tools::{InstalledTools, Tools};
@@ -156,6 +156,8 @@ struct Inner {
     secrets: Secrets,
     guard: Option<Arc<dyn SecretGuard>>,
     allowed: BTreeSet<String>,
+    /// Whether jobs may read and write files.
+    has_files: bool,
     http_timeout: Duration,
 }
 
@@ -173,6 +175,7 @@ impl Effects {
         let processes = Processes::new(&options, http.clone());
         let tools = Tools::new(&options, http.clone());
         let servers = options.tools.words();
+        let has_files = servers.iter().any(|word| word == HttpFiles::CAPABILITY);
         let guard = options.secret_guard.clone();
         let Options { allowed, http_timeout, secrets, secret_services, nearby_files, functions, .. } = options;
         let secrets = Secrets::new(secrets, secret_services, &allowed);
@@ -189,6 +192,7 @@ impl Effects {
             secrets,
             guard,
             allowed,
+            has_files,
             http_timeout,
         };
         Ok(Self { inner: Arc::new(inner) })
@@ -238,6 +242,10 @@ impl Effects {
         {
             return EffectReport::of(Outcome::Err(not_allowed(capability)));
         }
+        if matches!(effect, Effect::Http(request) if !request.files.is_empty()) && !self.inner.has_files {
+            return EffectReport::of(Outcome::Err(no_files()));
+        }
+        let interpreter = context.interpreter;
         let report = match effect {
             Effect::Http(request) => {
                 let bound = SystemClock.now().saturating_add(self.inner.http_timeout);
@@ -247,7 +255,7 @@ impl Effects {
                 while_allowed(context, Some(deadline), call).await.map_or_else(Stop::report, EffectReport::of)
             }
             Effect::Resource(request) => {
-                let (key, deadline, interpreter) = (context.key(), context.deadline, context.interpreter);
+                let (key, deadline) = (context.key(), context.deadline);
                 let read = self.inner.resources.read(&key, interpreter, request, mask);
                 while_allowed(context, deadline, read).await.map_or_else(Stop::report, EffectReport::of)
             }
@@ -274,7 +282,7 @@ impl Effects {
                 EffectReport::of(Outcome::Err(ErrorObject::standard("runtime", 500, "effect not known", detail)))
             }
         };
-        bounded(report)
+        bounded(report, interpreter)
     }
 
     /// Removes the containers that an earlier run of the node left because its guards were killed. Call it before the
@@ -339,6 +347,12 @@ fn not_allowed(capability: &str) -> ErrorObject {
              it"
         ),
     };
+    ErrorObject::standard("authorization", 403, "capability not allowed", detail)
+}
+
+/// The error of an HTTP call with a file, on a robot whose jobs may not use files.
+fn no_files() -> ErrorObject {
+    let detail = "`sendFile` and `saveTo` need the tool server `files`, which this robot does not allow";
     ErrorObject::standard("authorization", 403, "capability not allowed", detail)
 }
 
@@ -420,13 +434,11 @@ pub(crate) async fn reached(deadline: Option<Timestamp>) {
 }
 
 /// The report, or an error if the result is too large for a journal.
-fn bounded(mut report: EffectReport) -> EffectReport {
-    if let Ok(Outcome::Ok(value)) = &report.outcome {
-        let result_bytes = value.to_string().len();
-        if result_bytes > EFFECT_RESULT_BYTES_MAX {
-            let detail = format!("the result has {result_bytes} bytes as JSON; the limit is {EFFECT_RESULT_BYTES_MAX}");
-            report.outcome = Ok(Outcome::Err(ErrorObject::standard("runtime", 500, "result too large", detail)));
-        }
+fn bounded(mut report: EffectReport, interpreter: u32) -> EffectReport {
+    if let Ok(Outcome::Ok(value)) = &report.outcome
+        && let Err(error) = result_size::check(value, interpreter)
+    {
+        report.outcome = Ok(Outcome::Err(error));
     }
     report
 }

@@ -7,6 +7,7 @@ use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
+use fleet_tool_server::Failure;
 use fleet_tool_server::files::reserved::{Extent, ReservedFolders};
 use fleet_workflow::machine::effect::{Authentication, Redacted, Uri};
 use fleet_workflow::machine::event::ErrorObject;
@@ -24,11 +25,17 @@ const NOT_FOUND: &str = "file not found";
 pub(crate) struct LocalFiles {
     reserved: ReservedFolders,
     user: Option<Account>,
+    /// The folder where relative paths begin.
+    work_dir: PathBuf,
 }
 
 impl LocalFiles {
     pub(crate) fn new(options: &Options) -> Self {
-        Self { reserved: options.reserved.clone(), user: options.user.clone() }
+        Self {
+            reserved: options.reserved.clone(),
+            user: options.user.clone(),
+            work_dir: options.work_dir.clone().unwrap_or_default(),
+        }
     }
 
     /// Refuses a `path` of the node itself. `name` stands for it in the message.
@@ -37,6 +44,18 @@ impl LocalFiles {
         let checked = tokio::task::spawn_blocking(move || reserved.check(&path, extent)).await;
         let refused = |why| ErrorObject::standard("authorization", 403, "file not allowed", format!("{name}: {why}"));
         checked.map_err(io::Error::other).flatten().map_err(refused)
+    }
+
+    /// The file that a job means by `path`, unless it belongs to the node.
+    pub(crate) async fn allowed(&self, path: &str) -> Result<PathBuf, ErrorObject> {
+        let whole = self.work_dir.join(path);
+        self.check(whole.clone(), Extent::Entry, path).await.map(|()| whole)
+    }
+
+    /// Runs `work` with the rights of the user of jobs.
+    pub(crate) fn as_user<T: Send>(&self, work: impl FnOnce() -> Result<T, Failure> + Send) -> Result<T, Failure> {
+        let done = platform::as_user(self.user.as_ref(), || Ok(work()));
+        done.map_err(|error| Failure::io("change to the user of jobs", &error))?
     }
 
     /// The first `bytes_max` bytes of a regular file.

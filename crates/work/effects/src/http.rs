@@ -20,6 +20,7 @@ mod rpc;
 pub(crate) mod targets;
 pub(crate) mod tls;
 mod token;
+mod transfer;
 
 use std::sync::Arc;
 
@@ -30,11 +31,12 @@ use fleet_core::{Clock, SystemClock};
 use fleet_workflow::hosts::JOB_HEADER;
 use fleet_workflow::machine::effect::{Authentication, HttpRequest, Redacted, Uri};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
-use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
+use reqwest::header::{AUTHORIZATION, CONTENT_LENGTH, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{StatusCode, Url};
 
 use crate::effects::Options;
 use crate::error::Error;
+use crate::files::LocalFiles;
 use crate::secrets::Mask;
 use clients::Clients;
 pub(crate) use credentials::Credentials;
@@ -48,6 +50,7 @@ pub(crate) use rpc::{Post, Reply};
 use targets::{Attempt, Targets};
 use tls::TlsClient;
 use token::Tokens;
+use transfer::Download;
 
 /// The HTTP client of a node. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -57,6 +60,7 @@ pub(crate) struct HttpClient {
     nearby: Nearby,
     own_headers: Arc<HeaderMap>,
     tokens: Tokens,
+    local: LocalFiles,
     targets: Option<Arc<dyn Targets>>,
 }
 
@@ -105,7 +109,15 @@ impl HttpClient {
         let own_headers: HeaderMap = options.marks_requests.then_some(mark).into_iter().collect();
         let clients = Clients::new(tls, &proxies, &allowed_hosts, &nearby, &own_headers, options.targets.as_ref())?;
         let (own_headers, targets) = (Arc::new(own_headers), options.targets.clone());
-        Ok(Self { clients, allowed_hosts, nearby, own_headers, tokens: Tokens::default(), targets })
+        Ok(Self {
+            clients,
+            allowed_hosts,
+            nearby,
+            own_headers,
+            tokens: Tokens::default(),
+            local: LocalFiles::new(options),
+            targets,
+        })
     }
 
     /// The headers of every request. A workflow can change their values, but cannot remove them.
@@ -135,7 +147,8 @@ impl HttpClient {
         let prepared = exposed.as_ref().unwrap_or(&public);
         let purpose = Purpose::of_call(request);
         let response = self.exchange(key, prepared, request.authentication.as_ref(), purpose, mask).await?;
-        response::shape(&public, &response, request.output, request.redirect, mask)
+        // A redirect as the last response means that no file was transferred: the client cannot send a stream twice.
+        response::shape(&public, &response, request.output, request.redirect && request.files.is_empty(), mask)
     }
 
     /// Downloads the file at an `http` or `https` URI.
@@ -233,6 +246,14 @@ impl HttpClient {
         if let Some(body) = &prepared.body {
             builder = builder.body(body.clone());
         }
+        if let Some(path) = &prepared.files.send {
+            let (body, length) = Box::pin(transfer::upload(&self.local, path)).await?;
+            builder = builder.header(CONTENT_LENGTH, length).body(body);
+        }
+        let download = match &prepared.files.save {
+            Some(path) => Some(Box::new(Box::pin(Download::begin(&self.local, path)).await?)),
+            None => None,
+        };
         let attempt = self.targets.as_deref().map(|targets| Attempt::begin(targets, &prepared.url)).transpose()?;
         let mut response = builder.send().await.map_err(|error| {
             if let Some(refusal) = Refusal::behind(&error) {
@@ -244,6 +265,11 @@ impl HttpClient {
         let (url, status, headers) = (response.url().clone(), response.status(), response.headers().clone());
         attempt.into_iter().for_each(|attempt| attempt.end(status));
         let received = SystemClock.now();
+        if let Some(download) = download.filter(|_| status.is_success()) {
+            response::check_encoding(prepared, &headers, "")?;
+            let saved = Some(Box::pin(download.receive(prepared, response)).await?);
+            return Ok(HttpResponse { url, status, headers, body: Bytes::new(), received, saved });
+        }
         let mut body = BytesMut::new();
         let mut awaited = prepared.awaits.map(AwaitedResponse::new);
         while let Some(chunk) = response.chunk().await.map_err(|error| prepared.failed("response broke off", error))? {
@@ -256,7 +282,7 @@ impl HttpClient {
                 break;
             }
         }
-        Ok(HttpResponse { url, status, headers, body: body.freeze(), received })
+        Ok(HttpResponse { url, status, headers, body: body.freeze(), received, saved: None })
     }
 }
 

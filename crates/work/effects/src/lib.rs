@@ -23,6 +23,7 @@ mod output_text;
 mod platform;
 mod process;
 mod resource;
+mod result_size;
 mod rpc;
 mod secret_guard;
 mod secrets;

@@ -5,6 +5,7 @@ mod oauth;
 mod provider;
 mod responses;
 mod server;
+mod transfers;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,6 +36,7 @@ fn request(method: &str, uri: String) -> HttpRequest {
         output: HttpOutput::Content,
         redirect: false,
         authentication: None,
+        files: Default::default(),
     }
 }
 
@@ -204,10 +206,10 @@ async fn response_beyond_the_limit_is_rejected_while_reading() {
     let server = Server::start().await;
     let endless = error(request("GET", server.uri("/endless"))).await;
     assert_eq!(endless.title.as_deref(), Some("response too large"));
-    let fits = ok(request("GET", server.uri("/large/1000000"))).await;
-    assert_eq!(fits.as_str().map(str::len), Some(1_000_000));
+    let fits = ok(request("GET", server.uri("/large/32000000"))).await;
+    assert_eq!(fits.as_str().map(str::len), Some(32_000_000));
     // Base64 makes it larger than a result may be.
-    let grown = HttpRequest { output: HttpOutput::Raw, ..request("GET", server.uri("/large/1000000")) };
+    let grown = HttpRequest { output: HttpOutput::Raw, ..request("GET", server.uri("/large/26000000")) };
     assert_eq!(error(grown).await.title.as_deref(), Some("result too large"));
 }
 

@@ -32,6 +32,7 @@ fn get(uri: String) -> HttpRequest {
         output: HttpOutput::Content,
         redirect: true,
         authentication: None,
+        files: Default::default(),
     }
 }
 

@@ -130,6 +130,24 @@ impl JobMachine for RunningMachine {
         self.0.listeners()
     }
 
+    fn note(&mut self, event: &Event) {
+        self.0.apply(event);
+    }
+
+    fn snapshot(&self) -> Option<Vec<u8>> {
+        self.0.snapshot().inspect_err(|error| tracing::debug!(%error, "no checkpoint")).ok()
+    }
+
+    fn restore(&mut self, snapshot: &[u8]) -> Option<Vec<(Command, bool)>> {
+        self.0 =
+            self.0.restored(snapshot).inspect_err(|error| tracing::warn!(%error, "cannot use a checkpoint")).ok()?;
+        let with_start = |command: Command| {
+            let is_started = matches!(&command, Command::Start { path, .. } if self.0.is_started(path));
+            (command, is_started)
+        };
+        Some(self.0.outstanding().into_iter().map(with_start).collect())
+    }
+
     fn wants(&self, path: &EffectPath, place: u64, event: &CloudEvent) -> bool {
         self.0.wants(path, place, event)
     }

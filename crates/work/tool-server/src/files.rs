@@ -17,8 +17,8 @@ pub use content::media_type;
 
 use crate::{Call, Failure, Server, Toolset};
 
-/// Largest result of a tool, in bytes of JSON. It leaves room for the rest of a task's record of 1 MiB.
-pub const RESULT_BYTES_MAX: usize = 1_000_000;
+/// Largest result of a tool, in bytes of JSON. A message has it twice, once as text, and may have 48 MiB.
+pub const RESULT_BYTES_MAX: usize = 20_000_000;
 
 /// A new session.
 pub fn server() -> Box<dyn Server> {

@@ -50,7 +50,7 @@ pub fn respond(name: &str, server: &mut dyn Server, message: &[u8]) -> Option<Va
         "tools/call" => call(server, &parameters),
         _ => return Some(error(id, -32601, &format!("there is no method `{method}`"))),
     };
-    Some(json!({"jsonrpc": "2.0", "id": id, "result": result}))
+    Some(Value::from_iter([("jsonrpc", "2.0".into()), ("id", id.clone()), ("result", result)]))
 }
 
 /// An error of JSON-RPC.
@@ -64,7 +64,8 @@ fn call(server: &mut dyn Server, parameters: &Value) -> Value {
     let outcome = server.call(tool, parameters["arguments"].clone(), &call).and_then(within_limit);
     let mut result = match outcome {
         Ok(Reply { value, files }) => {
-            json!({"content": content(value.to_string(), &files), "structuredContent": value})
+            // Without the macro `json`, which would copy them.
+            Value::from_iter([("content", content(value.to_string(), &files).into()), ("structuredContent", value)])
         }
         Err(Failure { kind, message, files }) => {
             let (kind, status) = kind.error();

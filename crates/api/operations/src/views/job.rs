@@ -323,13 +323,17 @@ impl From<&v1::LogChunk> for LogChunk {
 pub struct JobJournal {
     pub records: Vec<JournalRecord>,
     pub total: usize,
+    /// Only if the records end before the journal, after about 64 MiB: the `from` for the next ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next: Option<u32>,
     pub tasks: Vec<Task>,
 }
 
 impl JobJournal {
-    /// The whole journal: all its `records` and all `tasks` of the job.
-    pub fn new(records: &[v1::JournalRecord], tasks: &[v1::Task]) -> Self {
-        Self { records: all(records), total: records.len(), tasks: all(tasks) }
+    /// The records in `page`, and all `tasks` of the job.
+    pub fn new(page: &v1::GetJournalResponse, tasks: &[v1::Task]) -> Self {
+        let next = page.records.last().map(|last| last.position + 1).filter(|next| *next < page.total);
+        Self { records: all(&page.records), total: page.total as usize, next, tasks: all(tasks) }
     }
 }
 

@@ -24,6 +24,7 @@ fn jobs() -> String {
     let jobs = v1::ListJobsResponse { jobs: vec![samples::job(), v1::Job::default()], next: text("n") };
     let recalled = v1::RecallResponse { job_id: id(1), state: text("transferring") };
     let records = [samples::record(), v1::JournalRecord::default()];
+    let journal = v1::GetJournalResponse { records: records.to_vec(), total: 2 };
     let chunks = [samples::chunk(), v1::LogChunk::default()];
     let (job, no_job) = (samples::job(), v1::Job::default());
     [
@@ -36,7 +37,7 @@ fn jobs() -> String {
         lines("job get", Job::from(&job), Job::from(&no_job)),
         lines("job watch", Job::with_tasks(&job, &[samples::task()]), Job::with_tasks(&no_job, &[])),
         lines("job logs", JobLogs::from(&chunks[..]), JobLogs::from(&chunks[..0])),
-        lines("job journal", JobJournal::new(&records, &job.tasks), JobJournal::new(&[], &[])),
+        lines("job journal", JobJournal::new(&journal, &job.tasks), JobJournal::new(&Default::default(), &[])),
         lines("job recall", MovedJob::from(&recalled), MovedJob::from(&v1::RecallResponse::default())),
     ]
     .concat()

@@ -10,6 +10,7 @@ mod task;
 mod tasks;
 
 use fleet_core::Error;
+use fleet_operations::views::JobJournal;
 use fleet_operations::views::time_ms;
 use fleet_operations::views::{Approval, Job, JobFile, Task};
 use fleet_operations::{jobs, workflows};
@@ -57,14 +58,14 @@ impl Shown<'_> {
 }
 
 /// The journal and the approvals of `job`, as far as this site has them and the visitor may read them.
-async fn past(visit: &Visit, job: &Job) -> Result<(Vec<Record>, Vec<Approval>), Error> {
+async fn past(visit: &Visit, job: &Job) -> Result<(JobJournal, Vec<Approval>), Error> {
     use fleet_operations::approvals::{LIST, Page};
     // Another site may be disconnected. The page links to it instead of waiting for it.
     let is_here = visit.site().is_none_or(|site| site.name == job.site);
     let records = async {
-        let input = jobs::Journal { job: job.id().to_owned(), records_only: true };
+        let input = jobs::Journal { job: job.id().to_owned(), records_only: true, from: 0 };
         let may = is_here && visit.may(&jobs::JOURNAL);
-        if may { visit.read(jobs::JOURNAL, input).await.map(|journal| journal.records) } else { Ok(Vec::new()) }
+        if may { visit.read(jobs::JOURNAL, input).await } else { Ok(JobJournal::default()) }
     };
     let approvals = async {
         let input = Page { job: job.id().to_owned(), limit: 0, page: String::new() };
@@ -72,7 +73,7 @@ async fn past(visit: &Visit, job: &Job) -> Result<(Vec<Record>, Vec<Approval>), 
         if may { visit.read(LIST, input).await.map(|listed| listed.approvals) } else { Ok(Vec::new()) }
     };
     let (records, approvals) = tokio::join!(records, approvals);
-    Ok((records?.into_iter().map(Record::from).collect(), approvals?))
+    Ok((records?, approvals?))
 }
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
@@ -85,9 +86,10 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         Box::pin(visit.glance(jobs::DEFINITION, which())),
         Box::pin(visit.glance(workflows::GET, latest)),
     );
-    let ((records, approvals), tab) = (past?, visit.query("tab"));
+    let ((JobJournal { records, total, next, .. }, approvals), tab) = (past?, visit.query("tab"));
+    let records: Vec<Record> = records.into_iter().map(Record::from).collect();
     let output = if tab == "logs" { Some(visit.read(jobs::LOGS, which()).await) } else { None };
-    let has_files = files::has_files(&records) && visit.may(&jobs::FILES);
+    let has_files = (next.is_some() || files::has_files(&records)) && visit.may(&jobs::FILES);
     let needs_files = tab == "files" || (has_files && (job.error.is_object() || !visit.query("task").is_empty()));
     let listed = if needs_files { visit.read(jobs::FILES, which()).await.map(|all| all.files) } else { Ok(Vec::new()) };
     let selected =
@@ -108,6 +110,13 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let content = html! {
         (heading(&shown))
         (outcome::notice(&shown))
+        @if let Some(next) = next {
+            (notice::warning(
+                html! { "The timeline and the events end early" },
+                html! { "They show " (next) " of " (total) " records. " code { "fleetctl job journal " (job.id()) " --from " (next) } " shows the next ones." },
+                html! {},
+            ))
+        }
         @for approval in approvals.iter().filter(|approval| approval.state == "open") {
             (approvals::card(&visit, approval, None))
         }

@@ -108,7 +108,13 @@ pub(crate) enum Command {
     /// List or download a job's files, such as screenshots and reports
     Files(files::Flags),
     /// Show a job's journal, and the input and output of its tasks
-    Journal(Which),
+    Journal {
+        #[command(flatten)]
+        which: Which,
+        /// Position of the first record, for a journal of more than 64 MiB
+        #[arg(long, default_value_t = 0)]
+        from: u32,
+    },
     /// Print the workflow as a job runs it, also if it was not deployed
     Definition(Which),
     /// Cancel a job, or all selected ones
@@ -157,7 +163,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
         Command::Recall { job } => outbox::recall(session, job).await,
         Command::Logs(flags) => logs::run(session, flags).await,
         Command::Files(flags) => files::run(session, flags).await,
-        Command::Journal(which) => journal(session, which).await,
+        Command::Journal { which, from } => journal(session, which, from).await,
         Command::Definition(which) => definition(session, which).await,
         Command::Cancel(targets) => control(session, targets, jobs::CANCEL, Action::Cancel).await,
         Command::Pause(targets) => control(session, targets, jobs::PAUSE, Action::Pause).await,
@@ -207,8 +213,10 @@ async fn retry(session: &Session, targets: Targets, options: Options, is_preview
     }
 }
 
-async fn journal(session: &Session, Which { job, site }: Which) -> Result<(), Failure> {
-    let journal = session.run(jobs::JOURNAL, site.as_deref(), jobs::Journal { job, records_only: false }).await?;
-    let text = || format!("{}\n\n{}", history::records(&journal.records), history::tasks(&journal.tasks));
+async fn journal(session: &Session, Which { job, site }: Which, from: u32) -> Result<(), Failure> {
+    let journal = session.run(jobs::JOURNAL, site.as_deref(), jobs::Journal { job, records_only: false, from }).await?;
+    let more = |next| format!("\nThe journal has {} records. `--from {next}` shows the next ones.", journal.total);
+    let more = journal.next.map(more).unwrap_or_default();
+    let text = || format!("{}{more}\n\n{}", history::records(&journal.records), history::tasks(&journal.tasks));
     Ok(render::data(session.format, &journal, text)?)
 }

@@ -1,15 +1,16 @@
 //! Records of the robot that holds a job: results of effects, and how the job continues.
 
-use fleet_core::Timestamp;
-use fleet_core::limits::JOURNAL_BYTES_MAX;
+use fleet_core::limits::{EARLY_JOURNAL_BYTES_MAX, JOURNAL_BYTES_MAX, LARGE_DATA_SINCE};
+use fleet_core::{JobId, Timestamp};
 use fleet_store::record::journal::journal_full;
 use fleet_store::record::{Ending, JobState, JournalMark, JournalRecord, OriginKind, Reason, Settled, StopCause};
+use fleet_store::state::jobs;
 
 use super::release::let_go;
 use super::scope::{Halt, Scope};
 use super::transition::Transition;
 use super::{approvals, children, events, retries};
-use crate::command::{Next, Outcome, Records, Refusal};
+use crate::command::{Next, Outcome, Records, Refusal, TEAMS_VERSION};
 
 /// Appends records of the job's robot, at most once even if they are repeated, and continues the job.
 pub(super) fn record(scope: &mut Scope<'_, '_>, records: &Records) -> Result<Outcome, Halt> {
@@ -33,9 +34,9 @@ pub(super) fn record(scope: &mut Scope<'_, '_>, records: &Records) -> Result<Out
     children::check(scope, new)?;
     transition.by_holder = true;
     begin(scope, &mut transition);
-    if transition.job.journal_bytes.saturating_add(bytes_of(new)) > JOURNAL_BYTES_MAX {
-        let reason = Reason::JournalFull { bytes_max: JOURNAL_BYTES_MAX };
-        retries::fail(scope, &mut transition, &journal_full(JOURNAL_BYTES_MAX)?, Some(reason))?;
+    if let Some(bytes_max) = exceeded(scope, records.job, transition.job.journal_bytes.saturating_add(bytes_of(new)))? {
+        let reason = Reason::JournalFull { bytes_max };
+        retries::fail(scope, &mut transition, &journal_full(bytes_max)?, Some(reason))?;
     } else {
         for record in new {
             transition.append(scope, record)?;
@@ -55,6 +56,18 @@ pub(super) fn record(scope: &mut Scope<'_, '_>, records: &Records) -> Result<Out
 pub(super) fn obey(scope: &mut Scope<'_, '_>, transition: &Transition, mark: &JournalMark) -> Result<(), Halt> {
     children::obey(scope, transition, mark)?;
     approvals::obey(scope, transition, mark)
+}
+
+/// The limit of the journal of `job`, if `bytes` exceed it.
+fn exceeded(scope: &Scope<'_, '_>, job: JobId, bytes: u64) -> Result<Option<u64>, Halt> {
+    if bytes <= EARLY_JOURNAL_BYTES_MAX {
+        return Ok(None);
+    }
+    // Members of an earlier release apply the early limit.
+    let is_large = scope.site.gate >= TEAMS_VERSION
+        && jobs::spec(scope.transaction, job)?.is_some_and(|spec| spec.interpreter >= LARGE_DATA_SINCE);
+    let bytes_max = if is_large { JOURNAL_BYTES_MAX } else { EARLY_JOURNAL_BYTES_MAX };
+    Ok((bytes > bytes_max).then_some(bytes_max))
 }
 
 fn bytes_of(records: &[JournalRecord]) -> u64 {

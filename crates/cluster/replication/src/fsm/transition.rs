@@ -89,6 +89,7 @@ impl Transition {
         scope.site.counters.journaled += 1;
         match &record.mark {
             JournalMark::Plain
+            | JournalMark::Checkpoint
             | JournalMark::ChildBegun(_)
             | JournalMark::ChildLeft(_)
             | JournalMark::ApprovalAsked(_) => {}

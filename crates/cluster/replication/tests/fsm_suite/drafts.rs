@@ -1,6 +1,6 @@
 //! Drafts: a job gets the whole journal that was written for it, or does not exist.
 
-use fleet_core::limits::JOURNAL_BYTES_MAX;
+use fleet_core::limits::EARLY_JOURNAL_BYTES_MAX;
 use fleet_core::{Digest, JobId, Timestamp};
 use fleet_replication::command::{Action, DraftCommand, Next, Outcome, Refusal, Submission};
 use fleet_store::record::{Content, Draft, DraftPlan, JobState};
@@ -70,7 +70,7 @@ fn job_begins_only_with_its_whole_draft() {
 fn job_with_a_full_draft_can_write_its_own_records() {
     let (mut site, job) = (site(), job_id(2));
     let mut large = journal_record("start");
-    large.event = Content::Blob { digest: Digest::of(b"x"), length: JOURNAL_BYTES_MAX };
+    large.event = Content::Blob { digest: Digest::of(b"x"), length: EARLY_JOURNAL_BYTES_MAX };
     site.must(Action::Draft(Box::new(DraftCommand::Append { job, plan: plan(7), from: 0, records: vec![large] })));
     site.must(begin(retry(2), 7, 1));
     let fence = site.assign(job, 1, 1);

@@ -3,7 +3,7 @@
 use crate::fsm_suite::test_site::{
     TestSite, check_consistency, complete, job_id, journal_record, node_id, park, record, session, submission,
 };
-use fleet_core::limits::{JOURNAL_BYTES_MAX, QUEUE_JOBS_MAX};
+use fleet_core::limits::{EARLY_JOURNAL_BYTES_MAX, QUEUE_JOBS_MAX};
 use fleet_core::{Digest, Fence, Timestamp};
 use fleet_replication::command::{Action, CONTINUE_VERSION, Next, Outcome, Refusal, ReleaseCause};
 use fleet_replication::fsm::Event;
@@ -560,7 +560,7 @@ fn a_journal_past_its_bound_fails_the_job() {
     let job = site.submit(1);
     let fence = site.assign(job, 1, 1);
     let mut large = journal_record("a");
-    large.event = Content::Blob { digest: Digest::of(b"x"), length: JOURNAL_BYTES_MAX };
+    large.event = Content::Blob { digest: Digest::of(b"x"), length: EARLY_JOURNAL_BYTES_MAX };
     let records = |from, records| {
         let next = Next::Continue;
         Action::Record(Box::new(fleet_replication::command::Records { job, fence, from, records, next }))

@@ -32,6 +32,8 @@ pub enum JournalMark {
     ChildLeft(JobId),
     /// The record opens an approval. The mark is dropped when the approval is stored.
     ApprovalAsked(Box<ApprovalRequest>),
+    /// A replay may begin with this record. Only jobs from interpreter version 9 on have such records.
+    Checkpoint,
 }
 
 /// A record of a journal.
@@ -74,6 +76,7 @@ impl JournalMark {
             Event::ChildEnded { job, .. } | Event::ChildLeft { job, .. } => {
                 job.parse().map_or(Self::Plain, Self::ChildLeft)
             }
+            Event::Checkpoint { .. } => Self::Checkpoint,
             // The marks of `ChildBegun` need more data than the event has. The code that starts the child job or opens
             // the approval creates them.
             _ => Self::Plain,

@@ -17,6 +17,8 @@ pub struct For {
     pub at: String,
     /// Expression that ends the loop when it is false (`while`).
     pub condition: Option<String>,
+    /// How many iterations run at the same time (`metadata.fleet.parallel`). `None` for a sequential loop.
+    pub parallel: Option<usize>,
     /// The tasks.
     pub tasks: TaskList,
 }
@@ -28,7 +30,7 @@ pub(super) fn read(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<For> 
         (fields.optional("while", reader, expression), fields.required("do", reader, read_tasks))
     });
     let (each, collection, at) = head?;
-    Some(For { each, collection, at, condition, tasks: tasks? })
+    Some(For { each, collection, at, condition, parallel: None, tasks: tasks? })
 }
 
 /// Reads the tasks of a loop, and explains each `exit` in them, because authors may expect it to end the loop.

@@ -1,11 +1,12 @@
 //! Tasks: the fields that all twelve types share, and the selection of the type by its key.
 
+mod settings;
+
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
 use super::call::Call;
-use super::call::asyncapi::read_jetstream;
 use super::data::{Export, Input, Output, read_export, read_input, read_output};
 use super::describe::{Presence, Shape};
 use super::r#do::Do;
@@ -23,7 +24,7 @@ use super::set::Set;
 use super::suggest::suggestion;
 use super::switch::Switch;
 use super::r#try::Try;
-use super::value::{boolean, expression, list, literal_object, single, text, word};
+use super::value::{expression, list, literal_object, single, text};
 use super::wait::Wait;
 use crate::machine::command::OnLost;
 use crate::machine::variables::Stage;
@@ -258,7 +259,7 @@ pub(super) fn read_named(name: &str, place: &Place<'_>, reader: &mut Reader) -> 
     let (condition, input) = reader.at_stage(Stage::TaskInput, |reader| {
         (fields.optional("if", reader, expression), fields.optional("input", reader, read_input))
     });
-    let kind = reader.at_stage(Stage::TaskBody, |reader| read_kind(&mut fields, reader));
+    let mut kind = reader.at_stage(Stage::TaskBody, |reader| read_kind(&mut fields, reader));
     let timeout = reader.at_stage(Stage::TaskBody, |reader| fields.optional("timeout", reader, read_timeout));
     let output = reader.at_stage(Stage::TaskOutput, |reader| fields.optional("output", reader, read_output));
     let export = reader.at_stage(Stage::TaskExport, |reader| fields.optional("export", reader, read_export));
@@ -266,11 +267,9 @@ pub(super) fn read_named(name: &str, place: &Place<'_>, reader: &mut Reader) -> 
     let metadata_place = fields.take("metadata");
     fields.describe("metadata", Presence::Optional, reader);
     let metadata = metadata_place.as_ref().and_then(|place| literal_object(place, reader)).unwrap_or_default();
-    let is_grpc = matches!(kind, Some(TaskKind::Call(Call::Grpc(_))));
-    let is_asyncapi = matches!(kind, Some(TaskKind::Call(Call::AsyncApi(_))));
     let (on_lost, tls) = metadata_place
         .and_then(|place| fleet_place(&place))
-        .map(|place| read_fleet(&place, (is_grpc, is_asyncapi), reader))
+        .map(|place| reader.at_stage(Stage::TaskBody, |reader| settings::read(&place, kind.as_mut(), reader)))
         .unwrap_or_default();
     fields.finish(what, reader);
     Some(Task {
@@ -361,22 +360,4 @@ pub(super) fn read_timeout_after(place: &Place<'_>, reader: &mut Reader) -> Opti
     let after = fields.required("after", reader, duration::read);
     fields.finish(what, reader);
     after
-}
-
-/// Reads Fleet's settings of a task: `onLost`, `tls` for a gRPC call, and `jetstream` for an AsyncAPI call.
-fn read_fleet(place: &Place<'_>, (is_grpc, is_asyncapi): (bool, bool), reader: &mut Reader) -> (OnLost, Option<bool>) {
-    let what = "`metadata.fleet` of a task";
-    let Some(mut fields) = Fields::open(place, what, reader) else { return Default::default() };
-    let on_lost = fields.optional("onLost", reader, |place, reader| {
-        word(place, reader, &[("retry", OnLost::Retry), ("fail", OnLost::Fail)])
-    });
-    let tls = fields.optional("tls", reader, |place, reader| {
-        if !is_grpc {
-            reader.problem(place, "`tls` is allowed only with `call: grpc`");
-        }
-        boolean(place, reader)
-    });
-    fields.optional("jetstream", reader, |place, reader| read_jetstream(place, is_asyncapi, reader));
-    fields.finish(what, reader);
-    (on_lost.unwrap_or_default(), tls)
 }

@@ -35,6 +35,7 @@ fn notes_for_type(workflow: &Workflow, kind: &TaskKind) -> Vec<String> {
         TaskKind::For(each) => {
             let mut notes = vec![format!("runs for each ${} of {}", each.each, expression_text(&each.collection))];
             notes.extend(each.condition.iter().map(|condition| format!("while {}", expression_text(condition))));
+            notes.extend(each.parallel.map(|count| format!("{count} at a time")));
             notes
         }
         TaskKind::Fork(fork) => {

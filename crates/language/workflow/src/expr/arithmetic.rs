@@ -100,7 +100,7 @@ fn repeat(text: &str, times: f64) -> ValR {
     }
     let bytes = text.len() as f64 * times.ceil();
     // Refuse the size before allocating the text.
-    if bytes > meter::VALUE_BYTES_MAX as f64 {
+    if bytes > meter::budget().value_bytes as f64 {
         return Err(meter::stop(Limit::ValueSize).into());
     }
     Ok(Val::new_text(text.repeat(times.ceil() as usize))?)

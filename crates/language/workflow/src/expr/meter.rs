@@ -3,24 +3,65 @@
 //! All counting happens on the evaluating thread and depends only on the expression and its data, so the same
 //! evaluation reaches a limit at the same point on every machine. After a limit is reached, every further operation
 //! fails, so `try` in an expression cannot continue.
+//!
+//! The budget grows with the data that an expression reads. So work on each of many rows fits, and a mistake in an
+//! expression on little data still ends at once.
 
 use std::cell::{Cell, RefCell};
 use std::fmt;
 
 pub use fleet_core::limits::VALUE_DEPTH_MAX;
 
-/// Maximum steps of one evaluation.
-pub const STEPS_MAX: u64 = 500_000;
-/// Maximum steps of all evaluations for one event.
-pub const STEPS_PER_EVENT_MAX: u64 = 5_000_000;
-/// Maximum bytes that one evaluation may allocate for values, including freed ones.
-pub const ALLOCATED_BYTES_MAX: u64 = 256 * 1024 * 1024;
-/// Maximum estimated size of one value created by an expression.
-pub const VALUE_BYTES_MAX: u64 = 64 * 1024 * 1024;
-/// Maximum estimated size of the result of an expression.
-pub const RESULT_BYTES_MAX: u64 = 8 * 1024 * 1024;
+const MIB: u64 = 1024 * 1024;
+/// Maximum estimated size of the values that a task collects, and of one value that an expression on little data creates.
+pub const VALUE_BYTES_MAX: u64 = 64 * MIB;
+/// Maximum estimated size of the result of an expression on little data.
+pub const RESULT_BYTES_MAX: u64 = 8 * MIB;
+/// Maximum estimated size of any value: that of the largest result of an effect.
+pub const LARGE_VALUE_BYTES_MAX: u64 = 160 * MIB;
+/// Up to this estimated size, data does not increase the budget.
+const LITTLE_DATA_BYTES: u64 = 64 * 1024;
 /// Maximum nesting of updates through a recursive function such as `recurse(f) |= g`.
 const UPDATE_DEPTH_MAX: u32 = 200;
+
+/// The limits of one evaluation.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Budget {
+    steps: u64,
+    /// Bytes of all new values, including freed ones.
+    allocated_bytes: u64,
+    pub(super) value_bytes: u64,
+    pub(super) result_bytes: u64,
+}
+
+impl Budget {
+    /// For little data, and for all data of jobs with an early interpreter version.
+    pub(super) const LEAST: Self = Self {
+        steps: 500_000,
+        allocated_bytes: 256 * MIB,
+        value_bytes: VALUE_BYTES_MAX,
+        result_bytes: RESULT_BYTES_MAX,
+    };
+
+    /// For an expression whose input and variables have this estimated size.
+    pub(super) fn for_data(bytes: u64) -> Self {
+        let more = bytes.saturating_sub(LITTLE_DATA_BYTES);
+        let grown =
+            |least: u64, per_byte: u64, most: u64| least.saturating_add(more.saturating_mul(per_byte)).min(most);
+        Self {
+            steps: grown(Self::LEAST.steps, 16, 50_000_000),
+            allocated_bytes: grown(Self::LEAST.allocated_bytes, 128, 1024 * MIB),
+            value_bytes: grown(VALUE_BYTES_MAX, 16, LARGE_VALUE_BYTES_MAX),
+            result_bytes: grown(RESULT_BYTES_MAX, 16, LARGE_VALUE_BYTES_MAX),
+        }
+    }
+
+    /// Maximum steps of all evaluations for one event, if this is the largest budget among them.
+    const fn event_steps(self) -> u64 {
+        let steps = 10 * self.steps;
+        if steps < 100_000_000 { steps } else { 100_000_000 }
+    }
+}
 
 /// The limit that an evaluation reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,15 +78,16 @@ pub(super) enum Limit {
 
 impl fmt::Display for Limit {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Budget { steps, allocated_bytes, value_bytes, result_bytes } = budget();
         match self {
-            Self::Steps => write!(formatter, "the expression takes more than {STEPS_MAX} steps"),
+            Self::Steps => write!(formatter, "the expression takes more than {steps} steps"),
             Self::EventSteps => {
-                write!(formatter, "the expressions since the last event take more than {STEPS_PER_EVENT_MAX} steps")
+                write!(formatter, "the expressions since the last event take more than {} steps", EVENT_STEPS_MAX.get())
             }
-            Self::Allocation => write!(formatter, "the expression needs more than {ALLOCATED_BYTES_MAX} bytes"),
+            Self::Allocation => write!(formatter, "the expression needs more than {allocated_bytes} bytes"),
             Self::ValueDepth => write!(formatter, "a value is nested deeper than {VALUE_DEPTH_MAX} levels"),
-            Self::ValueSize => write!(formatter, "a value is larger than {VALUE_BYTES_MAX} bytes"),
-            Self::ResultSize => write!(formatter, "the result is larger than {RESULT_BYTES_MAX} bytes"),
+            Self::ValueSize => write!(formatter, "a value is larger than {value_bytes} bytes"),
+            Self::ResultSize => write!(formatter, "the result is larger than {result_bytes} bytes"),
             Self::UpdateDepth => write!(formatter, "updates are nested deeper than {UPDATE_DEPTH_MAX} levels"),
             Self::PathLength => write!(formatter, "a path is longer than {VALUE_DEPTH_MAX} parts"),
         }
@@ -53,18 +95,21 @@ impl fmt::Display for Limit {
 }
 
 thread_local! {
-    static STEPS_LEFT: Cell<u64> = const { Cell::new(STEPS_MAX) };
+    static BUDGET: Cell<Budget> = const { Cell::new(Budget::LEAST) };
+    static STEPS_LEFT: Cell<u64> = const { Cell::new(Budget::LEAST.steps) };
+    static EVENT_STEPS_MAX: Cell<u64> = const { Cell::new(Budget::LEAST.event_steps()) };
     static EVENT_STEPS: Cell<u64> = const { Cell::new(0) };
-    static BYTES_LEFT: Cell<u64> = const { Cell::new(ALLOCATED_BYTES_MAX) };
+    static BYTES_LEFT: Cell<u64> = const { Cell::new(Budget::LEAST.allocated_bytes) };
     static REACHED: RefCell<Option<Limit>> = const { RefCell::new(None) };
     static UPDATE_DEPTH: Cell<u32> = const { Cell::new(0) };
     static NOW_MS: Cell<u64> = const { Cell::new(0) };
 }
 
 /// Starts an evaluation at the recorded time `now_ms`.
-pub(super) fn begin(now_ms: u64) {
-    STEPS_LEFT.set(STEPS_MAX);
-    BYTES_LEFT.set(ALLOCATED_BYTES_MAX);
+pub(super) fn begin(now_ms: u64, budget: Budget) {
+    BUDGET.set(budget);
+    STEPS_LEFT.set(budget.steps);
+    BYTES_LEFT.set(budget.allocated_bytes);
     REACHED.set(None);
     UPDATE_DEPTH.set(0);
     NOW_MS.set(now_ms);
@@ -74,11 +119,13 @@ pub(super) fn begin(now_ms: u64) {
 /// applies.
 pub fn begin_event() {
     EVENT_STEPS.set(0);
+    EVENT_STEPS_MAX.set(Budget::LEAST.event_steps());
 }
 
 /// Refuses an evaluation if previous ones for the same event used up their budget.
-pub(super) fn admit_evaluation() -> Result<(), Limit> {
-    if EVENT_STEPS.get() > STEPS_PER_EVENT_MAX { Err(Limit::EventSteps) } else { Ok(()) }
+pub(super) fn admit_evaluation(budget: Budget) -> Result<(), Limit> {
+    EVENT_STEPS_MAX.set(EVENT_STEPS_MAX.get().max(budget.event_steps()));
+    if EVENT_STEPS.get() > EVENT_STEPS_MAX.get() { Err(Limit::EventSteps) } else { Ok(()) }
 }
 
 /// Adds the steps of an evaluation, which may have run on another thread, to those of the event.
@@ -88,7 +135,12 @@ pub(super) fn add_to_event(steps: u64) {
 
 /// The number of steps since the evaluation began.
 pub(super) fn steps_taken() -> u64 {
-    STEPS_MAX - STEPS_LEFT.get()
+    budget().steps - STEPS_LEFT.get()
+}
+
+/// The budget of this evaluation.
+pub(super) fn budget() -> Budget {
+    BUDGET.get()
 }
 
 /// The limit that this evaluation reached, if any.

@@ -1,5 +1,8 @@
 //! Regular expressions of jq, with an engine that takes linear time and a limited size of compiled patterns.
 
+use std::cell::RefCell;
+use std::rc::Rc;
+
 use regex::{Regex, RegexBuilder};
 
 use super::arithmetic::{Error, ValR};
@@ -8,6 +11,14 @@ use super::val::Val;
 
 /// Maximum size of a compiled pattern.
 const PATTERN_BYTES_MAX: usize = 256 * 1024;
+
+/// Most patterns that a thread keeps compiled.
+const KEPT_MAX: usize = 8;
+
+thread_local! {
+    /// The latest patterns with their flags. An expression often applies the same ones to each of many rows.
+    static KEPT: RefCell<Vec<(String, Rc<Regex>)>> = const { RefCell::new(Vec::new()) };
+}
 
 /// The parts of the text to return.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -39,7 +50,7 @@ pub(super) fn apply(value: &Val, pattern: &Val, flags: &Val, parts: Parts, group
     let pattern = text_of(pattern)?;
     let flags = if matches!(flags, Val::Null) { "" } else { text_of(flags)? };
     meter::step(64 + (text.len() as u64).saturating_mul(1 + pattern.len() as u64 / 16) / 64)?;
-    let expression = compile(pattern, flags)?;
+    let expression = compiled(pattern, flags)?;
     let names: Vec<Option<&str>> = expression.capture_names().collect();
     let (all, skip_empty) = (flags.contains('g'), flags.contains('n'));
     let mut found = Vec::new();
@@ -77,6 +88,19 @@ pub(super) fn apply(value: &Val, pattern: &Val, flags: &Val, parts: Parts, group
         found.push(Val::new_text(&text[end..])?);
     }
     Ok(Val::array(found)?)
+}
+
+fn compiled(pattern: &str, flags: &str) -> Result<Rc<Regex>, Error> {
+    KEPT.with_borrow_mut(|kept| {
+        if let Some((_, known)) = kept.iter().find(|(its_flags, known)| its_flags == flags && known.as_str() == pattern)
+        {
+            return Ok(Rc::clone(known));
+        }
+        let new = Rc::new(compile(pattern, flags)?);
+        kept.truncate(KEPT_MAX - 1);
+        kept.insert(0, (flags.to_owned(), Rc::clone(&new)));
+        Ok(new)
+    })
 }
 
 fn compile(pattern: &str, flags: &str) -> Result<Regex, Error> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::text::cut;
 use jaq_core::load::lex::{Lexer, StrPart};
 use jaq_core::load::parse::{BinaryOp, Def, Parser, Term};
@@ -12,7 +13,7 @@ use jaq_core::{Compiler, Ctx, Filter, Vars};
 
 use super::instrument::{Instrument, Origin};
 use super::library::{self, Library};
-use super::meter::{self, Limit};
+use super::meter::{self, Budget, Limit};
 use super::natives::Kind;
 use super::val::Val;
 use super::{JQ_SINCE, Names};
@@ -38,6 +39,8 @@ pub struct Program {
     code: Code,
     /// The oldest interpreter version that knows all its functions.
     interpreter: u32,
+    /// Whether its budget grows with its data.
+    pub(super) takes_large_data: bool,
 }
 
 enum Code {
@@ -73,7 +76,7 @@ impl Program {
             Some(code) => (code, 1),
             None => compile_filter(text, term, names)?,
         };
-        Ok(Self { text: text.to_owned(), code, interpreter })
+        Ok(Self { text: text.to_owned(), code, interpreter, takes_large_data: names.interpreter >= LARGE_DATA_SINCE })
     }
 
     /// An expression that contains only the secret at `keys`.
@@ -82,6 +85,7 @@ impl Program {
             text: "$secrets".to_owned(),
             code: Code::Keys { variable: Some("secrets".to_owned()), keys },
             interpreter: 1,
+            takes_large_data: false,
         }
     }
 
@@ -111,13 +115,15 @@ impl Program {
             Code::Keys { variable: Some(name), keys } => follow(variable(name), keys),
             Code::Filter { filter, variables, deep } => {
                 let values: Vec<Val> = variables.iter().map(|name| variable(name)).collect();
-                meter::admit_evaluation().map_err(|limit| limit.to_string())?;
+                let data_bytes = values.iter().map(Val::bytes).fold(input.bytes(), u64::saturating_add);
+                let budget = if self.takes_large_data { Budget::for_data(data_bytes) } else { Budget::LEAST };
+                meter::admit_evaluation(budget).map_err(|limit| limit.to_string())?;
                 let failed = |message| (Err(message), 0);
                 let (result, steps) = if *deep {
-                    let work = || contained(|| run(filter, input, values, now_ms), failed);
+                    let work = || contained(|| run(filter, input, values, now_ms, budget), failed);
                     on_big_stack(work).map_err(|error| no_thread(&error))?
                 } else {
-                    contained(|| run(filter, input, values, now_ms), failed)
+                    contained(|| run(filter, input, values, now_ms, budget), failed)
                 };
                 meter::add_to_event(steps);
                 result
@@ -138,14 +144,20 @@ fn contained<T>(work: impl FnOnce() -> T, failed: impl FnOnce(String) -> T) -> T
 }
 
 /// The first output of a filter, and the number of steps it took.
-fn run(filter: &Filter<Kind>, input: &Val, values: Vec<Val>, now_ms: u64) -> (Result<Val, String>, u64) {
-    meter::begin(now_ms);
+fn run(
+    filter: &Filter<Kind>,
+    input: &Val,
+    values: Vec<Val>,
+    now_ms: u64,
+    budget: Budget,
+) -> (Result<Val, String>, u64) {
+    meter::begin(now_ms, budget);
     let context = Ctx::<Kind>::new(&filter.lut, Vars::new(values));
     let first = filter.id.run((context, input.clone())).next();
     let result = match (meter::reached(), first) {
         (Some(limit), _) => Err(limit.to_string()),
         (None, None) => Ok(Val::Null),
-        (None, Some(Ok(value))) if value.bytes() > meter::RESULT_BYTES_MAX => Err(Limit::ResultSize.to_string()),
+        (None, Some(Ok(value))) if value.bytes() > budget.result_bytes => Err(Limit::ResultSize.to_string()),
         (None, Some(Ok(value))) => Ok(value),
         (None, Some(Err(exception))) => Err(match exception.get_err() {
             Ok(error) => message_of(error),

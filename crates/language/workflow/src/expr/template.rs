@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::program::Program;
 use super::val::Val;
-use super::{JQ_SINCE, Names, RESULT_BYTES_MAX, Scope, VALUE_DEPTH_MAX, expression_body};
+use super::{JQ_SINCE, LARGE_VALUE_BYTES_MAX, Names, RESULT_BYTES_MAX, Scope, VALUE_DEPTH_MAX, expression_body};
 
 /// The function that compiles a string: [`Template::compile_text`] or [`Template::compile_loosely`].
 pub type ReadText = fn(&str, Names<'_>) -> Result<Template, String>;
@@ -152,8 +152,11 @@ impl Template {
     /// Evaluates on `input`.
     pub fn evaluate(&self, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
         let value = self.fill_in(input, scope)?;
-        if value.depth() > VALUE_DEPTH_MAX || value.bytes() > RESULT_BYTES_MAX {
-            return Err(format!("the result is larger than {RESULT_BYTES_MAX} bytes or {VALUE_DEPTH_MAX} levels"));
+        let is_large =
+            value.bytes() > RESULT_BYTES_MAX && self.programs().into_iter().any(|program| program.takes_large_data);
+        let bytes_max = if is_large { LARGE_VALUE_BYTES_MAX } else { RESULT_BYTES_MAX };
+        if value.depth() > VALUE_DEPTH_MAX || value.bytes() > bytes_max {
+            return Err(format!("the result is larger than {bytes_max} bytes or {VALUE_DEPTH_MAX} levels"));
         }
         Ok(value)
     }

@@ -1,6 +1,8 @@
 //! The values that expressions and tasks work on: JSON with shared parts, so that passing a value is cheap. Every array
 //! and object stores its size and depth, so that reading them is cheap too.
 
+pub(crate) mod packing;
+
 use std::fmt;
 use std::sync::Arc;
 
@@ -9,7 +11,7 @@ use indexmap::IndexMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
-use super::meter::{self, Limit, VALUE_BYTES_MAX, VALUE_DEPTH_MAX};
+use super::meter::{self, Budget, Limit, VALUE_DEPTH_MAX};
 
 /// Keys and values of an object in the order of insertion.
 pub(super) type Members = IndexMap<Arc<str>, Val>;
@@ -144,7 +146,7 @@ fn admit(bytes: u64, depth: u32, new_bytes: u64) -> Result<(), Limit> {
     if depth > VALUE_DEPTH_MAX {
         return Err(meter::stop(Limit::ValueDepth));
     }
-    if bytes > VALUE_BYTES_MAX {
+    if bytes > meter::budget().value_bytes {
         return Err(meter::stop(Limit::ValueSize));
     }
     meter::allocate(new_bytes)
@@ -241,7 +243,7 @@ impl Val {
     /// Whether both values are equal. Only for use outside of evaluations: within one, `==` counts towards the budget
     /// and returns "equal" once it is used up.
     pub fn is_same(&self, other: &Self) -> bool {
-        meter::begin(meter::now_ms());
+        meter::begin(meter::now_ms(), Budget::LEAST);
         self == other && meter::reached().is_none()
     }
 
@@ -384,6 +386,13 @@ fn float_to_json(number: f64) -> Value {
 
 impl From<&Value> for Val {
     fn from(value: &Value) -> Self {
+        Self::converted(value, None)
+    }
+}
+
+impl Val {
+    /// `value` with the keys of the value before it where they are equal, so that the rows of a table share their keys.
+    fn converted(value: &Value, before: Option<&Self>) -> Self {
         match value {
             Value::Null => Self::Null,
             Value::Bool(value) => Self::Bool(*value),
@@ -393,9 +402,23 @@ impl From<&Value> for Val {
                 (None, None, number) => Self::Float(number.unwrap_or(f64::NAN)),
             },
             Value::String(text) => Self::text(text.as_str()),
-            Value::Array(items) => Self::from_items(items.iter().map(Self::from)),
+            Value::Array(items) => {
+                let mut array = Array { items: Vec::with_capacity(items.len()), ..Array::default() };
+                let first_before = before.and_then(Self::as_items).and_then(<[Self]>::last);
+                for item in items {
+                    array.push(Self::converted(item, array.items.last().or(first_before)));
+                }
+                Self::Arr(Arc::new(array))
+            }
             Value::Object(members) => {
-                Self::from_members(members.iter().map(|(key, value)| (key.as_str(), Self::from(value))))
+                let mut object = Object { members: Members::with_capacity(members.len()), ..Object::default() };
+                let mut earlier = before.and_then(Self::as_members).into_iter().flatten();
+                for (key, value) in members {
+                    let same = earlier.next().filter(|(earlier, _)| ***earlier == **key);
+                    let key = same.map_or_else(|| Arc::from(key.as_str()), |(key, _)| Arc::clone(key));
+                    object.insert(key, Self::converted(value, same.map(|(_, value)| value)));
+                }
+                Self::Obj(Arc::new(object))
             }
         }
     }

@@ -108,6 +108,28 @@ pub struct HttpRequest {
     pub redirect: bool,
     /// Resolved authentication.
     pub authentication: Option<Authentication>,
+    /// Files that take the place of the bodies.
+    #[serde(default, skip_serializing_if = "HttpFiles::is_empty")]
+    pub files: HttpFiles,
+}
+
+/// The paths of the robot's files that an HTTP call sends and receives as streams.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HttpFiles {
+    /// The body of the request.
+    pub send: Option<String>,
+    /// Receives the body of a successful response.
+    pub save: Option<String>,
+}
+
+impl HttpFiles {
+    /// The capability that they need: that of the tools which read and write files.
+    pub const CAPABILITY: &str = "tool:files";
+
+    /// Whether the call has no files.
+    pub fn is_empty(&self) -> bool {
+        self.send.is_none() && self.save.is_none()
+    }
 }
 
 /// Shape of the result of an HTTP call.

@@ -29,6 +29,8 @@ pub(super) enum Step {
     Fault { id: ActivationId, error: ErrorObject },
     /// A sequence has ended.
     SequenceEnded { owner: Option<ActivationId>, output: Val, exited: bool },
+    /// A parallel loop may start an iteration, or has ended.
+    FillLanes { id: ActivationId },
     /// The workflow has ended.
     EndWorkflow { output: Val },
 }
@@ -92,6 +94,7 @@ impl Machine {
                 Step::Finish { id, output, flow } => self.finish_now(id, output, flow),
                 Step::Fault { id, error } => self.fault_now(id, error),
                 Step::SequenceEnded { owner, output, exited } => self.sequence_ended(owner, output, exited),
+                Step::FillLanes { id } => self.fill_lanes(id),
                 Step::EndWorkflow { output } => self.end_workflow(&output),
             }
         }
@@ -123,7 +126,7 @@ impl Machine {
 
     /// Updates the report of a running task.
     pub(super) fn report(&mut self, id: ActivationId, change: impl FnOnce(&mut Report)) {
-        let task = self.state.activations.get(&id).map(|activation| activation.task);
+        let task = self.state.activations.get(&id).filter(|activation| !activation.is_lane()).map(|found| found.task);
         if let Some(report) = task.and_then(|task| self.state.reports.get_mut(task)) {
             change(report);
         }
@@ -311,7 +314,7 @@ impl Machine {
     }
 
     /// Removes a task that ended and cancels what it is waiting for.
-    fn close(&mut self, id: ActivationId) {
+    pub(super) fn close(&mut self, id: ActivationId) {
         self.cancel_waits(id);
         let Some(activation) = self.state.activations.remove(&id) else { return };
         if let Some(around) = activation.parent.and_then(|parent| self.state.activations.get_mut(&parent)) {

@@ -68,7 +68,9 @@ impl Machine {
     /// Records a change of a running task, if there are subscribers.
     pub(super) fn note(&mut self, run: ActivationId, milestone: TaskMilestone, error: Option<&ErrorObject>) {
         let Some(notes) = &mut self.notes else { return };
-        let Some(activation) = self.state.activations.get(&run) else { return };
+        let Some(activation) = self.state.activations.get(&run).filter(|activation| !activation.is_lane()) else {
+            return;
+        };
         let attempt = match &activation.running {
             Running::Try(trial) if milestone == TaskMilestone::Retried => Some(trial.attempt),
             _ => None,

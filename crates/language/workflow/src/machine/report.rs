@@ -85,8 +85,10 @@ pub(super) struct Report {
     number: Option<u64>,
     pub(super) started_ms: Option<u64>,
     pub(super) ended_ms: Option<u64>,
-    input: Option<Val>,
-    output: Option<Val>,
+    #[serde(with = "super::state::optional")]
+    pub(super) input: Option<Val>,
+    #[serde(with = "super::state::optional")]
+    pub(super) output: Option<Val>,
     error: Option<ErrorObject>,
     last_event: Option<u64>,
 }

@@ -47,6 +47,31 @@ pub fn effective(events: Vec<Event>) -> Effective {
     Effective { events, earlier_runs: journal.earlier_runs, uncertain: journal.uncertain }
 }
 
+/// `event` without the data that [`effective`] does not read, so that a long journal fits into memory.
+pub fn outline(mut event: Event) -> Event {
+    match &mut event {
+        Event::EffectEnded { outcome, stdout_tail, stderr_tail, .. } => {
+            (*stdout_tail, *stderr_tail) = Default::default();
+            drop_data(outcome);
+        }
+        Event::ChildEnded { outcome, .. } => drop_data(outcome),
+        Event::Kept { steps, items, .. } => (*steps, *items) = Default::default(),
+        Event::Checkpoint { state, .. } => *state = String::new(),
+        Event::EventReceived { path, position, at_ms, .. } => {
+            return Event::EventsRead { path: path.clone(), position: *position, at_ms: *at_ms };
+        }
+        _ => {}
+    }
+    event
+}
+
+fn drop_data(outcome: &mut Outcome) {
+    match outcome {
+        Outcome::Ok(value) => *value = serde_json::Value::Null,
+        Outcome::Err(error) => error.response.iter_mut().for_each(|response| response.content = None),
+    }
+}
+
 /// Whether the effect at `path` ended together with the failure in `event`: a timeout also ends the effects of its task.
 pub fn ends_with(event: &Event, path: &EffectPath) -> bool {
     matches!(event, Event::TimerFired { path: timer, .. } if is_in_task_of(timer, path))

@@ -250,6 +250,7 @@ mod tests {
             output: HttpOutput::Content,
             redirect: false,
             authentication: None,
+            files: Default::default(),
         })
     }
 

@@ -1,4 +1,4 @@
-//! Serializes the state of a machine: a version byte, the definition's fingerprint, and JSON.
+//! Serializes the state of a machine: a version byte, the definition's fingerprint, a line of JSON, and the packed values.
 //!
 //! A snapshot avoids the replay of a long journal. It is valid only for the same definition and job, which the caller
 //! stores separately.
@@ -7,12 +7,15 @@ use std::sync::Arc;
 
 use thiserror::Error;
 
+use super::command::Command;
 use super::plan::CompiledWorkflow;
 use super::state::State;
 use super::{JobContext, Machine};
+use crate::expr::Val;
+use crate::expr::val::packing::{Packer, Unpacker};
 
-/// Version of the format.
-const SNAPSHOT_VERSION: u8 = 1;
+/// Version of the format. Journals have snapshots, so raise it when the state changes its meaning.
+const SNAPSHOT_VERSION: u8 = 2;
 
 /// The reason a snapshot cannot be used.
 #[derive(Debug, Error)]
@@ -26,6 +29,12 @@ pub enum SnapshotError {
     /// The bytes are damaged.
     #[error("cannot read the snapshot")]
     Damaged(#[source] serde_json::Error),
+    /// Its values are damaged.
+    #[error("cannot read the values of the snapshot")]
+    Values,
+    /// JSON cannot express an outstanding request exactly, such as a body of `null`.
+    #[error("the snapshot would change a request")]
+    Inexact,
     /// It belongs to another definition.
     #[error("the snapshot is of another workflow")]
     OtherWorkflow,
@@ -36,8 +45,25 @@ impl Machine {
     pub fn snapshot(&self) -> Result<Vec<u8>, SnapshotError> {
         let mut bytes = vec![SNAPSHOT_VERSION];
         bytes.extend(self.workflow.fingerprint.to_be_bytes());
-        serde_json::to_writer(&mut bytes, &self.state).map_err(SnapshotError::Damaged)?;
+        for waiting in self.state.waiting.values() {
+            let json = serde_json::to_vec(&waiting.command).map_err(SnapshotError::Damaged)?;
+            if serde_json::from_slice::<Command>(&json).ok().as_ref() != Some(&waiting.command) {
+                return Err(SnapshotError::Inexact);
+            }
+        }
+        let mut state = self.state.clone();
+        let values: Vec<Val> = state.values_mut().into_iter().map(std::mem::take).collect();
+        serde_json::to_writer(&mut bytes, &state).map_err(SnapshotError::Damaged)?;
+        bytes.push(b'\n');
+        let mut packer = Packer::default();
+        values.iter().for_each(|value| packer.value(value));
+        bytes.append(&mut packer.bytes);
         Ok(bytes)
+    }
+
+    /// This machine with the state in a snapshot of the same job.
+    pub fn restored(&self, bytes: &[u8]) -> Result<Self, SnapshotError> {
+        Self::restore(Arc::clone(&self.workflow), self.context.clone(), bytes)
     }
 
     /// Restores a machine from a snapshot. [`Machine::outstanding`] returns its outstanding commands.
@@ -52,7 +78,16 @@ impl Machine {
         if u64::from_be_bytes(*fingerprint) != workflow.fingerprint {
             return Err(SnapshotError::OtherWorkflow);
         }
-        let state: State = serde_json::from_slice(body).map_err(SnapshotError::Damaged)?;
+        let mut parts = body.splitn(2, |byte| *byte == b'\n');
+        let mut state: State =
+            serde_json::from_slice(parts.next().unwrap_or_default()).map_err(SnapshotError::Damaged)?;
+        let mut unpacker = Unpacker::new(parts.next().unwrap_or_default());
+        for value in state.values_mut() {
+            *value = unpacker.value().ok_or(SnapshotError::Values)?;
+        }
+        if !unpacker.is_empty() {
+            return Err(SnapshotError::Values);
+        }
         let mut machine = Self { state, ..Self::start(workflow, context, &serde_json::Value::Null) };
         if !machine.state.functions.is_empty() {
             machine.join_functions().map_err(|_| SnapshotError::OtherWorkflow)?;

@@ -73,6 +73,41 @@ pub(super) struct State {
     pub(super) reports: Vec<Report>,
 }
 
+impl State {
+    /// The values that may be large, in a fixed order.
+    pub(super) fn values_mut(&mut self) -> Vec<&mut Val> {
+        let mut values = vec![&mut self.raw_input, &mut self.context];
+        for activation in self.activations.values_mut() {
+            let Activation { raw_input, input, raw_output, running, .. } = &mut **activation;
+            values.extend([raw_input, input, raw_output]);
+            match running {
+                Running::For(each) => values.push(&mut each.items),
+                Running::Parallel(all) => values.extend([&mut all.items].into_iter().chain(&mut all.outputs)),
+                Running::Fork(branches) => values.extend(&mut branches.outputs),
+                Running::Listen(listening) => values.extend([&mut listening.items, &mut listening.outputs]),
+                Running::Single | Running::Sequence(_) | Running::Try(_) | Running::Extension(_) => {}
+            }
+        }
+        values.extend(self.reports.iter_mut().flat_map(|report| report.input.iter_mut().chain(&mut report.output)));
+        values
+    }
+}
+
+/// (De)serializes values that may be absent. In plain JSON, a present `null` would come back as absent.
+pub(super) mod optional {
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    use crate::expr::Val;
+
+    pub(in crate::machine) fn serialize<S: Serializer>(value: &Option<Val>, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(value)
+    }
+
+    pub(in crate::machine) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Val>, D::Error> {
+        Ok(Vec::deserialize(deserializer)?.pop())
+    }
+}
+
 /// A session of a tool server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Session {
@@ -108,6 +143,13 @@ pub(super) struct Activation {
     pub(super) waits: Vec<EffectPath>,
 }
 
+impl Activation {
+    /// See [`Loop::is_lane`].
+    pub(super) fn is_lane(&self) -> bool {
+        matches!(&self.running, Running::For(each) if each.is_lane)
+    }
+}
+
 /// The progress of a task.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Running {
@@ -115,6 +157,7 @@ pub(super) enum Running {
     Single,
     Sequence(Sequence),
     For(Loop),
+    Parallel(Iterations),
     Try(Trial),
     Fork(Branches),
     Listen(Box<Listening>),
@@ -162,6 +205,20 @@ pub(super) struct Loop {
     /// The iteration, from 0.
     pub(super) index: usize,
     pub(super) sequence: Sequence,
+    /// Whether the activation is only one iteration of its parent, a parallel loop. Then it is not reported as a task.
+    pub(super) is_lane: bool,
+}
+
+/// A parallel loop. Its children are the running iterations.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Iterations {
+    pub(super) items: Val,
+    /// The outputs of the started iterations; `null` until they complete.
+    pub(super) outputs: Vec<Val>,
+    /// Their estimated size.
+    pub(super) output_bytes: u64,
+    /// Whether `while` has ended the loop.
+    pub(super) is_stopped: bool,
 }
 
 /// Tasks whose errors are caught.
@@ -188,8 +245,8 @@ pub(super) enum TrialPhase {
 /// Concurrent branches.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Branches {
-    /// Outputs of completed branches.
-    pub(super) outputs: Vec<Option<Val>>,
+    /// Outputs of the branches; `null` until they complete.
+    pub(super) outputs: Vec<Val>,
     /// The number of ended branches.
     pub(super) ended: usize,
 }

@@ -65,6 +65,7 @@ impl Machine {
             }
             // Only changes the time: see `skip_pause`.
             Event::Retried { .. } => {}
+            Event::Checkpoint { .. } => {}
         }
     }
 

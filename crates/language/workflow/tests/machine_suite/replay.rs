@@ -158,7 +158,8 @@ fn snapshot_of_another_workflow_is_refused() {
     assert!(matches!(restore(1, &snapshot), Err(SnapshotError::OtherWorkflow)));
     assert!(matches!(restore(0, &[]), Err(SnapshotError::Empty)));
     assert!(matches!(restore(0, &[9, 1]), Err(SnapshotError::Version(9))));
-    assert!(matches!(restore(0, &snapshot[..snapshot.len() / 2]), Err(SnapshotError::Damaged(_))));
+    assert!(matches!(restore(0, &snapshot[..20]), Err(SnapshotError::Damaged(_))));
+    assert!(matches!(restore(0, &snapshot[..snapshot.len() - 1]), Err(SnapshotError::Values)));
 }
 
 #[test]

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 
 use fleet_core::Digest;
-use fleet_core::limits::{DEFINITION_BYTES_MAX, EFFECT_RESULT_BYTES_MAX, INCOMING_BLOB_BYTES_MAX, INPUT_BYTES_MAX};
+use fleet_core::limits::{DEFINITION_BYTES_MAX, INCOMING_BLOB_BYTES_MAX, INPUT_BYTES_MAX, OUTPUT_BYTES_MAX};
 
 use super::wire::Part;
 
@@ -17,7 +17,7 @@ const PARTIAL_MAX: usize = 256;
 /// Largest blob of a transfer.
 const BLOB_BYTES_MAX: usize = {
     let largest = if DEFINITION_BYTES_MAX > INPUT_BYTES_MAX { DEFINITION_BYTES_MAX } else { INPUT_BYTES_MAX };
-    if largest > EFFECT_RESULT_BYTES_MAX { largest } else { EFFECT_RESULT_BYTES_MAX }
+    if largest > OUTPUT_BYTES_MAX { largest } else { OUTPUT_BYTES_MAX }
 };
 
 /// The result of a part.

@@ -439,6 +439,12 @@ impl RobotState {
                     self.start_if_complete(myself, held_job);
                 }
             }
+            WorkCommand::JournalStored { session, held_job } => {
+                if self.session.session() == Some(session) {
+                    self.jobs.set_journal_stored(held_job);
+                    self.start_if_complete(myself, held_job);
+                }
+            }
             WorkCommand::Stop { term, session, held_job, cause } => {
                 let commands = self.session.stop(now, term, session, held_job, self.undelivered.has(held_job));
                 self.execute(commands);

@@ -84,6 +84,8 @@ struct Incomplete {
     interpreter: u32,
     journal: Vec<Payload>,
     journal_len: u32,
+    /// See [`AssignedJob::stored_len`].
+    stored_len: Option<u32>,
     finish_within: Option<Duration>,
     scheduled_at: Option<Timestamp>,
     requested_at: BootInstant,
@@ -128,6 +130,7 @@ impl Jobs {
             interpreter,
             journal,
             journal_len,
+            stored_len: None,
             finish_within,
             scheduled_at,
             requested_at: now,
@@ -145,6 +148,13 @@ impl Jobs {
         }
     }
 
+    /// The journal of `held_job` will not be sent.
+    pub(super) fn set_journal_stored(&mut self, held_job: HeldJob) {
+        if let Some(incomplete) = self.incomplete.get_mut(&held_job.job).filter(|found| found.held_job == held_job) {
+            incomplete.stored_len = Some(incomplete.journal_len);
+        }
+    }
+
     /// The definition with `digest` was received.
     pub(super) fn add_definition(&mut self, digest: Digest, text: &Payload) {
         for incomplete in self.incomplete.values_mut().filter(|incomplete| incomplete.digest == digest) {
@@ -155,17 +165,28 @@ impl Jobs {
     /// Removes and returns the job if its assignment is complete.
     pub(super) fn complete(&mut self, job: JobId) -> Option<AssignedJob> {
         let incomplete = self.incomplete.get(&job)?;
-        let is_complete =
-            incomplete.definition.is_some() && incomplete.journal.len() >= incomplete.journal_len as usize;
+        let has_journal =
+            incomplete.stored_len.is_some() || incomplete.journal.len() >= incomplete.journal_len as usize;
+        let is_complete = incomplete.definition.is_some() && has_journal;
         let incomplete = is_complete.then(|| self.incomplete.remove(&job))??;
-        let Incomplete { held_job, definition, input, interpreter, journal, finish_within, scheduled_at, .. } =
-            incomplete;
+        let Incomplete {
+            held_job,
+            definition,
+            input,
+            interpreter,
+            journal,
+            stored_len,
+            finish_within,
+            scheduled_at,
+            ..
+        } = incomplete;
         Some(AssignedJob {
             held_job,
             definition: definition?,
             input,
             interpreter,
             journal,
+            stored_len,
             finish_within,
             scheduled_at,
         })

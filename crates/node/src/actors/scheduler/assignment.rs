@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::{Digest, Error, ErrorKind, JobId, SessionId};
 use fleet_store::StateReader;
 use fleet_store::record::{Content, Payload};
@@ -53,7 +54,8 @@ impl AssignmentLoader {
             false => None,
         };
         let input = jobs::input(&reader, held_job.job).map_err(failed)?.ok_or_else(|| missing(held_job.job))?;
-        let journal = read_journal(&reader, held_job.job, job.journal_length)?;
+        let is_stored = spec.interpreter >= LARGE_DATA_SINCE && job.journal_bytes > JOURNAL_MESSAGE_BYTES as u64;
+        let journal = if is_stored { Vec::new() } else { read_journal(&reader, held_job.job, job.journal_length)? };
         let scheduled_at = schedules::time_of(&reader, held_job.job).map_err(failed)?;
         drop(reader);
         let definition_text = match definition_text {
@@ -93,6 +95,7 @@ impl AssignmentLoader {
             first,
             records,
         }));
+        messages.extend(is_stored.then_some(WorkCommand::JournalStored { session, held_job }));
         Ok(messages)
     }
 
@@ -165,7 +168,7 @@ fn missing(job: JobId) -> Error {
 
 #[cfg(test)]
 mod tests {
-    use fleet_core::limits::{DEFINITION_BYTES_MAX, EFFECT_RESULT_BYTES_MAX, GRPC_MESSAGE_BYTES_MAX, INPUT_BYTES_MAX};
+    use fleet_core::limits::{DEFINITION_BYTES_MAX, EARLY_RESULT_BYTES_MAX, GRPC_MESSAGE_BYTES_MAX, INPUT_BYTES_MAX};
 
     use super::*;
 
@@ -194,7 +197,7 @@ mod tests {
     fn largest_assignment_fits_into_a_message() {
         let (definition, input) = (DEFINITION_BYTES_MAX, INPUT_BYTES_MAX);
         let room = JOURNAL_MESSAGE_BYTES.saturating_sub(definition + input);
-        let pieces = pieces(records(&[EFFECT_RESULT_BYTES_MAX; 4]), room);
+        let pieces = pieces(records(&[EARLY_RESULT_BYTES_MAX; 4]), room);
         let assignment: usize = pieces.first.iter().map(|record| record.as_slice().len()).sum();
         assert!(definition + input + assignment + 64 * 1024 <= GRPC_MESSAGE_BYTES_MAX);
         assert_eq!(pieces.more.len(), 4);

@@ -1,11 +1,13 @@
 //! Turns a request of the workflow language into an HTTP request. Pure.
 
 use std::fmt;
+use std::path::Path;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use fleet_workflow::machine::effect::{Authentication, HttpRequest, Redacted, Uri};
+use fleet_tool_server::files::media_type;
+use fleet_workflow::machine::effect::{Authentication, HttpFiles, HttpRequest, Redacted, Uri};
 use fleet_workflow::machine::event::ErrorObject;
 use reqwest::header::{
     ACCEPT, AUTHORIZATION, CONTENT_TYPE, COOKIE, HeaderMap, HeaderName, HeaderValue, LOCATION, PROXY_AUTHORIZATION,
@@ -34,6 +36,8 @@ pub(crate) struct Prepared {
     pub(crate) body: Option<Bytes>,
     /// Id of the JSON-RPC request in it. The client stops reading after the response to this request.
     pub(crate) awaits: Option<u64>,
+    /// Files that take the place of the bodies.
+    pub(crate) files: HttpFiles,
     /// Its name in messages.
     name: String,
 }
@@ -48,7 +52,7 @@ impl Prepared {
         let _ = plain.set_username("");
         let _ = plain.set_password(None);
         let name = format!("{method} {plain}");
-        Self { method, url, headers, body, awaits: None, name }
+        Self { method, url, headers, body, awaits: None, files: HttpFiles::default(), name }
     }
 
     /// The same request with the name of another one.
@@ -68,7 +72,7 @@ impl Prepared {
         let url = self.url.join(&header_text(response.headers.get(LOCATION)?)).ok()?;
         let mut next = self.clone();
         if becomes_get {
-            (next.method, next.body) = (Method::GET, None);
+            (next.method, next.body, next.files.send) = (Method::GET, None, None);
             next.headers.remove(CONTENT_TYPE);
         }
         if url.origin() != self.url.origin() {
@@ -138,7 +142,10 @@ pub(crate) fn prepare(key: &str, request: &HttpRequest, form: Form) -> Result<Pr
         headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(content_type));
         bytes
     });
-    Ok(Prepared::new(method, url, headers, body))
+    if let Some(path) = &request.files.send {
+        headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(media_type(Path::new(path))));
+    }
+    Ok(Prepared { files: request.files.clone(), ..Prepared::new(method, url, headers, body) })
 }
 
 /// A `GET` request for `uri` with the effect's `key`.
@@ -264,6 +271,7 @@ mod tests {
             output: HttpOutput::Content,
             redirect: false,
             authentication: None,
+            files: Default::default(),
         }
     }
 

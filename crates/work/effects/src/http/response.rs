@@ -17,6 +17,7 @@ use reqwest::{StatusCode, Url};
 use serde_json::{Map, Value, json};
 
 use super::request::Prepared;
+use crate::result_size;
 use crate::secrets::Mask;
 
 /// Longest part of a response body in an error's detail, characters.
@@ -49,12 +50,14 @@ pub(crate) struct HttpResponse {
     pub(crate) body: Bytes,
     /// When the headers arrived.
     pub(crate) received: Timestamp,
+    /// The description of the file that has received the body.
+    pub(crate) saved: Option<Value>,
 }
 
 impl HttpResponse {
     /// The response without secrets.
     pub(crate) fn masked(mut self, mask: &Mask) -> Self {
-        let mut body = self.body.to_vec();
+        let mut body = Vec::from(self.body);
         mask.bytes(&mut body);
         self.body = body.into();
         for value in self.headers.values_mut() {
@@ -110,16 +113,20 @@ pub(crate) fn shape(
             Value::String(STANDARD.encode(body))
         }
         HttpOutput::Content => content(prepared, response)?,
-        HttpOutput::Response => json!({
-            "request": {
-                "method": prepared.method.as_str(),
-                "uri": prepared.url.as_str(),
-                "headers": header_object(&prepared.headers),
-            },
-            "statusCode": response.status.as_u16(),
-            "headers": header_object(&response.headers),
-            "content": content(prepared, response)?,
-        }),
+        HttpOutput::Response => {
+            let mut result = json!({
+                "request": {
+                    "method": prepared.method.as_str(),
+                    "uri": prepared.url.as_str(),
+                    "headers": header_object(&prepared.headers),
+                },
+                "statusCode": response.status.as_u16(),
+                "headers": header_object(&response.headers),
+            });
+            // The macro would copy it.
+            result["content"] = content(prepared, response)?;
+            result
+        }
     })
 }
 
@@ -152,7 +159,7 @@ pub(crate) fn check_status(
     });
     let response = ErrorResponse {
         headers: shown.collect::<BTreeMap<_, _>>(),
-        content: if is_json { serde_json::from_str(body).ok() } else { None },
+        content: if is_json && result_size::check_text(body).is_ok() { serde_json::from_str(body).ok() } else { None },
         retry_after_ms: response.retry_after_ms(),
     };
     let error = ErrorObject::standard("communication", status, title, detail);
@@ -168,18 +175,15 @@ fn is_in_errors(name: &HeaderName) -> bool {
 /// The body as JSON if its content type is JSON, else as text; `null` if there is neither a body nor another content
 /// type.
 fn content(prepared: &Prepared, response: &HttpResponse) -> Result<Value, ErrorObject> {
-    let invalid = |detail| ErrorObject::standard("communication", 500, "invalid response", detail);
+    if let Some(saved) = &response.saved {
+        return Ok(saved.clone());
+    }
     let media_type = response.headers.get(CONTENT_TYPE).map(|value| essence(&header_text(value)));
     let is_json = media_type.as_deref().is_some_and(is_json);
     if response.body.is_empty() && (is_json || media_type.is_none()) {
         return Ok(Value::Null);
     }
-    // The client removes the header when it decodes the body.
-    let encoding = response.headers.get(CONTENT_ENCODING).map(header_text).unwrap_or_default();
-    if !matches!(encoding.trim().to_ascii_lowercase().as_str(), "" | "identity") {
-        let why = format!("the response to {prepared} has the content encoding `{encoding}`");
-        return Err(invalid(format!("{why}; only gzip is supported: set `output: raw` to get its bytes")));
-    }
+    check_encoding(prepared, &response.headers, ": set `output: raw` to get its bytes")?;
     let text = response.text();
     if !is_json {
         return Ok(Value::String(text.into_owned()));
@@ -187,9 +191,26 @@ fn content(prepared: &Prepared, response: &HttpResponse) -> Result<Value, ErrorO
     if text.trim().is_empty() {
         return Ok(Value::Null);
     }
+    result_size::check_text(&text)?;
     serde_json::from_str(&text).map_err(|error| {
         invalid(format!("the response to {prepared} is not JSON, although its content type is: {error}"))
     })
+}
+
+/// Refuses a body that the client has not decoded. The message ends with `advice`.
+pub(super) fn check_encoding(prepared: &Prepared, headers: &HeaderMap, advice: &str) -> Result<(), ErrorObject> {
+    // The client removes the header when it decodes the body.
+    let encoding = headers.get(CONTENT_ENCODING).map(header_text).unwrap_or_default();
+    if matches!(encoding.trim().to_ascii_lowercase().as_str(), "" | "identity") {
+        return Ok(());
+    }
+    Err(invalid(format!(
+        "the response to {prepared} has the content encoding `{encoding}`; only gzip is supported{advice}"
+    )))
+}
+
+fn invalid(detail: String) -> ErrorObject {
+    ErrorObject::standard("communication", 500, "invalid response", detail)
 }
 
 /// The value of a header. Bytes that are not UTF-8 are Latin-1, the original encoding of headers.
@@ -244,7 +265,7 @@ mod tests {
         }
         let status = StatusCode::from_u16(status).unwrap();
         let (url, body) = (Url::parse("http://h/p").unwrap(), Bytes::from_static(body.as_ref()));
-        HttpResponse { url, status, headers, body, received: Timestamp(1_000_000) }
+        HttpResponse { url, status, headers, body, received: Timestamp(1_000_000), saved: None }
     }
 
     fn read(content_type: Option<&'static str>, body: &'static [u8]) -> Result<Value, ErrorObject> {

@@ -62,6 +62,7 @@ impl HttpClient {
             output: HttpOutput::Content,
             redirect: false,
             authentication: None,
+            files: Default::default(),
         };
         let public = request::prepare(post.key, &request, Form::Public)?;
         let prepared = request::prepare(post.key, &request, Form::Exposed).map_err(|_| public.unfit())?;

@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use fleet_core::limits::EFFECT_RESULT_BYTES_MAX;
+use fleet_core::limits::EARLY_RESULT_BYTES_MAX;
 use serde_json::{Map, Value};
 
 use crate::secrets::Mask;
@@ -19,7 +19,7 @@ const PAYLOAD_JSON_BYTES_MAX: usize = 944 * 1024;
 /// Longest JSON form of the headers and the correlation id, bytes. Beside a large payload, there is less room.
 const HEADERS_JSON_BYTES_MAX: usize = 256 * 1024;
 // An effect that may receive one more message always has room for it in its result.
-const _: () = assert!(BATCH_BYTES_MAX + MESSAGE_JSON_BYTES_MAX + 1024 <= EFFECT_RESULT_BYTES_MAX);
+const _: () = assert!(BATCH_BYTES_MAX + MESSAGE_JSON_BYTES_MAX + 1024 <= EARLY_RESULT_BYTES_MAX);
 const _: () = assert!(MESSAGE_BYTES_MAX.div_ceil(3) * 4 + 16 <= PAYLOAD_JSON_BYTES_MAX);
 
 /// A received message.

@@ -109,7 +109,7 @@ async fn respond(
         "/to-digest/307" => redirect(307, "/digest?a=2"),
         "/to-other-digest" => redirect(307, &under_another_name(&request, "/digest")),
         "/gzip" => gzip(include_bytes!("data/json.gz").to_vec()),
-        "/bomb" => gzip([&GZIP_HEADER[..], &GZIP_64_KIB.repeat(32)].concat()),
+        "/bomb" => gzip([&GZIP_HEADER[..], &GZIP_64_KIB.repeat(1_024)].concat()),
         "/busy" => {
             let busy = Response::builder().status(429).header("retry-after", "7").header("x-request-id", "r-1");
             busy.header("content-type", "application/problem+json")

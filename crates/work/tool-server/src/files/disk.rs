@@ -73,20 +73,53 @@ pub fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
 /// # Errors
 /// If `fill` fails or the file cannot be written. The file is then unchanged.
 pub fn replace<T>(path: &Path, fill: impl FnOnce(&mut File) -> Result<T, Failure>) -> Result<T, Failure> {
-    let failed = cannot("write", path);
-    let existing = writable(path)?;
-    let target = if existing.is_some() { fs::canonicalize(path).map_err(failed)? } else { path.to_owned() };
-    // `make_in` instead of `tempfile_in`, whose files only their owner can read.
-    let temporary =
-        tempfile::Builder::new().prefix(".fleet-").make_in(make_parent(&target)?, |at| File::create_new(at));
-    let mut temporary = temporary.map_err(failed)?;
-    if let Some(existing) = existing {
-        temporary.as_file().set_permissions(existing.permissions()).map_err(failed)?;
+    let mut replacement = Replacement::begin(path)?;
+    let result = fill(replacement.file())?;
+    replacement.finish().map(|()| result)
+}
+
+/// The new content of a file, beside it under a temporary name; see [`replace`]. Dropping it leaves the file unchanged.
+#[derive(Debug)]
+pub struct Replacement {
+    temporary: tempfile::NamedTempFile,
+    path: PathBuf,
+    /// The file to which `path` leads.
+    target: PathBuf,
+}
+
+impl Replacement {
+    /// Empty content for `path`.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    pub fn begin(path: &Path) -> Result<Self, Failure> {
+        let failed = cannot("write", path);
+        let existing = writable(path)?;
+        let target = if existing.is_some() { fs::canonicalize(path).map_err(failed)? } else { path.to_owned() };
+        // `make_in` instead of `tempfile_in`, whose files only their owner can read.
+        let temporary =
+            tempfile::Builder::new().prefix(".fleet-").make_in(make_parent(&target)?, |at| File::create_new(at));
+        let temporary = temporary.map_err(failed)?;
+        if let Some(existing) = existing {
+            temporary.as_file().set_permissions(existing.permissions()).map_err(failed)?;
+        }
+        Ok(Self { temporary, path: path.to_owned(), target })
     }
-    let result = fill(temporary.as_file_mut())?;
-    temporary.as_file().sync_all().map_err(failed)?;
-    temporary.persist(&target).map_err(|error| failed(error.error))?;
-    Ok(result)
+
+    /// The new content.
+    pub fn file(&mut self) -> &mut File {
+        self.temporary.as_file_mut()
+    }
+
+    /// Replaces the file.
+    ///
+    /// # Errors
+    /// If it cannot be written. It is then unchanged.
+    pub fn finish(self) -> Result<(), Failure> {
+        let failed = cannot("write", &self.path);
+        self.temporary.as_file().sync_all().map_err(failed)?;
+        self.temporary.persist(&self.target).map(drop).map_err(|error| failed(error.error))
+    }
 }
 
 /// The metadata of `path` if it exists. Fails unless it is a regular file that may be changed.

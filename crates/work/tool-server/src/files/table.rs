@@ -47,7 +47,10 @@ pub fn page(table: Table, offset: usize, limit: Option<usize>, blank: &Value) ->
         numbers.push(number);
     }
     let count = rows.len();
-    let mut result = json!({"columns": table.columns, "rows": Value::Array(rows), "rowNumbers": numbers, "count": count, "total": total});
+    let mut result =
+        json!({"columns": table.columns, "rows": [], "rowNumbers": numbers, "count": count, "total": total});
+    // The macro would copy them.
+    result["rows"] = Value::Array(rows);
     if !table.warnings.is_empty() {
         result["warnings"] = table.warnings.iter().map(explain).collect();
     }

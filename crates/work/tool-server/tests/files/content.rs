@@ -45,8 +45,8 @@ fn json_and_base64_return_what_was_written() {
     folder.put("cut.json", "{\n\"a\": ");
     folder.fails("read", json!({"path": "~/cut.json", "format": "json"}), "line 2");
     assert_eq!(folder.fails("read", json!({"path": "~/none"}), "none"), FailureKind::NotFound);
-    folder.put("large", "x".repeat(1_000_001));
-    folder.fails("read", json!({"path": "~/large"}), "exceeds 1000000 bytes");
+    folder.put("large", "x".repeat(20_000_001));
+    folder.fails("read", json!({"path": "~/large"}), "exceeds 20000000 bytes");
 }
 
 #[test]

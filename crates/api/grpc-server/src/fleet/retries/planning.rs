@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use fleet_core::limits::CONTINUED_RECORDS_MAX;
+use fleet_core::limits::{CONTINUED_JOURNAL_BYTES_MAX, CONTINUED_RECORDS_MAX};
 use fleet_core::{Clock, Digest, Error, ErrorKind, JobId, NodeId, SystemClock};
 use fleet_protocol::pb::v1;
 use fleet_replication::command::TEAMS_VERSION;
@@ -148,6 +148,13 @@ impl FleetService {
 
     /// The journal of the ended job with `rows`: the node that wrote each record, and the events.
     async fn events_of(&self, rows: &Rows) -> Result<(Vec<Option<NodeId>>, Vec<Event>), Error> {
+        if rows.job.journal_bytes > CONTINUED_JOURNAL_BYTES_MAX {
+            let bytes = rows.job.journal_bytes;
+            return Err(cannot_continue(
+                rows.id,
+                format!("its journal has {bytes} bytes, and the limit for this is {CONTINUED_JOURNAL_BYTES_MAX}"),
+            ));
+        }
         let (nodes, mut events) = self.jobs.contents().journal(&self.site.reader()?, rows.id).await?;
         // A robot starts the first effect before the first record is stored.
         if events.is_empty() && rows.job.attempt > 0 && !rows.spec.tags.iter().any(|tag| tag == EXTERNAL_TAG) {

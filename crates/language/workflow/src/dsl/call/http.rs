@@ -26,6 +26,10 @@ pub struct HttpCall {
     pub output: HttpOutput,
     /// Whether redirects are followed.
     pub redirect: bool,
+    /// The path of the file that is the body (`metadata.fleet.sendFile`).
+    pub send_file: Option<String>,
+    /// The path of the file that receives the response's body (`metadata.fleet.saveTo`).
+    pub save_to: Option<String>,
 }
 
 /// Names with text values.
@@ -48,7 +52,17 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<HttpCall> {
     let output = fields.optional("output", reader, read_output).unwrap_or_default();
     let redirect = fields.optional("redirect", reader, boolean).unwrap_or(false);
     fields.finish(what, reader);
-    Some(HttpCall { method: method?, endpoint: endpoint?, headers, body, query, output, redirect })
+    Some(HttpCall {
+        method: method?,
+        endpoint: endpoint?,
+        headers,
+        body,
+        query,
+        output,
+        redirect,
+        send_file: None,
+        save_to: None,
+    })
 }
 
 /// Reads the format of an HTTP result.

@@ -9,8 +9,8 @@ use super::call::{A2aRequest, Address, Agent, GrpcRequest, McpRequest, McpTransp
 use super::redacted::{Insertable, Pairs, Redacted, RedactedField};
 use super::tool::{FileRules, ToolRequest};
 use super::{
-    Authentication, ContainerRequest, Effect, HttpOutput, HttpRequest, ProcessRequest, ProcessReturn, Program,
-    PullPolicy, ResourcePart, ResourceRequest, ScriptLanguage, ScriptSource, TokenRequest, TokenSource,
+    Authentication, ContainerRequest, Effect, HttpFiles, HttpOutput, HttpRequest, ProcessRequest, ProcessReturn,
+    Program, PullPolicy, ResourcePart, ResourceRequest, ScriptLanguage, ScriptSource, TokenRequest, TokenSource,
     WorkflowRequest,
 };
 use crate::asyncapi::{Bindings, Protocol};
@@ -66,6 +66,7 @@ impl Part for ApprovalQuestion {}
 impl Part for Bindings {}
 impl Part for CloudEvent {}
 impl Part for FileRules {}
+impl Part for HttpFiles {}
 impl Part for HttpOutput {}
 impl Part for ProcessReturn {}
 impl Part for Protocol {}
@@ -102,7 +103,7 @@ macro_rules! enums {
 }
 
 structs! {
-    HttpRequest { method, uri, headers, query, body, output, redirect, authentication }
+    HttpRequest { method, uri, headers, query, body, output, redirect, authentication, files }
     TokenRequest { source, fields, client, is_json, issuers }
     ResourceRequest { uri, authentication, part }
     WorkflowRequest { namespace, name, version, input, awaits }

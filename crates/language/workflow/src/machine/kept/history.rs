@@ -256,7 +256,9 @@ impl History {
     pub fn read(mut machine: Machine, mut events: Vec<Event>) -> Self {
         // Until the next attempt starts, the job is in the state of the failed one.
         events.pop_if(|event| matches!(event, Event::Retried { .. }));
-        let Effective { events, earlier_runs, uncertain } = effective(events);
+        let Effective { mut events, earlier_runs, uncertain } = effective(events);
+        // They have the state of the ended job, which is not that of the new one.
+        events.retain(|(_, event)| !matches!(event, Event::Checkpoint { .. }));
         let mut recorder = Recorder { earlier_runs, uncertain, ..Recorder::default() };
         machine.entered_paths = Some(Vec::new());
         for (position, event) in events {

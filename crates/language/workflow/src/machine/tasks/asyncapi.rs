@@ -194,6 +194,7 @@ impl Machine {
             let address = channel.address(Some(message)).map_err(fault::configuration)?;
             if channel.protocol == Protocol::Http {
                 return Ok(Effect::Http(HttpRequest {
+                    files: Default::default(),
                     method: channel.method.clone().unwrap_or_else(|| "POST".to_owned()),
                     uri: address.into(),
                     headers: headers.into(),

@@ -31,7 +31,7 @@ impl Machine {
         let activation = self.activation_mut(id)?;
         let input = activation.input.clone();
         let path = format!("{}/fork/branches", activation.path);
-        activation.running = Running::Fork(Branches { outputs: vec![None; branches.len()], ended: 0 });
+        activation.running = Running::Fork(Branches { outputs: vec![Val::Null; branches.len()], ended: 0 });
         if branches.is_empty() {
             self.finish(id, Val::from_items([]));
         }
@@ -59,11 +59,10 @@ impl Machine {
         }
         branches.ended += 1;
         if let Some(slot) = branches.outputs.get_mut(place) {
-            *slot = Some(output);
+            *slot = output;
         }
         if branches.ended == branches.outputs.len() {
-            let outputs = std::mem::take(&mut branches.outputs).into_iter().map(Option::unwrap_or_default);
-            let output = Val::from_items(outputs);
+            let output = Val::from_items(std::mem::take(&mut branches.outputs));
             self.finish(id, output);
         }
     }

@@ -1,7 +1,7 @@
 //! `call: http`: an effect that contains the request with all expressions evaluated.
 
 use super::super::Machine;
-use super::super::effect::{Authentication, Effect, HttpOutput, HttpRequest, TokenRequest};
+use super::super::effect::{Authentication, Effect, HttpFiles, HttpOutput, HttpRequest, TokenRequest};
 use super::super::event::ErrorObject;
 use super::super::fault;
 use super::super::plan::{Builder, optional};
@@ -29,6 +29,8 @@ pub(in super::super) struct Http {
     body: Option<Template>,
     output: HttpOutput,
     redirect: bool,
+    send_file: Option<Template>,
+    save_to: Option<Template>,
 }
 
 /// The address of a service, with its authentication.
@@ -65,6 +67,8 @@ pub(super) fn compile(builder: &mut Builder<'_>, pointer: &str, call: &HttpCall)
         body: optional(call.body.as_ref(), |body| builder.value(pointer, body))?,
         output: call.output,
         redirect: call.redirect,
+        send_file: optional(call.send_file.as_ref(), |path| builder.text(pointer, path))?,
+        save_to: optional(call.save_to.as_ref(), |path| builder.text(pointer, path))?,
     })
 }
 
@@ -163,7 +167,24 @@ impl Machine {
             output: plan.output,
             redirect: plan.redirect,
             authentication,
+            files: HttpFiles {
+                send: self.evaluate_path(id, plan.send_file.as_ref(), "sendFile")?,
+                save: self.evaluate_path(id, plan.save_to.as_ref(), "saveTo")?,
+            },
         })
+    }
+
+    fn evaluate_path(
+        &self,
+        id: ActivationId,
+        path: Option<&Template>,
+        name: &str,
+    ) -> Result<Option<String>, ErrorObject> {
+        let Some(path) = path.map(|path| self.evaluate_body(id, path)).transpose()? else { return Ok(None) };
+        match path.as_text().filter(|text| !text.is_empty()) {
+            Some(text) => Ok(Some(text.to_owned())),
+            None => Err(fault::expression(format!("`{name}` must give the path of a file, not {path}"))),
+        }
     }
 
     pub(in super::super) fn evaluate_endpoint(

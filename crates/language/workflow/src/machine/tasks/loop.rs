@@ -17,8 +17,10 @@ pub(in super::super) struct For {
     pub(in super::super) each: String,
     pub(in super::super) at: String,
     collection: Template,
-    condition: Option<Template>,
-    block: BlockId,
+    pub(super) condition: Option<Template>,
+    pub(super) block: BlockId,
+    /// How many iterations run at the same time, if the loop is parallel.
+    pub(super) parallel: Option<usize>,
 }
 
 pub(super) fn compile<'a>(builder: &mut Builder<'a>, pointer: &str, definition: &'a Definition) -> Option<For> {
@@ -30,7 +32,8 @@ pub(super) fn compile<'a>(builder: &mut Builder<'a>, pointer: &str, definition: 
         (condition, builder.block(&definition.tasks))
     });
     let condition = optional(condition, |compiled| compiled)?;
-    Some(For { each: definition.each.clone(), at: definition.at.clone(), collection: collection?, condition, block })
+    let (each, at) = (definition.each.clone(), definition.at.clone());
+    Some(For { each, at, collection: collection?, condition, block, parallel: definition.parallel })
 }
 
 impl Machine {
@@ -39,10 +42,13 @@ impl Machine {
         if items.as_items().is_none() {
             return Err(fault::expression(format!("`for.in` must give an array, not {}", items.kind())));
         }
+        if plan.parallel.is_some() {
+            return self.start_parallel(id, items);
+        }
         let activation = self.activation_mut(id)?;
         let input = activation.input.clone();
         let sequence = Sequence { block: plan.block, ..Sequence::default() };
-        activation.running = Running::For(Loop { items, index: 0, sequence });
+        activation.running = Running::For(Loop { items, index: 0, sequence, is_lane: false });
         self.begin_round(id, plan, input)
     }
 

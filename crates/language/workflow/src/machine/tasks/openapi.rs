@@ -77,6 +77,7 @@ impl Machine {
             };
             let Request { method, uri, query, headers, body } = request;
             Ok(Effect::Http(HttpRequest {
+                files: Default::default(),
                 method,
                 uri: uri.into(),
                 headers: headers.into(),

@@ -37,7 +37,7 @@ impl Machine {
             Running::Try(trial) => Some(&mut trial.sequence),
             Running::Listen(listening) => Some(&mut listening.sequence),
             Running::Extension(extension) => Some(&mut extension.sequence),
-            Running::Single | Running::Fork(_) => None,
+            Running::Single | Running::Fork(_) | Running::Parallel(_) => None,
         }
     }
 
@@ -75,6 +75,7 @@ impl Machine {
         };
         let Some(activation) = self.state.activations.get(&id) else { return };
         match &activation.running {
+            Running::For(each) if each.is_lane => self.lane_done(id, output),
             Running::For(_) if !exited || self.workflow.interpreter() >= EXIT_ENDS_ITERATION_SINCE => {
                 self.next_round(id, output);
             }

@@ -1,0 +1,65 @@
+//! `metadata.fleet` of a task: Fleet's own settings. Most belong to one type of task.
+
+use fleet_core::limits::LARGE_DATA_SINCE;
+
+use super::TaskKind;
+use crate::dsl::call::Call;
+use crate::dsl::call::asyncapi::read_jetstream;
+use crate::dsl::fields::Fields;
+use crate::dsl::reader::{Place, Reader};
+use crate::dsl::value::{boolean, integer, template, word};
+use crate::machine::command::OnLost;
+use crate::machine::effect::HttpOutput;
+
+/// Most iterations of a loop that run at the same time.
+const PARALLEL_MAX: i64 = 1_000;
+
+/// Returns `onLost` and `tls`, and adds the other settings to `kind`.
+pub(super) fn read(place: &Place<'_>, mut kind: Option<&mut TaskKind>, reader: &mut Reader) -> (OnLost, Option<bool>) {
+    let what = "`metadata.fleet` of a task";
+    let Some(mut fields) = Fields::open(place, what, reader) else { return Default::default() };
+    let on_lost = fields.optional("onLost", reader, |place, reader| {
+        word(place, reader, &[("retry", OnLost::Retry), ("fail", OnLost::Fail)])
+    });
+    let tls = fields.optional("tls", reader, |place, reader| {
+        if !matches!(kind, Some(TaskKind::Call(Call::Grpc(_)))) {
+            reader.problem(place, "`tls` is allowed only with `call: grpc`");
+        }
+        boolean(place, reader)
+    });
+    let is_asyncapi = matches!(kind, Some(TaskKind::Call(Call::AsyncApi(_))));
+    fields.optional("jetstream", reader, |place, reader| read_jetstream(place, is_asyncapi, reader));
+    fields.optional("parallel", reader, |place, reader| read_parallel(place, kind.as_deref_mut(), reader));
+    for name in ["sendFile", "saveTo"] {
+        fields.optional(name, reader, |place, reader| read_file(place, name, kind.as_deref_mut(), reader));
+    }
+    fields.finish(what, reader);
+    (on_lost.unwrap_or_default(), tls)
+}
+
+fn read_parallel(place: &Place<'_>, kind: Option<&mut TaskKind>, reader: &mut Reader) -> Option<()> {
+    reader.requires_interpreter(LARGE_DATA_SINCE);
+    let count = integer(place, reader, 1, PARALLEL_MAX)?;
+    match kind? {
+        TaskKind::For(each) => each.parallel = usize::try_from(count).ok(),
+        _ => reader.problem(place, "`parallel` is allowed only with `for`"),
+    }
+    Some(())
+}
+
+/// Reads `sendFile` or `saveTo`.
+fn read_file(place: &Place<'_>, name: &str, kind: Option<&mut TaskKind>, reader: &mut Reader) -> Option<()> {
+    reader.requires_interpreter(LARGE_DATA_SINCE);
+    let path = Some(template(place, reader)?);
+    let TaskKind::Call(Call::Http(call)) = kind? else {
+        reader.problem(place, format!("`{name}` is allowed only with `call: http`"));
+        return None;
+    };
+    match name {
+        "sendFile" if call.body.is_some() => reader.problem(place, "the file is the body; remove `with.body`"),
+        "sendFile" => call.send_file = path,
+        _ if call.output == HttpOutput::Raw => reader.problem(place, "the file gets the bytes; remove `with.output`"),
+        _ => call.save_to = path,
+    }
+    Some(())
+}

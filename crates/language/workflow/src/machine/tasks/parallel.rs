@@ -1,0 +1,116 @@
+//! `for` with `metadata.fleet.parallel`: a set number of iterations run at the same time, and start in the order of the items.
+//!
+//! Each iteration receives the input of the loop, and the output of the loop has their outputs in the order of the items. If
+//! `while` is false, no further iteration starts. If one fails, the loop fails and the others are cancelled, as in a `fork`.
+//!
+//! An iteration runs in a *lane*: an activation of the same task that looks like a sequential loop at that item. So its
+//! variables and effect paths are the same.
+
+use std::sync::Arc;
+
+use super::super::engine::Step;
+use super::super::event::ErrorObject;
+use super::super::state::{Activation, ActivationId, Extended, Iterations, Loop, Running, Sequence};
+use super::super::{Machine, fault};
+use super::Kind;
+use crate::expr::{LARGE_VALUE_BYTES_MAX, Val};
+
+impl Machine {
+    pub(super) fn start_parallel(&mut self, id: ActivationId, items: Val) -> Result<(), ErrorObject> {
+        let all = Iterations { items, outputs: Vec::new(), output_bytes: 0, is_stopped: false };
+        self.activation_mut(id)?.running = Running::Parallel(all);
+        self.steps.push(Step::FillLanes { id });
+        Ok(())
+    }
+
+    /// Starts the next iteration of the loop `id` if there is room, or ends the loop after its last one.
+    pub(in super::super) fn fill_lanes(&mut self, id: ActivationId) {
+        let workflow = Arc::clone(&self.workflow);
+        let Some(activation) = self.state.activations.get_mut(&id) else { return };
+        let (Kind::For(plan), Running::Parallel(all)) =
+            (&workflow.tasks[activation.task].kind, &mut activation.running)
+        else {
+            return;
+        };
+        let index = all.outputs.len();
+        if all.is_stopped || index >= all.items.as_items().map_or(0, <[Val]>::len) {
+            if activation.children.is_empty() {
+                let output = Val::from_items(std::mem::take(&mut all.outputs));
+                // Further steps of this kind do nothing.
+                activation.running = Running::Single;
+                self.finish(id, output);
+            }
+            return;
+        }
+        if activation.children.len() >= plan.parallel.unwrap_or(1) {
+            return;
+        }
+        let sequence =
+            Sequence { block: plan.block, path: format!("{}/{index}/do", activation.path), visits: Vec::new() };
+        let each = Loop { items: all.items.clone(), index, sequence, is_lane: true };
+        let (lane, input) = (self.state.next_activation, activation.input.clone());
+        activation.children.push(lane);
+        let of_lane = lane_of(id, activation, each);
+        self.state.next_activation += 1;
+        self.state.activations.insert(lane, Box::new(of_lane));
+        let condition = plan.condition.as_ref().map(|condition| self.evaluate_on(lane, condition, &input));
+        let starts = match condition.transpose() {
+            Ok(value) => value.is_none_or(|value| value.is_truthy()),
+            Err(error) => return self.fault(id, error),
+        };
+        let Some(all) = self.iterations(id) else { return };
+        all.is_stopped = !starts;
+        all.outputs.extend(starts.then_some(Val::Null));
+        // Steps are processed last to first, so this iteration begins before the next one.
+        self.steps.push(Step::FillLanes { id });
+        if starts { self.enter_place(Some(lane), 0, input) } else { self.close(lane) }
+    }
+
+    /// Handles the output of the iteration in `lane`.
+    pub(super) fn lane_done(&mut self, lane: ActivationId, output: Val) {
+        let Some(Activation { parent: Some(id), running: Running::For(each), .. }) = self.activation(lane).ok() else {
+            return;
+        };
+        let (id, index) = (*id, each.index);
+        self.close(lane);
+        let Some(all) = self.iterations(id) else { return };
+        all.output_bytes = all.output_bytes.saturating_add(output.bytes());
+        if all.output_bytes > LARGE_VALUE_BYTES_MAX {
+            let detail = format!(
+                "the outputs of the iterations take more than {LARGE_VALUE_BYTES_MAX} bytes; keep less with `output.as`"
+            );
+            return self.fault(id, fault::runtime(detail));
+        }
+        if let Some(slot) = all.outputs.get_mut(index) {
+            *slot = output;
+        }
+        self.steps.push(Step::FillLanes { id });
+    }
+
+    fn iterations(&mut self, id: ActivationId) -> Option<&mut Iterations> {
+        match &mut self.state.activations.get_mut(&id)?.running {
+            Running::Parallel(all) => Some(all),
+            _ => None,
+        }
+    }
+}
+
+/// The lane for the iteration `each` of the loop `id`.
+fn lane_of(id: ActivationId, whole: &Activation, each: Loop) -> Activation {
+    Activation {
+        task: whole.task,
+        parent: Some(id),
+        place: whole.place,
+        path: whole.path.clone(),
+        raw_input: whole.raw_input.clone(),
+        input: whole.input.clone(),
+        raw_output: Val::Null,
+        started_ms: whole.started_ms,
+        deadline_ms: whole.deadline_ms,
+        running: Running::For(each),
+        in_extension: whole.in_extension,
+        extended: Extended::default(),
+        children: Vec::new(),
+        waits: Vec::new(),
+    }
+}

@@ -1,0 +1,112 @@
+//! Replays a journal that is too long to be sent with its assignment. The robot reads it from its own copy of the state.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fleet_core::{Error, ErrorKind};
+use fleet_store::StateReader;
+use fleet_store::state::jobs;
+
+use super::input::Replay;
+use super::interpreter_pool::{PoolResult, StepProgress};
+use super::runner::{AssignedJob, ExecutionDeps};
+use super::stored_journal::{Attempt, StoredJournal};
+
+/// The pause before the state is read again, if it lacks the journal or one of its blobs.
+const READ_AGAIN_AFTER: Duration = Duration::from_millis(50);
+
+/// The result of the interpreter's threads.
+pub(super) type Replayed = PoolResult<Result<Replay, crate::Error>>;
+
+/// Why a replay has not reached the end.
+enum Halt {
+    Interpreter(Box<Replayed>),
+    Unreadable(Error),
+    Aborted,
+}
+
+impl From<Error> for Halt {
+    fn from(error: Error) -> Self {
+        Self::Unreadable(error)
+    }
+}
+
+/// A replay of the stored journal of `job`.
+pub(super) struct StoredReplay<'a> {
+    pub(super) deps: &'a ExecutionDeps,
+    pub(super) job: Arc<AssignedJob>,
+    pub(super) has_audience: bool,
+    pub(super) is_aborted: &'a (dyn Fn() -> bool + Send + Sync),
+}
+
+impl StoredReplay<'_> {
+    /// Replays all records. `None` if the job is aborted before.
+    pub(super) async fn run(&self) -> Option<Replayed> {
+        loop {
+            match self.try_once().await {
+                Ok(replay) => return Some(PoolResult::Done(Ok(replay))),
+                Err(Halt::Interpreter(result)) => return Some(*result),
+                Err(Halt::Unreadable(error)) if error.kind != ErrorKind::Unavailable => {
+                    return Some(PoolResult::Done(Err(error.into())));
+                }
+                Err(Halt::Unreadable(_)) if !(self.is_aborted)() => tokio::time::sleep(READ_AGAIN_AFTER).await,
+                Err(Halt::Unreadable(_) | Halt::Aborted) => return None,
+            }
+        }
+    }
+
+    async fn try_once(&self) -> Result<Replay, Halt> {
+        let behind = || Error::new(ErrorKind::Unavailable, "read a journal: this node has not applied it yet");
+        let (group, reader) = self.deps.site_events.group.as_ref().zip(self.reader()?).ok_or_else(behind)?;
+        let (job, length) = (self.job.held_job.job, self.job.journal_len());
+        let journal = StoredJournal { reader: &reader, read_blob: &|blob| group.read_content(blob), job, length };
+        let checkpoint = journal.checkpoint().await?;
+        let (interpreter, job, has_audience) =
+            (Arc::clone(&self.deps.interpreter), Arc::clone(&self.job), self.has_audience);
+        let (node, now) = (self.deps.node, self.deps.clock.now());
+        let begin = move |_: &StepProgress| {
+            let mut replay = Replay::begin(&*interpreter, &job, node, now, has_audience)?;
+            checkpoint.map_or(Ok(()), |(position, checkpoint)| replay.restore(position, checkpoint)).map(|()| replay)
+        };
+        let mut replay = self.interpret(begin).await?;
+        let mut from = replay.restored_at();
+        let mut attempt = Attempt::default();
+        if from == 0 {
+            attempt = journal.attempt().await?;
+            replay.set_earlier_runs(std::mem::take(&mut attempt.earlier_runs));
+        }
+        while from < length {
+            let mut page = journal.page(&mut from).await?;
+            page.retain(|record| attempt.counts(record.position));
+            let add = move |progress: &StepProgress| {
+                page.iter().try_for_each(|record| replay.add(record.position, &record.json, progress)).map(|()| replay)
+            };
+            replay = self.interpret(add).await?;
+        }
+        // Also if the record does not count.
+        let last = journal.page(&mut length.saturating_sub(1)).await?.pop();
+        replay.set_last(last.as_ref().map(|record| &record.json));
+        Ok(replay)
+    }
+
+    /// The state, if it has the assignment and its whole journal.
+    fn reader(&self) -> Result<Option<StateReader>, Error> {
+        let Some(reader) = self.deps.site_events.reader_for(self.job.held_job)? else { return Ok(None) };
+        let row = jobs::job(&reader, self.job.held_job.job);
+        let row = row.map_err(|error| Error::new(error.kind(), "read a job").with_source(error))?;
+        Ok(row.is_some_and(|row| row.journal_length >= self.job.journal_len()).then_some(reader))
+    }
+
+    async fn interpret(
+        &self,
+        work: impl FnOnce(&StepProgress) -> Result<Replay, crate::Error> + Send + 'static,
+    ) -> Result<Replay, Halt> {
+        if (self.is_aborted)() {
+            return Err(Halt::Aborted);
+        }
+        match self.deps.interpreter_pool.run(work).await {
+            PoolResult::Done(Ok(replay)) => Ok(replay),
+            other => Err(Halt::Interpreter(Box::new(other))),
+        }
+    }
+}

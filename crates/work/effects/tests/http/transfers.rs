@@ -1,0 +1,81 @@
+//! Files as the bodies of calls.
+
+use std::fs;
+use std::path::Path;
+
+use fleet_core::Digest;
+use fleet_workflow::machine::effect::HttpFiles;
+
+use super::*;
+
+/// The outcome of `request` with these files, on a robot whose jobs work in `folder`.
+async fn transfer(
+    folder: &Path,
+    request: HttpRequest,
+    send: Option<&str>,
+    save: Option<&str>,
+) -> Result<Value, ErrorObject> {
+    let mut options = Options { work_dir: Some(folder.to_owned()), ..options(&["*"]) };
+    options.tools.add("files", "unused".to_owned(), Vec::new());
+    options.reserved.secrets = Some(folder.join("secrets"));
+    let files = HttpFiles { send: send.map(str::to_owned), save: save.map(str::to_owned) };
+    match effects(options).run(context().1, &Effect::Http(HttpRequest { files, ..request })).await.outcome {
+        Ok(Outcome::Ok(value)) => Ok(value),
+        Ok(Outcome::Err(error)) => Err(error),
+        Err(interruption) => panic!("{interruption:?}"),
+    }
+}
+
+#[tokio::test]
+async fn download_may_be_larger_than_a_result() {
+    let (server, folder) = (Server::start().await, tempfile::tempdir().unwrap());
+    let saved = transfer(folder.path(), request("GET", server.uri("/large/40000000")), None, Some("new/a.bin")).await;
+    let path = folder.path().join("new/a.bin");
+    let content = fs::read(&path).unwrap();
+    assert!(content == vec![b'x'; 40_000_000]);
+    assert_eq!(saved, Ok(json!({"path": path, "size": 40_000_000, "sha256": Digest::of(&content).to_string()})));
+}
+
+#[tokio::test]
+async fn failed_download_leaves_the_earlier_file() {
+    let (server, folder) = (Server::start().await, tempfile::tempdir().unwrap());
+    fs::write(folder.path().join("a"), "earlier").unwrap();
+    for (path, title) in
+        [("/cut", "response broke off"), ("/status/404", "404 Not Found"), ("/status/304", "304 Not Modified")]
+    {
+        let request = HttpRequest { redirect: true, ..request("GET", server.uri(path)) };
+        assert_eq!(transfer(folder.path(), request, None, Some("a")).await.unwrap_err().title.as_deref(), Some(title));
+        assert_eq!(fs::read_to_string(folder.path().join("a")).unwrap(), "earlier");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "no temporary file remains after {path}");
+    }
+}
+
+#[tokio::test]
+async fn upload_has_its_length_and_type_and_is_never_dropped() {
+    let (server, folder) = (Server::start().await, tempfile::tempdir().unwrap());
+    let content: String = (0..100_000).map(|number| format!("{number}\n")).collect();
+    fs::write(folder.path().join("a.csv"), &content).unwrap();
+    let upload = |path| HttpRequest { redirect: true, ..request("PUT", server.uri(path)) };
+    let seen = transfer(folder.path(), upload("/echo"), Some("a.csv"), None).await.unwrap();
+    assert!(seen["body"] == content);
+    assert_eq!(seen["headers"]["content-length"], content.len().to_string());
+    assert_eq!(seen["headers"]["content-type"], "text/csv");
+    assert_eq!(transfer(folder.path(), upload("/hand-on"), Some("a.csv"), None).await.unwrap_err().status, 307);
+}
+
+#[tokio::test]
+async fn file_that_a_job_may_not_use_stops_the_request() {
+    let (server, folder) = (Server::start().await, tempfile::tempdir().unwrap());
+    let post = || request("POST", server.uri("/echo"));
+    for (send, save, status) in [
+        (Some("secrets/a"), None, 403),
+        (None, Some("secrets/a"), 403),
+        (Some("none"), None, 404),
+        (None, Some("."), 400),
+    ] {
+        assert_eq!(transfer(folder.path(), post(), send, save).await.unwrap_err().status, status, "{send:?} {save:?}");
+    }
+    let files = HttpFiles { send: Some("a".to_owned()), save: None };
+    assert_eq!(error(HttpRequest { files, ..post() }).await.title.as_deref(), Some("capability not allowed"));
+    assert_eq!(server.requests(), 0);
+}
