@@ -72,7 +72,7 @@ async fn check_reads(fixture: &mut Fixture) {
         let response = fixture.operator.watch_job(v1::WatchJobRequest { job, ..v1::WatchJobRequest::default() }).await;
         fixture.expect_error(&format!("watch job: {name}"), response, NotFound, word).await;
     }
-    let request = v1::GetJournalRequest { job: unknown.clone(), from: u32::MAX, offset: None };
+    let request = v1::GetJournalRequest { job: unknown.clone(), from: u32::MAX, ..Default::default() };
     let response = fixture.operator.get_journal(request).await;
     fixture.expect_error("get journal: an unknown id", response, NotFound, &unknown).await;
     let response =

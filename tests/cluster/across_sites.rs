@@ -17,7 +17,7 @@ async fn control(client: &FleetConnection, job: &str, action: v1::JobAction) -> 
 }
 
 async fn journal(client: &FleetConnection, job: &str) -> Result<Vec<v1::JournalRecord>, fleet_core::Error> {
-    let request = v1::GetJournalRequest { job: job.to_owned(), from: 0, offset: None };
+    let request = v1::GetJournalRequest { job: job.to_owned(), ..Default::default() };
     Ok(client.get_journal(request).await?.records)
 }
 

@@ -83,7 +83,9 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
             v1::ListJobsRequest { states, limit: 7, page, ..Default::default() }.encode_to_vec()
         }
         Method::FleetWatchJob => v1::WatchJobRequest { job, tasks: true }.encode_to_vec(),
-        Method::FleetGetJournal => v1::GetJournalRequest { job, from: 3, offset: Some(1) }.encode_to_vec(),
+        Method::FleetGetJournal => {
+            v1::GetJournalRequest { job, from: 3, offset: Some(1), outline: true }.encode_to_vec()
+        }
         Method::FleetGetLogs => v1::GetLogsRequest { job, from: 0 }.encode_to_vec(),
         Method::FleetGetLiveLogs => {
             let nodes = vec![v1::NodeLogPosition { node_id: id(), position: 7 }];

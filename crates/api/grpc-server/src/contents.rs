@@ -68,24 +68,28 @@ impl Contents {
             .map_err(|source| Error::new(ErrorKind::Internal, "read a record of a journal").with_source(source))
     }
 
-    /// The whole journal of `job`: the node that wrote each record, and the events.
+    /// The whole journal of `job`: the node that wrote each record, and the events. `None` if it exceeds `bytes_max`.
     pub(super) async fn journal(
         &self,
         reader: &StateReader,
         job: JobId,
-    ) -> Result<(Vec<Option<NodeId>>, Vec<Event>), Error> {
-        let (mut nodes, mut events) = (Vec::new(), Vec::new());
+        bytes_max: u64,
+    ) -> Result<Option<(Vec<Option<NodeId>>, Vec<Event>)>, Error> {
+        let (mut all, mut bytes) = (Vec::new(), 0);
         let mut records = Records::from(reader, job, 0);
-        loop {
-            let more = records.more()?;
-            if more.is_empty() {
-                return Ok((nodes, events));
+        while let Some(more) = Some(records.more()?).filter(|more| !more.is_empty()) {
+            bytes += more.iter().map(|(_, record)| record.event.length()).sum::<u64>();
+            if bytes > bytes_max {
+                return Ok(None);
             }
-            for (_, record) in more {
-                nodes.push(record.node);
-                events.push(self.event(record).await?);
-            }
+            all.extend(more);
         }
+        let (mut nodes, mut events) = (Vec::new(), Vec::new());
+        for (_, record) in all {
+            nodes.push(record.node);
+            events.push(self.event(record).await?);
+        }
+        Ok(Some((nodes, events)))
     }
 
     pub(super) fn names(&self) -> Result<Names, Error> {

@@ -21,6 +21,7 @@ pub(super) use self::again::terms_again;
 use self::search::refused;
 pub(super) use self::search::workflow_name;
 use super::contents::{Contents, Names, Records};
+use super::journal_parts;
 use super::page::{Room, page_items, page_name};
 use super::tasks::Replay;
 
@@ -256,9 +257,9 @@ impl Jobs {
         &self,
         reader: &StateReader,
         id: JobId,
-        from: u32,
-        offset: Option<u64>,
+        request: &v1::GetJournalRequest,
     ) -> Result<v1::GetJournalResponse, Error> {
+        let v1::GetJournalRequest { from, offset, outline, .. } = *request;
         let job = self.rows(reader, id)?.job;
         let names = self.names()?;
         let (mut records, mut room) = (Vec::new(), Room::beside(0));
@@ -275,8 +276,9 @@ impl Jobs {
                     return Ok(v1::GetJournalResponse { records, total: job.journal_length });
                 }
                 let event = self.contents.read(record.event).await?;
+                let event = if outline { journal_parts::outline(event)? } else { event };
                 let (event, next_offset) =
-                    part_of(event, offset.map(|offset| if position == from { offset } else { 0 }))?;
+                    journal_parts::part_of(event, offset.map(|offset| if position == from { offset } else { 0 }))?;
                 records.push(v1::JournalRecord { position, node, event, next_offset });
             }
         }
@@ -311,25 +313,6 @@ impl Jobs {
 
 /// The bytes of a journal record beside its event and its node.
 const RECORD_FRAME_BYTES: usize = 32;
-/// Most bytes of one event in a response.
-const EVENT_PART_BYTES_MAX: usize = 3 * 1024 * 1024;
-
-/// The part of `event` from `offset`, and the offset of the next part. Without an offset, the client knows no parts.
-fn part_of(event: Vec<u8>, offset: Option<u64>) -> Result<(Vec<u8>, Option<u64>), Error> {
-    let Some(offset) = offset else {
-        if event.len() > EVENT_PART_BYTES_MAX {
-            let message = format!("read a journal: a record of {} bytes does not fit into a response", event.len());
-            return Err(Error::new(ErrorKind::ResourceExhausted, message)
-                .with_next_step("Upgrade fleetctl, or read it in parts with `offset`."));
-        }
-        return Ok((event, None));
-    };
-    let rest = usize::try_from(offset).ok().and_then(|offset| event.get(offset..));
-    let rest =
-        rest.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "read a journal: `offset` is behind the record"))?;
-    let part = &rest[..rest.len().min(EVENT_PART_BYTES_MAX)];
-    Ok((part.to_vec(), (part.len() < rest.len()).then_some(offset + part.len() as u64)))
-}
 
 /// The job that ran an effect of `job` at `at_ms`. A retried job may have records of earlier jobs.
 fn runner_of(reader: &StateReader, job: JobId, at_ms: u64) -> Result<JobId, Error> {

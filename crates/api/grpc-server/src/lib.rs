@@ -17,6 +17,7 @@ mod fleet;
 mod functions;
 mod hooks;
 mod jobs;
+mod journal_parts;
 mod live;
 mod moving;
 mod outbox;

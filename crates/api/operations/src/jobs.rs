@@ -241,12 +241,17 @@ pub struct Journal {
     /// Position of the first record: `next` of the previous response. The default is 0.
     #[serde(default)]
     pub from: u32,
+    /// Whether a text takes the place of each large result.
+    #[serde(skip)]
+    pub outline: bool,
 }
 
 async fn journal(calls: Calls, which: Journal) -> Result<JobJournal, Error> {
     let _permit = WHOLE_JOBS.acquire().await;
     let read = |request| calls.fleet(FleetClient::get_journal, request);
-    let records = pages::records(read, which.job.clone(), which.from).await?;
+    let first =
+        v1::GetJournalRequest { job: which.job.clone(), from: which.from, offset: None, outline: which.outline };
+    let records = pages::records(read, first).await?;
     let tasks = if which.records_only { Vec::new() } else { whole(&calls, which.job).await?.tasks };
     Ok(JobJournal::new(&records, &tasks))
 }

@@ -23,7 +23,7 @@ pub const OUTPUT_BYTES_MAX: usize = MIB;
 pub const LARGE_DATA_SINCE: u32 = 9;
 /// Largest result of one effect, bytes of JSON.
 pub const EFFECT_RESULT_BYTES_MAX: usize = 32 * MIB;
-/// The same before [`LARGE_DATA_SINCE`].
+/// The same before [`LARGE_DATA_SINCE`], and for protocols other than plain HTTP and tools.
 pub const EARLY_RESULT_BYTES_MAX: usize = MIB;
 /// Most values in the JSON of one result. Each takes about 250 bytes of memory, however short its text is.
 pub const EFFECT_RESULT_VALUES_MAX: usize = 2_000_000;
@@ -74,7 +74,7 @@ pub const OWN_JOURNAL_BYTES_MAX: u64 = 64 * MIB as u64;
 /// Most bytes of records after which `job journal` names its next page.
 pub const JOURNAL_PAGE_BYTES_MAX: usize = 64 * MIB;
 /// Largest journal of a job that an operator can continue, bytes. The plan has all its results in memory.
-pub const CONTINUED_JOURNAL_BYTES_MAX: u64 = 256 * MIB as u64;
+pub const CONTINUED_JOURNAL_BYTES_MAX: u64 = 128 * MIB as u64;
 /// Most journal records that a retried job keeps; they are copied in one log entry.
 pub const CONTINUED_RECORDS_MAX: usize = 2_000;
 /// Most queued jobs of a site.

@@ -69,20 +69,19 @@ pub fn check_filtered(request: &v1::ListJobsRequest, found: &v1::ListJobsRespons
     Err(Error::new(ErrorKind::Unsupported, message).with_next_step("Upgrade fleetd on all nodes."))
 }
 
-/// Whole records of the journal of `job` from the position `from`, until they reach [`JOURNAL_PAGE_BYTES_MAX`].
+/// Whole records of a journal from the request `first` on, until they reach [`JOURNAL_PAGE_BYTES_MAX`].
 ///
 /// # Errors
 /// Those of `get`.
 pub async fn records<Reply>(
     get: impl Fn(v1::GetJournalRequest) -> Reply,
-    job: String,
-    from: u32,
+    first: v1::GetJournalRequest,
 ) -> Result<v1::GetJournalResponse, Error>
 where
     Reply: Future<Output = Result<v1::GetJournalResponse, Error>>,
 {
     let (mut records, mut bytes) = (Vec::<v1::JournalRecord>::new(), 0);
-    let mut request = v1::GetJournalRequest { job, from, offset: Some(0) };
+    let mut request = v1::GetJournalRequest { offset: Some(0), ..first };
     loop {
         let page = get(request.clone()).await?;
         let is_empty = page.records.is_empty();

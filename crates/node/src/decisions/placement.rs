@@ -145,7 +145,7 @@ impl fmt::Display for UnplacedReason {
             Self::InterpreterMissing(version) => {
                 write!(
                     f,
-                    "no node supports version {version} of the interpreter; upgrade a node to the version that \
+                    "no node supports version {version} of the interpreter; upgrade all nodes to the version that \
                      accepted the job"
                 )
             }

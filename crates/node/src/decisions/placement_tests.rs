@@ -169,7 +169,7 @@ fn reason_contains_the_next_step() {
         ),
         (
             needs(&[], &["http", "interpreter:2"]),
-            "no node supports version 2 of the interpreter; upgrade a node to the version that accepted the job",
+            "no node supports version 2 of the interpreter; upgrade all nodes to the version that accepted the job",
         ),
         (needs(&["a", "b"], &[]), "no single node has all required tags and capabilities"),
         (needs(&["b"], &[]), "every suitable robot is full"),

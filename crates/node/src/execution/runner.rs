@@ -216,7 +216,7 @@ impl Execution<'_> {
         let begun = if job.stored_len.is_some() {
             let stored =
                 StoredReplay { deps: self.deps, job: Arc::new(job), has_audience, is_aborted: &|| control.is_closed() };
-            let replayed = Box::pin(stored.run()).await.ok_or(ExitReason::Ended(EndKind::Stopped))?;
+            let replayed = Box::pin(stored.run()).await.map_err(ExitReason::Ended)?;
             let Some(replay) = self.handle_result(replayed)? else { return Ok(()) };
             self.deps.interpreter_pool.run(move |progress| replay.finish(progress)).await
         } else {

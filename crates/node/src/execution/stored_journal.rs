@@ -22,6 +22,9 @@ const PAGE_RECORDS_MAX: u32 = 256;
 /// A page ends with the record that reaches this many bytes.
 const PAGE_BYTES: u64 = 4 * 1024 * 1024;
 
+/// Stands for a checkpoint in a page.
+const EMPTY_CHECKPOINT: &str = r#"{"event":"checkpoint","atMs":0,"state":""}"#;
+
 /// Reads a blob, if necessary from another node.
 pub type ReadBlob<'a> = &'a (dyn Fn(Content) -> BoxFuture<'static, Result<Payload, Error>> + Send + Sync);
 
@@ -86,7 +89,13 @@ impl StoredJournal<'_> {
         else {
             return Ok(None);
         };
-        Ok(Checkpoint::of(&self.read(position, record).await?.event()?).map(|checkpoint| (position, checkpoint)))
+        match self.read(position, record).await.and_then(|record| record.event()) {
+            Ok(event) => Ok(Checkpoint::of(&event).map(|checkpoint| (position, checkpoint))),
+            Err(error) => {
+                tracing::warn!(job = %self.job, error = %fleet_core::error::chain(&error), "cannot read a checkpoint");
+                Ok(None)
+            }
+        }
     }
 
     /// What counts in a replay from the first record.
@@ -110,6 +119,11 @@ impl StoredJournal<'_> {
         let (mut page, mut bytes) = (Vec::new(), 0);
         for record in self.rows(*from, self.length)? {
             bytes += record.event.length();
+            // Only its position matters here, so a replay does not depend on its blob.
+            let record = match record.mark {
+                JournalMark::Checkpoint => JournalRecord { event: Content::inline(EMPTY_CHECKPOINT), ..record },
+                _ => record,
+            };
             page.push(self.read(*from, record).await?);
             *from += 1;
             if bytes >= PAGE_BYTES {

@@ -11,9 +11,12 @@ use super::input::Replay;
 use super::interpreter_pool::{PoolResult, StepProgress};
 use super::runner::{AssignedJob, ExecutionDeps};
 use super::stored_journal::{Attempt, StoredJournal};
+use crate::decisions::session::EndKind;
 
 /// The pause before the state is read again, if it lacks the journal or one of its blobs.
-const READ_AGAIN_AFTER: Duration = Duration::from_millis(50);
+const READ_AGAIN_AFTER: Duration = Duration::from_millis(100);
+/// After this time, the job goes back to the leader, who may choose another robot or stop it.
+const UNREADABLE_MAX: Duration = Duration::from_secs(10);
 
 /// The result of the interpreter's threads.
 pub(super) type Replayed = PoolResult<Result<Replay, crate::Error>>;
@@ -40,22 +43,31 @@ pub(super) struct StoredReplay<'a> {
 }
 
 impl StoredReplay<'_> {
-    /// Replays all records. `None` if the job is aborted before.
-    pub(super) async fn run(&self) -> Option<Replayed> {
+    /// Replays all records.
+    ///
+    /// # Errors
+    /// How the job leaves this robot instead.
+    pub(super) async fn run(&self) -> Result<Replayed, EndKind> {
+        let began = self.deps.clock.boot_now();
         loop {
-            match self.try_once().await {
-                Ok(replay) => return Some(PoolResult::Done(Ok(replay))),
-                Err(Halt::Interpreter(result)) => return Some(*result),
-                Err(Halt::Unreadable(error)) if error.kind != ErrorKind::Unavailable => {
-                    return Some(PoolResult::Done(Err(error.into())));
-                }
-                Err(Halt::Unreadable(_)) if !(self.is_aborted)() => tokio::time::sleep(READ_AGAIN_AFTER).await,
-                Err(Halt::Unreadable(_) | Halt::Aborted) => return None,
+            let error = match self.try_once().await {
+                Ok(replay) => return Ok(PoolResult::Done(Ok(replay))),
+                Err(Halt::Interpreter(result)) => return Ok(*result),
+                Err(Halt::Aborted) => return Err(EndKind::Stopped),
+                Err(Halt::Unreadable(error)) => error,
+            };
+            if self.deps.clock.boot_now().saturating_since(began) >= UNREADABLE_MAX {
+                tracing::warn!(error = %fleet_core::error::chain(&error), "cannot read a journal; handing the job back");
+                return Err(EndKind::HandedBack);
             }
+            tokio::time::sleep(READ_AGAIN_AFTER).await;
         }
     }
 
     async fn try_once(&self) -> Result<Replay, Halt> {
+        if (self.is_aborted)() {
+            return Err(Halt::Aborted);
+        }
         let behind = || Error::new(ErrorKind::Unavailable, "read a journal: this node has not applied it yet");
         let (group, reader) = self.deps.site_events.group.as_ref().zip(self.reader()?).ok_or_else(behind)?;
         let (job, length) = (self.job.held_job.job, self.job.journal_len());

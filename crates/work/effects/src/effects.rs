@@ -14,7 +14,7 @@ use fleet_core::{Clock, JobId, SystemClock, Timestamp};
 use fleet_effect_api::{EffectContext, EffectReport, Interruption};
 use fleet_tool_server::files::reserved::ReservedFolders;
 use fleet_workflow::machine::effect::approval::ApprovalQuestion;
-use fleet_workflow::machine::effect::{Effect, HttpFiles, WorkflowRequest};
+use fleet_workflow::machine::effect::{Effect, WorkflowRequest};
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use futures_util::future::BoxFuture;
 
@@ -175,7 +175,7 @@ impl Effects {
         let processes = Processes::new(&options, http.clone());
         let tools = Tools::new(&options, http.clone());
         let servers = options.tools.words();
-        let has_files = servers.iter().any(|word| word == HttpFiles::CAPABILITY);
+        let has_files = options.tools.has_standard_files();
         let guard = options.secret_guard.clone();
         let Options { allowed, http_timeout, secrets, secret_services, nearby_files, functions, .. } = options;
         let secrets = Secrets::new(secrets, secret_services, &allowed);
@@ -251,7 +251,7 @@ impl Effects {
                 let bound = SystemClock.now().saturating_add(self.inner.http_timeout);
                 let deadline = context.deadline.unwrap_or(bound);
                 let key = context.idempotency_key();
-                let call = self.inner.http.call(&key, request, mask);
+                let call = self.inner.http.call(&key, request, result_size::bytes_max(interpreter), mask);
                 while_allowed(context, Some(deadline), call).await.map_or_else(Stop::report, EffectReport::of)
             }
             Effect::Resource(request) => {
@@ -352,7 +352,7 @@ fn not_allowed(capability: &str) -> ErrorObject {
 
 /// The error of an HTTP call with a file, on a robot whose jobs may not use files.
 fn no_files() -> ErrorObject {
-    let detail = "`sendFile` and `saveTo` need the tool server `files`, which this robot does not allow";
+    let detail = "`sendFile` and `saveTo` need the standard tool server `files`, which this robot does not allow";
     ErrorObject::standard("authorization", 403, "capability not allowed", detail)
 }
 

@@ -12,7 +12,7 @@ mod status;
 
 use bytes::Bytes;
 use fleet_core::error::chain;
-use fleet_core::limits::{CALL_MESSAGES_MAX, EFFECT_RESULT_BYTES_MAX};
+use fleet_core::limits::{CALL_MESSAGES_MAX, EARLY_RESULT_BYTES_MAX};
 use fleet_workflow::machine::effect::call::GrpcRequest;
 use fleet_workflow::machine::event::{ErrorObject, Outcome};
 use prost_reflect::MethodDescriptor;
@@ -120,18 +120,18 @@ impl Call {
         headers.extend(credentials.header.iter().map(|header| (AUTHORIZATION, header.clone())));
         let mut request = Request::new(self.message.clone());
         *request.metadata_mut() = MetadataMap::from_headers(headers);
-        let mut client = tonic::client::Grpc::new(channel).max_decoding_message_size(EFFECT_RESULT_BYTES_MAX);
+        let mut client = tonic::client::Grpc::new(channel).max_decoding_message_size(EARLY_RESULT_BYTES_MAX);
         client.ready().await.map_err(|error| failed(Status::unavailable(chain(&error))))?;
         // All kinds of methods have the same encoding of a request with one message.
         let response = client.server_streaming(request, self.path.clone(), Plain).await.map_err(failed)?;
         let mut response = response.into_inner();
         let (mut messages, mut bytes) = (Vec::new(), 0);
         while let Some(message) = response.message().await.map_err(failed)? {
-            let decoded = proto::decode(&self.method, message, EFFECT_RESULT_BYTES_MAX - bytes);
+            let decoded = proto::decode(&self.method, message, EARLY_RESULT_BYTES_MAX - bytes);
             let decoded = decoded.map_err(|why| self.unfit("invalid response", &why))?;
             let Some((value, length)) = decoded.filter(|_| messages.len() < CALL_MESSAGES_MAX) else {
                 let why = format!(
-                    "the response has more than {EFFECT_RESULT_BYTES_MAX} bytes as JSON, or more than \
+                    "the response has more than {EARLY_RESULT_BYTES_MAX} bytes as JSON, or more than \
                      {CALL_MESSAGES_MAX} messages"
                 );
                 return Err(self.unfit("response too large", &why));

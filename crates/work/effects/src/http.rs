@@ -26,7 +26,7 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use fleet_core::error::chain;
-use fleet_core::limits::{EFFECT_RESULT_BYTES_MAX, RESOURCE_BYTES_MAX, RESOURCE_TIMEOUT};
+use fleet_core::limits::{RESOURCE_BYTES_MAX, RESOURCE_TIMEOUT};
 use fleet_core::{Clock, SystemClock};
 use fleet_workflow::hosts::JOB_HEADER;
 use fleet_workflow::machine::effect::{Authentication, HttpRequest, Redacted, Uri};
@@ -89,12 +89,12 @@ impl Purpose {
         }
     }
 
-    /// Largest response body, bytes.
-    fn bytes_max(self) -> usize {
+    /// Largest body of the response to `prepared`, bytes.
+    fn bytes_max(self, prepared: &Prepared) -> usize {
         match self {
             Self::File => RESOURCE_BYTES_MAX,
             Self::ToolCall => crate::tools::MESSAGE_BYTES_MAX,
-            Self::Call | Self::RedirectedCall | Self::SecretCall => EFFECT_RESULT_BYTES_MAX,
+            Self::Call | Self::RedirectedCall | Self::SecretCall => prepared.result_bytes_max,
         }
     }
 }
@@ -127,15 +127,21 @@ impl HttpClient {
 
     /// Runs `request` for the effect with this `key` and returns its result. `mask` finds the secrets of the request in
     /// the response.
-    pub(crate) async fn call(&self, key: &str, request: &HttpRequest, mask: &Mask) -> Outcome {
-        match self.try_call(key, request, mask).await {
+    pub(crate) async fn call(&self, key: &str, request: &HttpRequest, bytes_max: usize, mask: &Mask) -> Outcome {
+        match self.try_call(key, request, bytes_max, mask).await {
             Ok(value) => Outcome::Ok(value),
             Err(error) => Outcome::Err(error),
         }
     }
 
-    async fn try_call(&self, key: &str, request: &HttpRequest, mask: &Mask) -> Result<serde_json::Value, ErrorObject> {
-        let public = request::prepare(key, request, Form::Public)?;
+    async fn try_call(
+        &self,
+        key: &str,
+        request: &HttpRequest,
+        bytes_max: usize,
+        mask: &Mask,
+    ) -> Result<serde_json::Value, ErrorObject> {
+        let public = request::prepare(key, request, Form::Public)?.receiving(bytes_max);
         let has_secrets = request.uri.has_secrets()
             || request.headers.has_secrets()
             || request.query.has_secrets()
@@ -144,6 +150,7 @@ impl HttpClient {
             false => None,
             true => Some(request::prepare(key, request, Form::Exposed).map_err(|_| public.unfit())?.named_as(&public)),
         };
+        let exposed = exposed.map(|exposed| exposed.receiving(bytes_max));
         let prepared = exposed.as_ref().unwrap_or(&public);
         let purpose = Purpose::of_call(request);
         let response = self.exchange(key, prepared, request.authentication.as_ref(), purpose, mask).await?;
@@ -273,8 +280,8 @@ impl HttpClient {
         let mut body = BytesMut::new();
         let mut awaited = prepared.awaits.map(AwaitedResponse::new);
         while let Some(chunk) = response.chunk().await.map_err(|error| prepared.failed("response broke off", error))? {
-            if body.len() + chunk.len() > purpose.bytes_max() {
-                let detail = format!("the response to {prepared} has more than {} bytes", purpose.bytes_max());
+            if body.len() + chunk.len() > purpose.bytes_max(prepared) {
+                let detail = format!("the response to {prepared} has more than {} bytes", purpose.bytes_max(prepared));
                 return Err(ErrorObject::standard("communication", 500, "response too large", detail));
             }
             body.extend_from_slice(&chunk);

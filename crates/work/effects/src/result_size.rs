@@ -49,6 +49,11 @@ impl io::Write for Meter {
     }
 }
 
+/// The largest result of a job with this `interpreter` version.
+pub(crate) fn bytes_max(interpreter: u32) -> usize {
+    if interpreter >= LARGE_DATA_SINCE { EFFECT_RESULT_BYTES_MAX } else { EARLY_RESULT_BYTES_MAX }
+}
+
 /// Refuses `json` before it is parsed, if it has too many values.
 pub(crate) fn check_text(json: &str) -> Result<(), ErrorObject> {
     let mut meter = Meter::default();
@@ -62,7 +67,7 @@ pub(crate) fn check_text(json: &str) -> Result<(), ErrorObject> {
 pub(crate) fn check(result: &Value, interpreter: u32) -> Result<(), ErrorObject> {
     let mut meter = Meter::default();
     serde_json::to_writer(&mut meter, result).map_err(|error| too_large(error.to_string()))?;
-    let bytes_max = if interpreter >= LARGE_DATA_SINCE { EFFECT_RESULT_BYTES_MAX } else { EARLY_RESULT_BYTES_MAX };
+    let bytes_max = bytes_max(interpreter);
     if meter.bytes > bytes_max {
         return Err(too_large(format!("the result has {} bytes as JSON; the limit is {bytes_max}", meter.bytes)));
     }

@@ -17,8 +17,10 @@ pub use content::media_type;
 
 use crate::{Call, Failure, Server, Toolset};
 
-/// Largest result of a tool, in bytes of JSON. A message has it twice, once as text, and may have 48 MiB.
-pub const RESULT_BYTES_MAX: usize = 20_000_000;
+/// Largest result of a tool, in bytes of JSON. Every job can take it, so a tool can undo its work before it refuses a larger one.
+pub const RESULT_BYTES_MAX: usize = 1_000_000;
+/// The same for the content of a file, whose reading changes nothing. A message has it twice, and may have 48 MiB.
+pub const CONTENT_BYTES_MAX: usize = 20_000_000;
 
 /// A new session.
 pub fn server() -> Box<dyn Server> {
@@ -55,5 +57,9 @@ pub fn bounded(result: Value, advice: &str) -> Result<Value, Failure> {
 
 /// The failure for a result above [`RESULT_BYTES_MAX`].
 pub fn too_large(advice: &str) -> Failure {
-    Failure::invalid(format!("the result exceeds {RESULT_BYTES_MAX} bytes of JSON; {advice}"))
+    exceeds(RESULT_BYTES_MAX, advice)
+}
+
+fn exceeds(bytes_max: usize, advice: &str) -> Failure {
+    Failure::invalid(format!("the result exceeds {bytes_max} bytes of JSON; {advice}"))
 }

@@ -97,7 +97,7 @@ impl FleetService {
     /// The records of a job's journal, from the site that has the job.
     pub(super) async fn journal_here(self, request: v1::GetJournalRequest) -> Result<v1::GetJournalResponse, Error> {
         match self.find(&request.job).await? {
-            (reader, id, None) => self.jobs.journal(&reader, id, request.from, request.offset).await,
+            (reader, id, None) => self.jobs.journal(&reader, id, &request).await,
             (_, id, Some(site)) => {
                 let there = v1::GetJournalRequest { job: id.to_string(), ..request };
                 self.others.ask(&site, "GetJournal", &there).await

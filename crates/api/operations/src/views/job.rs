@@ -332,7 +332,7 @@ pub struct JobJournal {
 impl JobJournal {
     /// The records in `page`, and all `tasks` of the job.
     pub fn new(page: &v1::GetJournalResponse, tasks: &[v1::Task]) -> Self {
-        let next = page.records.last().map(|last| last.position + 1).filter(|next| *next < page.total);
+        let next = page.records.iter().map(|record| record.position + 1).max().filter(|next| *next < page.total);
         Self { records: all(&page.records), total: page.total as usize, next, tasks: all(tasks) }
     }
 }

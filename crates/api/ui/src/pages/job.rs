@@ -63,7 +63,7 @@ async fn past(visit: &Visit, job: &Job) -> Result<(JobJournal, Vec<Approval>), E
     // Another site may be disconnected. The page links to it instead of waiting for it.
     let is_here = visit.site().is_none_or(|site| site.name == job.site);
     let records = async {
-        let input = jobs::Journal { job: job.id().to_owned(), records_only: true, from: 0 };
+        let input = jobs::Journal { job: job.id().to_owned(), records_only: true, from: 0, outline: true };
         let may = is_here && visit.may(&jobs::JOURNAL);
         if may { visit.read(jobs::JOURNAL, input).await } else { Ok(JobJournal::default()) }
     };

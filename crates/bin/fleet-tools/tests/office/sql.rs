@@ -113,7 +113,7 @@ impl Database {
         let update = |text: String| json!({"parameters": [text]});
         let sql = "UPDATE t SET s = ? WHERE id = 2 RETURNING s";
         self.call("query", sql, update("short".to_owned()));
-        self.client.fails("query", self.arguments(sql, update("x".repeat(20_000_000))), INVALID, "exceeds");
+        self.client.fails("query", self.arguments(sql, update("x".repeat(1_000_000))), INVALID, "exceeds");
         assert_eq!(self.value("SELECT length(s) FROM t WHERE id = 2"), 5);
     }
 

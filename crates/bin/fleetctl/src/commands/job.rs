@@ -214,7 +214,9 @@ async fn retry(session: &Session, targets: Targets, options: Options, is_preview
 }
 
 async fn journal(session: &Session, Which { job, site }: Which, from: u32) -> Result<(), Failure> {
-    let journal = session.run(jobs::JOURNAL, site.as_deref(), jobs::Journal { job, records_only: false, from }).await?;
+    let journal = session
+        .run(jobs::JOURNAL, site.as_deref(), jobs::Journal { job, records_only: false, from, outline: false })
+        .await?;
     let more = |next| format!("\nThe journal has {} records. `--from {next}` shows the next ones.", journal.total);
     let more = journal.next.map(more).unwrap_or_default();
     let text = || format!("{}{more}\n\n{}", history::records(&journal.records), history::tasks(&journal.tasks));

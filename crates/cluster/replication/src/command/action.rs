@@ -308,6 +308,9 @@ pub struct Records {
 impl Records {
     /// The version that introduced the newest of their parts.
     fn version(&self) -> u32 {
+        if self.records.iter().any(|record| record.mark == JournalMark::Checkpoint) {
+            return TEAMS_VERSION;
+        }
         let opens_approval = |record: &JournalRecord| matches!(record.mark, JournalMark::ApprovalAsked(_));
         let is_new = matches!(self.next, Next::Fault { .. }) || self.records.iter().any(opens_approval);
         if is_new { CONTINUE_VERSION } else { BASELINE_VERSION }

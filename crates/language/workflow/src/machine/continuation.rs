@@ -64,7 +64,7 @@ impl Machine {
             let timer = EffectPath(format!("{}/timeout", activation.path));
             let around = activation.parent.and_then(|parent| self.state.activations.get(&parent));
             let around_ms = around.and_then(|around| around.deadline_ms);
-            let timeout = workflow.tasks[activation.task].timeout.as_ref();
+            let timeout = workflow.tasks[activation.task].timeout.as_ref().filter(|_| !activation.is_lane());
             // If its expression fails because the data has changed, the task keeps its deadline.
             let Ok(own_ms) = timeout.map(|delay| self.due_ms(id, delay)).transpose() else { continue };
             if let Some(activation) = self.state.activations.get_mut(&id) {

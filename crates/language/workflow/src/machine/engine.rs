@@ -341,12 +341,11 @@ impl Machine {
         let workflow = Arc::clone(&self.workflow);
         let shaped = self.transform(None, &workflow.output, output, None).and_then(|output| {
             self.check_fit("output", &workflow.output, &output)?;
-            let output = output.to_json();
             if !fits_json(&output, OUTPUT_BYTES_MAX) {
                 let detail = format!("the output has more than {OUTPUT_BYTES_MAX} bytes of JSON");
                 return Err(fault::runtime(detail));
             }
-            Ok(output)
+            Ok(output.to_json())
         });
         match shaped {
             Ok(output) => self.end(Command::Complete { output }),
@@ -387,7 +386,7 @@ impl Machine {
 }
 
 /// Whether `value` has at most `bytes_max` bytes as JSON. It stops serializing at the limit.
-fn fits_json(value: &serde_json::Value, bytes_max: usize) -> bool {
+fn fits_json(value: &Val, bytes_max: usize) -> bool {
     struct Room(usize);
     impl io::Write for Room {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {

@@ -23,6 +23,7 @@ use std::collections::BTreeMap;
 use fleet_journal::kept::{Fate, SessionUse};
 
 use super::command::EffectPath;
+use super::path::LANE;
 
 pub use fleet_journal::kept::{Choice, EffectKey, Inherited, KeptStep};
 
@@ -37,12 +38,12 @@ pub(super) const EARLIER_VERSION: &str = "earlier";
 /// Choices by the id of their question. The id `*` stands for all finished steps.
 pub type Choices = BTreeMap<String, Choice>;
 
-/// Whether two effect paths are in different branches of the same run of a fork.
+/// Whether two effect paths are in different branches of the same run of a fork, or iterations of a parallel loop.
 fn are_concurrent(one: &EffectPath, other: &EffectPath) -> bool {
     let mut shared = ["", ""];
     for (segment, other_segment) in one.0.split('/').zip(other.0.split('/')) {
         if segment != other_segment {
-            return shared == ["fork", "branches"];
+            return shared == ["fork", "branches"] || segment.ends_with(LANE) && other_segment.ends_with(LANE);
         }
         shared = [shared[1], segment];
     }
@@ -54,11 +55,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_branches_of_one_fork_are_concurrent() {
+    fn only_branches_and_parallel_iterations_are_concurrent() {
         let concurrent = |one: &str, other: &str| are_concurrent(&EffectPath(one.into()), &EffectPath(other.into()));
         assert!(concurrent("/do/0/f/fork/branches/0/a", "/do/0/f/fork/branches/1/b/do/0/c"));
         assert!(!concurrent("/do/0/f/fork/branches/0/a/do/0/x", "/do/0/f/fork/branches/0/a/do/1/y"));
         assert!(!concurrent("/do/0/l/0/do/0/f/fork/branches/0/a", "/do/0/l/1/do/0/f/fork/branches/1/b"));
         assert!(!concurrent("/do/0/f/fork/branches/0/a", "/do/0/f/timeout"));
+        assert!(concurrent("/do/0/l/0~lane/do/1/pay", "/do/0/l/1~lane/do/0/fetch"));
+        assert!(!concurrent("/do/0/l/0~lane/do/1/pay", "/do/0/l/0~lane/do/0/fetch"));
     }
 }

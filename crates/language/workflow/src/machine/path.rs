@@ -6,6 +6,9 @@
 //! letters, digits, `_`, `.` and `-` are percent-encoded. So a path is ASCII without spaces, and a name cannot contain
 //! separators.
 
+/// Follows the number of an iteration in a parallel loop.
+pub(super) const LANE: &str = "~lane";
+
 /// The segment of a task: its index in the scope and its name.
 pub(super) fn segment(index: usize, name: &str) -> String {
     let mut segment = format!("{index}/");

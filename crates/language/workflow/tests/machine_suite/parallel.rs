@@ -38,7 +38,7 @@ fn run_timed(tasks: &str, paths: &[&str]) -> Run {
 fn running(tasks: &str, run: &Run, paths: &[&str]) -> Vec<String> {
     let mut machine = Machine::start(compile(&workflow(tasks)), context(), &json!({"paths": paths, "note": "n"}));
     let index = |command: Command| match command {
-        Command::Start { path, .. } => path.0.split('/').nth(4).map(str::to_owned),
+        Command::Start { path, .. } => path.0.split(['/', '~']).nth(4).map(str::to_owned),
         _ => None,
     };
     let after = |event: &Event| {

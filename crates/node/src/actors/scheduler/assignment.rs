@@ -54,7 +54,10 @@ impl AssignmentLoader {
             false => None,
         };
         let input = jobs::input(&reader, held_job.job).map_err(failed)?.ok_or_else(|| missing(held_job.job))?;
-        let is_stored = spec.interpreter >= LARGE_DATA_SINCE && job.journal_bytes > JOURNAL_MESSAGE_BYTES as u64;
+        // The records that a job has taken over from another one do not count in its bytes.
+        let may_be_long =
+            job.journal_bytes > JOURNAL_MESSAGE_BYTES as u64 || spec.retry_of.is_some() && job.journal_length > 0;
+        let is_stored = spec.interpreter >= LARGE_DATA_SINCE && may_be_long;
         let journal = if is_stored { Vec::new() } else { read_journal(&reader, held_job.job, job.journal_length)? };
         let scheduled_at = schedules::time_of(&reader, held_job.job).map_err(failed)?;
         drop(reader);

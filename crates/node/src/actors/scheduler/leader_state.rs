@@ -6,6 +6,7 @@ mod queued_jobs;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, JobId, NodeId, Timestamp};
 use fleet_replication::command::interpreter_of;
@@ -41,6 +42,8 @@ pub struct LeaderState {
     node_standings: BTreeMap<NodeId, NodeStanding>,
     /// The capability for the interpreter version to which the site pins jobs.
     interpreter: String,
+    /// Whether all nodes can receive the large results and the checkpoints of new jobs.
+    takes_large_data: bool,
     /// Stops with a pending proposal.
     stops_proposed: BTreeSet<JobId>,
     /// Whether no jobs may start after a recovery.
@@ -74,6 +77,7 @@ impl LeaderState {
             to_check: BTreeSet::new(),
             node_standings: BTreeMap::new(),
             interpreter: String::new(),
+            takes_large_data: false,
             stops_proposed: BTreeSet::new(),
             is_held: false,
             reconciling: BTreeSet::new(),
@@ -133,6 +137,7 @@ impl LeaderState {
         let site = jobs::site(reader).map_err(Error::store("read the site"))?;
         self.is_held = site.hold.is_some();
         self.interpreter = format!("{INTERPRETER_CAPABILITY}{}", interpreter_of(site.gate));
+        self.takes_large_data = interpreter_of(site.gate) >= LARGE_DATA_SINCE;
         Ok(())
     }
 

@@ -6,6 +6,7 @@ use std::path::Path;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use fleet_core::limits::EARLY_RESULT_BYTES_MAX;
 use fleet_tool_server::files::media_type;
 use fleet_workflow::machine::effect::{Authentication, HttpFiles, HttpRequest, Redacted, Uri};
 use fleet_workflow::machine::event::ErrorObject;
@@ -38,6 +39,8 @@ pub(crate) struct Prepared {
     pub(crate) awaits: Option<u64>,
     /// Files that take the place of the bodies.
     pub(crate) files: HttpFiles,
+    /// Largest body of the response to a call, bytes.
+    pub(super) result_bytes_max: usize,
     /// Its name in messages.
     name: String,
 }
@@ -52,7 +55,21 @@ impl Prepared {
         let _ = plain.set_username("");
         let _ = plain.set_password(None);
         let name = format!("{method} {plain}");
-        Self { method, url, headers, body, awaits: None, files: HttpFiles::default(), name }
+        Self {
+            method,
+            url,
+            headers,
+            body,
+            awaits: None,
+            files: HttpFiles::default(),
+            result_bytes_max: EARLY_RESULT_BYTES_MAX,
+            name,
+        }
+    }
+
+    /// The same request with another limit for its response.
+    pub(super) fn receiving(self, result_bytes_max: usize) -> Self {
+        Self { result_bytes_max, ..self }
     }
 
     /// The same request with the name of another one.

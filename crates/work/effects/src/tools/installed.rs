@@ -106,6 +106,11 @@ impl InstalledTools {
         self.commands.keys().map(|name| format!("{TOOL_WORD}{name}")).collect()
     }
 
+    /// Whether jobs may use all files of their user. Another server with the name `files` may have narrower rules.
+    pub(crate) fn has_standard_files(&self) -> bool {
+        self.commands.get(FILES).is_some_and(|(_, arguments)| *arguments == [FILES_WORD])
+    }
+
     /// The allowed servers that do not work on this machine, each with the reason.
     pub fn missing(&self) -> &BTreeMap<String, String> {
         &self.missing

@@ -4,7 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use fleet_core::Digest;
+use fleet_effects::InstalledTools;
 use fleet_workflow::machine::effect::HttpFiles;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::*;
 
@@ -16,7 +18,7 @@ async fn transfer(
     save: Option<&str>,
 ) -> Result<Value, ErrorObject> {
     let mut options = Options { work_dir: Some(folder.to_owned()), ..options(&["*"]) };
-    options.tools.add("files", "unused".to_owned(), Vec::new());
+    options.tools = InstalledTools::detect(&["files".to_owned()], &options.environment, []).await;
     options.reserved.secrets = Some(folder.join("secrets"));
     let files = HttpFiles { send: send.map(str::to_owned), save: save.map(str::to_owned) };
     match effects(options).run(context().1, &Effect::Http(HttpRequest { files, ..request })).await.outcome {
@@ -36,17 +38,33 @@ async fn download_may_be_larger_than_a_result() {
     assert_eq!(saved, Ok(json!({"path": path, "size": 40_000_000, "sha256": Digest::of(&content).to_string()})));
 }
 
+/// The address of a server that closes its connection in the middle of a body.
+async fn cut_off() -> String {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("loopback has a free port");
+    let address = format!("http://{}/", listener.local_addr().expect("it is bound"));
+    tokio::spawn(async move {
+        let (mut stream, _) = listener.accept().await?;
+        stream.read_u8().await?;
+        stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf").await?;
+        stream.shutdown().await?;
+        stream.read_to_end(&mut Vec::new()).await
+    });
+    address
+}
+
 #[tokio::test]
 async fn failed_download_leaves_the_earlier_file() {
     let (server, folder) = (Server::start().await, tempfile::tempdir().unwrap());
     fs::write(folder.path().join("a"), "earlier").unwrap();
-    for (path, title) in
-        [("/cut", "response broke off"), ("/status/404", "404 Not Found"), ("/status/304", "304 Not Modified")]
-    {
-        let request = HttpRequest { redirect: true, ..request("GET", server.uri(path)) };
+    for (uri, title) in [
+        (cut_off().await, "response broke off"),
+        (server.uri("/status/404"), "404 Not Found"),
+        (server.uri("/status/304"), "304 Not Modified"),
+    ] {
+        let request = HttpRequest { redirect: true, ..request("GET", uri) };
         assert_eq!(transfer(folder.path(), request, None, Some("a")).await.unwrap_err().title.as_deref(), Some(title));
         assert_eq!(fs::read_to_string(folder.path().join("a")).unwrap(), "earlier");
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "no temporary file remains after {path}");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "no temporary file remains after {title}");
     }
 }
 
@@ -76,6 +94,9 @@ async fn file_that_a_job_may_not_use_stops_the_request() {
         assert_eq!(transfer(folder.path(), post(), send, save).await.unwrap_err().status, status, "{send:?} {save:?}");
     }
     let files = HttpFiles { send: Some("a".to_owned()), save: None };
-    assert_eq!(error(HttpRequest { files, ..post() }).await.title.as_deref(), Some("capability not allowed"));
+    let mut replaced = options(&["*"]);
+    replaced.tools.add("files", "server-of-the-operator".to_owned(), Vec::new());
+    let report = effects(replaced).run(context().1, &Effect::Http(HttpRequest { files, ..post() })).await;
+    assert!(matches!(&report.outcome, Ok(Outcome::Err(error)) if error.status == 403), "{report:?}");
     assert_eq!(server.requests(), 0);
 }

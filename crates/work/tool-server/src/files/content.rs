@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::disk::{self, cannot, refuse};
 use super::table::explain;
-use super::{RESULT_BYTES_MAX, bounded};
+use super::{CONTENT_BYTES_MAX, exceeds};
 use crate::{FILE_BYTES_MAX, Failure, File, Reply};
 
 /// How much of a file `append` reads to detect its encoding.
@@ -108,7 +108,7 @@ pub fn media_type(path: &Path) -> &'static str {
 
 pub(super) fn read(ReadFile { path, format, encoding }: ReadFile) -> Result<Value, Failure> {
     // UTF-16 and indented JSON are larger than their result.
-    let bytes = disk::read(&path, 4 * RESULT_BYTES_MAX)?;
+    let bytes = disk::read(&path, 2 * CONTENT_BYTES_MAX)?;
     let decode = || {
         text::decode(&bytes, encoding.as_deref())
             .map_err(|error| refuse("read", &path, format!("{}; `format: base64` returns its bytes", explain(&error))))
@@ -124,7 +124,8 @@ pub(super) fn read(ReadFile { path, format, encoding }: ReadFile) -> Result<Valu
     };
     let encoding = encoding.map(Encoding::name);
     let result = json!({"content": content, "size": bytes.len(), "encoding": encoding});
-    bounded(result, "pass the path to the next task, or read a table in parts with `readCsv`")
+    let advice = "pass the path to the next task, or read a table in parts with `readCsv`";
+    if result.to_string().len() > CONTENT_BYTES_MAX { Err(exceeds(CONTENT_BYTES_MAX, advice)) } else { Ok(result) }
 }
 
 pub(super) fn write(WriteFile { path, content, format, encoding }: WriteFile) -> Result<Value, Failure> {

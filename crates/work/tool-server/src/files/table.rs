@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 
 pub use fleet_tables::{CELLS_MAX, cell_text, unique_names};
 
-use super::{RESULT_BYTES_MAX, too_large};
+use super::{CONTENT_BYTES_MAX, exceeds};
 use crate::Failure;
 
 /// A row that a workflow writes.
@@ -37,11 +37,12 @@ pub fn page(table: Table, offset: usize, limit: Option<usize>, blank: &Value) ->
             None => Value::Array(cells),
         };
         size += format!("{row},{number},").len();
-        if size > RESULT_BYTES_MAX {
+        if size > CONTENT_BYTES_MAX {
             let fitting = rows.len();
-            return Err(too_large(&format!(
-                "read the {total} rows in parts with `offset` and a `limit` below {fitting}"
-            )));
+            return Err(exceeds(
+                CONTENT_BYTES_MAX,
+                &format!("read the {total} rows in parts with `offset` and a `limit` below {fitting}"),
+            ));
         }
         rows.push(row);
         numbers.push(number);

@@ -148,14 +148,11 @@ impl FleetService {
 
     /// The journal of the ended job with `rows`: the node that wrote each record, and the events.
     async fn events_of(&self, rows: &Rows) -> Result<(Vec<Option<NodeId>>, Vec<Event>), Error> {
-        if rows.job.journal_bytes > CONTINUED_JOURNAL_BYTES_MAX {
-            let bytes = rows.job.journal_bytes;
-            return Err(cannot_continue(
-                rows.id,
-                format!("its journal has {bytes} bytes, and the limit for this is {CONTINUED_JOURNAL_BYTES_MAX}"),
-            ));
-        }
-        let (nodes, mut events) = self.jobs.contents().journal(&self.site.reader()?, rows.id).await?;
+        let too_long =
+            || cannot_continue(rows.id, format!("its journal has more than {CONTINUED_JOURNAL_BYTES_MAX} bytes"));
+        let reader = self.site.reader()?;
+        let journal = self.jobs.contents().journal(&reader, rows.id, CONTINUED_JOURNAL_BYTES_MAX).await?;
+        let (nodes, mut events) = journal.ok_or_else(too_long)?;
         // A robot starts the first effect before the first record is stored.
         if events.is_empty() && rows.job.attempt > 0 && !rows.spec.tags.iter().any(|tag| tag == EXTERNAL_TAG) {
             let scheduled = schedules::time_of(&self.site.reader()?, rows.id).map_err(read_failed)?;

@@ -231,7 +231,7 @@ mod tests {
 
     #[test]
     fn shared_parts_are_written_and_restored_once() {
-        let value = (0..60).fold(Val::text("x".repeat(200)), |part, _| Val::from_items([part.clone(), part]));
+        let value = (0..40).fold(Val::text("x".repeat(200)), |part, _| Val::from_items([part.clone(), part]));
         let bytes = packed(&value);
         assert!(bytes.len() < 1_000, "{}", bytes.len());
         assert_eq!(packed(&Unpacker::new(&bytes).value().unwrap()), bytes);

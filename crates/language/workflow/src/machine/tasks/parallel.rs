@@ -4,12 +4,13 @@
 //! `while` is false, no further iteration starts. If one fails, the loop fails and the others are cancelled, as in a `fork`.
 //!
 //! An iteration runs in a *lane*: an activation of the same task that looks like a sequential loop at that item. So its
-//! variables and effect paths are the same.
+//! variables are the same.
 
 use std::sync::Arc;
 
 use super::super::engine::Step;
 use super::super::event::ErrorObject;
+use super::super::path::LANE;
 use super::super::state::{Activation, ActivationId, Extended, Iterations, Loop, Running, Sequence};
 use super::super::{Machine, fault};
 use super::Kind;
@@ -46,7 +47,7 @@ impl Machine {
             return;
         }
         let sequence =
-            Sequence { block: plan.block, path: format!("{}/{index}/do", activation.path), visits: Vec::new() };
+            Sequence { block: plan.block, path: format!("{}/{index}{LANE}/do", activation.path), visits: Vec::new() };
         let each = Loop { items: all.items.clone(), index, sequence, is_lane: true };
         let (lane, input) = (self.state.next_activation, activation.input.clone());
         activation.children.push(lane);
@@ -77,7 +78,7 @@ impl Machine {
         all.output_bytes = all.output_bytes.saturating_add(output.bytes());
         if all.output_bytes > LARGE_VALUE_BYTES_MAX {
             let detail = format!(
-                "the outputs of the iterations take more than {LARGE_VALUE_BYTES_MAX} bytes; keep less with `output.as`"
+                "the outputs of the iterations take more than {LARGE_VALUE_BYTES_MAX} bytes; end each with a task whose output is small"
             );
             return self.fault(id, fault::runtime(detail));
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::{Fence, JobId, NodeId, SessionId, Timestamp};
 use fleet_replication::command::Submission;
 use fleet_store::StateReader;
@@ -130,7 +131,10 @@ impl LeaderState {
             Some(RobotView {
                 session,
                 tags: Arc::clone(&connection.tags),
-                capabilities: Arc::clone(&connection.capabilities),
+                capabilities: match self.takes_large_data {
+                    true => Arc::clone(&connection.capabilities),
+                    false => connection.capabilities.iter().filter(|word| !allows_large_data(word)).cloned().collect(),
+                },
                 slots_free: connection.report.slots.saturating_sub(u32::try_from(taken).unwrap_or(u32::MAX)),
                 is_draining: connection.report.is_draining || *standing != NodeStanding::Active || is_outdated,
             })
@@ -262,6 +266,12 @@ fn class_of(priority: u8, queue: Arc<str>, spec: JobSpec) -> ClassKey {
         is_first: true,
         is_exempt: false,
     }
+}
+
+/// Whether the capability `word` is an interpreter version whose records the nodes of earlier releases cannot store.
+fn allows_large_data(word: &str) -> bool {
+    let version = word.strip_prefix(INTERPRETER_CAPABILITY).and_then(|version| version.parse::<u32>().ok());
+    version.is_some_and(|version| version >= LARGE_DATA_SINCE)
 }
 
 /// The requirements of a job.
