@@ -149,11 +149,22 @@ impl Template {
         self.programs().into_iter().map(Program::interpreter).max().unwrap_or(1)
     }
 
+    /// Whether it has an expression whose budget grows with its data.
+    fn takes_large_data(&self) -> bool {
+        match self {
+            Self::Loose(program, _) => program.takes_large_data,
+            Self::Array(items) => items.iter().any(Self::takes_large_data),
+            Self::Object(members) => members.iter().any(|(_, value)| value.takes_large_data()),
+            Self::Literal(_) | Self::Expression(_) | Self::Text(_) => {
+                self.programs().into_iter().any(|program| program.takes_large_data)
+            }
+        }
+    }
+
     /// Evaluates on `input`.
     pub fn evaluate(&self, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
         let value = self.fill_in(input, scope)?;
-        let is_large =
-            value.bytes() > RESULT_BYTES_MAX && self.programs().into_iter().any(|program| program.takes_large_data);
+        let is_large = value.bytes() > RESULT_BYTES_MAX && self.takes_large_data();
         let bytes_max = if is_large { LARGE_VALUE_BYTES_MAX } else { RESULT_BYTES_MAX };
         if value.depth() > VALUE_DEPTH_MAX || value.bytes() > bytes_max {
             return Err(format!("the result is larger than {bytes_max} bytes or {VALUE_DEPTH_MAX} levels"));

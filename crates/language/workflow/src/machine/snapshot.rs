@@ -16,6 +16,8 @@ use crate::expr::val::packing::{Packer, Unpacker};
 
 /// Version of the format. Journals have snapshots, so raise it when the state changes its meaning.
 const SNAPSHOT_VERSION: u8 = 2;
+/// Largest outstanding request in a snapshot, bytes of JSON.
+const REQUEST_BYTES_MAX: usize = 2 * 1024 * 1024;
 
 /// The reason a snapshot cannot be used.
 #[derive(Debug, Error)]
@@ -32,9 +34,9 @@ pub enum SnapshotError {
     /// Its values are damaged.
     #[error("cannot read the values of the snapshot")]
     Values,
-    /// JSON cannot express an outstanding request exactly, such as a body of `null`.
-    #[error("the snapshot would change a request")]
-    Inexact,
+    /// An outstanding request is too large to be copied, or JSON cannot express it exactly, such as a body of `null`.
+    #[error("an outstanding request does not fit into a snapshot")]
+    Request,
     /// It belongs to another definition.
     #[error("the snapshot is of another workflow")]
     OtherWorkflow,
@@ -47,8 +49,10 @@ impl Machine {
         bytes.extend(self.workflow.fingerprint.to_be_bytes());
         for waiting in self.state.waiting.values() {
             let json = serde_json::to_vec(&waiting.command).map_err(SnapshotError::Damaged)?;
-            if serde_json::from_slice::<Command>(&json).ok().as_ref() != Some(&waiting.command) {
-                return Err(SnapshotError::Inexact);
+            if json.len() > REQUEST_BYTES_MAX
+                || serde_json::from_slice::<Command>(&json).ok().as_ref() != Some(&waiting.command)
+            {
+                return Err(SnapshotError::Request);
             }
         }
         let mut state = self.state.clone();

@@ -1,6 +1,6 @@
 //! Expressions on many rows: their budget grows with their data.
 
-use fleet_workflow::expr::{Names, Program, Val, begin_event};
+use fleet_workflow::expr::{Names, Program, Scope, Template, Val, begin_event};
 use serde_json::{Value, json};
 
 fn rows(count: usize) -> Val {
@@ -37,4 +37,15 @@ fn work_on_each_pair_of_rows_is_refused_with_the_limit() {
 fn kept_patterns_have_their_own_flags() {
     let text = r#"[test("a"), test("a"; "i"), test("a")]"#;
     assert_eq!(evaluate(text, &Val::text("A"), 9), Ok(json!([false, true, false])));
+}
+
+#[test]
+fn large_value_may_be_a_part_of_an_object() {
+    let input = Val::text("x".repeat(9_000_000));
+    let scope = Scope { variable: &|_| Val::Null, secret: &|_| Err(String::new()), now_ms: 0 };
+    for (interpreter, fits) in [(9, true), (8, false)] {
+        let text = Template::compile_text("${ . }", Names { variables: &[], interpreter }).unwrap();
+        let object = Template::Object(vec![("rows".to_owned(), Template::Array(vec![text]))]);
+        assert_eq!(object.evaluate(&input, &scope).is_ok(), fits, "version {interpreter}");
+    }
 }
