@@ -273,7 +273,7 @@ impl HttpClient {
         attempt.into_iter().for_each(|attempt| attempt.end(status));
         let received = SystemClock.now();
         if let Some(download) = download.filter(|_| status.is_success()) {
-            response::check_encoding(prepared, &headers, "")?;
+            response::check_whole(prepared, status, &headers)?;
             let saved = Some(Box::pin(download.receive(prepared, response)).await?);
             return Ok(HttpResponse { url, status, headers, body: Bytes::new(), received, saved });
         }

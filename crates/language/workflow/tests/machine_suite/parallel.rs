@@ -3,6 +3,7 @@
 use fleet_workflow::machine::command::Command;
 use fleet_workflow::machine::effect::Effect;
 use fleet_workflow::machine::event::Event;
+use fleet_workflow::machine::kept::History;
 use fleet_workflow::machine::{Machine, TaskState};
 use serde_json::{Value, json};
 
@@ -72,6 +73,15 @@ fn failure_cancels_the_others_and_starts_no_more() {
 }
 
 #[test]
+fn retry_from_a_task_of_some_iteration_is_refused() {
+    let run = run_timed(&calls(THREE), &["status/404", "900"]);
+    let input = json!({"paths": ["status/404", "900"], "note": "n"});
+    let mut history = History::read(Machine::start(compile(&workflow(&calls(THREE))), context(), &input), run.journal);
+    assert!(history.repeat_from("get").is_err_and(|reason| reason.contains("`--from failed-task`")));
+    assert_eq!(history.repeat_from("all"), Ok(()));
+}
+
+#[test]
 fn while_stops_new_iterations_and_a_timeout_all() {
     let run = run_timed(&calls(&format!("{THREE}\n    while: $item != \"7\"")), &["20", "10", "7", "1"]);
     assert_eq!(run.result(), Ok(json!([[0, "n"], [1, "n"]])));
@@ -102,6 +112,7 @@ fn misplaced_settings_are_refused() {
         ("for: {in: .}, do: [{b: {set: {a: 1}}}], metadata: {fleet: {parallel: 0}}".to_owned(), "1000"),
         ("set: {a: 1}, metadata: {fleet: {saveTo: a}}".to_owned(), "only with `call: http`"),
         (format!("{http}, body: 1}}, metadata: {{fleet: {{sendFile: a}}}}"), "remove `with.body`"),
+        (format!("{http}, redirect: true}}, metadata: {{fleet: {{sendFile: a}}}}"), "remove `with.redirect`"),
         (format!("{http}, output: raw}}, metadata: {{fleet: {{saveTo: a}}}}"), "remove `with.output`"),
     ] {
         let problems = fleet_workflow::parse(workflow(&format!("- a: {{{task}}}")).as_bytes()).unwrap_err();

@@ -12,8 +12,8 @@ use fleet_core::media::{charset, essence};
 use fleet_workflow::http_date;
 use fleet_workflow::machine::effect::HttpOutput;
 use fleet_workflow::machine::event::{ErrorObject, ErrorResponse};
-use reqwest::header::{CONTENT_ENCODING, CONTENT_TYPE, DATE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
-use reqwest::{StatusCode, Url};
+use reqwest::header::{CONTENT_ENCODING, CONTENT_TYPE, DATE, HeaderMap, HeaderName, HeaderValue, RANGE, RETRY_AFTER};
+use reqwest::{Method, StatusCode, Url};
 use serde_json::{Map, Value, json};
 
 use super::request::Prepared;
@@ -197,8 +197,19 @@ fn content(prepared: &Prepared, response: &HttpResponse) -> Result<Value, ErrorO
     })
 }
 
+/// Refuses a successful response whose body is not the file that `prepared` asks for.
+pub(super) fn check_whole(prepared: &Prepared, status: StatusCode, headers: &HeaderMap) -> Result<(), ErrorObject> {
+    let is_part = status == StatusCode::PARTIAL_CONTENT && !prepared.headers.contains_key(RANGE);
+    let is_absent =
+        prepared.method == Method::HEAD || matches!(status, StatusCode::NO_CONTENT | StatusCode::RESET_CONTENT);
+    if is_part || is_absent {
+        return Err(invalid(format!("{prepared} returned {status} without the whole file, so nothing was saved")));
+    }
+    check_encoding(prepared, headers, "")
+}
+
 /// Refuses a body that the client has not decoded. The message ends with `advice`.
-pub(super) fn check_encoding(prepared: &Prepared, headers: &HeaderMap, advice: &str) -> Result<(), ErrorObject> {
+fn check_encoding(prepared: &Prepared, headers: &HeaderMap, advice: &str) -> Result<(), ErrorObject> {
     // The client removes the header when it decodes the body.
     let encoding = headers.get(CONTENT_ENCODING).map(header_text).unwrap_or_default();
     if matches!(encoding.trim().to_ascii_lowercase().as_str(), "" | "identity") {
@@ -246,8 +257,6 @@ fn joined(headers: &HeaderMap, name: &HeaderName) -> String {
 
 #[cfg(test)]
 mod tests {
-    use reqwest::Method;
-
     use super::*;
 
     fn prepared() -> Prepared {

@@ -59,6 +59,8 @@ async fn failed_download_leaves_the_earlier_file() {
     for (uri, title) in [
         (cut_off().await, "response broke off"),
         (server.uri("/status/404"), "404 Not Found"),
+        (server.uri("/status/204"), "invalid response"),
+        (server.uri("/status/206"), "invalid response"),
         (server.uri("/status/304"), "304 Not Modified"),
     ] {
         let request = HttpRequest { redirect: true, ..request("GET", uri) };

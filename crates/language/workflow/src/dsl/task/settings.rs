@@ -57,6 +57,9 @@ fn read_file(place: &Place<'_>, name: &str, kind: Option<&mut TaskKind>, reader:
     };
     match name {
         "sendFile" if call.body.is_some() => reader.problem(place, "the file is the body; remove `with.body`"),
+        "sendFile" if call.redirect => {
+            reader.problem(place, "a redirect would lose the file; remove `with.redirect`, and use the final address");
+        }
         "sendFile" => call.send_file = path,
         _ if call.output == HttpOutput::Raw => reader.problem(place, "the file gets the bytes; remove `with.output`"),
         _ => call.save_to = path,

@@ -11,6 +11,7 @@ use crate::machine::Machine;
 use crate::machine::command::{Command, EffectPath};
 use crate::machine::effect::{Effect, WorkflowRequest};
 use crate::machine::event::{ErrorObject, Event, Outcome, ToolSession};
+use crate::machine::path::LANE;
 use crate::machine::plan::TaskId;
 use crate::machine::retrying::{Effective, effective, is_failure};
 
@@ -307,6 +308,10 @@ impl History {
             _ => return Err(format!("several tasks match `{from}`; use the JSON pointer of one")),
         };
         let (path, first) = self.runs.get(&task).ok_or_else(|| format!("task {} did not run", tasks[task].pointer))?;
+        // Its latest run is that of any item, and rarely the one that the operator means.
+        if path.0.contains(LANE) {
+            return Err(format!("task `{from}` is in a parallel loop; use `--from failed-task`, or name the loop"));
+        }
         for recorded in &mut self.steps[*first..] {
             if !are_concurrent(&recorded.step.request.path, path) {
                 recorded.run_again();

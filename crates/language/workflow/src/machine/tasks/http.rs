@@ -181,7 +181,7 @@ impl Machine {
         name: &str,
     ) -> Result<Option<String>, ErrorObject> {
         let Some(path) = path.map(|path| self.evaluate_body(id, path)).transpose()? else { return Ok(None) };
-        match path.as_text().filter(|text| !text.is_empty()) {
+        match path.as_text().filter(|text| !text.is_empty() && !text.ends_with('/')) {
             Some(text) => Ok(Some(text.to_owned())),
             None => Err(fault::expression(format!("`{name}` must give the path of a file, not {path}"))),
         }
