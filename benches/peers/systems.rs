@@ -124,7 +124,8 @@ impl Kind {
                 let path = format!("{TEMPORAL_NAMESPACE}/workflows/{}", JobId::generate());
                 let body =
                     json!({ "workflowType": { "name": "steps" }, "taskQueue": { "name": "bench" }, "input": [steps] });
-                let mut response = client.request("POST", &path, &body.to_string()).await?;
+                client.request("POST", &path, &body.to_string()).await?;
+                let mut response = String::new();
                 let end = "history?waitNewEvent=true&historyEventFilterType=HISTORY_EVENT_FILTER_TYPE_CLOSE_EVENT";
                 while waits && !response.contains("EVENT_TYPE_") {
                     response = client.request("GET", &format!("{path}/{end}"), "").await?;
