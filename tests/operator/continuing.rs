@@ -251,22 +251,29 @@ async fn long_loop_continues_with_its_failed_call() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: fills a journal"]
-async fn job_continues_after_its_journal_was_full() {
-    const CALLS: usize = 160;
-    let cluster = Cluster::start("op-full-journal", 1, 4).await;
-    let (operator, (service, url)) = (Operator::at(cluster.nodes[0].endpoint()), Service::start().await);
-    service.ledger().padding = "x".repeat(512 * 1024);
-    let each = json!({ "each": "n", "in": format!("${{ [range({CALLS})] }}") });
-    let tasks = json!([{ "all": { "for": each, "do": [call("pay", &format!("${{ \"{url}/\\($n)\" }}"))] } }]);
-    let job = operator.submit(document("large", "1.0.0", &tasks).to_string().as_bytes()).await;
-    service.until_called(120).await;
-    let failed = until_state(&operator, &job, &["failed"]).await;
-    assert!(text(&failed["error"]["detail"]).contains("67108864 bytes"), "{}", failed["error"]);
-    operator.must(&["job", "retry", &job, "--from", "failed-task"]).await;
-    retry_completes(&operator, &job).await;
-    let keys =
-        service.ledger().keys.values().map(|keys| keys.iter().collect::<BTreeSet<_>>().len()).collect::<Vec<_>>();
-    assert_eq!(keys, [1; CALLS]);
+async fn job_with_a_long_journal_continues_up_to_a_limit() {
+    let cluster = Cluster::start("op-long-journal", 1, 4).await;
+    let operator = Operator::at(cluster.nodes[0].endpoint());
+    for (calls, continues) in [(140, true), (270, false)] {
+        let (service, url) = Service::start().await;
+        service.ledger().padding = "x".repeat(512 * 1024);
+        service.ledger().broken.insert((calls - 1).to_string());
+        let each = json!({ "each": "n", "in": format!("${{ [range({calls})] }}") });
+        let tasks = json!([{ "all": { "for": each, "do": [call("pay", &format!("${{ \"{url}/\\($n)\" }}"))] } }]);
+        let job = operator.submit(document("large", "1.0.0", &tasks).to_string().as_bytes()).await;
+        service.until_called(calls - 1).await;
+        until_state(&operator, &job, &["failed"]).await;
+        service.ledger().broken.clear();
+        let retried = operator.try_run(&["job", "retry", &job, "--from", "failed-task"]).await;
+        if continues {
+            retried.unwrap();
+            retry_completes(&operator, &job).await;
+        } else {
+            assert!(retried.as_ref().is_err_and(|error| error.contains("more than 134217728 bytes")), "{retried:?}");
+        }
+        let repeated = service.ledger().keys.values().filter(|keys| keys.len() > 1).count();
+        assert_eq!((service.ledger().keys.len(), repeated), (calls - usize::from(!continues), 0));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -48,6 +48,7 @@ async fn large_logs_and_journals_are_shown_completely() {
     assert_eq!(chunks.len(), 2 * TASKS);
     assert!(chunks.iter().all(|chunk| chunk["text"].as_str().map(str::len) == Some(65_536)));
     let journal = operator.json(&["job", "journal", &id]).await;
-    assert_eq!(journal["records"].as_array().map(Vec::len), Some(TASKS + 1));
-    assert_eq!(journal["total"], TASKS + 1);
+    // The start, the results, and one checkpoint.
+    assert_eq!(journal["records"].as_array().map(Vec::len), Some(TASKS + 2));
+    assert_eq!(journal["total"], TASKS + 2);
 }

@@ -1,6 +1,6 @@
 //! Drafts: a job gets the whole journal that was written for it, or does not exist.
 
-use fleet_core::limits::EARLY_JOURNAL_BYTES_MAX;
+use fleet_core::limits::{EARLY_JOURNAL_BYTES_MAX, JOURNAL_BYTES_MAX};
 use fleet_core::{Digest, JobId, Timestamp};
 use fleet_replication::command::{Action, DraftCommand, Next, Outcome, Refusal, Submission};
 use fleet_store::record::{Content, Draft, DraftPlan, JobState};
@@ -64,6 +64,22 @@ fn job_begins_only_with_its_whole_draft() {
     site.must(append(job_id(3), 9, 0, &["start"]));
     assert_eq!(site.refused(begin(submission(3), 9, 1)), Refusal::JobResolved(job_id(1)), "it would repeat job 2");
     assert_eq!(site.refused(discard(job_id(3), 9)), Refusal::JobConflict(job), "job 2 may reach this child job");
+}
+
+#[test]
+fn new_job_has_the_higher_limit_of_journals() {
+    let mut site = site();
+    site.must(Action::Gate { version: fleet_replication::command::TEAMS_VERSION });
+    let job = site.submit(9);
+    let fence = site.assign(job, 1, 1);
+    for (from, (length, state)) in (0..).zip([(JOURNAL_BYTES_MAX, JobState::Running), (1, JobState::Failed)]) {
+        let mut large = journal_record("a");
+        large.event = Content::Blob { digest: Digest::of(b"x"), length };
+        let records =
+            fleet_replication::command::Records { job, fence, from, records: vec![large], next: Next::Continue };
+        site.must(Action::Record(Box::new(records)));
+        assert_eq!(site.job(job).state, state);
+    }
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn ambiguous_and_incomplete_tables_name_the_row() {
 #[test]
 fn large_tables_are_read_in_parts() {
     let folder = Folder::new();
-    folder.put("a.csv", (0..2000).map(|number| format!("{number},{}\n", "x".repeat(600))).collect::<String>());
+    folder.put("a.csv", (0..2000).map(|number| format!("{number},{}\n", "x".repeat(10_000))).collect::<String>());
     folder.fails("readCsv", json!({"path": "~/a.csv", "header": false}), "`offset`");
     let read = folder.call("readCsv", json!({"path": "~/a.csv", "header": false, "offset": 1990, "limit": 3}));
     assert_eq!(json!([read["rows"][0][0], read["count"], read["total"]]), json!(["1990", 3, 2000]));
