@@ -4,6 +4,7 @@
 //! Types of one domain belong into the crate of that domain. This crate has no I/O except reading the clock, and no async
 //! runtime.
 
+pub mod cache;
 pub mod duration;
 pub mod encoding;
 pub mod error;

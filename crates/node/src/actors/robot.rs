@@ -3,7 +3,6 @@
 //! [`crate::decisions::session::RobotSession`] and the state of each execution make the decisions; this module carries them out.
 
 pub(crate) mod actor;
-mod definitions;
 mod jobs;
 mod link;
 mod undelivered_journals;

@@ -9,6 +9,7 @@ mod targets;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fleet_core::cache::Cache;
 use fleet_core::{Digest, Error, ErrorKind, JobId, SiteName, limits};
 use fleet_node::JobRequest;
 use fleet_node::catalog::FileFacts;
@@ -20,7 +21,6 @@ use fleet_workflow::{Problem, Workflow};
 use tokio::sync::Semaphore;
 
 use crate::InterpreterPort;
-use crate::kept::Kept;
 
 pub use targets::Targets;
 
@@ -56,7 +56,7 @@ pub struct Intake {
     site: SiteName,
     interpreter: InterpreterPort,
     /// Recently checked files, by the digest of their text, so that a file submitted often is checked once.
-    kept: Kept<Definition>,
+    kept: Cache<Definition>,
     /// Permits for large files.
     heavy: Arc<Semaphore>,
     /// Permits for checks of inputs.
@@ -69,7 +69,7 @@ impl Intake {
         Self {
             site,
             interpreter,
-            kept: Kept::bounded(limits::CACHED_DEFINITIONS_BYTES_MAX),
+            kept: Cache::bounded(limits::CACHED_DEFINITIONS_BYTES_MAX),
             heavy: Arc::new(Semaphore::new(HEAVY_AT_ONCE)),
             checks: Arc::new(Semaphore::new(input::CHECKS_AT_ONCE)),
         }

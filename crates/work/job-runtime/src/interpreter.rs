@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use fleet_core::cache::Cache;
 use fleet_core::limits::COMPILED_BYTES_MAX;
 use fleet_core::{Digest, JobId, Timestamp};
 use fleet_node::ports::{Interpreter, JobMachine};
@@ -12,8 +13,6 @@ use fleet_workflow::machine::kept::Inherited;
 use fleet_workflow::machine::retrying::RetryFrom;
 use fleet_workflow::machine::{CompiledWorkflow, JobContext, Listener, Machine};
 
-use crate::kept::Kept;
-
 /// Memory of a compiled definition per byte of its JSON, measured with a thousand small tasks.
 const BYTES_PER_BYTE: usize = 48;
 
@@ -21,12 +20,12 @@ const BYTES_PER_BYTE: usize = 48;
 #[derive(Clone)]
 pub struct InterpreterPort {
     /// By the digest of a definition and its interpreter version.
-    compiled: Kept<CompiledWorkflow, (Digest, u32)>,
+    compiled: Cache<CompiledWorkflow, (Digest, u32)>,
 }
 
 impl Default for InterpreterPort {
     fn default() -> Self {
-        Self { compiled: Kept::bounded(COMPILED_BYTES_MAX) }
+        Self { compiled: Cache::bounded(COMPILED_BYTES_MAX) }
     }
 }
 

@@ -10,13 +10,13 @@ use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::task::JoinHandle;
 
+use fleet_core::cache::Cache;
 use fleet_core::timing::Timing;
 use fleet_core::{BootInstant, NodeId, SessionId, Timestamp};
 use fleet_replication::command::{Next, Records};
 use fleet_store::Evidence;
-use fleet_store::record::{JournalRecord, StopCause};
+use fleet_store::record::{JournalRecord, Payload, StopCause};
 
-use super::definitions::DefinitionCache;
 use super::jobs::{JobLease, Jobs};
 use super::link::{self, Link};
 use super::undelivered_journals::UndeliveredJournals;
@@ -126,7 +126,8 @@ pub(crate) struct RobotState {
     undelivered: UndeliveredJournals,
     refused_records: usize,
     dropped_journals: usize,
-    definitions: DefinitionCache,
+    /// Definitions that the leader need not send again.
+    definitions: Cache<Payload>,
     /// Whether all jobs were stopped; later assignments are handed back.
     is_stopping: bool,
     leader: Option<NodeId>,
@@ -181,7 +182,7 @@ impl Actor for Robot {
             undelivered,
             refused_records: 0,
             dropped_journals: 0,
-            definitions: DefinitionCache::default(),
+            definitions: Cache::bounded(fleet_core::limits::CACHED_DEFINITIONS_BYTES_MAX),
             is_stopping: false,
             leader: None,
             link: None,
@@ -493,10 +494,10 @@ impl RobotState {
         if is_ours {
             let session = assignment.session;
             if let Some(text) = &assignment.definition_text {
-                self.definitions.insert(digest, text.clone());
+                self.definitions.keep(digest, text.as_slice().len(), Arc::new(text.clone()));
                 self.jobs.add_definition(digest, text);
             }
-            let definition = self.definitions.get(&digest);
+            let definition = self.definitions.get(digest).map(Arc::unwrap_or_clone);
             let is_missing = definition.is_none();
             self.jobs.add_assignment(assignment, finish_within, scheduled_at, definition, now);
             if is_missing {

@@ -3,12 +3,12 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use fleet_core::Digest;
-use fleet_core::limits::CACHED_DEFINITIONS_MAX;
+use crate::Digest;
+use crate::limits::CACHED_DEFINITIONS_MAX;
 
 /// Values by digest, or by another key; the least recently used one is evicted. Clones are cheap and share the values.
 #[derive(Debug)]
-pub(crate) struct Kept<T, K = Digest> {
+pub struct Cache<T, K = Digest> {
     entries: Arc<Mutex<VecDeque<Entry<T, K>>>>,
     bytes_max: usize,
 }
@@ -20,20 +20,20 @@ struct Entry<T, K> {
     value: Arc<T>,
 }
 
-impl<T, K> Clone for Kept<T, K> {
+impl<T, K> Clone for Cache<T, K> {
     fn clone(&self) -> Self {
         Self { entries: Arc::clone(&self.entries), bytes_max: self.bytes_max }
     }
 }
 
-impl<T, K: PartialEq> Kept<T, K> {
+impl<T, K: PartialEq> Cache<T, K> {
     /// An empty cache for at most `bytes_max` bytes.
-    pub(crate) fn bounded(bytes_max: usize) -> Self {
+    pub fn bounded(bytes_max: usize) -> Self {
         Self { entries: Arc::default(), bytes_max }
     }
 
     /// The value of `key`, if it is cached.
-    pub(crate) fn get(&self, key: K) -> Option<Arc<T>> {
+    pub fn get(&self, key: K) -> Option<Arc<T>> {
         let mut entries = self.entries();
         let position = entries.iter().rposition(|entry| entry.key == key)?;
         let entry = entries.remove(position)?;
@@ -43,7 +43,7 @@ impl<T, K: PartialEq> Kept<T, K> {
     }
 
     /// Adds a value that takes about `bytes` bytes of memory.
-    pub(crate) fn keep(&self, key: K, bytes: usize, value: Arc<T>) {
+    pub fn keep(&self, key: K, bytes: usize, value: Arc<T>) {
         let mut entries = self.entries();
         entries.retain(|entry| entry.key != key);
         entries.push_back(Entry { key, bytes, value });
@@ -69,21 +69,21 @@ mod tests {
 
     #[test]
     fn least_recently_used_value_is_evicted_by_count_and_bytes() {
-        let kept = Kept::bounded(1_000);
+        let cache = Cache::bounded(1_000);
         for number in 0..CACHED_DEFINITIONS_MAX {
-            kept.keep(digest(number), 1, Arc::new(number));
+            cache.keep(digest(number), 1, Arc::new(number));
         }
-        assert_eq!(kept.get(digest(0)).as_deref(), Some(&0));
-        kept.keep(digest(1_000), 1, Arc::new(1_000));
-        assert_eq!((kept.get(digest(0)).is_some(), kept.get(digest(1))), (true, None));
+        assert_eq!(cache.get(digest(0)).as_deref(), Some(&0));
+        cache.keep(digest(1_000), 1, Arc::new(1_000));
+        assert_eq!((cache.get(digest(0)).is_some(), cache.get(digest(1))), (true, None));
 
         // The limit has room for the two large values, used last, but not for all small ones as well.
         let large = 500;
-        kept.keep(digest(2_000), large, Arc::new(2_000));
-        kept.keep(digest(2_001), large, Arc::new(2_001));
-        assert_eq!(kept.get(digest(1_000)), None);
-        assert!(kept.get(digest(2_000)).is_some() && kept.get(digest(2_001)).is_some());
-        kept.keep(digest(3_000), 1, Arc::new(3_000));
-        assert_eq!(kept.get(digest(2_000)), None);
+        cache.keep(digest(2_000), large, Arc::new(2_000));
+        cache.keep(digest(2_001), large, Arc::new(2_001));
+        assert_eq!(cache.get(digest(1_000)), None);
+        assert!(cache.get(digest(2_000)).is_some() && cache.get(digest(2_001)).is_some());
+        cache.keep(digest(3_000), 1, Arc::new(3_000));
+        assert_eq!(cache.get(digest(2_000)), None);
     }
 }
