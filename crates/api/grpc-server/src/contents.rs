@@ -7,7 +7,7 @@ use fleet_core::{Error, ErrorKind, JobId, NodeId};
 use fleet_site_access::{Site, read_failed};
 use fleet_store::StateReader;
 use fleet_store::record::{Content, JournalRecord, Payload};
-use fleet_store::state::jobs as state;
+use fleet_store::state::{jobs as state, members};
 use fleet_workflow::machine::event::Event;
 use futures_util::future::BoxFuture;
 
@@ -25,6 +25,12 @@ pub(super) struct Contents {
 pub(super) struct Names(BTreeMap<NodeId, String>);
 
 impl Names {
+    /// The name of one `node`, without reading those of a large site.
+    pub(super) fn only(reader: &StateReader, node: Option<NodeId>) -> Result<Self, Error> {
+        let record = node.map(|node| members::node(reader, node)).transpose().map_err(read_failed)?.flatten();
+        Ok(Self(record.into_iter().map(|node| (node.id, node.profile.name)).collect()))
+    }
+
     /// The node's name, or its id if the name is not known.
     pub(super) fn of(&self, node: NodeId) -> String {
         self.0.get(&node).cloned().unwrap_or_else(|| node.to_string())
@@ -93,7 +99,7 @@ impl Contents {
     }
 
     pub(super) fn names(&self) -> Result<Names, Error> {
-        let nodes = fleet_store::state::members::nodes(&self.site.reader()?).map_err(read_failed)?;
+        let nodes = members::nodes(&self.site.reader()?).map_err(read_failed)?;
         Ok(Names(nodes.into_iter().map(|node| (node.id, node.profile.name)).collect()))
     }
 }

@@ -112,7 +112,7 @@ impl Jobs {
 
     /// The job without input, output and tasks.
     pub(super) async fn brief(&self, reader: &StateReader, rows: &Rows) -> Result<v1::Job, Error> {
-        let mut view = row(reader, rows, &self.names()?)?;
+        let mut view = row(reader, rows, &Names::only(reader, rows.job.node)?)?;
         if let Some(Ending::Error(error)) = state::ending(reader, rows.id).map_err(read_failed)? {
             view.error = self.contents.read(error).await?;
             explain(&mut view);
@@ -213,7 +213,8 @@ impl Jobs {
 
     /// The job as in a list.
     pub(super) fn item(&self, reader: &StateReader, id: JobId) -> Result<v1::Job, Error> {
-        list_item(reader, &self.rows(reader, id)?, &self.names()?)
+        let rows = self.rows(reader, id)?;
+        list_item(reader, &rows, &Names::only(reader, rows.job.node)?)
     }
 
     fn names(&self) -> Result<Names, Error> {

@@ -8,7 +8,8 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
-use fleet_core::limits::CATALOG_CLOCK_AHEAD_MAX;
+use fleet_core::cache::Cache;
+use fleet_core::limits::{CACHED_DEFINITIONS_BYTES_MAX, CATALOG_CLOCK_AHEAD_MAX};
 use fleet_core::{Clock, Digest, Error, ErrorKind, NodeId, SiteName, Timestamp};
 use fleet_store::CatalogChange;
 use fleet_store::record::{CatalogContent, CatalogEntry, CatalogKey, Payload, SignedBy, WorkflowName};
@@ -47,6 +48,8 @@ struct Shared {
     clock: Arc<dyn Clock>,
     signatures: Arc<dyn SignatureVerifier>,
     replica: RwLock<Replica>,
+    /// The files of workflows that were recently requested by name, as each submit does.
+    files: Cache<Vec<u8>>,
     /// Rejected rows, and until when they would be rejected again. With a site, that holds only if this site sends them.
     deferred: std::sync::Mutex<BTreeMap<(EntryId, Option<SiteName>), Timestamp>>,
     /// Entries that this node wrote and has not sent yet.
@@ -116,6 +119,7 @@ impl Catalog {
             clock,
             signatures,
             replica: RwLock::new(replica),
+            files: Cache::bounded(CACHED_DEFINITIONS_BYTES_MAX),
             deferred: std::sync::Mutex::default(),
             unsent: std::sync::Mutex::default(),
             checks: Arc::new(Semaphore::new(CHECKS_MAX)),
@@ -262,11 +266,25 @@ impl Catalog {
             Error::new(ErrorKind::NotFound, format!("workflow `{namespace}/{name}{version}` is not in the catalog"))
                 .with_next_step("`fleetctl workflow list` lists the workflows.")
         };
-        let mut rows = self.workflows(Some(namespace));
-        rows.retain(|row| row.name.name == name && version.is_none_or(|version| row.name.version == version));
+        let mut rows = self.versions(namespace, name);
+        rows.retain(|row| version.is_none_or(|version| row.name.version == version));
         let found = latest(&rows).cloned().ok_or_else(missing)?;
+        if let Some(file) = self.shared.files.get(found.digest) {
+            return Ok((found, Vec::clone(&file)));
+        }
         let file = self.file(&found.name)?.ok_or_else(missing)?;
+        // A conflict between sites may have replaced the file just now, so it counts under its own digest.
+        self.shared.files.keep(Digest::of(&file), file.len(), Arc::new(file.clone()));
         Ok((found, file))
+    }
+
+    /// The versions of the workflow `namespace/name`, the highest first.
+    pub fn versions(&self, namespace: &str, name: &str) -> Vec<WorkflowRow> {
+        let replica = self.replica();
+        let all = replica.versions(namespace, name).filter_map(|(name, head)| self.row_of(name, head));
+        let mut rows: Vec<WorkflowRow> = all.collect();
+        rows.sort_by(|one, other| order(&one.name, &other.name));
+        rows
     }
 
     /// The file of this exact version, if it exists.

@@ -75,6 +75,21 @@ async fn replicas_converge_and_survive_power_loss() {
 }
 
 #[tokio::test]
+async fn name_finds_only_its_own_current_versions() {
+    let catalog = open(Store::in_memory().unwrap());
+    let newer = WorkflowName { version: "2.0.0".to_owned(), ..name(1) };
+    let foreign = WorkflowName { namespace: "shop2".to_owned(), version: "3.0.0".to_owned(), ..name(1) };
+    catalog.deploy(files(0..12)).await.unwrap();
+    catalog.deploy(vec![(newer.clone(), b"newer".to_vec()), (foreign, b"foreign".to_vec())]).await.unwrap();
+    let names: Vec<_> = catalog.versions("shop", "w1").into_iter().map(|row| row.name).collect();
+    assert_eq!(names, [newer.clone(), name(1)]);
+    assert_eq!(catalog.workflow("shop", "w1", None).unwrap().1, b"newer");
+    catalog.delete(newer).await.unwrap();
+    assert_eq!(catalog.workflow("shop", "w1", None).unwrap().1, files(1..2).remove(0).1);
+    assert!(catalog.versions("shop", "w").is_empty());
+}
+
+#[tokio::test]
 async fn invalid_rows_are_rejected() {
     let (sender, taker) = (open(Store::in_memory().unwrap()), open(Store::in_memory().unwrap()));
     sender.deploy(files(0..1)).await.unwrap();

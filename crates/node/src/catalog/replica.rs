@@ -259,6 +259,15 @@ impl Replica {
         self.heads.iter()
     }
 
+    /// The entries of the workflow `namespace/name`, including deletions.
+    pub(super) fn versions(&self, namespace: &str, name: &str) -> impl Iterator<Item = (&WorkflowName, &EntrySummary)> {
+        let first = WorkflowName { namespace: namespace.to_owned(), name: name.to_owned(), version: String::new() };
+        self.heads.range(CatalogKey::Workflow(first)..).map_while(move |(key, head)| match key {
+            CatalogKey::Workflow(found) if found.namespace == namespace && found.name == name => Some((found, head)),
+            _ => None,
+        })
+    }
+
     /// All revocations.
     pub(super) fn revoked(&self) -> impl Iterator<Item = &CatalogKey> {
         // Revocations sort after all other keys.

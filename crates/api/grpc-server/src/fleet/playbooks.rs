@@ -44,7 +44,7 @@ impl FleetService {
         let (namespace, catalog) = (name.namespace.as_str(), self.catalogs.catalog());
         // Operators run a playbook by its name, so a version without built-in functions would replace it too.
         if namespace == PLAYBOOKS_NAMESPACE && self.requester == Requester::Other {
-            for row in catalog.workflows(Some(namespace)).iter().filter(|row| row.name.name == name.name) {
+            for row in catalog.versions(namespace, &name.name) {
                 let Some(deployed) = catalog.file(&row.name)? else { continue };
                 self.check_replacement(namespace, &deployed).await?;
             }

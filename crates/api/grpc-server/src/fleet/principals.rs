@@ -97,8 +97,8 @@ impl FleetService {
         let Some((namespace, workflow)) = name.split_once('/').filter(|_| self.sender.is_untrusted) else {
             return Ok(());
         };
-        let rows = self.catalogs.catalog().workflows(Some(namespace));
-        if !rows.iter().any(|row| row.name.name == workflow && row.is_trusted) {
+        let rows = self.catalogs.catalog().versions(namespace, workflow);
+        if !rows.iter().any(|row| row.is_trusted) {
             return Ok(());
         }
         let site = self.site.name();

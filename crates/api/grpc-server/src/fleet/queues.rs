@@ -201,9 +201,7 @@ impl FleetService {
 
     /// The deployed versions of a workflow, the highest first.
     pub(crate) fn deployed_versions(&self, namespace: &str, name: &str) -> Vec<WorkflowRow> {
-        let mut rows = self.catalogs.catalog().workflows(Some(namespace));
-        rows.retain(|row| row.name.name == name);
-        rows
+        self.catalogs.catalog().versions(namespace, name)
     }
 
     /// The file of the workflow that a queue names.
