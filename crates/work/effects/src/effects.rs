@@ -220,7 +220,7 @@ impl Effects {
             }
             self.inner.secrets.open(job, sealed).await
         };
-        match while_allowed(context.clone(), context.deadline, open).await {
+        match Box::pin(while_allowed(context.clone(), context.deadline, open)).await {
             Ok(Ok((effect, mask))) => {
                 let mut report = Box::pin(self.run_open(context, &effect, &mask)).await;
                 if let Ok(outcome) = &mut report.outcome {
@@ -246,30 +246,31 @@ impl Effects {
             return EffectReport::of(Outcome::Err(no_files()));
         }
         let interpreter = context.interpreter;
+        // The other effects are boxed, or each HTTP call would allocate and copy the largest future among them.
         let report = match effect {
             Effect::Http(request) => {
                 let bound = SystemClock.now().saturating_add(self.inner.http_timeout);
                 let deadline = context.deadline.unwrap_or(bound);
                 let key = context.idempotency_key();
-                let call = self.inner.http.call(&key, request, result_size::bytes_max(interpreter), mask);
+                let call = pin!(self.inner.http.call(&key, request, result_size::bytes_max(interpreter), mask));
                 while_allowed(context, Some(deadline), call).await.map_or_else(Stop::report, EffectReport::of)
             }
             Effect::Resource(request) => {
                 let (key, deadline) = (context.key(), context.deadline);
-                let read = self.inner.resources.read(&key, interpreter, request, mask);
+                let read = Box::pin(self.inner.resources.read(&key, interpreter, request, mask));
                 while_allowed(context, deadline, read).await.map_or_else(Stop::report, EffectReport::of)
             }
-            Effect::Grpc(request) => self.call_grpc(context, request, mask).await,
-            Effect::Mcp(request) => self.call_tool_server(context, request, mask).await,
-            Effect::Tool(request) => self.call_tool(context, request, mask).await,
+            Effect::Grpc(request) => Box::pin(self.call_grpc(context, request, mask)).await,
+            Effect::Mcp(request) => Box::pin(self.call_tool_server(context, request, mask)).await,
+            Effect::Tool(request) => Box::pin(self.call_tool(context, request, mask)).await,
             Effect::Log(line) => self.inner.processes.log(&context, line),
-            Effect::A2a(request) => self.call_agent(context, request, mask).await,
+            Effect::A2a(request) => Box::pin(self.call_agent(context, request, mask)).await,
             Effect::Message(request) => {
                 let (deadline, around) = (context.deadline, context.clone());
-                let step = self.inner.messages.run(&around, request, mask);
+                let step = Box::pin(self.inner.messages.run(&around, request, mask));
                 while_allowed(context, deadline, step).await.map_or_else(Stop::report, EffectReport::of)
             }
-            Effect::Process(request) => self.inner.processes.run(context, request, mask).await,
+            Effect::Process(request) => Box::pin(self.inner.processes.run(context, request, mask)).await,
             Effect::Workflow(request) => EffectReport::of(Outcome::Err(no_catalog(request))),
             Effect::Approval(question) => EffectReport::of(Outcome::Err(no_approver(question))),
             Effect::Emit(event) => EffectReport::of(match event.reservation() {

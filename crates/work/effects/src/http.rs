@@ -198,18 +198,21 @@ impl HttpClient {
         mask: &Mask,
     ) -> Result<HttpResponse, ErrorObject> {
         if let Some(Authentication::Token(request)) = authentication {
-            let (token, is_cached) = self.token(key, request).await?;
-            let response = self.send_with_token(prepared, &token, purpose, mask).await?;
-            if response.status != StatusCode::UNAUTHORIZED || !is_cached {
-                return Ok(response);
-            }
-            self.tokens.forget(request, Some(&token));
-            let (token, _) = self.token(key, request).await?;
-            return self.send_with_token(prepared, &token, purpose, mask).await;
+            let exchange = async {
+                let (token, is_cached) = self.token(key, request).await?;
+                let response = self.send_with_token(prepared, &token, purpose, mask).await?;
+                if response.status != StatusCode::UNAUTHORIZED || !is_cached {
+                    return Ok(response);
+                }
+                self.tokens.forget(request, Some(&token));
+                let (token, _) = self.token(key, request).await?;
+                self.send_with_token(prepared, &token, purpose, mask).await
+            };
+            return Box::pin(exchange).await;
         }
         if let Some(Authentication::Digest { username, password }) = authentication {
             let credentials = digest::Credentials { username: username.expose(), password: password.expose() };
-            return self.exchange_digest(prepared, &credentials, purpose).await;
+            return Box::pin(self.exchange_digest(prepared, &credentials, purpose)).await;
         }
         let authorization = authentication.map(request::authorization).transpose()?.flatten();
         let mask = request::mask_of(authorization.as_ref()).reporting_to(mask);

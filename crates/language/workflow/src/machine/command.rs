@@ -21,7 +21,6 @@ pub enum OnLost {
 
 /// A command. Commands must be executed in order.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[expect(clippy::large_enum_variant, reason = "most commands start an effect, and few exist at a time")]
 pub enum Command {
     /// Run `effect` and reply with `Event::EffectEnded` for `path`.
     Start {

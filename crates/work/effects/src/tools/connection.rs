@@ -117,6 +117,7 @@ impl Connection {
         }
         let is_sessionless = self.generation == Some(Generation::Sessionless);
         let mut message = if is_sessionless { mcp::sessionless_call(&call) } else { mcp::call(&call) };
+        message["params"]["arguments"] = request.arguments.expose().clone();
         message["id"] = self.next_id.into();
         self.next_id += 1;
         self.send(&key, &message, is_sessionless, mask).await
@@ -192,16 +193,13 @@ impl Connection {
     }
 }
 
-/// The call as `call: mcp` would send it. Its transport is not used.
+/// The call as `call: mcp` would send it, but without the arguments, which may be too large to copy. Its transport is not used.
 fn as_mcp(request: &ToolRequest, key: &str) -> McpRequest {
-    let parameters = |arguments: &Value| {
-        Some(json!({"name": request.tool, "arguments": arguments, "_meta": {IDEMPOTENCY_KEY: key}}))
-    };
     McpRequest {
         protocol_version: PROTOCOL_VERSION.to_owned(),
         client: None,
         method: "tools/call".to_owned(),
-        parameters: request.arguments.map(parameters),
+        parameters: Some(json!({"name": request.tool, "arguments": null, "_meta": {IDEMPOTENCY_KEY: key}})).into(),
         timeout_ms: None,
         transport: McpTransport::Stdio {
             command: String::new(),

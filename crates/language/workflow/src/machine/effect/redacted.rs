@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::ops::Deref;
+use std::sync::Arc;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -13,7 +14,8 @@ use serde_json::Value;
 /// before it runs the effect. `Debug` and serialization show the public value only.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Redacted<T> {
-    public: T,
+    /// Shared, because the interpreter keeps each request while the robot runs it, and a request may have 100,000 rows.
+    public: Arc<T>,
     exposed: Option<Box<T>>,
 }
 
@@ -36,20 +38,20 @@ impl<T> Redacted<T> {
     /// A value derived from this one, as redacted as this one.
     pub fn map<U>(&self, derive: impl Fn(&T) -> U) -> Redacted<U> {
         let exposed = self.exposed.as_deref().map(|exposed| Box::new(derive(exposed)));
-        Redacted { public: derive(&self.public), exposed }
+        Redacted { public: Arc::new(derive(&self.public)), exposed }
     }
 }
 
 impl<T: Default> Redacted<T> {
     /// A value that is secret as a whole.
     pub fn hidden(value: T) -> Self {
-        Self { public: T::default(), exposed: Some(Box::new(value)) }
+        Self { public: Arc::default(), exposed: Some(Box::new(value)) }
     }
 }
 
 impl<T> From<T> for Redacted<T> {
     fn from(public: T) -> Self {
-        Self { public, exposed: None }
+        Self { public: Arc::new(public), exposed: None }
     }
 }
 
