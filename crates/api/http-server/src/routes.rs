@@ -46,10 +46,8 @@ impl PlainRoutes {
 pub fn service(routes: impl IntoIterator<Item = Router>) -> Router {
     let all: Router = routes.into_iter().fold(Router::new(), |all, one| all.merge(one));
     // Without `with_state`, each request would build the layers of its handler again.
-    all.fallback(unknown_path)
-        .layer(middleware::map_response(unbuffered))
-        .layer(middleware::from_fn(count))
-        .with_state(())
+    let serve = |request: Request, next: Next| async { unbuffered(count(request, next).await) };
+    all.fallback(unknown_path).layer(middleware::from_fn(serve)).with_state(())
 }
 
 /// The response to a path without a route.
@@ -58,7 +56,7 @@ pub async fn unknown_path() -> Response {
 }
 
 /// Tells nginx to pass each event of a stream on at once.
-async fn unbuffered(mut response: Response) -> Response {
+fn unbuffered(mut response: Response) -> Response {
     let content_type = response.headers().get(header::CONTENT_TYPE);
     if content_type.is_some_and(|value| value.as_bytes().starts_with(b"text/event-stream")) {
         response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
@@ -84,7 +82,7 @@ pub fn refusing(refusal: &Error) -> Router {
 #[derive(Clone)]
 struct InnerRoute(MatchedPath);
 
-/// A layer for routers behind a wildcard route. Their requests are counted under their own routes.
+/// Runs `request` in a router behind a wildcard route, so that it is counted under its own route.
 pub async fn report_route(request: Request, next: Next) -> Response {
     let route = request.extensions().get::<MatchedPath>().cloned();
     let mut response = next.run(request).await;

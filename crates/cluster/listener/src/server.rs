@@ -121,5 +121,5 @@ pub fn for_caller(routes: Router, remote: Remote, keys: KeyVerifier) -> Router {
         };
         allowed.call(request)
     });
-    fleet_http_server::session::with_cookies(routes)
+    fleet_http_server::session::with_cookies(routes).with_state(())
 }

@@ -60,7 +60,7 @@ impl Users for NoUsers {
 /// Verifies the keys of callers. A cheap handle.
 #[derive(Clone)]
 pub struct KeyVerifier {
-    trust: FleetTrust,
+    trust: Arc<FleetTrust>,
     /// The node's own certificate; the chain below it has the authority of its site.
     certificate: CertificateCell,
     users: Arc<dyn Users>,
@@ -70,7 +70,7 @@ pub struct KeyVerifier {
 impl KeyVerifier {
     /// The verifier of the node with this `certificate`.
     pub fn new(trust: FleetTrust, certificate: CertificateCell, users: Arc<dyn Users>, policy: Policy) -> Self {
-        Self { trust, certificate, users, policy }
+        Self { trust: Arc::new(trust), certificate, users, policy }
     }
 
     /// The caller of a request with `headers` on a connection of `identity`: the holder of an API key, if the connection has no

@@ -163,13 +163,13 @@ impl Parts {
         tokio::spawn(crate::daemon::tasks::actor_mesh::take_over(self.links.clone(), links));
         let (stranger, verifier) = (self.stranger(), keys.clone());
         let api = api.fallback(fleet_http_server::unknown_path);
-        let api = api.layer(middleware::from_fn(fleet_http_server::report_route));
         let local = api.layer(middleware::from_fn(move |request: Request, next: Next| {
             let caller = verifier.caller(&stranger, request.headers());
             identify(caller, request, next)
         }));
         let routes = HttpRoutes {
-            local: fleet_http_server::session::with_cookies(local),
+            // Without `with_state`, each request would build the layers of its handler again.
+            local: fleet_http_server::session::with_cookies(local).with_state(()),
             secure: http.clone(),
             keys: keys.clone(),
             webhooks,
@@ -202,7 +202,7 @@ async fn identify(caller: Result<PeerIdentity, Error>, mut request: Request, nex
             request.extensions_mut().insert(caller);
             let address = Some(std::net::Ipv4Addr::LOCALHOST.into());
             request.extensions_mut().insert(Origin { address, certificate: None });
-            next.run(request).await
+            fleet_http_server::report_route(request, next).await
         }
         Err(refusal) => fleet_http_server::problem(&refusal),
     }
