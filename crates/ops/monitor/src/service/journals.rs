@@ -65,20 +65,27 @@ impl Reading<'_> {
             }
             let workflow = workflow_of(spec);
             // A job counts as started when the log has its first record, which may be after its first step.
-            let of_steps_ms = self.steps(*id, job, &workflow)?;
+            let (of_steps_ms, is_whole) = self.steps(*id, job, &workflow)?;
+            partial |= !is_whole;
             self.timings.add_job(&workflow, duration_ms.max(of_steps_ms));
         }
         let queue_depth = jobs::site(&self.state)?.counters.jobs_in(JobState::Queued);
         Ok(v1::PerformanceReport { queue_depth, partial, ..self.timings.report() })
     }
 
-    /// Adds the steps of a job. Returns the time from the start of the first to the end of the last, milliseconds.
-    fn steps(&mut self, id: JobId, job: &Job, workflow: &str) -> Result<u64, fleet_store::Error> {
-        let (mut first, mut last) = (u64::MAX, 0);
+    /// Adds the steps of a job. Returns the time from the start of the first to the end of the last, milliseconds, and
+    /// whether the bytes that were left sufficed for all steps.
+    fn steps(&mut self, id: JobId, job: &Job, workflow: &str) -> Result<(u64, bool), fleet_store::Error> {
+        let (mut first, mut last) = (u64::MAX, 0_u64);
         for from in (0..job.journal_length).step_by(RECORDS_PER_READ) {
-            let records = jobs::journal(&self.state, id, from, RECORDS_PER_READ)?;
-            self.bytes_left = self.bytes_left.saturating_sub(records.iter().map(|record| record.event.length()).sum());
-            for record in records.into_iter().filter(|record| matches!(record.mark, JournalMark::EffectEnded(_))) {
+            for record in jobs::journal(&self.state, id, from, RECORDS_PER_READ)? {
+                if self.bytes_left == 0 {
+                    return Ok((last.saturating_sub(first), false));
+                }
+                self.bytes_left = self.bytes_left.saturating_sub(record.event.length());
+                if !matches!(record.mark, JournalMark::EffectEnded(_)) {
+                    continue;
+                }
                 let event = match record.event {
                     Content::Inline(payload) => serde_json::from_slice(payload.as_slice()),
                     Content::Blob { digest, .. } => {
@@ -94,7 +101,7 @@ impl Reading<'_> {
                 }
             }
         }
-        Ok(last.saturating_sub(first))
+        Ok((last.saturating_sub(first), true))
     }
 }
 
