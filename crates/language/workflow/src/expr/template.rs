@@ -172,6 +172,12 @@ impl Template {
         Ok(value)
     }
 
+    /// Whether it is a text in which an expression gives `null`, as a mistyped name does.
+    pub fn inserts_null(&self, input: &Val, scope: &Scope<'_>) -> bool {
+        let is_null = |piece: &Piece| matches!(piece, Piece::Expression(program) if matches!(give(program, input, scope), Ok(Val::Null)));
+        matches!(self, Self::Text(pieces) if pieces.iter().any(is_null))
+    }
+
     fn fill_in(&self, input: &Val, scope: &Scope<'_>) -> Result<Val, String> {
         match self {
             Self::Literal(value) => Ok(value.clone()),

@@ -147,7 +147,7 @@ impl Machine {
     }
 
     /// The value of `.` in the body of a task, or before the first task.
-    fn input_of(&self, id: ActivationId) -> Result<&Val, ErrorObject> {
+    pub(super) fn input_of(&self, id: ActivationId) -> Result<&Val, ErrorObject> {
         if id == WORKFLOW { Ok(&self.state.raw_input) } else { self.activation(id).map(|activation| &activation.input) }
     }
 

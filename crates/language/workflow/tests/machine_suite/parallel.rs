@@ -119,3 +119,15 @@ fn misplaced_settings_are_refused() {
         assert!(problems[0].to_string().contains(words), "{problems:?}");
     }
 }
+
+#[test]
+fn missing_value_is_no_part_of_a_file_name() {
+    let save = |name: &str| {
+        let settings = format!("metadata: {{fleet: {{saveTo: 'out/${{ .{name} }}.pdf'}}}}");
+        run_timed(&format!("- a: {{call: http, with: {{method: get, endpoint: 'http://h/1'}}, {settings}}}"), &[])
+            .result()
+    };
+    assert!(save("note").is_ok());
+    let refusal = format!("{:?}", save("nope").unwrap_err());
+    assert!(refusal.contains("gives null") && refusal.contains("out/null.pdf"), "{refusal}");
+}

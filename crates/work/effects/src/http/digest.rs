@@ -77,11 +77,7 @@ pub(crate) fn authorize(
     client_nonce: &str,
     is_repeated: bool,
 ) -> Option<HeaderValue> {
-    let values: Vec<_> =
-        headers.get_all(WWW_AUTHENTICATE).iter().map(|value| decode_latin1(value.as_bytes())).collect();
-    let found = values.iter().flat_map(|value| challenges(value));
-    // The server lists its preferred challenge first.
-    let challenge = found.min_by_key(|challenge| Reverse(challenge.hash))?;
+    let challenge = preferred(headers)?;
     if is_repeated && !challenge.is_stale {
         return None;
     }
@@ -89,6 +85,19 @@ pub(crate) fn authorize(
     let mut value = HeaderValue::from_bytes(&encode_latin1_lossy(&text)).ok()?;
     value.set_sensitive(true);
     Some(value)
+}
+
+/// Whether the answer to the challenge in `headers` must cover the body.
+pub(crate) fn covers_body(headers: &HeaderMap) -> bool {
+    preferred(headers).is_some_and(|challenge| challenge.protection == Some(Protection::Body))
+}
+
+fn preferred(headers: &HeaderMap) -> Option<Challenge> {
+    let values: Vec<_> =
+        headers.get_all(WWW_AUTHENTICATE).iter().map(|value| decode_latin1(value.as_bytes())).collect();
+    let found = values.iter().flat_map(|value| challenges(value));
+    // The server lists its preferred challenge first.
+    found.min_by_key(|challenge| Reverse(challenge.hash))
 }
 
 fn authorization(

@@ -39,6 +39,11 @@ impl HttpClient {
             if response.status != StatusCode::UNAUTHORIZED || !is_trusted(&prepared.url, &response.url) {
                 return Ok(response);
             }
+            if request.files.send.is_some() && digest::covers_body(&response.headers) {
+                let detail =
+                    format!("{prepared}: the server requires `qop=auth-int`, which `sendFile` does not support");
+                return Err(ErrorObject::standard("authentication", 401, "digest not supported", detail));
+            }
             // The client has followed the redirects of a file.
             is_answered &= is_same(&request.url, &response.url);
             request.url = response.url.clone();

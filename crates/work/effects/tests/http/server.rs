@@ -105,6 +105,14 @@ async fn respond(
         "/second" if log.borrow().iter().filter(|path| *path == "/second").count() == 1 => status(401),
         "/second" => json_response(&seen(request).await),
         "/digest" | "/digest/stale" => digest(request).await,
+        "/digest/body" => {
+            let challenge = r#"Digest realm="here", nonce="1", qop="auth-int""#;
+            Response::builder()
+                .status(401)
+                .header("www-authenticate", challenge)
+                .body(full(Bytes::new()))
+                .expect("it is valid")
+        }
         "/to-digest/303" => redirect(303, "/digest?a=2"),
         "/to-digest/307" => redirect(307, "/digest?a=2"),
         "/to-other-digest" => redirect(307, &under_another_name(&request, "/digest")),

@@ -84,6 +84,16 @@ async fn upload_has_its_length_and_type_and_is_never_dropped() {
 }
 
 #[tokio::test]
+async fn upload_names_a_digest_that_it_cannot_compute() {
+    let (server, folder) = (Server::start().await, tempfile::tempdir().unwrap());
+    fs::write(folder.path().join("a"), "content").unwrap();
+    let digest = Authentication::Digest { username: "a".to_owned().into(), password: "b".to_owned().into() };
+    let request = HttpRequest { authentication: Some(digest), ..request("PUT", server.uri("/digest/body")) };
+    let error = transfer(folder.path(), request, Some("a"), None).await.unwrap_err();
+    assert_eq!(error.title.as_deref(), Some("digest not supported"));
+}
+
+#[tokio::test]
 async fn file_that_a_job_may_not_use_stops_the_request() {
     let (server, folder) = (Server::start().await, tempfile::tempdir().unwrap());
     let post = || request("POST", server.uri("/echo"));

@@ -180,7 +180,14 @@ impl Machine {
         path: Option<&Template>,
         name: &str,
     ) -> Result<Option<String>, ErrorObject> {
-        let Some(path) = path.map(|path| self.evaluate_body(id, path)).transpose()? else { return Ok(None) };
+        let Some(template) = path else { return Ok(None) };
+        let (path, input) = (self.evaluate_body(id, template)?, self.input_of(id)?);
+        // Otherwise all jobs with a mistyped name would share one file.
+        if self.with_scope(Some(id), None, |scope| template.inserts_null(input, scope)) {
+            return Err(fault::expression(format!(
+                "an expression in `{name}` gives null, so the path would be {path}"
+            )));
+        }
         match path.as_text().filter(|text| !text.is_empty() && !text.ends_with('/')) {
             Some(text) => Ok(Some(text.to_owned())),
             None => Err(fault::expression(format!("`{name}` must give the path of a file, not {path}"))),
