@@ -36,7 +36,9 @@ async fn response_has_the_end_of_the_job() {
     let adding = with(waiting(&json!({ "set": { "n": "${ .n + 1 }" } })), "idempotencyKey", "k");
     let (status, completed) = submit(adding.clone()).await;
     assert_eq!((status, &completed["state"], &completed["output"]), (200, &json!("completed"), &json!({ "n": 21 })));
-    assert_eq!(submit(adding).await, (200, completed.clone()), "a repeat finds the ended job");
+    assert_eq!(submit(adding.clone()).await, (200, completed.clone()), "a repeat finds the ended job");
+    let (status, other) = submit(with(adding, "input", json!({ "n": 1 }))).await;
+    assert!(status == 409 && text(&other["nextStep"]).contains("a new key would start a second one"), "{other}");
 
     let (_, failed) =
         submit(waiting(&json!({ "raise": { "error": { "type": "https://example.com/no", "status": 418 } } }))).await;

@@ -21,7 +21,7 @@ use tonic::{Code, Request, Response, Status};
 use tower::util::BoxCloneSyncService;
 
 /// How long a call within a node is repeated while the site has no leader. A new one is elected within about a second.
-const PATIENCE: Duration = Duration::from_secs(5);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Interval at which a stream checks that its caller was not revoked.
 const CHECK_EVERY: Duration = Duration::from_secs(1);

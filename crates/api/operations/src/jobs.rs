@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::filter::Conditions;
 use super::workflows::Source;
-use crate::calls::Calls;
+use crate::calls::{Calls, PATIENCE};
 use crate::declaration::operations;
 use crate::input::{Moment, Text};
 
@@ -200,7 +200,7 @@ pub struct Wait {
 
 async fn wait(calls: Calls, wait: Wait) -> Result<Job, Error> {
     let until = Instant::now() + Duration::from_millis(u64::from(wait_ms(wait.timeout_ms)));
-    let mut job = wait.job;
+    let (mut job, mut failing_since) = (wait.job, None);
     // The wait is a request of its own, so that it holds no permit. An election ends it early, and so do earlier releases
     // and other sites.
     loop {
@@ -208,13 +208,17 @@ async fn wait(calls: Calls, wait: Wait) -> Result<Job, Error> {
         let request = v1::GetJobRequest { job: job.clone(), wait_ms: wait_ms(left), brief: true, ..Default::default() };
         match calls.fleet_once(FleetClient::get_job, request).await {
             Ok(seen) => {
-                job = job_id(&seen.job_id).unwrap_or(job);
+                (job, failing_since) = (job_id(&seen.job_id).unwrap_or(job), None);
                 if seen.ended_ms > 0 {
                     break;
                 }
             }
-            Err(error) if matches!(error.kind, ErrorKind::Unavailable | ErrorKind::NotLeader) => {}
-            Err(error) => return Err(error),
+            Err(error) => {
+                let may_pass = matches!(error.kind, ErrorKind::Unavailable | ErrorKind::NotLeader);
+                if !may_pass || failing_since.get_or_insert_with(Instant::now).elapsed() >= PATIENCE {
+                    return Err(error);
+                }
+            }
         }
         tokio::time::sleep_until(until.min(Instant::now() + ASK_AGAIN_AFTER)).await;
         calls.check(Method::FleetGetJob)?;

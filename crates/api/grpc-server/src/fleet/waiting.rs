@@ -17,6 +17,10 @@ use tonic::{Request, Response, Status};
 use super::FleetService;
 use crate::ending::{until_ended, until_known};
 
+/// The next step after a submit whose idempotency key belongs to a different job.
+const KEY_IS_USED: &str = "That job has this idempotency key, but another input or version of the workflow. If you only repeated \
+    a request, use that job: a new key would start a second one.";
+
 /// Removes the wait from a request.
 fn take_wait(wait_ms: &mut u32) -> Option<Duration> {
     let wait = Duration::from_millis(u64::from(std::mem::take(wait_ms)));
@@ -35,8 +39,14 @@ impl FleetService {
             access::check(Protocol::Client, Method::FleetGetJob.path(), caller).map_err(|error| status_of(&error))?;
         }
         let here = self.for_sender(&mut request);
-        let mut response =
-            answer(&self.site, request, |request| here.submit_here(request), FleetClient::submit).await?;
+        let submit = |request: v1::SubmitRequest| async move {
+            let has_key = !request.idempotency_key.is_empty();
+            here.submit_here(request).await.map_err(|error| match error.kind {
+                ErrorKind::Conflict if has_key && error.next_step.is_none() => error.with_next_step(KEY_IS_USED),
+                _ => error,
+            })
+        };
+        let mut response = answer(&self.site, request, submit, FleetClient::submit).await?;
         if let Some((wait, caller)) = waiter {
             let submitted = response.get_mut();
             // An error would make the caller submit the accepted job again.
