@@ -10,7 +10,7 @@ use fleet_job_runtime::{InterpreterPort, job_logs};
 use fleet_protocol::pb::v1;
 use fleet_site_access::{Site, not_found, read_failed};
 use fleet_store::StateReader;
-use fleet_store::record::{Content, Ending, Job, JobSpec, Mirror, Reason};
+use fleet_store::record::{Content, Ending, Job, JobSpec, JournalMark, Mirror, Reason};
 use fleet_store::state::children;
 use fleet_store::state::jobs as state;
 use fleet_store::state::listing::{Found, Listed, find, listed};
@@ -276,6 +276,8 @@ impl Jobs {
                 if !room.takes(length.saturating_add(node.len() + RECORD_FRAME_BYTES)) {
                     return Ok(v1::GetJournalResponse { records, total: job.journal_length });
                 }
+                // A client without `offset` cannot receive a large record, and has no use for the state in a checkpoint.
+                let outline = outline || offset.is_none() && record.mark == JournalMark::Checkpoint;
                 let event = self.contents.read(record.event).await?;
                 let event = if outline { journal_parts::outline(event)? } else { event };
                 let (event, next_offset) =
