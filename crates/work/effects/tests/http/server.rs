@@ -96,7 +96,11 @@ async fn respond(
         "/loop" => redirect(302, "/loop"),
         "/away" => redirect(302, &under_another_name(&request, "/json")),
         "/hand-over" => redirect(307, &under_another_name(&request, "/echo")),
-        "/hand-on" => redirect(307, "/echo"),
+        "/hand-on" => {
+            // An unread body would make the server close the connection, perhaps before the client sees the response.
+            seen(request).await;
+            redirect(307, "/echo")
+        }
         "/token" => token(request).await,
         "/realm/.well-known/openid-configuration" => {
             let host = request.headers().get("host").and_then(|value| value.to_str().ok()).expect("a host");
