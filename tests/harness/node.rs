@@ -220,13 +220,8 @@ impl TestNode {
     /// Ends the process, whatever its state.
     pub(crate) fn end(&mut self) {
         if let Some(mut child) = self.child.take() {
-            if std::env::var_os("FLEET_TEST_TRAINING").is_some() {
-                // An instrumented program writes its counts only when it exits by itself.
-                let _ = kill_process(Pid::from_child(&child), Signal::TERM);
-            } else {
-                // A frozen process must be killed before it can be waited for. Killing an ended one is no error.
-                let _ = child.kill();
-            }
+            // A frozen process must be killed before it can be waited for. Killing an ended one is no error.
+            let _ = child.kill();
             let _ = child.wait();
         }
         // The host of its services outlives it, and would keep the ports and files of the test.
