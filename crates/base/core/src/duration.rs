@@ -1,4 +1,4 @@
-//! Reads the durations that people write in flags, forms, parameters and alert rules. Pure.
+//! Reads the durations that people write in flags, forms, parameters, workflows and alert rules. Pure.
 //!
 //! A day has 24 hours. Months and years have no fixed length, and are refused. So is a number without a unit, because
 //! its meaning depends on the caller.

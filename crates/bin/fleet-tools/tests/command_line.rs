@@ -28,10 +28,10 @@ fn list_gives_the_reason_for_an_unavailable_server() {
 
 #[test]
 fn designer_has_the_current_schemas() {
-    let stored: Value =
-        serde_json::from_str(include_str!("../../../language/editor/src/tools.json")).expect("it is JSON");
+    let stored: Value = serde_json::from_str(include_str!("../../../language/workflow/src/dsl/tools/standard.json"))
+        .expect("it is JSON");
     let is_current = stored == json_of(&["describe", "-o", "json"]);
-    assert!(is_current, "run `fleet-tools describe -o json > crates/language/editor/src/tools.json`");
+    assert!(is_current, "run `fleet-tools describe -o json > crates/language/workflow/src/dsl/tools/standard.json`");
 }
 
 #[test]

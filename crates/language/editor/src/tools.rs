@@ -1,21 +1,13 @@
-//! The standard tools, from the output of `fleet-tools describe`: a task for the palette and a form for each of them.
+//! The standard tools in the designer: a task for the palette and a form for each of them.
 
 use std::sync::LazyLock;
 
-use serde_json::{Map, Value};
+use fleet_workflow::dsl::tools::{StandardTool, standard};
+use serde_json::Value;
 
 use crate::form::Control;
 
-/// The tools of each server. A test of `fleet-tools` compares this file with the program.
-static SERVERS: LazyLock<Map<String, Value>> =
-    LazyLock::new(|| serde_json::from_str(include_str!("tools.json")).unwrap_or_default());
-
-static TOOLS: LazyLock<Vec<Tool>> = LazyLock::new(|| {
-    let of_server = |(server, tools): (&'static String, &'static Value)| {
-        tools.as_array().into_iter().flatten().map(move |tool| Tool::new(server, tool))
-    };
-    SERVERS.iter().flat_map(of_server).collect()
-});
+static TOOLS: LazyLock<Vec<Tool>> = LazyLock::new(|| standard().iter().map(Tool::new).collect());
 
 /// A standard tool.
 #[derive(Debug)]
@@ -43,8 +35,8 @@ pub(crate) fn all() -> &'static [Tool] {
 }
 
 impl Tool {
-    fn new(server: &str, tool: &'static Value) -> Self {
-        let (name, schema) = (text(&tool["name"]), &tool["inputSchema"]);
+    fn new(tool: &'static StandardTool) -> Self {
+        let StandardTool { server, name, description, arguments: schema } = tool;
         let is_required = |name: &str| schema["required"].as_array().is_some_and(|names| names.contains(&name.into()));
         let properties = schema["properties"].as_object().into_iter().flatten();
         let mut arguments: Vec<Argument> = properties
@@ -62,9 +54,9 @@ impl Tool {
         if server == "browser" && arguments.iter().any(|argument| argument.name == "strict") {
             with.push_str("\n  strict: true");
         }
-        let call = format!("{server}.{name}");
+        let call = tool.call();
         let body = if with.is_empty() { format!("call: {call}") } else { format!("call: {call}\nwith:{with}") };
-        Self { call, name, description: text(&tool["description"]), body, arguments }
+        Self { call, name, description, body, arguments }
     }
 }
 

@@ -9,6 +9,7 @@
 mod builder;
 mod cleanup;
 mod json;
+mod quoting;
 mod suspects;
 mod yaml;
 
@@ -94,6 +95,14 @@ impl Node {
             Content::Object(members) => members.iter().find(|member| member.key == key).map(|member| &member.value),
             _ => None,
         }
+    }
+
+    /// The node at a JSON pointer.
+    pub fn at(&self, pointer: &str) -> Option<&Node> {
+        pointer.split('/').skip(1).try_fold(self, |node, segment| match &node.content {
+            Content::Array(items) => items.get(segment.parse::<usize>().ok()?),
+            _ => node.get(&segment.replace("~1", "/").replace("~0", "~")),
+        })
     }
 
     /// Converts the node to plain JSON.
@@ -298,7 +307,7 @@ pub(crate) fn saturate(count: usize) -> u32 {
 }
 
 /// A JSON pointer with one more segment.
-pub(crate) fn pointer_join(pointer: &str, segment: &str) -> String {
+pub fn pointer_join(pointer: &str, segment: &str) -> String {
     let mut joined = String::with_capacity(pointer.len() + segment.len() + 1);
     joined.push_str(pointer);
     pointer_push(&mut joined, segment);

@@ -1,9 +1,12 @@
 //! Reads a file and returns a valid [`Workflow`], or every problem of the file with its position.
 
+mod data_flow;
 mod expression;
 mod function;
 mod reference;
 mod schema;
+mod spelling;
+mod tool;
 
 use std::collections::BTreeSet;
 
@@ -35,26 +38,29 @@ pub struct Parsed {
     pub notes: Vec<Problem>,
 }
 
-/// Reads and checks a file. `Err` holds all its problems in the order of the file, and at least one.
+/// Reads and checks a file. `Err` holds all its problems in the order of the file, and at least one. A valid file also
+/// gets warnings about likely mistakes.
 pub fn parse(bytes: &[u8]) -> Result<Parsed, Vec<Problem>> {
-    read(source::parse(bytes))
+    read(source::parse(bytes), true)
 }
 
 /// Reads and checks a job definition: the JSON of an accepted file.
 pub fn parse_definition(json: &[u8]) -> Result<Parsed, Vec<Problem>> {
-    read(source::parse_definition(json))
+    read(source::parse_definition(json), false)
 }
 
-fn read(tree: Result<Tree, SyntaxError>) -> Result<Parsed, Vec<Problem>> {
+fn read(tree: Result<Tree, SyntaxError>, is_for_author: bool) -> Result<Parsed, Vec<Problem>> {
     let tree = tree.map_err(|error| vec![problem(error)])?;
     let mut reader = Reader::new();
     for error in tree.errors {
         reader.problem_at(error.pointer, error.position, error.message);
     }
     let workflow = read_workflow(&tree.root, &mut reader);
+    let expressions = std::mem::take(&mut reader.expressions);
     // Another expression language is reported once, and not for each expression.
-    if uses_jq(&tree.root) {
-        expression::check(&mut reader);
+    let is_jq = uses_jq(&tree.root);
+    if is_jq {
+        expression::check(&expressions, &mut reader);
     }
     reference::check(&tree.root, &mut reader);
     if let Some(workflow) = &workflow {
@@ -63,6 +69,11 @@ fn read(tree: Result<Tree, SyntaxError>) -> Result<Parsed, Vec<Problem>> {
     schema::check(&mut reader);
     match workflow {
         Some(mut workflow) if !reader.has_problems() => {
+            if is_for_author && is_jq {
+                data_flow::check(&workflow, &expressions, &mut reader);
+                spelling::check(&tree.root, &workflow, &expressions, &mut reader);
+                tool::check(&tree.root, &workflow, &mut reader);
+            }
             workflow.interpreter = reader.interpreter;
             workflow.unsupported = std::mem::take(&mut reader.unsupported);
             workflow.unsupported.sort_by_key(|problem| (problem.line, problem.column));

@@ -199,7 +199,7 @@ fn read_secret(fields: &mut Fields<'_>, reader: &mut Reader) -> Option<String> {
 fn read_credentials(place: &Place<'_>, reader: &mut Reader) -> Option<Credentials> {
     let what = "credentials";
     let mut fields = Fields::open(place, what, reader)?;
-    if fields.has("use") {
+    if fields.has_instead("use", reader) {
         let secret = read_secret(&mut fields, reader);
         fields.finish("credentials from a secret", reader);
         return secret.map(Credentials::Secret);
@@ -213,7 +213,7 @@ fn read_credentials(place: &Place<'_>, reader: &mut Reader) -> Option<Credential
 fn read_bearer(place: &Place<'_>, reader: &mut Reader) -> Option<BearerToken> {
     let what = "a bearer token";
     let mut fields = Fields::open(place, what, reader)?;
-    if fields.has("use") {
+    if fields.has_instead("use", reader) {
         let secret = read_secret(&mut fields, reader);
         fields.finish("a bearer token from a secret", reader);
         return secret.map(BearerToken::Secret);
@@ -226,7 +226,7 @@ fn read_bearer(place: &Place<'_>, reader: &mut Reader) -> Option<BearerToken> {
 fn read_oauth2(place: &Place<'_>, with_endpoints: bool, reader: &mut Reader) -> Option<OAuth2Policy> {
     let what = "the settings of oauth2 or oidc";
     let mut fields = Fields::open(place, what, reader)?;
-    if fields.has("use") {
+    if fields.has_instead("use", reader) {
         let secret = read_secret(&mut fields, reader);
         reader.requires_interpreter(5);
         fields.finish("settings from a secret", reader);

@@ -1,4 +1,4 @@
-//! Durations: an object with units, ISO 8601 text, or an expression that gives ISO 8601 text.
+//! Durations: an object with units, a text such as `PT5M` or `5 min`, or an expression that gives such a text.
 //!
 //! Years and months are calendar units in UTC, counted from the start of the duration. A day is 24 hours and a week is
 //! seven days. A fraction of a year is converted to months, and a fraction of a month to days at 30 days per month.
@@ -13,7 +13,7 @@ use crate::source::Content;
 pub enum Duration {
     /// A fixed duration.
     Fixed(Length),
-    /// An expression in `${ }` that gives ISO 8601 text.
+    /// An expression in `${ }` that gives a text.
     Expression(String),
 }
 
@@ -31,6 +31,9 @@ const MAX_MONTHS: u64 = 1200;
 const MAX_MILLISECONDS: u64 = 100 * 366 * DAY_MS;
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
+/// The interpreter version from which a duration may have the spellings of flags and forms.
+const SPELLINGS_SINCE: u32 = 9;
+
 impl Length {
     /// The instant this long after `start_ms`, both in milliseconds since the epoch. `None` if it is past the end of
     /// the calendar.
@@ -43,6 +46,20 @@ impl Length {
             zoned.checked_add(jiff::Span::new().try_months(self.months).ok()?).ok()?.timestamp()
         };
         u64::try_from(month_later.as_millisecond()).ok()?.checked_add(self.milliseconds)
+    }
+
+    /// Parses a text as the version `interpreter` does: ISO 8601, and in newer versions also `24h` or `5 min`.
+    pub(crate) fn parse_in(text: &str, interpreter: u32) -> Result<Self, String> {
+        let standard = Self::parse(text);
+        if standard.is_ok() || interpreter < SPELLINGS_SINCE {
+            return standard;
+        }
+        match fleet_core::duration::parse(text).map(|length| u64::try_from(length.as_millis())) {
+            Ok(Ok(milliseconds @ ..=MAX_MILLISECONDS)) => Ok(Self { months: 0, milliseconds }),
+            Ok(_) => Err(format!("`{text}` is longer than a hundred years")),
+            Err(_) if text.starts_with('P') => standard,
+            Err(hint) => Err(format!("`{text}` is not a valid duration: {hint}")),
+        }
     }
 
     /// Parses ISO 8601 text such as `P1DT2H` or `PT0.25S`. Units must be in order, each at most once; any may have a
@@ -117,18 +134,20 @@ pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<Duration> {
             reader.note_expression(place, Form::Text, text);
             Some(Duration::Expression(text.clone()))
         }
-        Content::Text(text) => match Length::parse(text) {
-            Ok(length) => Some(Duration::Fixed(length)),
+        Content::Text(text) => match Length::parse_in(text, SPELLINGS_SINCE) {
+            Ok(length) => {
+                if Length::parse(text).is_err() {
+                    reader.requires_interpreter(SPELLINGS_SINCE);
+                }
+                Some(Duration::Fixed(length))
+            }
             Err(message) => {
                 reader.problem(place, message);
                 None
             }
         },
         Content::Number(number) => {
-            reader.problem(
-                place,
-                format!("a duration needs a unit: {{seconds: {number}}} or ISO 8601 text such as PT30S"),
-            );
+            reader.problem(place, format!("a duration needs a unit, such as `{number}s` or `{number} min`"));
             None
         }
         _ => {

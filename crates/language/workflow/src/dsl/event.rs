@@ -120,11 +120,14 @@ pub struct SubscriptionIterator {
 /// Reads event attributes. Those in `required` must be present. `read_type` reads the type.
 pub(super) fn read_properties(
     place: &Place<'_>,
-    required: &[&str],
+    required: &[&'static str],
     read_type: fn(&Place<'_>, &mut Reader) -> Option<String>,
     reader: &mut Reader,
 ) -> Option<EventProperties> {
     let mut fields = Fields::open(place, "the attributes of an event", reader)?;
+    if let Some(probe) = reader.probe_at(place) {
+        probe.required.extend(required);
+    }
     for key in required.iter().filter(|key| !fields.has(key)) {
         reader.problem(place, format!("`{key}` is missing"));
     }

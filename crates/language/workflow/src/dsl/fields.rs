@@ -2,6 +2,7 @@
 
 use super::describe::{Field, Presence, Shape};
 use super::reader::{Place, Reader};
+use super::schedule::zone_hint;
 use crate::source::Member;
 
 /// Maximum depth in a task at which missing fields get a shape.
@@ -18,6 +19,9 @@ impl<'a> Fields<'a> {
     /// Opens an object. `what` is its name in messages.
     pub(crate) fn open(place: &Place<'a>, what: &str, reader: &mut Reader) -> Option<Self> {
         reader.expects(place, || Shape::Object);
+        if let Some(probe) = reader.probe_at(place) {
+            what.clone_into(&mut probe.name);
+        }
         match place.members().or_else(|| place.is_absent().then(Vec::new)) {
             Some(members) => Some(Self { place: place.clone(), members, known: Vec::new() }),
             None => {
@@ -38,6 +42,15 @@ impl<'a> Fields<'a> {
     /// Whether a field is present.
     pub(crate) fn has(&self, key: &str) -> bool {
         self.members.iter().any(|(member, _)| member.key == key)
+    }
+
+    /// Whether a field is present that replaces all others.
+    pub(crate) fn has_instead(&self, key: &'static str, reader: &mut Reader) -> bool {
+        if let Some(probe) = reader.probe_at(&self.place) {
+            probe.add_key(key);
+            probe.instead = Some(key);
+        }
+        self.has(key)
     }
 
     /// Reads an optional field.
@@ -73,6 +86,10 @@ impl<'a> Fields<'a> {
 
     /// Adds a field to the description, if a task is being described.
     pub(crate) fn describe(&self, key: &'static str, presence: Presence, reader: &mut Reader) {
+        if let Some(probe) = reader.probe_at(&self.place) {
+            probe.add_key(key);
+            probe.required.extend((presence == Presence::Required).then_some(key));
+        }
         if let Some(description) = &mut reader.description {
             description.push(Field { pointer: self.place.absent(key).pointer(), key, presence, shape: None });
         }
@@ -110,6 +127,9 @@ impl<'a> Fields<'a> {
         what: &str,
         reader: &mut Reader,
     ) -> Option<(&'static str, Place<'a>)> {
+        if let Some(probe) = reader.probe_at(&self.place) {
+            probe.choices.push(keys.to_vec());
+        }
         let mut found = Vec::new();
         for key in keys {
             self.describe(key, Presence::Alternative, reader);
@@ -139,15 +159,20 @@ impl<'a> Fields<'a> {
 
     /// Reports every field that was never read.
     pub(crate) fn finish(self, what: &str, reader: &mut Reader) {
+        if let Some(probe) = reader.probe_at(&self.place) {
+            self.known.iter().for_each(|key| probe.add_key(key));
+            probe.is_closed = true;
+        }
         let free: Vec<&str> = self.known.iter().copied().filter(|key| !self.has(key)).collect();
         for (member, place) in &self.members {
             if self.known.iter().any(|known| *known == member.key) {
                 continue;
             }
-            let hint = match reader.suggestion(&member.key, free.iter().copied()) {
-                Some(close) => format!("did you mean `{close}`?"),
-                None if self.known.is_empty() => "no keys are allowed here".to_owned(),
-                None => format!("known keys: {}", self.known.join(", ")),
+            let hint = match (zone_hint(member, &self.place), reader.suggestion(&member.key, free.iter().copied())) {
+                (Some(hint), _) => hint,
+                (None, Some(close)) => format!("did you mean `{close}`?"),
+                (None, None) if self.known.is_empty() => "no keys are allowed here".to_owned(),
+                (None, None) => format!("known keys: {}", self.known.join(", ")),
             };
             reader.problem_at(
                 place.pointer(),

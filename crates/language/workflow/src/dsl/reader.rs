@@ -10,6 +10,7 @@ use std::rc::Rc;
 use serde_json::Value;
 
 use super::describe::{Field, Shape};
+use super::probe::Probe;
 use super::suggest::suggestion;
 use crate::machine::variables::Stage;
 use crate::problem::{Problem, Severity};
@@ -202,6 +203,8 @@ pub(crate) struct Reader {
     is_sent: bool,
     /// The fields that were asked for, if a task is being described.
     pub(crate) description: Option<Vec<Field>>,
+    /// The expectations for one value, if somebody asks for them.
+    pub(crate) probe: Option<Box<Probe>>,
 }
 
 impl Reader {
@@ -224,16 +227,25 @@ impl Reader {
             in_component: false,
             is_sent: false,
             description: None,
+            probe: None,
         }
     }
 
     /// Records the shape of the field at `place`, if a task is being described. The first shape is the most specific.
-    pub(crate) fn expects(&mut self, place: &Place<'_>, shape: impl FnOnce() -> Shape) {
+    pub(crate) fn expects(&mut self, place: &Place<'_>, shape: impl Fn() -> Shape) {
+        if let Some(probe) = self.probe_at(place) {
+            probe.shape.get_or_insert_with(&shape);
+        }
         let Some(description) = &mut self.description else { return };
         let pointer = place.pointer();
         if let Some(field) = description.iter_mut().find(|field| field.pointer == pointer) {
             field.shape.get_or_insert_with(shape);
         }
+    }
+
+    /// The probe, if it asks about the value at `place`.
+    pub(crate) fn probe_at(&mut self, place: &Place<'_>) -> Option<&mut Probe> {
+        self.probe.as_deref_mut().filter(|probe| probe.pointer == place.pointer())
     }
 
     /// Reports a problem of the value at `place`.

@@ -7,6 +7,7 @@ use super::event::{ConsumptionStrategy, read_strategy};
 use super::fields::Fields;
 use super::reader::{Place, Reader};
 use super::value::text;
+use crate::source::{Content, Member};
 
 /// The interpreter version that introduced schedules.
 pub(super) const SCHEDULES_SINCE: u32 = 6;
@@ -26,6 +27,10 @@ pub enum Schedule {
 
 pub(super) fn read(place: &Place<'_>, reader: &mut Reader) -> Option<Schedule> {
     let what = "a schedule";
+    if let Some(text) = place.as_text() {
+        reader.problem(place, format!("{what} must be an object, such as `schedule: {}`", example(text)));
+        return None;
+    }
     let mut fields = Fields::open(place, what, reader)?;
     let chosen = fields.exactly_one(&["every", "cron", "after", "on"], what, reader);
     fields.finish(what, reader);
@@ -51,4 +56,34 @@ fn read_length(place: &Place<'_>, reader: &mut Reader) -> Option<Duration> {
         Duration::Fixed(_) => {}
     }
     Some(duration)
+}
+
+/// The schedule that the author of `schedule: TEXT` probably means.
+fn example(text: &str) -> String {
+    let cron = match text.trim_start_matches('@').to_ascii_lowercase().as_str() {
+        "hourly" => "0 * * * *",
+        "weekdays" => "0 9 * * MON-FRI",
+        "weekly" => "0 9 * * MON",
+        "monthly" => "0 9 1 * *",
+        _ if text.contains('*') => text,
+        lowercase => match lowercase.trim_start_matches("every ") {
+            interval if fleet_core::duration::parse(interval).is_ok() => return format!("{{every: {interval}}}"),
+            _ => "0 9 * * *",
+        },
+    };
+    format!("{{cron: '{cron}'}}")
+}
+
+/// The advice for an unknown `member` of the object at `place`, if its author means the time zone of the schedule.
+pub(super) fn zone_hint(member: &Member, place: &Place<'_>) -> Option<String> {
+    let is_zone = ["timezone", "time_zone", "zone", "tz"].iter().any(|key| key.eq_ignore_ascii_case(&member.key));
+    let is_outside_of_tasks = || matches!(place.pointer().split('/').nth(1), None | Some("document" | "schedule"));
+    let zone = match &member.value.content {
+        Content::Text(zone) => zone,
+        _ => "Europe/Berlin",
+    };
+    (is_zone && is_outside_of_tasks()).then(|| {
+        let setting = format!("metadata: {{fleet: {{schedule: {{zone: {zone}}}}}}}");
+        format!("the time zone is `metadata.fleet.schedule.zone`: write `{setting}` in `document`")
+    })
 }

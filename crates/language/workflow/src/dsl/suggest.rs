@@ -7,7 +7,7 @@ const MAX_LENGTH: usize = 64;
 const MAX_WORDS: usize = 500;
 
 /// The known word closest to `word`, if it is close enough to be a typing error.
-pub(crate) fn suggestion<'k>(word: &str, known: impl IntoIterator<Item = &'k str>) -> Option<&'k str> {
+pub fn suggestion<'k>(word: &str, known: impl IntoIterator<Item = &'k str>) -> Option<&'k str> {
     let (word, length) = comparable(word);
     if length == 0 || length > MAX_LENGTH {
         return None;

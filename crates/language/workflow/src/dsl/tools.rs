@@ -1,5 +1,8 @@
 //! `metadata.fleet.tools` and `metadata.fleet.files`: the tool servers of a job, and the files that they return.
 
+mod standard;
+
+pub use self::standard::{StandardTool, standard};
 use super::call::mcp::{self, McpTransport};
 use super::document::constant_milliseconds;
 use super::fields::Fields;

@@ -61,6 +61,9 @@ pub(crate) fn boolean(place: &Place<'_>, reader: &mut Reader) -> Option<bool> {
 /// Reads an integer within a range. As in JSON Schema, a number such as `3.0` is an integer.
 pub(crate) fn integer(place: &Place<'_>, reader: &mut Reader, least: i64, most: i64) -> Option<i64> {
     reader.expects(place, || Shape::Integer);
+    if let Some(probe) = reader.probe_at(place) {
+        probe.range = Some((least, most));
+    }
     let Content::Number(number) = &place.node.content else {
         reader.problem(place, format!("must be an integer, not {}", place.node.kind()));
         return None;

@@ -6,7 +6,7 @@ use std::fmt;
 use fleet_core::limits::LARGE_DATA_SINCE;
 use fleet_core::text::cut;
 use jaq_core::load::lex::{Lexer, StrPart};
-use jaq_core::load::parse::{BinaryOp, Def, Parser, Term};
+use jaq_core::load::parse::{Def, Parser, Term};
 use jaq_core::load::{Arena, File, Loader};
 use jaq_core::path::{Opt, Part};
 use jaq_core::{Compiler, Ctx, Filter, Vars};
@@ -255,35 +255,10 @@ fn correction(text: &str, offset: usize) -> String {
     known.map_or_else(String::new, |(foreign, jq)| format!("; write {jq} instead of `{foreign}`"))
 }
 
-/// The keys that an expression reads directly from its input. Parts with another input, such as the right side of a pipe,
-/// are not searched, and neither are deeply nested expressions.
-pub(crate) fn input_keys(text: &str) -> Vec<String> {
+/// The term of an expression, bare or in `${ }`, unless it is invalid or too deep for the caller's stack.
+pub(super) fn shallow_term(text: &str) -> Option<Term<&str>> {
     let text = super::expression_body(text).unwrap_or(text);
-    let is_shallow = openings(text).is_ok_and(|openings| openings <= SHALLOW_MAX);
-    let term = if is_shallow { parse(text).ok() } else { None };
-    let (mut keys, mut terms) = (Vec::new(), Vec::from_iter(&term));
-    while let Some(term) = terms.pop() {
-        match term {
-            Term::Path(head, path) => match (&**head, path.0.first()) {
-                (Term::Id, Some((Part::Index(Term::Str(None, text)), _))) => {
-                    keys.extend(text.iter().filter_map(|part| match part {
-                        StrPart::Str(key) => Some((*key).to_owned()),
-                        _ => None,
-                    }));
-                }
-                (head, _) => terms.push(head),
-            },
-            Term::BinOp(left, BinaryOp::Pipe(None), _) => terms.push(left),
-            Term::BinOp(left, _, right) => terms.extend([&**left, &**right]),
-            Term::Neg(inner) | Term::TryCatch(inner, _) => terms.push(inner),
-            Term::IfThenElse(branches, otherwise) => {
-                terms.extend(branches.iter().flat_map(|(condition, branch)| [condition, branch]));
-                terms.extend(otherwise.as_deref());
-            }
-            _ => {}
-        }
-    }
-    keys
+    openings(text).ok().filter(|openings| *openings <= SHALLOW_MAX).and_then(|_| parse(text).ok())
 }
 
 /// The keys of `.a.b`, `$x.a` or `.`, if the term contains nothing else.

@@ -184,7 +184,7 @@ impl Machine {
             Delay::Fixed(length) => *length,
             Delay::Expression(template) => {
                 let value = self.evaluate_body(id, template)?;
-                parse_length(&value)?
+                self.parse_length(&value)?
             }
         };
         self.after(length)
@@ -202,7 +202,7 @@ impl Machine {
             Delay::Expression(template) => {
                 let input = &self.state.raw_input;
                 let value = self.with_scope(None, None, |scope| template.evaluate(input, scope));
-                parse_length(&value.map_err(fault::expression)?)?
+                self.parse_length(&value.map_err(fault::expression)?)?
             }
         };
         self.after(length)
@@ -212,12 +212,12 @@ impl Machine {
         let due_ms = length.after(self.state.now_ms);
         due_ms.ok_or_else(|| fault::expression("the duration goes past the end of the calendar"))
     }
-}
 
-fn parse_length(value: &Val) -> Result<Length, ErrorObject> {
-    let text = value.as_text();
-    let text = text.ok_or_else(|| fault::expression(format!("a duration must be text, not {}", value.kind())))?;
-    Length::parse(text).map_err(fault::expression)
+    fn parse_length(&self, value: &Val) -> Result<Length, ErrorObject> {
+        let text = value.as_text();
+        let text = text.ok_or_else(|| fault::expression(format!("a duration must be text, not {}", value.kind())))?;
+        Length::parse_in(text, self.workflow.interpreter()).map_err(fault::expression)
+    }
 }
 
 /// The response as a member of `$error`.

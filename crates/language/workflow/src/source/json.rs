@@ -39,7 +39,11 @@ pub(super) fn refused(text: &str, error: &serde_json::Error, lines: &Lines<'_>) 
     let plain = message.split(" at line ").next().unwrap_or_default();
     let before = text.get(..offset).unwrap_or_default().trim_end();
     let closes = text.get(offset..).is_some_and(|rest| rest.starts_with([']', '}']));
-    let plain = if closes && before.ends_with(',') { "trailing comma" } else { plain };
+    let plain = match text.get(offset..) {
+        _ if closes && before.ends_with(',') => "trailing comma",
+        Some(rest) if rest.starts_with("${") => "`${ }` needs quotes; put the whole value in double quotes",
+        _ => plain,
+    };
     SyntaxError {
         position: lines.position(offset),
         pointer: String::new(),

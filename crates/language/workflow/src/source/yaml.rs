@@ -10,7 +10,7 @@ use saphyr_parser::{Event, Parser, ScalarStyle, Span, Tag};
 use serde_json::Number;
 
 use super::builder::Builder;
-use super::{Content, MAX_DEPTH, Node, Position, SyntaxError, Tree, saturate, suspects};
+use super::{Content, MAX_DEPTH, Node, Position, SyntaxError, Tree, quoting, saturate, suspects};
 
 /// A value that an alias can refer to, with the size of a copy.
 struct Anchored {
@@ -43,10 +43,16 @@ pub(super) fn parse_as(text: &str, is_literal: bool) -> Result<Tree, SyntaxError
         let (event, span) = next.map_err(|error| {
             let marker = error.marker();
             let position = Position { line: saturate(marker.line().max(1)), column: saturate(marker.col() + 1) };
-            let (position, cause) = cause(text, marker.line()).unwrap_or((position, error.info().to_owned()));
+            let cause = cause(text, marker.line()).or_else(|| quoting::expression(text, position));
+            let (position, cause) = cause.unwrap_or((position, error.info().to_owned()));
             reading.builder.error(position, format!("not valid YAML: {cause}"))
         })?;
-        reading.event(event, span)?;
+        reading.event(event, span).map_err(|mut error| {
+            if quoting::is_double_brace(text, error.position) {
+                error.message.push_str("; an expression is written `${ .name }`, not `{{ name }}`");
+            }
+            error
+        })?;
     }
     reading.builder.finish().ok_or_else(|| SyntaxError::at_start("the file is empty".to_owned()))
 }

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::dsl::reader::{Component, Form, FoundExpression, Reader, Reference};
-use crate::expr::template::{kept, split_command, split_script};
-use crate::expr::{Names, Program, Template, program};
+use crate::expr::template::{Part, kept, split, split_command, split_script};
+use crate::expr::{Names, Program, Template, syntax};
 use crate::machine::variables::{self, Stage};
 use crate::problem::Severity;
 
@@ -42,10 +42,9 @@ enum SecretUse {
 
 /// Reports every expression that does not compile or is not supported. Secrets can only be sent: no expression receives
 /// the value of a secret, so no secret can end up in a journal.
-pub(super) fn check(reader: &mut Reader) {
-    let expressions = std::mem::take(&mut reader.expressions);
+pub(super) fn check(expressions: &[FoundExpression], reader: &mut Reader) {
     let mut checked_expressions: BTreeMap<Key<'_>, CheckedExpression> = BTreeMap::new();
-    for found in &expressions {
+    for found in expressions {
         if mentions(&found.text, "authorization") {
             reader.cannot_run_at(found.pointer.clone(), found.position, "`$authorization`");
         }
@@ -63,14 +62,15 @@ pub(super) fn check(reader: &mut Reader) {
             }
             _ => {
                 let what = "this use of `$secrets`; write `${ $secrets.NAME }`, with nothing else in the `${ }`, in a value that a task sends";
-                reader.cannot_run_at(found.pointer.clone(), found.position, what);
+                reader.cannot_run_at(found.pointer.clone(), found.position, format!("{what}{}", hyphen_hint(found)));
             }
         }
         match &checked.compiled {
             Ok(interpreter) => reader.requires_interpreter(*interpreter),
             Err(why) => {
                 let why = why.strip_prefix("the expression is ").unwrap_or(why);
-                reader.problem_at(found.pointer.clone(), found.position, format!("invalid expression: {why}"));
+                let hint = if why.contains("function") { hyphen_hint(found) } else { String::new() };
+                reader.problem_at(found.pointer.clone(), found.position, format!("invalid expression: {why}{hint}"));
             }
         }
         for (severity, message) in checked.notes.iter().cloned().chain(note_on_condition(found)) {
@@ -102,6 +102,23 @@ fn check_expression(found: &FoundExpression, all_locals: &BTreeSet<String>) -> C
     CheckedExpression { compiled: compiled.map(|template| template.interpreter()), secrets, notes }
 }
 
+/// The expressions in a text. Of a command or script, only those that begin with a dot or a variable.
+pub(super) fn bodies(found: &FoundExpression) -> Vec<&str> {
+    let parts = match found.form {
+        Form::Expression => return vec![&found.text],
+        Form::Text => split(&found.text, &|_| true),
+        Form::Command | Form::Script => split(&found.text, &|body| body.trim_start().starts_with(['.', '$'])),
+    };
+    let body = |part| if let Part::Expression(body) = part { Some(body) } else { None };
+    parts.unwrap_or_default().into_iter().filter_map(body).collect()
+}
+
+/// The end of a message about an expression in which jq reads the hyphen of a key as a minus. Otherwise empty.
+fn hyphen_hint(found: &FoundExpression) -> String {
+    let path = bodies(found).into_iter().find_map(syntax::in_brackets);
+    path.map(|path| format!("; for a name with a hyphen, write `{path}`")).unwrap_or_default()
+}
+
 /// Explains every `${…}` in a command or script that is no expression.
 fn notes_on_code(form: Form, text: &str, names: Names<'_>) -> Vec<(Severity, String)> {
     let is_command = form == Form::Command;
@@ -127,8 +144,8 @@ fn note_on_condition(found: &FoundExpression) -> Option<(Severity, String)> {
     if found.form != Form::Expression || !is_condition {
         return None;
     }
-    let keys = program::input_keys(&found.text);
-    let key = ERROR_MEMBERS.into_iter().find(|member| keys.iter().any(|key| key == member))?;
+    let keys = syntax::input_keys(&found.text);
+    let key = ERROR_MEMBERS.into_iter().find(|member| keys.iter().any(|key| key.name == *member))?;
     let variable = found.locals.last().map_or(ERROR_VARIABLE, String::as_str);
     let message = format!("`.{key}` is from the input of the `try`; write `${variable}.{key}` for the error");
     Some((Severity::Warning, message))

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::dsl::duration::Length;
 use crate::dsl::reader::{Component, Reader};
+use crate::machine::INTERPRETER_VERSION;
 use crate::source::{Content, Node};
 
 /// Maximum number of names in a message.
@@ -22,6 +24,11 @@ pub(super) fn check(root: &Node, reader: &mut Reader) {
             Some(close) => format!("did you mean `{close}`?"),
             None if reference.component == Component::Function && reference.name.contains('.') => {
                 "if it is a tool, add its server to `metadata.fleet.tools`".to_owned()
+            }
+            None if reference.component == Component::Timeout
+                && Length::parse_in(&reference.name, INTERPRETER_VERSION).is_ok() =>
+            {
+                format!("for a duration, write `timeout: {{after: {}}}`", reference.name)
             }
             None if names.is_empty() => format!("`use.{key}` is missing or empty"),
             None => {

@@ -115,3 +115,17 @@ fn other_expression_languages_are_named() {
     let problems = fleet_workflow::parse(file("jq").as_bytes()).expect_err("it is not jq");
     assert!(problems[0].message.contains("write `//` instead of `??`"), "{problems:?}");
 }
+
+#[test]
+fn durations_of_flags_need_the_newest_version() {
+    for (text, version, milliseconds) in [("PT24H", 1, 86_400_000), ("24h", 9, 86_400_000), ("5 min", 9, 300_000)] {
+        let tasks = format!("- a: {{wait: {text}}}");
+        assert_eq!(fleet_workflow::parse(workflow(&tasks).as_bytes()).unwrap().workflow.interpreter, version, "{text}");
+        for tasks in [tasks.as_str(), "- a: {wait: '${ .pause }'}"] {
+            let ended = run(&pinned(tasks, 9), &json!({ "pause": text }), web);
+            assert_eq!(ended.journal.last().unwrap().at_ms() - ended.journal[0].at_ms(), milliseconds, "{text}");
+        }
+    }
+    let error = run(&pinned("- a: {wait: '${ .pause }'}", 8), &json!({ "pause": "24h" }), web).result().unwrap_err();
+    assert_eq!(error.detail.as_deref(), Some("`24h` is not an ISO 8601 duration such as PT30S or P1DT12H"));
+}

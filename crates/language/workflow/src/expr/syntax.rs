@@ -1,0 +1,73 @@
+//! Facts about the syntax of an expression, for warnings. Deeply nested expressions are not searched.
+
+use jaq_core::load::lex::StrPart;
+use jaq_core::load::parse::{BinaryOp, Term};
+use jaq_core::path::Part;
+
+use super::program::shallow_term;
+
+/// A key that an expression reads directly from its input.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct InputKey<'a> {
+    pub(crate) name: &'a str,
+    /// Whether `//` gives a value in its place.
+    pub(crate) has_default: bool,
+}
+
+/// The keys that an expression reads directly from its input. Parts with another input, such as the right side of a pipe,
+/// are not searched.
+pub(crate) fn input_keys(text: &str) -> Vec<InputKey<'_>> {
+    let term = shallow_term(text);
+    let (mut keys, mut terms) = (Vec::new(), Vec::from_iter(term.iter().map(|term| (term, false))));
+    while let Some((term, has_default)) = terms.pop() {
+        let inner: Vec<&Term<&str>> = match term {
+            Term::Path(head, path) => {
+                if let (Term::Id, Some((Part::Index(Term::Str(None, text)), _))) = (&**head, path.0.first())
+                    && let [StrPart::Str(name)] = text.as_slice()
+                {
+                    keys.push(InputKey { name, has_default });
+                }
+                vec![head]
+            }
+            Term::BinOp(left, BinaryOp::Alt, right) => {
+                terms.push((left, true));
+                vec![right]
+            }
+            Term::BinOp(left, BinaryOp::Pipe(None), _) => vec![left],
+            // The left side of an assignment is written, and the right side of `|=` has another input.
+            Term::BinOp(_, BinaryOp::Update, _) => vec![],
+            Term::BinOp(_, BinaryOp::Assign | BinaryOp::UpdateMath(_) | BinaryOp::UpdateAlt, right) => vec![right],
+            Term::BinOp(left, _, right) => vec![left, right],
+            Term::Neg(inner) | Term::TryCatch(inner, _) | Term::Arr(Some(inner)) => vec![inner],
+            Term::Obj(members) => members.iter().filter_map(|(_, value)| value.as_ref()).collect(),
+            Term::Str(_, parts) => {
+                parts.iter().filter_map(|part| if let StrPart::Term(term) = part { Some(term) } else { None }).collect()
+            }
+            Term::IfThenElse(branches, otherwise) => branches
+                .iter()
+                .flat_map(|(condition, branch)| [condition, branch])
+                .chain(otherwise.as_deref())
+                .collect(),
+            _ => vec![],
+        };
+        terms.extend(inner.into_iter().rev().map(|term| (term, has_default)));
+    }
+    keys
+}
+
+/// Whether the whole expression is an assignment with `=`.
+pub(crate) fn is_assignment(text: &str) -> bool {
+    matches!(shallow_term(text), Some(Term::BinOp(_, BinaryOp::Assign, _)))
+}
+
+/// The first path with a hyphen in a key, such as `$secrets.erp-token`, in the form that jq reads as one key.
+pub(crate) fn in_brackets(text: &str) -> Option<String> {
+    let mut paths = text.split(|character: char| !character.is_ascii_alphanumeric() && !"_.$-".contains(character));
+    paths.find_map(|path| {
+        let hyphen = path.find('-').filter(|_| path.starts_with(['.', '$']))?;
+        let (start, _) = path[..hyphen].rsplit_once('.')?;
+        let key = path[start.len() + 1..].split('.').next()?;
+        let is_key = !key.contains('$') && !key.starts_with('-') && !key.ends_with('-');
+        is_key.then(|| format!("{}[\"{key}\"]", if start.is_empty() { "." } else { start }))
+    })
+}

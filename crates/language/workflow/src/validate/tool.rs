@@ -1,0 +1,92 @@
+//! Warns about calls of standard tools with unknown names or wrong arguments.
+//!
+//! They are no errors: a robot may have a newer `fleet-tools`, or a server of its own with a standard name.
+
+use std::collections::BTreeMap;
+
+use jsonschema::Validator;
+use serde_json::Value;
+
+use crate::dsl::call::Call;
+use crate::dsl::call::tool::ToolCall;
+use crate::dsl::reader::Reader;
+use crate::dsl::task::TaskKind;
+use crate::dsl::tools::{STANDARD_SERVERS, StandardTool, standard};
+use crate::dsl::{EvaluateMode, Workflow};
+use crate::problem::Severity;
+use crate::source::{Content, Member, Node, pointer_join};
+
+/// The compiled schemas of the arguments that were checked, by server, tool and name.
+type Validators<'a> = BTreeMap<(&'a str, &'a str, &'a str), Option<Validator>>;
+
+/// Checks the calls of the servers that the workflow does not define itself.
+pub(super) fn check(root: &Node, workflow: &Workflow, reader: &mut Reader) {
+    let is_standard = |call: &ToolCall| {
+        STANDARD_SERVERS.contains(&call.server.as_str())
+            && workflow.document.fleet.tool_server(&call.server).transport.is_none()
+    };
+    let mut validators = Validators::new();
+    for task in workflow.all_tasks() {
+        let TaskKind::Call(Call::Tool(call)) = &task.kind else { continue };
+        let Some(node) = root.at(&task.pointer).filter(|_| is_standard(call)) else { continue };
+        let position = node.get("call").unwrap_or(node).position;
+        let tools = || standard().iter().filter(|tool| tool.server == call.server);
+        let Some(tool) = tools().find(|tool| tool.name == call.tool) else {
+            let hint = hint(&call.tool, &tools().map(|tool| tool.name.as_str()).collect::<Vec<_>>(), reader);
+            let message = format!("the standard server `{}` has no tool `{}`; {hint}", call.server, call.tool);
+            reader.note(pointer_join(&task.pointer, "call"), position, Severity::Warning, message);
+            continue;
+        };
+        let required = tool.arguments["required"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        for name in required.filter(|name| call.arguments.get(*name).is_none_or(Value::is_null)) {
+            let message = format!("`{}` needs the argument `{name}`; add it to `with`", tool.call());
+            reader.note(pointer_join(&task.pointer, "call"), position, Severity::Warning, message);
+        }
+        let Some(Content::Object(arguments)) = node.get("with").map(|with| &with.content) else { continue };
+        for argument in arguments {
+            if let Some(message) = mistake(tool, argument, workflow.evaluate.mode, &mut validators, reader) {
+                let pointer = pointer_join(&pointer_join(&task.pointer, "with"), &argument.key);
+                reader.note(pointer, argument.position, Severity::Warning, message);
+            }
+        }
+    }
+}
+
+/// The mistake in an `argument` of `tool`. The value of an expression is unknown, and `null` means "not given".
+fn mistake<'a>(
+    tool: &'a StandardTool,
+    argument: &'a Member,
+    mode: EvaluateMode,
+    validators: &mut Validators<'a>,
+    reader: &Reader,
+) -> Option<String> {
+    let (known, name) = (tool.arguments["properties"].as_object(), argument.key.as_str());
+    let Some(schema) = known.and_then(|known| known.get(name)) else {
+        let names: Vec<&str> = known.into_iter().flat_map(|known| known.keys()).map(String::as_str).collect();
+        return Some(format!("`{}` has no argument `{name}`; {}", tool.call(), hint(name, &names, reader)));
+    };
+    let value = argument.value.to_value();
+    if value.is_null() || mode == EvaluateMode::Loose || value.to_string().contains("${") {
+        return None;
+    }
+    let validator = validators.entry((&tool.server, &tool.name, name));
+    let validator = validator.or_insert_with(|| jsonschema::options().offline().build(schema).ok()).as_ref()?;
+    let error = validator.validate(&value).err()?;
+    let why = match schema["enum"].as_array() {
+        Some(words) => {
+            let words: Vec<&str> = words.iter().filter_map(Value::as_str).collect();
+            hint(value.as_str().unwrap_or_default(), &words, reader)
+        }
+        None => error.masked().to_string(),
+    };
+    Some(format!("`{}` refuses this value of `{name}`: {why}", tool.call()))
+}
+
+/// The advice for a `word` that is not among the `known` ones.
+fn hint(word: &str, known: &[&str], reader: &Reader) -> String {
+    match reader.suggestion(word, known.iter().copied()) {
+        Some(close) => format!("did you mean `{close}`?"),
+        None if known.is_empty() => "it has none".to_owned(),
+        None => format!("use one of {}", known.join(", ")),
+    }
+}

@@ -1,0 +1,191 @@
+//! Likely mistakes in valid files get warnings, and correct files get none. Errors show the correct form.
+
+use fleet_workflow::{Severity, parse, parse_definition};
+
+const HEAD: &str = "document: {dsl: 1.0.3, namespace: n, name: w, version: 1.0.0}\n";
+const PAY: &str = "- pay: {call: http, with: {method: post, endpoint: 'https://bank.example/', body: '${ $item }'}}";
+
+/// The warnings about a valid workflow with these tasks, as `pointer message`.
+fn warnings(tasks: &str) -> Vec<String> {
+    let notes = parse(format!("{HEAD}do:\n{tasks}").as_bytes()).expect(tasks).notes;
+    let warnings = notes.into_iter().filter(|note| note.severity == Severity::Warning);
+    warnings.map(|warning| format!("{} {}", warning.pointer, warning.message)).collect()
+}
+
+/// The only warning about these tasks.
+fn warning(tasks: &str) -> String {
+    let mut found = warnings(tasks);
+    assert_eq!(found.len(), 1, "{tasks}: {found:?}");
+    found.remove(0)
+}
+
+/// The message of the first error in a file with the rest `rest`.
+fn error(rest: &str) -> String {
+    parse(format!("{HEAD}{rest}").as_bytes()).expect_err(rest).remove(0).message
+}
+
+/// A loop over invoices with these tasks, one in each line.
+fn each(tasks: &str) -> String {
+    format!("- each:\n    for: {{in: .invoices}}\n    do:\n    {}", tasks.replace('\n', "\n    "))
+}
+
+#[test]
+fn member_of_the_item_without_its_variable_is_warned_about() {
+    let approve =
+        |title: &str| format!("- approve: {{if: .amount > 1000, call: approval, with: {{title: '{title}'}}}}");
+    for tasks in [
+        // Another field has the correct form.
+        approve("Pay ${ $item.amount }?"),
+        // No field reads the item.
+        approve("Pay?"),
+        // The response replaces the input of the loop.
+        format!("{}\n{PAY}", approve("Pay ${ $item.id }?")),
+    ] {
+        let expected = "/do/0/each/do/0/approve/if `.amount` reads the output of the previous task, not the item of the \
+                        loop; did you mean `$item.amount`?";
+        assert_eq!(warning(&each(&tasks)), expected);
+    }
+}
+
+#[test]
+fn correct_loops_get_no_warning() {
+    for tasks in [
+        each("- add: {set: {sum: '${ .sum + $item.amount }'}}"),
+        each("- add: {set: {amount: '${ .amount + $item.amount }'}}"),
+        each("- count: {set: '${ .count += 1 }'}"),
+        each("- note: {call: log, with: {message: '${ .customer }: ${ $item.id }'}}"),
+        each(&format!("- note: {{call: log, with: {{message: '${{ .last // 0 }}'}}}}\n{PAY}")),
+        each(&format!(
+            "{PAY}\n- note: {{call: log, with: {{message: '${{ .id }}'}}}}\n- id: {{set: '${{ $item.id }}'}}"
+        )),
+        each("- note: {input: {from: $item}, call: log, with: {message: '${ .amount }'}}"),
+        format!("- first: {{set: {{invoices: [], limit: 5}}}}\n{}", each("- stop: {if: .limit > 1, wait: PT1S}")),
+        "- pages: {for: {in: '[range(9)]'}, do: [{get: {call: http, with: {method: get, endpoint: '${ .next }'}}}]}"
+            .to_owned(),
+    ] {
+        assert_eq!(warnings(&tasks), [""; 0], "{tasks}");
+    }
+}
+
+#[test]
+fn member_that_a_set_has_dropped_is_warned_about() {
+    let read = "- b: {set: {to: '${ .customer }'}}";
+    let expected = "/do/2/b/set/to `.customer` is null here, because the output of `a` replaces the data; did you mean \
+                    `$workflow.input.customer`?";
+    assert_eq!(warning(&format!("- a: {{set: {{total: 1}}}}\n- pause: {{wait: PT1S}}\n{read}")), expected);
+    for before in [
+        "- a: {set: {customer: Ada}}",
+        "- a: {set: '${ . + {total: 1} }'}",
+        "- a: {if: .small, set: {total: 1}}",
+        "- a: {set: {total: 1}, output: {as: $input + .}}",
+        "- s: {switch: [{known: {when: .customer, then: b}}]}\n- a: {set: {total: 1}}",
+    ] {
+        assert_eq!(warnings(&format!("{before}\n{read}")), [""; 0], "{before}");
+    }
+}
+
+#[test]
+fn expressions_of_other_languages_are_warned_about() {
+    let ask = |title: &str| each(&format!("- ask: {{call: approval, with: {{title: '{title}'}}}}"));
+    for (tasks, end) in [
+        (
+            ask("Refund {{ item.amount }}?"),
+            "`{{ item.amount }}` is plain text; write an expression such as `${ $item.amount }`",
+        ),
+        (ask("Hello {{name|upper}}"), "`{{name|upper}}` is plain text; write an expression such as `${ .name }`"),
+        (ask("$item.title"), "`$item.title` is plain text here; write `${ $item.title }` for its value"),
+        (
+            "- a: {if: '.state = \"paid\"', wait: PT1S}".to_owned(),
+            "/do/0/a/if `=` assigns a value; write `==` to compare",
+        ),
+    ] {
+        assert!(warning(&tasks).ends_with(end), "{}", warning(&tasks));
+    }
+    for task in [
+        "run: {shell: {command: 'docker ps --format \"{{.ID}} {{json .Names}}\"'}}",
+        "run: {script: {language: python, code: 'print(f\"{{name}}\")'}}",
+        "set: {text: '${ \"{{ name }}\" }', price: '$5', json: '{{\"a\": 1}}'}",
+        "set: $workflow.input",
+    ] {
+        assert_eq!(warnings(&format!("- a: {{{task}}}")), [""; 0], "{task}");
+    }
+}
+
+#[test]
+fn names_and_arguments_of_standard_tools_are_checked() {
+    for (task, expected) in [
+        ("call: browser.clik", "call the standard server `browser` has no tool `clik`; did you mean `click`?"),
+        ("call: files.read", "call `files.read` needs the argument `path`; add it to `with`"),
+        ("call: browser.open, with: {ulr: x}", "with/ulr `browser.open` has no argument `ulr`; did you mean `url`?"),
+        (
+            "call: browser.open, with: {waitUntil: lod}",
+            "with/waitUntil `browser.open` refuses this value of `waitUntil`: did you mean `load`?",
+        ),
+        (
+            "call: browser.open, with: {headless: 'no'}",
+            "with/headless `browser.open` refuses this value of `headless`: ",
+        ),
+    ] {
+        let found = warning(&format!("- a: {{{task}}}"));
+        assert!(found.starts_with(&format!("/do/0/a/{expected}")), "{found}");
+    }
+    assert_eq!(warnings("- a: {call: browser.open, with: {headless: '${ .hidden }', url: null}}"), [""; 0]);
+    let own = "metadata: {fleet: {tools: {browser: {stdio: {command: mine}}}}}";
+    let file = format!(
+        "document: {{dsl: 1.0.3, namespace: n, name: w, version: 1.0.0, {own}}}\ndo: [{{a: {{call: browser.fly}}}}]"
+    );
+    assert_eq!(parse(file.as_bytes()).unwrap().notes, []);
+}
+
+#[test]
+fn definition_of_a_job_is_not_searched_for_mistakes() {
+    let parsed = parse(format!("{HEAD}do: [{{a: {{call: browser.clik}}}}]").as_bytes()).unwrap();
+    assert_eq!((parsed.notes.len(), parsed.warnings.len()), (1, 0), "a job can still be submitted");
+    assert_eq!(parse_definition(parsed.workflow.source.to_string().as_bytes()).unwrap().notes, []);
+}
+
+#[test]
+fn errors_show_the_correct_form() {
+    let zone = "write `metadata: {fleet: {schedule: {zone: Asia/Tokyo}}}` in `document`";
+    for (rest, end) in [
+        (
+            "do: [{a: {set: {x: '${ $secrets.erp-token }'}}}]",
+            "for a name with a hyphen, write `$secrets[\"erp-token\"]`",
+        ),
+        ("do: [{a: {set: {x: 'Hi ${ .first-name }'}}}]", "for a name with a hyphen, write `.[\"first-name\"]`"),
+        ("do: [{a: {wait: 1s, timeout: 30s}}]", "for a duration, write `timeout: {after: 30s}`"),
+        ("do: []\nschedule: daily", "such as `schedule: {cron: '0 9 * * *'}`"),
+        ("do: []\nschedule: '*/5 * * * *'", "such as `schedule: {cron: '*/5 * * * *'}`"),
+        ("do: []\nschedule: every 5 min", "such as `schedule: {every: 5 min}`"),
+        ("do: []\nschedule: {cron: '0 9 * * *', timezone: Asia/Tokyo}", zone),
+        ("do: []\ntimezone: Asia/Tokyo", zone),
+    ] {
+        assert!(error(rest).ends_with(end), "{rest}: {}", error(rest));
+    }
+    // `keys` is a function, so this is valid jq.
+    let file = format!("{HEAD}do: [{{a: {{call: files.read, with: {{path: '${{ $secrets.api-keys }}'}}}}}}]");
+    assert!(parse(file.as_bytes()).unwrap().warnings[0].message.ends_with("write `$secrets[\"api-keys\"]`"));
+}
+
+#[test]
+fn syntax_errors_advise_quotes_around_expressions() {
+    for (text, line, column, end) in [
+        (
+            "body:\n {\"id\": ${ $item.id }, \"n\": ${ .n }}",
+            2,
+            9,
+            "put the whole value in quotes, as in '${ $item.id }'",
+        ),
+        ("a: [1,\n  '${ .a }', Pay ${ .b }]", 2, 18, "put the whole value in quotes, as in '${ .b }'"),
+        ("a: {b: ${ \"x\" + .c | @uri }}", 1, 8, "as in '${ \"x\" + .c | @uri }'"),
+        ("a: ${ {b: 1} }", 1, 4, "with `: ` needs quotes; put the whole value in quotes, as in '${ {b: 1} }'"),
+        ("{\"id\": ${ .id }}", 1, 8, "put the whole value in double quotes"),
+        ("a: {{ b }}", 1, 5, "an expression is written `${ .name }`, not `{{ name }}`"),
+    ] {
+        let error = fleet_workflow::source::parse(text.as_bytes()).expect_err(text);
+        let is_right = (error.position.line, error.position.column) == (line, column) && error.message.ends_with(end);
+        assert!(is_right, "{text}: {error:?}");
+    }
+    let other = fleet_workflow::source::parse(b"a: {b: '${ .c }' d}").unwrap_err();
+    assert!(!other.message.contains("needs quotes"), "{other:?}");
+}
