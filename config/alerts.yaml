@@ -80,7 +80,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} errors per minute"
-          description: "Run `fleetctl job list --state failed`."
+          description: "Run `fleetctl job list --failed`."
       - alert: LowSuccessRate
         expr: workflow_success_rate < 95
         for: 15m

@@ -22,6 +22,7 @@ mod live;
 mod manage_pages;
 mod manual;
 mod mcp;
+mod names;
 pub(crate) mod needs;
 mod nodes;
 mod outages;

@@ -100,6 +100,7 @@ const EDGES: &[(&str, &[&str])] = &[
             "operations",
             "rest",
             "diagram",
+            "editor",
             "import",
             "compose",
             "batch",

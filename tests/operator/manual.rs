@@ -91,6 +91,11 @@ async fn tutorial_works_as_printed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn guide_to_authoring_works_as_printed() {
+    follow("manual-authoring", "docs/guides/authoring.md").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn page_on_data_flow_works_as_printed() {
     follow("manual-data", "docs/guides/data-flow.md").await;
 }
@@ -145,7 +150,7 @@ fn exists(command: &str) -> bool {
     let (program, arguments) = parts.split_first().expect("a command has a program");
     let mut text = help(program, &[]).expect("the program has a help");
     for (index, argument) in arguments.iter().enumerate() {
-        if argument.starts_with('-') || !text.contains("\nCommands:") {
+        if argument.starts_with('-') || !text.contains("ommands:\n") {
             break;
         }
         let Some(next) = help(program, &arguments[..=index]) else { return false };
@@ -158,7 +163,7 @@ fn exists(command: &str) -> bool {
         .map(|flag| flag.trim_end_matches([',', '.']))
         .collect();
     let usage = text.lines().find(|line| line.starts_with("Usage:")).expect("a help has a usage");
-    let lacks_subcommand = text.contains("\nCommands:") && usage.ends_with("<COMMAND>");
+    let lacks_subcommand = text.contains("ommands:\n") && usage.ends_with("<COMMAND>");
     !lacks_subcommand && arguments.iter().all(|word| !word.starts_with('-') || flags.contains(word))
 }
 

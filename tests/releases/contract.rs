@@ -86,7 +86,7 @@ fn add_command(program: &str, path: &mut Vec<String>, names: &mut Names) {
         let word = text.split([' ', ',']).next().unwrap_or_default();
         if indent == 0 && !text.is_empty() {
             section = text;
-        } else if section == "Commands:" && indent == 2 && word != "help" {
+        } else if section.to_lowercase().ends_with("commands:") && indent == 2 && word != "help" {
             below.push(word.to_owned());
         } else if section == "Options:" && indent <= 6 && word.starts_with('-') {
             flag = text.split_whitespace().find(|word| word.starts_with("--")).unwrap_or(word).to_owned();

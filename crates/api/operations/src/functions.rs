@@ -28,6 +28,12 @@ impl AnyOperation {
         }
     }
 
+    /// Every function that jobs may call, by its name after `fleet/`. Short names are among them.
+    pub fn functions() -> impl Iterator<Item = (String, &'static Self)> {
+        let names = crate::all().iter().map(Self::function).chain(ALIASES.map(|(alias, _)| alias.to_owned()));
+        names.filter_map(|name| Self::of_function(&name).ok().map(|operation| (name, operation)))
+    }
+
     /// Checks the `names` of the arguments of a call.
     ///
     /// # Errors

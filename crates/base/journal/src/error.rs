@@ -65,9 +65,15 @@ impl ErrorObject {
     /// Base of the type URIs that Fleet emits. Three other bases are in use and are treated as equal.
     pub const TYPE_BASE: &'static str = "https://serverlessworkflow.io/spec/1.0.0/errors/";
 
-    /// Its title and detail, or its type if it has neither.
+    /// Its title and detail, or its type if it has neither. The title of an HTTP error, such as `404 Not Found`, is left out
+    /// if the detail repeats it.
     pub fn summary(&self) -> String {
-        let parts = [&self.title, &self.detail].into_iter().flatten().filter(|part| !part.is_empty());
+        let is_repeated = |title: &&String| {
+            title.starts_with(&format!("{} ", self.status))
+                && self.detail.as_ref().is_some_and(|detail| detail.contains(title.as_str()))
+        };
+        let title = self.title.as_ref().filter(|title| !is_repeated(title));
+        let parts = [title, self.detail.as_ref()].into_iter().flatten().filter(|part| !part.is_empty());
         let parts: Vec<&str> = parts.map(String::as_str).collect();
         if parts.is_empty() { self.type_uri.clone() } else { parts.join(": ") }
     }

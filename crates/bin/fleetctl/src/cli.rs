@@ -1,10 +1,14 @@
 //! The command line as types. Its doc comments are the help texts. `commands` implements each command.
 
+mod groups;
+mod likely;
+
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::NonEmptyStringValueParser;
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
 
 use crate::commands::{
@@ -18,9 +22,11 @@ use crate::render::Format;
 /// Examples and exit codes below the help of `fleetctl`.
 const AFTER_HELP: &str = "\
 Examples:
-  fleetctl submit hello.yaml --wait   Run a workflow on the fleet and print its output
-  fleetctl job list --state running   List running jobs
-  fleetctl status -o json             Print the status as JSON
+  fleetctl init hello.yaml              Write a first workflow
+  fleetctl submit hello.yaml --wait     Run it on the fleet and print its output
+  fleetctl workflow deploy hello.yaml   Store it in the fleet, for schedules and other people
+  fleetctl job list --failed            List the jobs that failed
+  fleetctl job --help                   Show the help of a command
 
 Exit codes:
   0  success
@@ -46,6 +52,20 @@ pub(crate) struct Cli {
     /// The command.
     #[command(subcommand)]
     pub(crate) command: Command,
+}
+
+impl Cli {
+    /// Reads `arguments`, which begin with the program.
+    ///
+    /// # Errors
+    /// The text to print instead: an error of usage, the help or the version.
+    pub(crate) fn read(arguments: &[OsString]) -> Result<Self, clap::Error> {
+        let mut command = groups::with_grouped_help(Self::command());
+        match command.try_get_matches_from_mut(arguments) {
+            Ok(matches) => Self::from_arg_matches(&matches).map_err(|error| error.format(&mut command)),
+            Err(error) => Err(likely::explained(&command, arguments, &error).unwrap_or(error)),
+        }
+    }
 }
 
 /// Flags that work before and after the command. Their help is below the flags of the command.
@@ -81,26 +101,35 @@ pub(crate) struct Global {
 /// All commands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Run a workflow on the fleet
+    /// Write a first workflow file, with comments
+    Init(crate::commands::init::Flags),
+    /// Run a workflow on the fleet, as a job
     Submit(SubmitFlags),
     /// Run a workflow in this process, without a fleet
     ///
     /// The workflow can use everything that this user can. Nothing is stored: the run ends with this process.
     Run(RunFlags),
-    /// Check workflow files for errors, without a fleet
+    /// Check workflow files for errors and likely mistakes, without running them
     Validate(ValidateFlags),
-    /// Show the tasks of a workflow file, their order and requirements, without a fleet
+    /// Run a workflow against stated replies, and check its result
+    ///
+    /// Needs no fleet. Nothing is called or started, and waits take no time.
+    Test(crate::commands::test::Flags),
+    /// Print the JSON Schema of workflow files, for completion in your editor
+    #[command(after_help = crate::commands::schema::AFTER_HELP)]
+    Schema,
+    /// Show the order of a workflow's tasks, and what they need from a robot
     Explain(ExplainFlags),
     /// Deploy, list, get and delete named workflows
     #[command(subcommand)]
     Workflow(workflow::Command),
-    /// List, inspect and control jobs
+    /// List, inspect, retry and cancel jobs
     #[command(subcommand)]
     Job(job::Command),
     /// Create, change and pause queues, and add jobs to them
     #[command(subcommand)]
     Queue(queue::Command),
-    /// List, retry and resolve jobs that failed for good
+    /// Retry or discard jobs that have used up their attempts
     #[command(subcommand)]
     Deadletter(deadletter::Command),
     /// Start jobs at certain times or for certain events
@@ -114,11 +143,11 @@ pub(crate) enum Command {
     Approval(approval::Command),
     /// Deploy, roll back and scale long-running services
     Service(crate::commands::service::Flags),
-    /// Open and close circuit breakers for services and for hosts that workflows call
+    /// Stop or allow the calls to a failing service or host
     Breaker(crate::commands::breaker::Flags),
     /// Commit to versioned graphs, and query them
     Graph(crate::commands::graph::Flags),
-    /// Print the schemas of events, check envelopes, and publish your own schemas
+    /// Print, check and publish the schemas of events
     Contracts(crate::commands::contracts::Flags),
     /// Publish, list and subscribe to events
     #[command(subcommand)]
@@ -127,9 +156,11 @@ pub(crate) enum Command {
     Alert(crate::commands::alert::Flags),
     /// Open incidents and record their steps
     Incident(crate::commands::incident::Flags),
-    /// Show a text on every page of the web UI, and send it to the receivers of alerts
+    /// Show a banner in the web UI for some time
+    ///
+    /// The receivers of alerts get the text too.
     Announce(crate::commands::announce::Flags),
-    /// Send a message to the receivers of alerts
+    /// Send one message to the receivers of alerts, such as email or chat
     Notify(crate::commands::announce::NotifyFlags),
     /// List and abandon jobs that were sent to other sites
     #[command(subcommand)]
@@ -137,7 +168,7 @@ pub(crate) enum Command {
     /// List, drain, restart, isolate and remove nodes
     #[command(subcommand)]
     Node(node::Command),
-    /// Search and follow the logs of all nodes, and archive old files
+    /// Search the logs of the nodes; `job logs` shows the output of a job
     Logs(crate::commands::node_logs::Flags),
     /// Pause the fleet, or take a node through its maintenance
     #[command(subcommand)]
@@ -151,13 +182,13 @@ pub(crate) enum Command {
     /// Create, list, verify and restore backups
     #[command(subcommand, after_help = backup::AFTER_HELP)]
     Backup(backup::Command),
-    /// Create, list and revoke join tokens
+    /// Manage the tokens with which new nodes join
     #[command(subcommand)]
     Token(token::Command),
-    /// Store, list, rotate and delete the secrets of jobs
+    /// Store the passwords and other secrets that workflows send
     #[command(subcommand)]
     Secret(crate::commands::secret::Command),
-    /// Create, list, rotate and revoke API keys
+    /// Manage the API keys with which programs sign in
     #[command(subcommand)]
     Key(key::Command),
     /// Manage people who sign in with a password
@@ -171,37 +202,45 @@ pub(crate) enum Command {
     Policy(policy::Command),
     /// Show your name, role and scope
     Whoami,
-    /// Open the fleet in a browser, with your credential
+    /// Open the web UI in a browser, signed in with your credential
     ///
     /// Serves the HTTP API and its page on this machine until Ctrl-C. The link works once, within a minute.
     Open(open::Flags),
     /// Show and check who changed what
     #[command(subcommand)]
     Audit(audit::Command),
-    /// Show the status of fleet, site and queue
+    /// Show the fleet at a glance: sites, nodes and the number of jobs
     Status,
-    /// Show nodes and unfinished jobs, updated every second; Ctrl-C exits
+    /// Watch nodes and running jobs live; Ctrl-C exits
     Top,
-    /// Show the health, memory, disk and processors of nodes; exit code 1 if one is unhealthy or down
+    /// Show the memory, disk and processors of nodes
+    ///
+    /// Exit code 1 if a node is unhealthy or down.
     Health(crate::commands::health::Flags),
-    /// Show a daily, weekly, monthly, capacity or security report
+    /// Sum up a day, week or month, or report on capacity or security
     Report(crate::commands::report::Flags),
-    /// Show durations of recent jobs and their slow steps
+    /// Find slow workflows and steps
     Perf(crate::commands::perf::Flags),
     /// Show the stored events by type, and their consumers
     Streams(crate::commands::streams::Flags),
-    /// Check the fleet's health and recommend actions; exit code 1 if a check fails
+    /// Find out what is wrong with the fleet, and what to do about it
+    ///
+    /// Exit code 1 if a check fails.
     Doctor,
     /// Show, compare, check and reload the configuration of nodes
     #[command(subcommand)]
     Config(crate::commands::config::Command),
-    /// Go through a checklist for a deployment; exit code 1 if an item fails
+    /// Check that the fleet is ready for production or for an upgrade
+    ///
+    /// Exit code 1 if an item fails.
     Checklist(crate::commands::checklist::Flags),
-    /// Collect the state of a site in one archive, without secrets and job data
+    /// Collect diagnostics for a bug report, without secrets and job data
     SupportBundle(crate::commands::support_bundle::Flags),
-    /// Wait until a new fleet is ready, and verify that it runs jobs and delivers events
+    /// Wait until a new fleet is ready, as in an installation script
     Bootstrap(crate::commands::bootstrap::Flags),
-    /// Let an assistant use the fleet: serves the Model Context Protocol on standard input and output
+    /// Let an AI assistant use the fleet
+    ///
+    /// Serves the Model Context Protocol on standard input and output.
     Mcp(McpFlags),
     /// Print the version of this program, or of all nodes
     Version {
@@ -221,7 +260,7 @@ pub(crate) enum Command {
 #[command(after_help = AFTER_SUBMIT_HELP)]
 pub(crate) struct SubmitFlags {
     /// Workflow file, JSON or YAML; `-` reads standard input. If there is no such file, a deployed workflow:
-    /// NAMESPACE/NAME for its latest release, or NAMESPACE/NAME:VERSION
+    /// NAMESPACE/NAME for its latest release, or NAMESPACE/NAME:VERSION. NAME is enough if only one namespace has it
     #[arg(value_name = "FILE|-|NAMESPACE/NAME[:VERSION]")]
     pub(crate) file: String,
     /// Input of the workflow: JSON, `@FILE`, or `-` for standard input [default: {}]
@@ -313,8 +352,6 @@ pub(crate) struct ExplainFlags {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     #[test]

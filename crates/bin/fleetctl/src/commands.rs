@@ -19,6 +19,7 @@ mod follow;
 pub(crate) mod graph;
 pub(crate) mod health;
 pub(crate) mod incident;
+pub(crate) mod init;
 pub(crate) mod job;
 pub(crate) mod key;
 mod logs;
@@ -35,6 +36,7 @@ pub(crate) mod report;
 pub(crate) mod role;
 mod run;
 pub(crate) mod schedule;
+pub(crate) mod schema;
 mod scope;
 pub(crate) mod secret;
 mod selection;
@@ -45,6 +47,7 @@ pub(crate) mod store;
 pub(crate) mod streams;
 mod submit;
 pub(crate) mod support_bundle;
+pub(crate) mod test;
 pub(crate) mod token;
 mod top;
 pub(crate) mod trigger;
@@ -68,6 +71,9 @@ pub(crate) async fn dispatch(cli: Cli) -> Result<(), Failure> {
     let format = cli.global.output;
     match cli.command {
         Command::Run(flags) => run::run(flags, format).await,
+        Command::Init(flags) => init::run(&flags, format),
+        Command::Schema => schema::run(format),
+        Command::Test(flags) => test::run(&flags, format),
         Command::Validate(flags) => validate::run(&flags, format),
         Command::Explain(flags) => explain::run(&flags, format),
         Command::Workflow(workflow::Command::Convert(flags)) => workflow::converting::run(&flags, format),

@@ -21,13 +21,11 @@ mod table;
 
 use std::process::ExitCode;
 
-use clap::Parser;
-
 use crate::cli::Cli;
 
 /// Runs the command line and returns its exit code.
 pub fn run() -> ExitCode {
-    let cli = match Cli::try_parse() {
+    let cli = match Cli::read(&Vec::from_iter(std::env::args_os())) {
         Ok(cli) => cli,
         Err(usage) => {
             // This also prints help and version. A failure to print cannot be reported.

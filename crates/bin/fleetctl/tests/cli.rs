@@ -1,6 +1,9 @@
 //! Runs the built `fleetctl` and checks its help, output and exit codes. No fleet is needed: the only addresses that
 //! these tests use are ports that they hold themselves.
 
+#[path = "cli/authoring.rs"]
+mod authoring;
+
 use std::io::Write;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};

@@ -14,7 +14,7 @@ pub fn findings(total: &v1::ReportPeriod, disks: &[v1::DiskForecast], nodes: &[v
     let mut findings = Vec::new();
     let mut warn = |name, node, detail: String, next_step| findings.push(Check::warn(name, detail, next_step).at(node));
     if let Some(percent) = total.success_percent.filter(|percent| *percent < SUCCESS_PERCENT_MIN) {
-        warn("jobs", "", format!("{percent} % of the jobs completed"), "Run `fleetctl job list --state failed`.");
+        warn("jobs", "", format!("{percent} % of the jobs completed"), "Run `fleetctl job list --failed`.");
     }
     if let Some(percent) = total.availability_percent.filter(|percent| *percent <= AVAILABILITY_PERCENT_MIN) {
         warn("availability", "", format!("nodes were online {percent} % of the time"), "Run `fleetctl node list`.");

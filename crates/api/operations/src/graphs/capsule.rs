@@ -2,6 +2,7 @@
 
 use fleet_contracts::graph::{Code, GraphScope};
 use fleet_core::Error;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -19,7 +20,7 @@ pub struct Call {
 }
 
 /// An operation with its arguments. Without `commit_id`, it means the newest commit.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, JsonSchema)]
 #[serde(tag = "operation", rename_all = "kebab-case", rename_all_fields = "camelCase", deny_unknown_fields)]
 pub enum Operation {
     Create {

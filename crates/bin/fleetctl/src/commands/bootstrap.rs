@@ -5,6 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
 use fleet_operations::views;
+use fleet_operations::words;
 use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
 use serde::Serialize;
@@ -150,12 +151,12 @@ impl Verification {
     async fn completed(&self, job: JobId) -> Result<(), Error> {
         let found = self.read(job).await?;
         if found.ended_ms == 0 {
-            return Err(not_yet(format!("job {job} is {}", found.state)));
+            return Err(not_yet(format!("job {job} is {}", words::state(&found.state))));
         }
         if found.state == "completed" && views::document(&found.output)["marker"] == job.to_string() {
             return Ok(());
         }
-        let message = format!("job {job} ended as {} without the expected output", found.state);
+        let message = format!("job {job} ended as {} without the expected output", words::state(&found.state));
         Err(Error::new(ErrorKind::FailedPrecondition, message).with_next_step(format!("Run `fleetctl job get {job}`.")))
     }
 

@@ -37,7 +37,7 @@ const COLUMNS: [Column; 7] = [
 /// Selects dead letters: by id, by their properties, or all.
 #[derive(Args, Debug)]
 pub(crate) struct Which {
-    /// Ids of the jobs, or unique prefixes
+    /// Ids of the jobs, unique prefixes, or references
     #[arg(value_name = "JOB")]
     jobs: Vec<String>,
     /// Properties of the jobs.
@@ -115,7 +115,15 @@ pub(crate) enum Command {
     },
 }
 
-pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+pub(crate) async fn run(session: &Session, mut command: Command) -> Result<(), Failure> {
+    if let Command::Retry { which, .. } | Command::Discard { which, .. } | Command::Resolve { which, .. } = &mut command
+    {
+        // Jobs beside conditions are refused without a request.
+        which.filter()?;
+        for job in &mut which.jobs {
+            Box::pin(job::reference::resolve(session, which.site.as_deref(), job)).await?;
+        }
+    }
     match command {
         Command::List { selection, all, limit, page, site } => {
             let conditions = Conditions { state: vec![STATE.to_owned()], unresolved: !all, ..selection.filter()? };

@@ -7,6 +7,7 @@ use fleet_operations::views::{Job, Task};
 use fleet_operations::words;
 use fleet_protocol::FleetConnection;
 use fleet_protocol::pb::v1;
+use fleet_workflow::machine::event::ErrorObject;
 use serde_json::Value;
 use tokio::time::Instant;
 
@@ -123,9 +124,9 @@ pub(crate) fn why(job: &Job) -> Option<String> {
 
 /// Title and detail of an error (RFC 7807).
 pub(crate) fn summary(error: &Value) -> Option<String> {
-    let parts: Vec<&str> =
-        ["title", "detail"].iter().filter_map(|key| error.get(key).and_then(Value::as_str)).collect();
-    (!parts.is_empty()).then(|| parts.join(": "))
+    let [title, detail] = ["title", "detail"].map(|key| error[key].as_str().map(str::to_owned));
+    let status = error["status"].as_u64().and_then(|status| u16::try_from(status).ok()).unwrap_or_default();
+    Some(ErrorObject { status, title, detail, ..ErrorObject::default() }.summary()).filter(|text| !text.is_empty())
 }
 
 fn line(job: &Job) -> String {

@@ -4,6 +4,7 @@ mod details;
 mod export;
 pub(crate) mod files;
 mod listing;
+pub(crate) mod reference;
 pub(crate) mod retry;
 
 use clap::{Args, Subcommand};
@@ -28,7 +29,7 @@ pub(crate) use self::listing::table;
 /// Selects a job.
 #[derive(Args, Debug)]
 pub(crate) struct Which {
-    /// Id of the job, or a unique prefix
+    /// Id of the job, a unique prefix, or its reference
     pub(super) job: String,
     /// Site that has the job; not needed at the site where the job was submitted [default: the site of the endpoint]
     #[arg(long)]
@@ -54,7 +55,7 @@ impl Which {
 /// Selects one job, or all jobs that match some conditions.
 #[derive(Args, Debug)]
 pub(crate) struct Targets {
-    /// Id of the job, or a unique prefix. To select several jobs, use the flags instead
+    /// Id of the job, a unique prefix, or its reference. To select several jobs, use the flags instead
     job: Option<String>,
     /// Site that has the jobs; not needed at the site where they were submitted [default: the site of the endpoint]
     #[arg(long)]
@@ -121,7 +122,7 @@ pub(crate) enum Command {
     Cancel(Targets),
     /// Recall a job that is being sent to another site
     Recall {
-        /// Id of the job, or a unique prefix
+        /// Id of the job, a unique prefix, or its reference
         job: String,
     },
     /// Run an ended job again as a new job, from the beginning or with its finished work
@@ -148,7 +149,32 @@ pub(crate) enum Command {
     Export(export::Flags),
 }
 
-pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
+impl Command {
+    /// The argument that names one job, and the site of that job.
+    fn named_job(&mut self) -> Option<(&mut String, Option<&str>)> {
+        let which = match self {
+            Self::List(_) | Self::Export(_) => return None,
+            Self::Recall { job } => return Some((job, None)),
+            Self::Cancel(targets) | Self::Pause(targets) | Self::Resume(targets) | Self::Retry { targets, .. } => {
+                // A job beside conditions is refused without a request.
+                let job = targets.job.as_mut().filter(|_| targets.conditions.is_empty())?;
+                return Some((job, targets.site.as_deref()));
+            }
+            Self::Get(which)
+            | Self::Definition(which)
+            | Self::Journal { which, .. }
+            | Self::Watch { job: which, .. } => which,
+            Self::Logs(flags) => &mut flags.job,
+            Self::Files(flags) => &mut flags.job,
+        };
+        Some((&mut which.job, which.site.as_deref()))
+    }
+}
+
+pub(crate) async fn run(session: &Session, mut command: Command) -> Result<(), Failure> {
+    if let Some((job, site)) = command.named_job() {
+        Box::pin(reference::resolve(session, site, job)).await?;
+    }
     match command {
         Command::List(flags) => listing::run(session, flags).await,
         Command::Get(which) => {

@@ -28,7 +28,7 @@ const FAILURES_MAX: u32 = 60;
 pub(crate) struct Flags {
     /// The job
     #[command(flatten)]
-    job: Which,
+    pub(super) job: Which,
     /// Print new output until the job ends; exit code 1 if it did not complete
     #[arg(short, long)]
     follow: bool,

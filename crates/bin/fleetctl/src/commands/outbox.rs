@@ -6,6 +6,7 @@ use fleet_core::{Error, JobId};
 use fleet_operations::jobs::{self, Which};
 use fleet_operations::sites::{self, Page};
 use fleet_operations::views::{AbandonedSite, MovedJob};
+use fleet_operations::words;
 
 use crate::commands::confirm_or_refuse;
 use crate::error::{Failure, invalid};
@@ -79,7 +80,9 @@ pub(crate) async fn recall(session: &Session, job: String) -> Result<(), Failure
 }
 
 fn show(session: &Session, job: &MovedJob) -> Result<(), Error> {
-    render::data(session.format, job, || format!("{} {}", job.job_id.as_deref().unwrap_or_default(), job.state))
+    render::data(session.format, job, || {
+        format!("{} {}", job.job_id.as_deref().unwrap_or_default(), words::state(&job.state))
+    })
 }
 
 async fn list(session: &Session, site: Option<String>, limit: u32, page: Option<String>) -> Result<(), Failure> {
@@ -92,7 +95,7 @@ async fn list(session: &Session, site: Option<String>, limit: u32, page: Option<
             job.job_id.unwrap_or_default(),
             job.workflow,
             job.site,
-            job.state,
+            words::state(&job.state),
             if job.accepted { "yes" } else { "no" }.to_owned(),
             render::minute(job.since.as_deref()),
             job.wish.unwrap_or_default(),

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use fleet_core::{Error, ErrorKind, JobId};
 use fleet_effects::{BaseEnvironment, Effects, InstalledTools, Options, Proxies, SecretProvider, SecretVariables};
-use fleet_workflow::Severity;
 use fleet_workflow::dsl::call::Call;
 use fleet_workflow::dsl::task::{Task, TaskKind};
 use fleet_workflow::machine::effect::Effect;
@@ -77,8 +76,7 @@ pub(super) fn compile(file: &str, bytes: &[u8], interpreter: Option<u32>) -> Res
     if !parsed.warnings.is_empty() {
         return Err(refuse(&fleet_workflow::unsupported(&parsed.workflow)));
     }
-    let warnings = parsed.notes.iter().filter(|note| note.severity == Severity::Warning);
-    warnings.for_each(|warning| render::say(&validate::line(file, warning)));
+    validate::warn(file, &parsed.notes);
     interpreter.into_iter().for_each(|version| parsed.workflow.pin(version));
     let compiled = fleet_workflow::machine::on_big_stack(|| CompiledWorkflow::compile(Arc::new(parsed.workflow)))
         .map_err(|source| internal("start a thread", source))?;
@@ -104,11 +102,15 @@ fn failed(error: &ErrorObject) -> Error {
     if let Some(instance) = &error.instance {
         message.push_str(&format!(" at {instance}"));
     }
-    for part in [&error.title, &error.detail].into_iter().flatten() {
-        message.push_str(": ");
-        message.push_str(part);
+    if error.title.is_some() || error.detail.is_some() {
+        message.push_str(&format!(": {}", error.summary()));
     }
-    message.push_str(&format!(" ({} {})", error.type_uri, error.status));
+    let status = error.status.to_string();
+    // The title of an HTTP error is its status.
+    match error.title.as_ref().is_some_and(|title| title.split(' ').next() == Some(&status)) {
+        true => message.push_str(&format!(" ({})", error.type_uri)),
+        false => message.push_str(&format!(" ({} {status})", error.type_uri)),
+    }
     Error::new(ErrorKind::FailedPrecondition, render::plain(&message))
 }
 
@@ -123,5 +125,15 @@ mod tests {
         let message = failed(&error).message;
         assert!(message.starts_with("the workflow failed at /do/0/call: busy: come back ("), "{message}");
         assert!(message.ends_with("communication 503)"));
+    }
+
+    #[test]
+    fn http_error_states_its_status_once() {
+        let detail = "GET http://erp/orders returned 503 Service Unavailable: busy";
+        let error = ErrorObject::standard("communication", 503, "503 Service Unavailable", detail);
+        assert_eq!(failed(&error).message, format!("the workflow failed: {detail} ({})", error.type_uri));
+        assert_eq!(crate::commands::follow::summary(&serde_json::json!(error)).as_deref(), Some(detail));
+        let other = ErrorObject { detail: Some("come back".to_owned()), ..error };
+        assert_eq!(other.summary(), "503 Service Unavailable: come back");
     }
 }

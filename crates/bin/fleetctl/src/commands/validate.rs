@@ -34,6 +34,12 @@ fn is_valid(problems: &[Problem]) -> bool {
     problems.iter().all(|problem| problem.severity != Severity::Error)
 }
 
+/// Prints the warnings among the `notes` of a valid file.
+pub(crate) fn warn(file: &str, notes: &[Problem]) {
+    let warnings = notes.iter().filter(|note| note.severity == Severity::Warning);
+    warnings.for_each(|warning| render::say(&line(file, warning)));
+}
+
 /// A problem in the format that editors recognize: `file:line:column: pointer: message`.
 pub(crate) fn line(file: &str, problem: &Problem) -> String {
     let word = match problem.severity {

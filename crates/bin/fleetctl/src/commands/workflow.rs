@@ -2,6 +2,7 @@
 
 pub(super) mod converting;
 mod importing;
+mod short_name;
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -15,7 +16,7 @@ use fleet_operations::workflows::{self, Deployment, List, Source, Which};
 use serde_json::Value;
 
 use crate::commands::schedule::{create_or_change, described};
-use crate::commands::validate::line;
+use crate::commands::validate::{line, warn};
 use crate::error::{Failure, invalid};
 use crate::input::{STDIN, read_archive, read_workflow};
 use crate::session::Session;
@@ -138,13 +139,22 @@ fn parse_name(text: &str) -> Result<Which, Error> {
     Ok(Which { namespace: namespace.to_owned(), name: name.to_owned(), version: version.to_owned() })
 }
 
-/// The workflow file `given`, or the deployed workflow with that name if there is no such file.
+/// The workflow file `given`, or the deployed workflow with that name if there is no such file. Prints the warnings
+/// about a file.
 pub(crate) async fn file_of(session: &Session, given: &str) -> Result<Vec<u8>, Error> {
     let is_file = given == STDIN || Path::new(given).exists();
-    match parse_name(given) {
-        Ok(_) if !is_file => deployed_file(session, given).await,
-        _ => read_workflow(given),
+    if !is_file && parse_name(given).is_ok() {
+        return deployed_file(session, given).await;
     }
+    if !is_file && short_name::is_one(given) {
+        return deployed_file(session, &Box::pin(short_name::complete(session, given)).await?).await;
+    }
+    let file = read_workflow(given)?;
+    // The site reports errors, because it may have another version.
+    if let Ok(parsed) = fleet_workflow::parse(&file) {
+        warn(given, &parsed.notes);
+    }
+    Ok(file)
 }
 
 /// The file of the deployed workflow `name`. This is part of new work, so it also waits for a node that restarts.
@@ -211,7 +221,8 @@ fn check(files: &[(&str, Vec<u8>)]) -> Result<(), Failure> {
         let problems = match fleet_import::convert(bytes) {
             Some(converted) => converted.map(|converted| converted.warnings),
             None => fleet_workflow::parse(bytes).map(|parsed| {
-                fleet_import::schedule_problem(bytes, &parsed.workflow).into_iter().filter(is_warning).collect()
+                let schedule = fleet_import::schedule_problem(bytes, &parsed.workflow);
+                parsed.notes.into_iter().chain(schedule).filter(is_warning).collect()
             }),
         };
         bad |= problems.is_err();

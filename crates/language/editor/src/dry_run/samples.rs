@@ -1,4 +1,7 @@
 //! The responses that a dry run uses instead of effects, by task name.
+//!
+//! The designer's samples are lenient, so that an unfinished workflow runs. A test states every reply, and learns which
+//! ones were missing or left over.
 
 use std::collections::BTreeMap;
 
@@ -42,15 +45,46 @@ impl Sample {
             Self::Error(SampleError { type_uri, status, title, detail }) => {
                 let title = title.unwrap_or_else(|| "Sample error".to_owned());
                 let error = ErrorObject::standard("communication", status.unwrap_or(500), title, "");
-                Outcome::Err(ErrorObject { type_uri: type_uri.unwrap_or(error.type_uri), detail, ..error }.bounded())
+                let type_uri = type_uri.map_or(error.type_uri, |name| error_type(&name));
+                Outcome::Err(ErrorObject { type_uri, detail, ..error }.bounded())
             }
         }
     }
 }
 
-/// The samples of all tasks, each with the number of its uses.
+/// The URI of an error type. A standard type may be given by its name, such as `timeout`.
+pub(crate) fn error_type(name: &str) -> String {
+    if name.contains([':', '/']) { name.to_owned() } else { format!("{}{name}", ErrorObject::TYPE_BASE) }
+}
+
+/// The forms of a sample, for messages.
+const FORMS: &str = "`output: VALUE`, `error: {status: 503}`, `event: {type: TYPE}` or a list of these";
+
+/// The samples of one task.
 #[derive(Clone, Debug, Default)]
-pub struct Samples(BTreeMap<String, (Vec<Sample>, usize)>);
+struct TaskSamples {
+    samples: Vec<Sample>,
+    /// Whether each sample is for one use only.
+    is_exact: bool,
+    /// How often the task has asked for one.
+    used: usize,
+}
+
+impl TaskSamples {
+    /// Reads one sample, or a list of them.
+    fn read(value: Value) -> Option<Self> {
+        let list = if value.is_array() { value } else { Value::Array(vec![value]) };
+        Some(Self { samples: serde_json::from_value(list).ok()?, ..Self::default() })
+    }
+}
+
+/// The samples of all tasks.
+#[derive(Clone, Debug, Default)]
+pub struct Samples {
+    tasks: BTreeMap<String, TaskSamples>,
+    /// The first task that has needed a sample and had none.
+    unanswered: Option<String>,
+}
 
 impl Samples {
     /// Reads YAML that has for each task name `output`, `error` or `event`, or a list of these for successive runs.
@@ -60,31 +94,63 @@ impl Samples {
             Value::Object(tasks) => tasks,
             _ => return Err(Error::new("sample responses begin with a task name, such as `request: {output: 1}`")),
         };
-        let read = |(name, value): (String, Value)| {
-            let list = if value.is_array() { value } else { Value::Array(vec![value]) };
-            match serde_json::from_value(list) {
-                Ok(samples) => Ok((name, (samples, 0))),
-                Err(_) => Err(Error::new(format!(
-                    "the sample response of `{name}` must be `output: VALUE`, `error: {{status: 503}}`, \
-                     `event: {{type: TYPE}}` or a list of these"
-                ))),
-            }
+        let read = |(name, value): (String, Value)| match TaskSamples::read(value) {
+            Some(samples) => Ok((name, samples)),
+            None => Err(Error::new(format!("the sample response of `{name}` must be {FORMS}"))),
         };
-        tasks.into_iter().map(read).collect::<Result<_, _>>().map(Self)
+        Ok(Self { tasks: tasks.into_iter().map(read).collect::<Result<_, _>>()?, unanswered: None })
     }
 
-    /// The next sample of a task. The last one repeats; without any, the output is an empty object.
+    /// Adds the replies that a test states for the tasks `name`. A single reply repeats, and a list has one for each use.
+    pub(crate) fn state(&mut self, name: &str, replies: Value, workflow: &Workflow) -> Result<(), String> {
+        let is_exact = replies.is_array();
+        let replies = TaskSamples::read(replies).ok_or_else(|| format!("the reply for `{name}` must be {FORMS}"))?;
+        let mut tasks = workflow.callable_tasks();
+        tasks.retain(|task| task.name == name && needs_sample(task, workflow));
+        tasks.retain(|task| !matches!(task.kind, TaskKind::Call(Call::Log(_))));
+        if tasks.is_empty() {
+            return Err(format!(
+                "`{name}` takes no reply; only calls of other systems, approvals, `run` and `listen` do"
+            ));
+        }
+        let has_event = replies.samples.iter().any(|sample| matches!(sample, Sample::Event(_)));
+        if has_event && !tasks.iter().any(|task| matches!(task.kind, TaskKind::Listen(_))) {
+            return Err(format!("`event` is a reply for `listen`; write `output` for `{name}`"));
+        }
+        self.tasks.insert(name.to_owned(), TaskSamples { is_exact, ..replies });
+        Ok(())
+    }
+
+    /// The next sample of a task. The last one repeats, unless the list is exact. Without any, the output is an empty object.
     pub(super) fn next(&mut self, name: &str) -> Sample {
-        let found = self.0.get_mut(name).and_then(|(samples, used)| {
+        let found = self.tasks.get_mut(name).and_then(|TaskSamples { samples, is_exact, used }| {
             *used += 1;
-            samples.get(*used - 1).or(samples.last()).cloned()
+            samples.get(*used - 1).or(samples.last().filter(|_| !*is_exact)).cloned()
         });
-        found.unwrap_or_else(|| Sample::Output(Value::Object(Map::new())))
+        found.unwrap_or_else(|| {
+            self.unanswered.get_or_insert_with(|| name.to_owned());
+            Sample::Output(Value::Object(Map::new()))
+        })
     }
 
-    /// The number of samples of a task, at least 1.
-    pub(super) fn count(&self, name: &str) -> usize {
-        self.0.get(name).map_or(1, |(samples, _)| samples.len().max(1))
+    /// Whether another event comes for a listener of the task, which was `offered` so many already.
+    pub(super) fn has_event(&self, name: &str, offered: usize) -> bool {
+        match self.tasks.get(name) {
+            Some(TaskSamples { samples, is_exact: true, used }) => *used < samples.len(),
+            found => offered < found.map_or(1, |found| found.samples.len().max(1)),
+        }
+    }
+
+    /// The first task that has needed a sample and had none, with the number of its samples.
+    pub(crate) fn unanswered(&self) -> Option<(&str, usize)> {
+        let name = self.unanswered.as_deref()?;
+        Some((name, self.tasks.get(name).map_or(0, |found| found.samples.len())))
+    }
+
+    /// The tasks that have not used all their samples, each with the number of its uses and of its samples.
+    pub(crate) fn unused(&self) -> impl Iterator<Item = (&str, usize, usize)> {
+        let counts = self.tasks.iter().map(|(name, found)| (name.as_str(), found.used, found.samples.len()));
+        counts.filter(|(_, used, stated)| used < stated)
     }
 }
 
@@ -93,7 +159,7 @@ pub fn complete(yaml: &str, workflow: &Workflow, known: &dyn Fn(&str) -> Option<
     let mut samples = Samples::parse(yaml)?;
     let mut text = if yaml.trim().is_empty() { String::new() } else { format!("{}\n", yaml.trim_end()) };
     for task in workflow.callable_tasks().into_iter().filter(|task| needs_sample(task, workflow)) {
-        if samples.0.insert(task.name.clone(), (Vec::new(), 0)).is_none() {
+        if samples.tasks.insert(task.name.clone(), TaskSamples::default()).is_none() {
             // After `output.as`, the output is no longer the response.
             let output = known(&task.name).filter(|_| task.output.is_none()).unwrap_or(Value::Object(Map::new()));
             text.push_str(&format!("{}:\n  output: {output}\n", fragment::string(&task.name)));

@@ -40,7 +40,7 @@ const COLUMNS: [Column; 7] = [
 pub(crate) struct Flags {
     /// The job
     #[command(flatten)]
-    job: Which,
+    pub(super) job: Which,
     /// Download the file with this id, or all files with this name
     #[arg(long, value_name = "FILE", group = "selection")]
     download: Option<String>,

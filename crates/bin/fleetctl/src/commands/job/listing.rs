@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::{NonEmptyStringValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
 use fleet_core::{Clock, SystemClock, Timestamp};
 use fleet_operations::input::Text;
 use fleet_operations::jobs::{self, Page};
@@ -33,6 +34,18 @@ const STATES: [&str; 13] = [
     "dead_lettered",
 ];
 
+/// The states of jobs that ended with a failure.
+const FAILURES: [&str; 3] = ["failed", "timed_out", "dead_lettered"];
+
+/// The words that tables show for some states, with the names of these states.
+const SHOWN_STATES: [(&str, &str); 5] = [
+    ("paused", "suspended"),
+    ("awaiting approval", "awaiting_approval"),
+    ("timed out", "timed_out"),
+    ("dead letter", "dead_lettered"),
+    ("dead_letter", "dead_lettered"),
+];
+
 /// Columns of a list of jobs.
 const COLUMNS: [Column; 10] = [
     Column::whole("JOB"),
@@ -51,27 +64,42 @@ const COLUMNS: [Column; 10] = [
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct Conditions {
     /// Only jobs in this state; can be repeated [default: all states]
-    #[arg(long = "state", value_parser = STATES)]
+    #[arg(long = "state", value_parser = state_parser())]
     states: Vec<String>,
+    /// Only failures: the states failed, timed_out and dead_lettered
+    #[arg(long, conflicts_with = "states")]
+    failed: bool,
     /// The other conditions
     #[command(flatten)]
     selection: Selection,
 }
 
+/// Reads the name of a state, or the word that tables show for it.
+fn state_parser() -> impl TypedValueParser<Value = String> {
+    let words =
+        |state: &'static str| SHOWN_STATES.into_iter().filter(move |shown| shown.1 == state).map(|shown| shown.0);
+    PossibleValuesParser::new(STATES.map(|state| PossibleValue::new(state).aliases(words(state))))
+        .map(|word| SHOWN_STATES.into_iter().find(|shown| shown.0 == word).map_or(word, |shown| shown.1.to_owned()))
+}
+
 impl Conditions {
+    fn states(&self) -> Vec<String> {
+        if self.failed { FAILURES.map(str::to_owned).into() } else { self.states.clone() }
+    }
+
     /// Whether no condition is given.
     pub(super) fn is_empty(&self) -> bool {
-        self.states.is_empty() && self.selection.is_empty()
+        self.states().is_empty() && self.selection.is_empty()
     }
 
     /// The conditions of a change.
     pub(super) fn to_change(&self) -> Result<filter::Conditions, Failure> {
-        Ok(filter::Conditions { state: self.states.clone(), ..self.selection.filter_to_change()? })
+        Ok(filter::Conditions { state: self.states(), ..self.selection.filter_to_change()? })
     }
 
     /// The conditions of a list.
     pub(super) fn to_list(&self) -> Result<filter::Conditions, Failure> {
-        Ok(filter::Conditions { state: self.states.clone(), ..self.selection.filter()? })
+        Ok(filter::Conditions { state: self.states(), ..self.selection.filter()? })
     }
 }
 
@@ -81,6 +109,9 @@ pub(crate) struct Flags {
     /// The conditions
     #[command(flatten)]
     conditions: Conditions,
+    /// Only jobs with this text in their reference, workflow or error, or whose id begins with it; case does not matter
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    search: Option<String>,
     /// Maximum number of jobs, 1 to 1000
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=1000))]
     limit: u32,
@@ -93,13 +124,16 @@ pub(crate) struct Flags {
 }
 
 pub(super) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
-    let Flags { conditions, limit, page, site } = flags;
+    let Flags { conditions, search, limit, page, site } = flags;
     let (conditions, page) = (conditions.to_list()?, Text(page.unwrap_or_default()));
-    let input = Page { conditions: conditions.clone(), limit: Some(limit), page, ..Page::default() };
+    let text = Text(search.clone().unwrap_or_default());
+    let input = Page { conditions: conditions.clone(), search: text, limit: Some(limit), page, ..Page::default() };
     let found = session.run(jobs::LIST, site.as_deref(), input).await?;
     render::data(session.format, &found, || table_of(&columns(&conditions), &found.jobs))?;
     if let Some(next) = found.next.filter(|_| session.format == render::Format::Table) {
-        render::say(&format!("More jobs: run `{}`", next_page(&conditions, limit, site.as_deref(), &next)));
+        let search = search.map(|text| format!(" --search {}", selection::quoted(&text))).unwrap_or_default();
+        let command = next_page(&conditions, limit, site.as_deref(), &next);
+        render::say(&render::one_line(&format!("More jobs: run `{command}{search}`")));
     }
     Ok(())
 }
@@ -210,6 +244,15 @@ mod tests {
         assert_eq!(next_page(&conditions, 50, Some("south"), "5"), expected);
         conditions.queue = Text("orders".to_owned());
         assert!(next_page(&conditions, 50, None, "5").contains(" --workflow shop/count --queue orders --limit 50 "));
+    }
+
+    #[test]
+    fn state_is_selected_by_the_word_of_its_table() {
+        let command = clap::Command::new("list");
+        for state in STATES {
+            let parsed = state_parser().parse_ref(&command, None, words::state(state).as_ref());
+            assert_eq!(parsed.unwrap(), state);
+        }
     }
 
     #[test]
