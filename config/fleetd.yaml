@@ -150,7 +150,7 @@ robot:
     # permissions of the container engine.
     container: false
     # Names of secrets that jobs may use, or `*` for all. With `shell` or `script` this is no protection unless `robot.user`
-    # is set: programs run as the user of fleetd and can read all its files.
+    # is set: programs run as the user of fleetd and can read all its files. `fleetctl config reload` applies a change.
     secrets: []
     # Standard tool servers that jobs may use: `browser`, `desktop`, `email`, `files`, `pdf`, `sheet`, `sql`, or `*` for all. All but
     # `files` need the program `fleet-tools`. Tools reach every host and use the files of the user of jobs, except the data and
@@ -221,6 +221,7 @@ files:
   keep-days: 30
 
 # Backups that the leader stores. Give every voter the same values. See docs/operations/backup.md.
+# With `to`, this section takes precedence over the plan of `fleetctl backup plan set` and the web UI.
 backup:
   # An absolute directory, or s3://BUCKET/PREFIX with the AWS_* variables of fleetd. Nodes write backups nowhere else.
   to: null
@@ -249,10 +250,11 @@ alerts:
   interval-ms: 15000
   # Time without a leader after which a node notifies the receivers, in milliseconds.
   no-leader-ms: 60000
-  # Address of the web UI for links in notifications, such as https://fleet.example.com:8000.
+  # Address of the web UI for links in notifications, such as https://fleet.example.com:8000. Default: `node.public-url`.
   link: null
   # Each has a `type` (webhook, slack, email or pagerduty) and its keys, such as
   # { name: team, type: slack, url: "https://hooks.slack.com/services/...", severity: warning }.
+  # They apply beside those of `fleetctl alert receiver create` and the web UI.
   receivers: []
 
 actors:

@@ -1,7 +1,9 @@
 //! Alerts, notifications, announcements and incidents on real nodes.
 
+mod failures;
 mod receivers;
 mod refusals;
+mod stored;
 
 use std::process::Command;
 use std::sync::atomic::Ordering;

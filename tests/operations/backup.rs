@@ -2,6 +2,7 @@
 
 mod interrupted;
 mod lost;
+mod plan;
 mod retention;
 mod s3;
 

@@ -1,6 +1,7 @@
 //! Stored secrets: the commands, scopes, and the loss of nodes.
 
 mod canary;
+mod robots;
 mod vault;
 
 use std::io::Write;
@@ -95,7 +96,7 @@ async fn secret_is_stored_scoped_rotated_and_deleted() {
     until_api(port).await;
     let json = [("content-type", "application/json")];
     let (status, stored) = send(port, "PUT", "/api/v1/secrets/crm", &json, r#"{"value": {"user": "ada"}}"#).await;
-    assert_eq!((status, keys(&stored).as_str()), (200, "name site namespaces createdAt changedAt"), "{stored}");
+    assert_eq!((status, keys(&stored).as_str()), (200, "name site namespaces createdAt changedAt robots"), "{stored}");
     let listed = operator.json(&["secret", "list"]).await;
     assert_eq!(send(port, "GET", "/api/v1/secrets", &[], "").await.1, listed);
     assert_eq!((&listed["secrets"][0], &listed["secrets"][1]["namespaces"]), (&stored, &json!(["shop"])));

@@ -198,8 +198,11 @@ async fn other_pages_and_callers_without_a_credential_are_refused() {
     }
 }
 
-/// Operations that end the node, or do not end themselves.
-const NOT_TRIED: [&str; 6] = ["watch", "job_watch", "job_wait", "node_remove", "site_recover", "site_remove"];
+/// Operations that end the node, do not end themselves, or would make it use a generated address or directory.
+#[rustfmt::skip]
+const NOT_TRIED: [&str; 8] = [
+    "watch", "job_watch", "job_wait", "node_remove", "site_recover", "site_remove", "alert_receiver_create", "backup_plan_set",
+];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the Python package schemathesis"]

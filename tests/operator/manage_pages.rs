@@ -1,5 +1,7 @@
 //! The pages for queues, schedules, triggers, nodes and access work without JavaScript. `fleetctl` shows the results.
 
+mod setup;
+
 use serde_json::json;
 
 use crate::harness::cluster::{Cluster, START_BOUND};

@@ -116,7 +116,7 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         }
         Method::FleetDeleteRole => v1::DeleteRoleRequest { name: text("silence") }.encode_to_vec(),
         Method::FleetPutUser => v1::PutUserRequest { name: text("nobody"), ..Default::default() }.encode_to_vec(),
-        Method::FleetLogIn => {
+        Method::FleetLogIn | Method::FleetChangePassword => {
             v1::LogInRequest { user: text("nobody"), password: text("none"), provider: None }.encode_to_vec()
         }
         Method::FleetLogOut | Method::FleetGetProvider | Method::FleetGetCaller | Method::FleetListPolicies => {
@@ -139,6 +139,12 @@ fn valid_message(method: Method, random: &mut Random) -> Vec<u8> {
         Method::AlertsListAlerts | Method::AlertsListAlertRules | Method::AlertsGetAnnouncement => Vec::new(),
         Method::AlertsGetAlertSamples => v1::GetAlertSamplesRequest { metrics: vec![text("up")] }.encode_to_vec(),
         Method::AlertsSilenceAlerts | Method::AlertsUnsilenceAlerts | Method::AlertsTestAlertReceivers => silence(),
+        // Without an address and a place, these store nothing that would make the node call a host or write a file.
+        Method::AlertsPutReceiver | Method::AlertsDeleteReceiver => message(),
+        Method::BackupPutBackupPlan | Method::BackupDeleteBackupPlan => Vec::new(),
+        Method::AlertsPutFailureRule | Method::AlertsListFailureRules | Method::AlertsDeleteFailureRule => {
+            v1::FailureRule { name: job, kind: text("queue"), receiver: node, ..Default::default() }.encode_to_vec()
+        }
         Method::AlertsNotify | Method::AlertsAnnounce | Method::AlertsOpenIncident => message(),
         Method::AlertsListIncidents | Method::AlertsChangeIncident => incident_step(),
         Method::FleetPublishEvents => {

@@ -31,6 +31,8 @@ const CLOSED: &str = "
     AlertsNotify AlertsAnnounce AlertsOpenIncident AlertsListIncidents AlertsChangeIncident BackupCreateBackup
     BackupExportBackup BackupGetBackupPart BackupEndBackupExport BackupPutBackupPart BackupVerifyBackup
     BackupImportBackup BackupGetBackupTask BackupListBackups BackupListBackupFiles BackupReleaseRestore
+    AlertsPutReceiver AlertsDeleteReceiver AlertsPutFailureRule AlertsListFailureRules AlertsDeleteFailureRule
+    BackupPutBackupPlan BackupDeleteBackupPlan
     DiagnosticsGetConfig DiagnosticsGetConfigDiff DiagnosticsReloadConfig DiagnosticsGetNodeDiagnostics
     LogsListNodeLogs LogsArchiveLogs MaintenanceStartPause MaintenanceEndPause MaintenanceRestartNode MaintenanceStopNode
     MaintenanceIsolateNode MonitorGetReport MonitorGetSecurityReport MonitorGetPerformance MonitorListStreams
@@ -254,7 +256,7 @@ fn about_the_fleet(method: Method) -> Option<Vec<Row>> {
             Row::Shared(v1::NamedNode { node: "node-1".to_owned() }.encode_to_vec())
         }
         Method::MonitorGetHealth => Row::Shared(v1::GetHealthRequest { all: true }.encode_to_vec()),
-        Method::FleetLogIn | Method::FleetLogOut | Method::AdmissionJoin => Row::Unproven,
+        Method::FleetLogIn | Method::FleetLogOut | Method::FleetChangePassword | Method::AdmissionJoin => Row::Unproven,
         _ => return None,
     }])
 }

@@ -137,6 +137,7 @@ struct Shared {
     courier_server: CourierServer,
     scheduler: Slot<SchedulerMessage>,
     robot: Slot<RobotMessage>,
+    capabilities: watch::Sender<Vec<String>>,
     supervisor: ActorRef<SupervisorMessage>,
     failed: watch::Receiver<bool>,
     watchers: Watchers,
@@ -162,6 +163,7 @@ impl Node {
             .map_err(|error| Error::Actor(format!("start the interpreter's threads: {error}")))?;
         let scheduler = Slot::default();
         let robot = Slot::default();
+        let (capabilities, offered) = watch::channel(config.robot.capabilities.clone());
         let server = LinkServer::new(scheduler.clone(), Arc::clone(&ports.group));
         let courier_server = CourierServer::new(Arc::clone(&ports.group), Arc::clone(&ports.sites));
         let (failed, has_failed) = watch::channel(false);
@@ -180,7 +182,7 @@ impl Node {
                 slot: scheduler.clone(),
                 has_started: AtomicBool::new(false),
             }),
-            robot: Arc::new(robot_arguments(&config, &ports, server.clone(), deps)),
+            robot: Arc::new(robot_arguments(&config, &ports, server.clone(), deps, offered)),
             robot_slot: robot.clone(),
             courier: Arc::new(CourierArguments {
                 clock: Arc::clone(&ports.clock),
@@ -199,12 +201,18 @@ impl Node {
             courier_server,
             scheduler,
             robot,
+            capabilities,
             supervisor,
             failed: has_failed,
             watchers,
             follower,
         };
         Ok(Self { shared: Arc::new(shared) })
+    }
+
+    /// Replaces the sorted capabilities of the robot. The leader gets them with the next heartbeat.
+    pub fn set_capabilities(&self, capabilities: Vec<String>) {
+        self.shared.capabilities.send_replace(capabilities);
     }
 
     /// Accepts the streams of robots while this node leads.
@@ -389,6 +397,7 @@ fn robot_arguments(
     ports: &NodePorts,
     server: LinkServer,
     deps: Arc<ExecutionDeps>,
+    capabilities: watch::Receiver<Vec<String>>,
 ) -> RobotArguments {
     let now = ports.clock.boot_now();
     let wait = if config.guards_gone { Duration::ZERO } else { config.timing.robot_lease };
@@ -397,6 +406,7 @@ fn robot_arguments(
         boot: config.boot,
         timing: config.timing,
         report: config.robot.clone(),
+        capabilities,
         deps,
         port: Arc::clone(&ports.robot_link),
         server,

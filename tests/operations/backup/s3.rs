@@ -66,6 +66,26 @@ impl Drop for Minio {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs MinIO"]
+async fn stored_plan_has_its_own_access_key() {
+    let cluster = Cluster::start("backup-s3-plan", 1, 2).await;
+    let (minio, operator) = (Minio::start(&cluster).await, Operator::at(cluster.nodes[0].endpoint()));
+    let (server, file) = (format!("http://127.0.0.1:{}", minio.port), path(&cluster, "key"));
+    let access = ["--access-key-id", ACCESS_KEY, "--secret-access-key-file", &file, "--endpoint-url", &server];
+    let set =
+        [["backup", "plan", "set", "--to", "s3://bucket/plan", "--encrypt", "false"].as_slice(), &access].concat();
+    fs::write(&file, SECRET_KEY).unwrap();
+    operator.until_accepted(&set).await;
+    fs::write(&file, "wrong").unwrap();
+    assert!(operator.try_run(&set).await.unwrap_err().contains("SignatureDoesNotMatch"));
+    let moved = operator.try_run(&["backup", "plan", "set", "--endpoint-url", &server]).await;
+    assert!(moved.unwrap_err().contains("needs the access key"));
+    let created = text(&operator.json(&["backup", "create"]).await["backups"][0]["place"]);
+    assert!(created.starts_with("s3://bucket/plan/"), "{created}");
+    assert_eq!(operator.json(&["backup", "verify"]).await["place"], created);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs MinIO"]
 async fn archives_are_stored_in_s3_and_restored_from_it() {
     let mut cluster = Cluster::new("backup-s3", 4);
     let minio = Minio::start(&cluster).await;

@@ -243,8 +243,9 @@ impl FleetService {
     }
 
     async fn provider_here(&self) -> Result<v1::Provider, Error> {
-        let Some(provider) = &self.provider else { return Ok(v1::Provider::default()) };
-        Ok(v1::Provider { authorization_url: provider.authorization_url().await? })
+        let plain = v1::Provider { has_no_users: users::are_absent(&self.site)?, ..v1::Provider::default() };
+        let Some(provider) = &self.provider else { return Ok(plain) };
+        Ok(v1::Provider { authorization_url: provider.authorization_url().await?, ..plain })
     }
 
     fn check_reserve(&self) -> Result<(), Error> {

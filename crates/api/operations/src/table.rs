@@ -26,6 +26,8 @@ fn collect() -> Vec<AnyOperation> {
         crate::graphs::all(),
         crate::contracts::all(),
         crate::alerts::all(),
+        crate::receivers::all(),
+        crate::notifications::all(),
         crate::incidents::all(),
         crate::nodes::all(),
         crate::node_logs::all(),

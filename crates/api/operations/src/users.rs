@@ -1,7 +1,8 @@
 //! Users, their sessions, and roles.
 
+use crate::views::key::ChangedPassword;
 use crate::views::{Caller, ChangedUser, DeletedRole, Role, Roles, Session, Users};
-use fleet_core::Error;
+use fleet_core::{Error, ErrorKind};
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::fleet_client::FleetClient;
 use fleet_protocol::scope::Scope;
@@ -17,6 +18,8 @@ operations! {
     LOGIN: Credentials => Session = "login", FleetLogIn, Post "/auth/login", log_in;
     /// End all sessions of the calling user
     LOGOUT: Nothing => Caller = "logout", FleetLogOut, Post "/auth/logout", log_out;
+    /// Replace your own password; it needs the current one, and ends your sessions
+    PASSWORD: NewPassword => ChangedPassword = "user password", FleetChangePassword, Post "/auth/password", change_password;
     /// Show the name, role and scope of the caller
     WHOAMI: Nothing => Caller = "whoami", FleetGetCaller, Get "/auth/me", caller;
     /// List the users of the site
@@ -55,6 +58,40 @@ async fn log_out(calls: Calls, _: Nothing) -> Result<Caller, Error> {
     calls.fleet(FleetClient::log_out, v1::LogOutRequest {}).await.map(|_| user)
 }
 
+/// What somebody enters to replace a password. It has no `Debug`, which would print it.
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct NewPassword {
+    /// Name of the user. The default is the user who is signed in.
+    pub username: Option<String>,
+    /// The current password.
+    #[schemars(extend("writeOnly" = true))]
+    pub password: String,
+    /// The new password, at least 12 characters.
+    #[schemars(extend("writeOnly" = true))]
+    pub new_password: String,
+    /// The new password again, for forms. If it is given, it must be the same.
+    #[schemars(extend("writeOnly" = true))]
+    pub repeated: Option<String>,
+}
+
+async fn change_password(calls: Calls, new: NewPassword) -> Result<ChangedPassword, Error> {
+    let NewPassword { username, password, new_password, repeated } = new;
+    let invalid = |message, next_step| Error::new(ErrorKind::InvalidInput, message).with_next_step(next_step);
+    if repeated.is_some_and(|repeated| repeated != new_password) {
+        return Err(invalid("the new password and its repetition differ", "Enter the same password twice."));
+    }
+    let user = match username {
+        Some(name) => name,
+        None => {
+            let own = Some(caller(calls.clone(), Nothing {}).await?).filter(|own| own.kind == "user");
+            own.ok_or_else(|| invalid("you are not signed in as a user", "Name the user in `username`."))?.name
+        }
+    };
+    let request = v1::ChangePasswordRequest { user: user.clone(), password, new_password };
+    calls.fleet_once(FleetClient::change_password, request).await.map(|_| ChangedPassword { user })
+}
+
 async fn caller(calls: Calls, _: Nothing) -> Result<Caller, Error> {
     Ok(Caller::from(&calls.fleet(FleetClient::get_caller, v1::GetCallerRequest {}).await?))
 }
@@ -65,7 +102,7 @@ async fn list(calls: Calls, _: Nothing) -> Result<Users, Error> {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct New {
-    /// Name of the user: 1 to 63 of a-z, 0-9, `-`, `_` and `.`.
+    /// Name of the user: an email address, or 1 to 63 of a-z, 0-9, `-`, `_` and `.`.
     pub name: String,
     /// Name of a role.
     pub role: String,

@@ -27,6 +27,10 @@ const FORM: &str = "<form method=post action=\"/auth/login\">\
     <label>Name<input name=username autocomplete=username autocapitalize=none required autofocus></label>\
     <label>Password<input name=password type=password autocomplete=current-password required></label>\
     <button>Sign in</button></form>";
+/// The way into a site without users.
+const FIRST_VISIT: &str = "<p><strong>This site has no users yet.</strong> Run <code>fleetctl open</code> on a machine \
+    with the fleet's credential. It opens these pages without a password, and you can create users there.</p>\
+    <p>Or run <code>fleetctl user create NAME --role admin</code>, and sign in here.</p>";
 
 pub(crate) fn routes(caller: Caller) -> Router {
     Router::new()
@@ -64,14 +68,15 @@ fn callback(head: &Parts) -> String {
     format!("{}{CALLBACK}", Base::of(head))
 }
 
-async fn provider(caller: &Caller, head: &Parts) -> Result<String, Error> {
-    Ok(caller(&head.extensions).fleet(FleetClient::get_provider, v1::GetProviderRequest {}).await?.authorization_url)
+async fn provider(caller: &Caller, head: &Parts) -> Result<v1::Provider, Error> {
+    caller(&head.extensions).fleet(FleetClient::get_provider, v1::GetProviderRequest {}).await
 }
 
 /// The ways to sign in. Passwords also work while the provider is not reachable.
 async fn choices(caller: &Caller, head: &Parts) -> String {
     match provider(caller, head).await {
-        Ok(address) if address.is_empty() => FORM.to_owned(),
+        Ok(found) if found.authorization_url.is_empty() && found.has_no_users => format!("{FIRST_VISIT}{FORM}"),
+        Ok(found) if found.authorization_url.is_empty() => FORM.to_owned(),
         _ => format!("<p><a href=\"/auth/oidc\">Sign in with the account of your organization</a></p>{FORM}"),
     }
 }
@@ -92,7 +97,7 @@ async fn with_password(State(caller): State<Caller>, request: Request) -> Respon
 
 async fn to_provider(State(caller): State<Caller>, head: Parts) -> Response {
     let address = match provider(&caller, &head).await {
-        Ok(address) if !address.is_empty() => address,
+        Ok(found) if !found.authorization_url.is_empty() => found.authorization_url,
         Ok(_) => return error_page(&Error::new(ErrorKind::NotFound, "this site has no OpenID provider"), FORM),
         Err(error) => return error_page(&error, FORM),
     };

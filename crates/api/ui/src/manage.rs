@@ -15,7 +15,9 @@ pub(crate) mod maintenance;
 mod monitoring;
 mod node_logs;
 mod nodes;
+pub(crate) mod notifications;
 mod queues;
+mod receivers;
 pub(crate) mod schedules;
 mod secrets;
 mod services;
@@ -79,7 +81,8 @@ pub(crate) fn actions() -> Vec<Action> {
         [audit::ACTIONS, node_logs::ACTIONS, settings::ACTIONS, keys::ACTIONS, secrets::ACTIONS, users::ACTIONS];
     let operations =
         [alerts::ACTIONS, backups::ACTIONS, configuration::ACTIONS, incidents::ACTIONS, maintenance::ACTIONS];
-    [work.concat(), access.concat(), operations.concat()].concat()
+    [work.concat(), access.concat(), operations.concat(), [notifications::ACTIONS, receivers::ACTIONS].concat()]
+        .concat()
 }
 
 /// A heading such as `2 queues, 1 paused`. `notable` has the numbers that are mentioned unless they are 0.

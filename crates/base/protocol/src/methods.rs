@@ -133,6 +133,8 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::FleetListUsers, admin("user.list").by_nodes().proven().decides_membership()),
     (Method::FleetLogIn, anyone("user.login").by_nodes().idempotent()),
     (Method::FleetLogOut, anyone("user.logout").by_nodes().proven().idempotent()),
+    // Like a sign-in, the request has its own proof.
+    (Method::FleetChangePassword, anyone("user.password").by_nodes().mutating()),
     (Method::FleetGetProvider, anyone("user.login").by_nodes()),
     (Method::FleetGetCaller, anyone("user.whoami")),
     (Method::FleetPutPolicy, admin("policy.set").by_nodes().proven().decides_membership().idempotent()),
@@ -191,6 +193,12 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::AlertsOpenIncident, change("incident.open").by_nodes().remote().idempotent()),
     (Method::AlertsListIncidents, read("incident.list").by_nodes().remote()),
     (Method::AlertsChangeIncident, change("incident.change").by_nodes().remote().idempotent()),
+    // The leader sends requests to any address of a receiver, whatever `robot.allow.http` says.
+    (Method::AlertsPutReceiver, admin("receiver.set").by_nodes().proven().decides_membership().mutating()),
+    (Method::AlertsDeleteReceiver, admin("receiver.delete").by_nodes().proven().decides_membership().mutating()),
+    (Method::AlertsPutFailureRule, change("notification.set").by_nodes().remote().idempotent()),
+    (Method::AlertsListFailureRules, read("notification.list").by_nodes().remote()),
+    (Method::AlertsDeleteFailureRule, change("notification.delete").by_nodes().remote().mutating()),
 
     // Backup
     (Method::BackupCreateBackup, admin("backup.create").by_nodes().decides_membership().idempotent()),
@@ -205,6 +213,9 @@ const RULES: [(Method, Rules); Method::ALL.len()] = [
     (Method::BackupListBackups, read("backup.list").by_nodes().remote()),
     (Method::BackupListBackupFiles, admin("backup.export").by_nodes().decides_membership()),
     (Method::BackupReleaseRestore, admin("backup.release").by_nodes().decides_membership().mutating()),
+    // Whoever chooses the place and the passphrase can read the key of the site's authority.
+    (Method::BackupPutBackupPlan, admin("backup.plan").by_nodes().proven().decides_membership().idempotent()),
+    (Method::BackupDeleteBackupPlan, admin("backup.plan").by_nodes().proven().decides_membership().mutating()),
 
     // Diagnostics
     (Method::DiagnosticsGetConfig, read("config.get").by_nodes().remote()),

@@ -4,7 +4,7 @@ use crate::methods::{Access, Method, Rules, Scoping};
 use crate::scope::Scope;
 
 /// Actions of developers besides reading.
-const DEVELOPER: [&str; 11] = [
+const DEVELOPER: [&str; 12] = [
     "job.*",
     "workflow.*",
     "service.*",
@@ -13,6 +13,7 @@ const DEVELOPER: [&str; 11] = [
     "schedule.*",
     "trigger.*",
     "event.*",
+    "notification.*",
     "queue.add",
     "outbox.recall",
     "lease.*",
@@ -22,7 +23,8 @@ const ROBOT: [&str; 8] =
     ["job.submit", "job.get", "job.watch", "queue.add", "event.publish", "trigger.fire", "workflow.get", "lease.*"];
 
 /// Actions with which a caller could get all others. Only the role `admin` has them.
-const GRANTING: [&str; 6] = ["backup.export", "key.create", "key.rotate", "role.set", "token.create", "user.set"];
+const GRANTING: [&str; 7] =
+    ["backup.export", "backup.plan", "key.create", "key.rotate", "role.set", "token.create", "user.set"];
 
 /// Actions that take or return secrets or tokens. A job's journal would keep them.
 const WITH_SECRETS: [&str; 3] = ["secret.*", "trigger.set", "lease.*"];

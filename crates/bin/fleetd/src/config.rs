@@ -12,6 +12,7 @@ mod running;
 mod settings;
 
 pub use file::FileConfig;
+pub(crate) use file::alerts::read_stored_receiver;
 pub use file::health::HealthSettings;
 pub use host::HostFacts;
 pub(crate) use lint::lint;

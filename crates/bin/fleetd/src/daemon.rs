@@ -170,8 +170,9 @@ async fn run_on(around: &Around, beginning: &Beginning, mut stop: watch::Receive
     let (state, states) = watch::channel(NodeState::Starting);
     let (load, loads) = watch::channel(Load::default());
     parts.standing.up(NodeFacts::new(&parts, settings.reserve_bytes, states.clone(), loads), parts.events(), api);
-    let mut tasks = background(around, beginning, &parts, observer(&parts, settings, states, load));
+    let mut tasks = background(around, beginning, &parts, observer(&parts, around, states, load));
     tasks.extend([peer.spawn(parts.events().tell(told)), peer.spawn(effects.port.clone().remove_later())]);
+    tasks.push(peer.spawn(effects.clone().follow_settings(parts.node.clone(), around.process.settings.subscribe())));
     state.send_replace(NodeState::Running);
     start::welcome::greet(&parts, settings, directory).await;
 
@@ -263,18 +264,14 @@ enum End {
     Expelled,
 }
 
-fn observer(
-    parts: &Parts,
-    settings: &Settings,
-    state: watch::Receiver<NodeState>,
-    load: watch::Sender<Load>,
-) -> Observer {
+fn observer(parts: &Parts, around: &Around, state: watch::Receiver<NodeState>, load: watch::Sender<Load>) -> Observer {
     Observer {
         site: parts.site.clone(),
         node: parts.node.clone(),
         membership: parts.membership.clone(),
         identity: parts.identity.clone(),
-        profile: identity::first_entries::profile(&parts.identity, settings),
+        profile: identity::first_entries::profile(&parts.identity, &around.settings),
+        settings: around.process.settings.subscribe(),
         revocations: parts.tls.revocations.clone(),
         sites: parts.sites.clone(),
         state,

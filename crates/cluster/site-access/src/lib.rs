@@ -5,6 +5,7 @@
 
 mod actors;
 mod catalog;
+pub mod cipher;
 pub mod custody;
 pub mod documents;
 pub mod forward;

@@ -97,7 +97,7 @@ pub enum UnplacedReason {
     },
 }
 
-/// The end of each message that names a setting.
+/// The end of each message that names a setting which needs a restart.
 const IN_SETTINGS: &str = "in a node's fleetd.yaml and restart it";
 
 impl fmt::Display for UnplacedReason {
@@ -111,10 +111,8 @@ impl fmt::Display for UnplacedReason {
                     write!(f, "no node may call {host}; add `{host}` to `robot.allow.http` {IN_SETTINGS}")
                 }
                 Some(("secret", name)) => {
-                    write!(
-                        f,
-                        "no node provides the secret `{name}`; add `{name}` to `robot.allow.secrets` {IN_SETTINGS}"
-                    )
+                    let reload = "in a node's fleetd.yaml and run `fleetctl config reload`";
+                    write!(f, "no node provides the secret `{name}`; add `{name}` to `robot.allow.secrets` {reload}")
                 }
                 Some(("tool", name)) if STANDARD_SERVERS.contains(&name) => {
                     let install = if name == "files" { "" } else { "install `fleet-tools`, " };

@@ -165,7 +165,8 @@ fn reason_contains_the_next_step() {
         (needs(&[], &["http", "http:api.example"]), "about to be assigned"),
         (
             needs(&[], &["secret:db"]),
-            "no node provides the secret `db`; add `db` to `robot.allow.secrets` in a node's fleetd.yaml and restart it",
+            "no node provides the secret `db`; add `db` to `robot.allow.secrets` in a node's fleetd.yaml and run \
+             `fleetctl config reload`",
         ),
         (
             needs(&[], &["http", "interpreter:2"]),

@@ -2,8 +2,10 @@
 
 mod approvals;
 mod batch;
+mod failures;
 mod leading;
 mod receiver_error;
+mod receivers;
 mod sending;
 mod watching;
 
@@ -17,9 +19,11 @@ use fleet_node::Node;
 use fleet_protocol::pb::v1;
 use fleet_protocol::pb::v1::alerts_client::AlertsClient;
 use fleet_site_access::documents::{self, Document};
+use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::{Site, nodes};
 use fleet_store::StateReader;
 use futures_util::future::join_all;
+use serde_json::{Map, Value};
 use tokio::sync::watch;
 
 pub(crate) use self::batch::waiting_for;
@@ -29,7 +33,7 @@ use crate::evaluator::Evaluator;
 use crate::local::{ClockWatch, LeaderWatch};
 use crate::notice::Notice;
 use crate::series;
-use crate::settings::AlertSettings;
+use crate::settings::{AlertSettings, Receiver, Target};
 
 /// The time that a node has to respond.
 const NODE_PATIENCE: Duration = Duration::from_secs(5);
@@ -42,6 +46,13 @@ pub trait Host: Network + 'static {
     fn is_healthy(&self) -> bool;
     /// Whether gossip reports `node` as alive.
     fn is_alive(&self, node: NodeId) -> bool;
+    /// Whether a version of this workflow is deployed.
+    fn has_workflow(&self, namespace: &str, name: &str) -> bool;
+    /// Reads `entry` like one of `alerts.receivers`.
+    ///
+    /// # Errors
+    /// Its mistakes. None quotes an address or a key.
+    fn read_receiver(&self, entry: Map<String, Value>) -> Result<Receiver, Vec<String>>;
 }
 
 /// The alerts of one node.
@@ -49,11 +60,15 @@ pub struct Alerting {
     pub(crate) site: Site,
     pub(crate) host: Box<dyn Host>,
     node: Node,
+    trust: TrustKeeper,
+    /// The settings of this node.
+    configured: Mutex<Arc<AlertSettings>>,
+    /// The same with the receivers that the site stores.
     settings: watch::Sender<Arc<AlertSettings>>,
     /// Held from reading documents until their change is committed, so that the writers of one leader do not conflict.
     writing: tokio::sync::Mutex<()>,
-    /// Changes when there are new notifications.
-    wake: watch::Sender<()>,
+    /// Changes when there are new notifications or rules about failures.
+    pub(crate) wake: watch::Sender<()>,
     memory: Mutex<Memory>,
 }
 
@@ -75,13 +90,16 @@ pub(crate) struct Memory {
 }
 
 impl Alerting {
-    /// The alerts of the node that `site`, `node` and `host` belong to. Nothing happens before [`Self::run`].
-    pub fn new(site: Site, node: Node, host: Box<dyn Host>, settings: AlertSettings) -> Arc<Self> {
+    /// The alerts of the node that these parts belong to. Nothing happens before [`Self::run`].
+    pub fn new(site: Site, node: Node, trust: TrustKeeper, host: Box<dyn Host>, settings: AlertSettings) -> Arc<Self> {
         let (settings, wake) = (watch::Sender::new(Arc::new(settings)), watch::Sender::new(()));
+        let configured = Mutex::new(Arc::clone(&settings.borrow()));
         Arc::new(Self {
             site,
             host,
             node,
+            trust,
+            configured,
             settings,
             writing: tokio::sync::Mutex::new(()),
             wake,
@@ -91,9 +109,8 @@ impl Alerting {
 
     /// Applies new settings.
     pub fn configure(&self, settings: &AlertSettings) {
-        if *self.settings() != *settings {
-            self.settings.send_replace(Arc::new(settings.clone()));
-        }
+        *self.configured.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(settings.clone());
+        leading::report(self.refresh(), "apply the settings of alerts");
     }
 
     /// Works until it is dropped.
@@ -102,7 +119,8 @@ impl Alerting {
         loop {
             let settings = Arc::clone(&changes.borrow_and_update());
             let senders: Vec<_> = settings.receivers.iter().map(|receiver| self.send_to(receiver, &settings)).collect();
-            let work = async { tokio::join!(self.lead(&settings), self.watch(&settings), join_all(senders)) };
+            let (leading, failures) = (self.lead(&settings), self.follow_failures(&settings));
+            let work = async { tokio::join!(leading, failures, self.watch(&settings), join_all(senders)) };
             tokio::select! {
                 _ = Box::pin(work) => return,
                 _ = changes.changed() => self.forget_receivers(&settings),
@@ -145,7 +163,15 @@ impl Alerting {
         });
         let reports_no_leader = self.memory().reports_no_leader;
         let (is_healthy, is_leader) = (self.host.is_healthy(), self.leads());
-        v1::GetAlertSamplesResponse { samples: samples.collect(), is_healthy, is_leader, reports_no_leader }
+        let lacks_receivers =
+            self.settings().receivers.iter().any(|one| matches!(one.target, Target::Unreadable { .. }));
+        v1::GetAlertSamplesResponse {
+            samples: samples.collect(),
+            is_healthy,
+            is_leader,
+            reports_no_leader,
+            lacks_receivers,
+        }
     }
 
     /// The same of any node.

@@ -95,6 +95,7 @@ impl Failure {
 pub async fn send(network: &dyn Network, target: &Target, letter: &Letter<'_>) -> Result<(), Failure> {
     let (url, token, body) = match target {
         Target::Email(email) => return Box::pin(email::send(network, email, letter)).await,
+        Target::Unreadable { reason, .. } => return Err(Failure::new(reason)),
         Target::Webhook { url, token } => (url, token.as_deref(), letter.webhook()),
         Target::Slack { url, channel } => (url, None, letter.slack(channel.as_deref())),
         Target::PagerDuty { url, key } => (url, None, letter.pagerduty(key)),

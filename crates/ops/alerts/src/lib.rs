@@ -11,6 +11,7 @@ mod alerting;
 mod announcement;
 pub mod delivery;
 pub mod evaluator;
+pub mod failures;
 pub mod incident;
 pub mod labels;
 mod limits;
@@ -23,6 +24,7 @@ pub mod series;
 mod service;
 pub mod settings;
 pub mod silence;
+mod stored_receiver;
 mod template;
 mod text;
 

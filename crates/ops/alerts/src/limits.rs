@@ -24,6 +24,10 @@ pub(crate) const TITLE_BYTES_MAX: usize = 500;
 pub(crate) const TEXT_BYTES_MAX: usize = 2_000;
 /// Most receivers.
 pub(crate) const RECEIVERS_MAX: usize = 10;
+/// Largest settings of a stored receiver, bytes.
+pub(crate) const RECEIVER_BYTES_MAX: usize = 16 * 1024;
+/// Most rules about failures.
+pub(crate) const FAILURE_RULES_MAX: usize = 500;
 /// Most notifications that wait for one receiver. A further one replaces the oldest.
 pub(crate) const OUTBOX_MAX: usize = 500;
 /// Most silences.

@@ -58,7 +58,7 @@ pub enum Kind {
     Approval,
     /// An announcement.
     Announcement,
-    /// A text from `notify`, or a test.
+    /// A text from `notify`, a test, or failed jobs.
     Message,
 }
 
@@ -71,6 +71,11 @@ impl Kind {
         ("announcement", Self::Announcement),
         ("message", Self::Message),
     ];
+
+    /// The names of `kinds`.
+    pub(crate) fn names(kinds: &[Self]) -> Vec<String> {
+        Self::ALL.iter().filter(|(_, kind)| kinds.contains(kind)).map(|(name, _)| (*name).to_owned()).collect()
+    }
 }
 
 /// The state of the subject of a message.
@@ -115,7 +120,7 @@ pub struct Notice {
     pub title: String,
     /// More text; may be empty.
     pub text: String,
-    /// The labels of its alert.
+    /// The labels of its alert, or the facts about its failed jobs.
     pub labels: Labels,
     /// The path of its page in the web UI.
     pub page: String,

@@ -1,8 +1,10 @@
 //! The gRPC service. It finds the node that responds; its modules convert the messages.
 
 mod alerts;
+mod failures;
 mod incidents;
 mod messages;
+mod receivers;
 
 use std::sync::Arc;
 
@@ -13,6 +15,7 @@ use fleet_protocol::pb::v1::alerts_client::AlertsClient;
 use fleet_protocol::pb::v1::alerts_server::{Alerts, AlertsServer};
 use fleet_protocol::status::{error_of, status_of};
 use fleet_site_access::forward::answer;
+use fleet_trust::audit::Object;
 use fleet_trust::caller::PeerIdentity;
 use tonic::{Request, Response, Status};
 
@@ -53,6 +56,14 @@ fn signed<T>(mut request: Request<T>, by: fn(&mut T) -> &mut String) -> Request<
     request
 }
 
+/// `response` with its whole rule as the object in the audit log.
+fn audited(mut response: Response<v1::FailureRule>) -> Response<v1::FailureRule> {
+    let v1::FailureRule { kind, name, receiver, .. } = response.get_ref();
+    let object = Object(format!("{kind} {name}: receiver {receiver}"));
+    response.extensions_mut().insert(object);
+    response
+}
+
 #[tonic::async_trait]
 impl Alerts for Alerting {
     async fn list_alerts(&self, request: Request<v1::ListAlertsRequest>) -> Reply<v1::ListAlertsResponse> {
@@ -87,8 +98,9 @@ impl Alerts for Alerting {
         &self,
         request: Request<v1::TestAlertReceiversRequest>,
     ) -> Reply<v1::TestAlertReceiversResponse> {
-        // Only the leader can repeat the attempt that has failed, and end its error.
-        if self.site.other_leader().is_some() && self.memory().no_leader.is_none() && self.has_stored_errors() {
+        // Only the leader can repeat the attempt that has failed, and end its error. It can also read all stored receivers.
+        let needs_leader = self.has_stored_errors() || self.has_stored_receivers();
+        if self.site.other_leader().is_some() && self.memory().no_leader.is_none() && needs_leader {
             let test = |request| messages::test(self, request);
             return answer(&self.site, request, test, AlertsClient::test_alert_receivers).await;
         }
@@ -122,5 +134,32 @@ impl Alerts for Alerting {
     async fn change_incident(&self, request: Request<v1::ChangeIncidentRequest>) -> Reply<v1::Incident> {
         let request = signed(request, |request| &mut request.by);
         answer(&self.site, request, |request| incidents::change(self, request), AlertsClient::change_incident).await
+    }
+
+    async fn put_receiver(&self, request: Request<v1::PutReceiverRequest>) -> Reply<v1::AlertReceiver> {
+        answer(&self.site, request, |request| receivers::put(self, request), AlertsClient::put_receiver).await
+    }
+
+    async fn delete_receiver(&self, request: Request<v1::DeleteReceiverRequest>) -> Reply<v1::AlertReceiver> {
+        answer(&self.site, request, |request| receivers::delete(self, request), AlertsClient::delete_receiver).await
+    }
+
+    async fn put_failure_rule(&self, request: Request<v1::FailureRule>) -> Reply<v1::FailureRule> {
+        let (request, put) = (signed(request, |request| &mut request.by), |request| failures::put(self, request));
+        answer(&self.site, request, put, AlertsClient::put_failure_rule).await.map(audited)
+    }
+
+    async fn list_failure_rules(
+        &self,
+        request: Request<v1::ListFailureRulesRequest>,
+    ) -> Reply<v1::ListFailureRulesResponse> {
+        let wanted = request.get_ref().clone();
+        let local = || failures::list(self, &wanted);
+        or_local(answer(&self.site, request, |_| async { local() }, AlertsClient::list_failure_rules).await, local)
+    }
+
+    async fn delete_failure_rule(&self, request: Request<v1::FailureRule>) -> Reply<v1::FailureRule> {
+        let delete = |request| failures::delete(self, request);
+        answer(&self.site, request, delete, AlertsClient::delete_failure_rule).await.map(audited)
     }
 }

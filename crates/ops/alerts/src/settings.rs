@@ -30,6 +30,13 @@ pub struct AlertSettings {
     pub receivers: Vec<Receiver>,
 }
 
+impl AlertSettings {
+    /// The receiver called `name`.
+    pub(crate) fn receiver(&self, name: &str) -> Option<&Receiver> {
+        self.receivers.iter().find(|receiver| receiver.name == name)
+    }
+}
+
 impl Default for AlertSettings {
     fn default() -> Self {
         Self {
@@ -107,6 +114,13 @@ pub enum Target {
     },
     /// An SMTP server.
     Email(Box<Email>),
+    /// A stored receiver that this node cannot read. Its notifications wait.
+    Unreadable {
+        /// The name of its type.
+        type_name: String,
+        /// The cause, for people.
+        reason: String,
+    },
 }
 
 /// The settings for email.
@@ -126,12 +140,13 @@ pub struct Email {
 
 impl Target {
     /// The name of its type.
-    pub const fn type_name(&self) -> &'static str {
+    pub fn type_name(&self) -> &str {
         match self {
             Self::Webhook { .. } => "webhook",
             Self::Slack { .. } => "slack",
             Self::PagerDuty { .. } => "pagerduty",
             Self::Email(_) => "email",
+            Self::Unreadable { type_name, .. } => type_name,
         }
     }
 }

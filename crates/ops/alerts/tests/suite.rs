@@ -4,6 +4,7 @@
 mod day;
 mod deliveries;
 mod evaluations;
+mod failures;
 mod incidents;
 mod outbox;
 mod queries;

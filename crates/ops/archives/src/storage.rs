@@ -64,10 +64,22 @@ impl Storage {
         client: NewClient<'_>,
         is_wanted: impl Fn(&ArchiveName) -> bool,
     ) -> Result<(Self, String), Error> {
+        Self::find_with(place, |folder| Self::open(folder, client), is_wanted).await
+    }
+
+    /// Like [`Self::find`], with a function that opens the folder.
+    ///
+    /// # Errors
+    /// The same, and those of `open`.
+    pub async fn find_with(
+        place: &Place,
+        open: impl Fn(&Place) -> Result<Self, Error>,
+        is_wanted: impl Fn(&ArchiveName) -> bool,
+    ) -> Result<(Self, String), Error> {
         if let Some((folder, name)) = place.as_archive() {
-            return Ok((Self::open(&folder, client)?, name));
+            return Ok((open(&folder)?, name));
         }
-        let storage = Self::open(place, client)?;
+        let storage = open(place)?;
         let mut archives = storage.list().await?;
         archives.retain(|(name, _)| is_wanted(name));
         let Some((newest, _)) = archives.first() else {
@@ -102,6 +114,17 @@ impl Storage {
         let mut archives: Vec<_> = files.into_iter().filter_map(parse).collect();
         archives.sort_by(|one, other| other.cmp(one));
         Ok(archives)
+    }
+
+    /// Checks that a directory can be written, or that a bucket can be listed. A missing directory is created.
+    ///
+    /// # Errors
+    /// If it cannot.
+    pub async fn check(&self) -> Result<(), Error> {
+        let Backend::Directory(path) = &self.backend else { return self.list().await.map(drop) };
+        let path = path.clone();
+        let write = move || fs::create_dir_all(&path).and_then(|()| tempfile::tempfile_in(&path)).map(drop);
+        on_disk(write).await.map_err(failed("write to", &self.place))
     }
 
     /// Stores a copy of `file` as `name`. Only its owner can read it in a directory.

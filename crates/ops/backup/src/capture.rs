@@ -68,7 +68,7 @@ pub(crate) async fn capture(
     };
     let (runtime, jobs) = (Handle::current(), site.counters.jobs.iter().sum());
     blocking(move || {
-        let includes = (context.settings)().includes;
+        let includes = (context.configured)().includes;
         let writer =
             Writer::of_format(File::create(path).map_err(unwritten)?, passphrase.as_ref(), !includes.is_empty())?;
         let mut capture = Capture { context: &context, writer, is_encrypted: passphrase.is_some() };

@@ -3,7 +3,7 @@
 //! `capture` writes an [`archive`], and [`Unpacked`] reads it into an empty directory. From there the site is founded again,
 //! tried in isolation, or its history is imported. On the leader, one `worker` does this for the `service` and the schedule.
 //!
-//! Invariants: a node writes archives only below the place in its settings. Only encrypted archives have keys. Nothing in
+//! Invariants: a node writes archives only below the place of the site's plan. Only encrypted archives have keys. Nothing in
 //! an archive runs before an operator releases the restored site.
 
 pub mod archive;
@@ -19,6 +19,7 @@ mod refound;
 mod release;
 mod service;
 mod settings;
+mod stored_plan;
 mod tasks;
 mod trial;
 mod unpack;
@@ -28,5 +29,5 @@ pub use context::Context;
 pub use node_files::{Folder, RESTORED};
 pub use refound::Refounded;
 pub use service::Service;
-pub use settings::{Schedule, Settings};
+pub use settings::{Credentials, KEEP_MAX, Schedule, Settings};
 pub use unpack::{Contents, Unpacked};

@@ -1,5 +1,6 @@
 //! The gRPC service. It checks requests on the leader and passes their work to the worker.
 
+mod plan;
 mod rpc;
 
 use std::io::SeekFrom;
@@ -38,13 +39,13 @@ impl Service {
     }
 
     fn create(&self, request: &v1::CreateBackupRequest) -> Result<v1::BackupTask, Error> {
-        let (id, settings) = (task_id(&request.id)?, (self.0.context.settings)());
+        let (id, settings) = (task_id(&request.id)?, self.0.context.settings()?);
         let place = settings.place_within(&request.to)?;
         self.submit(id, Work::Store(self.0.new_record(id, Origin::Requested, settings.encrypt), place))
     }
 
     fn export(&self, request: &v1::ExportBackupRequest) -> Result<v1::BackupTask, Error> {
-        let (id, settings) = (task_id(&request.id)?, (self.0.context.settings)());
+        let (id, settings) = (task_id(&request.id)?, self.0.context.settings_with_credentials()?);
         let given = Passphrase::new(&request.passphrase);
         let passphrase = (!request.unencrypted).then(|| settings.passphrase_to_encrypt(given)).transpose()?;
         self.submit(id, Work::Export(self.0.new_record(id, Origin::Exported, passphrase.is_some()), passphrase))
@@ -100,7 +101,7 @@ impl Service {
     }
 
     fn open(&self, request: &v1::OpenBackupRequest, work: fn(Source) -> Work) -> Result<v1::BackupTask, Error> {
-        let (id, settings) = (task_id(&request.id)?, (self.0.context.settings)());
+        let (id, settings) = (task_id(&request.id)?, self.0.context.settings_with_credentials()?);
         let location = if !request.uploaded_from.is_empty() {
             // A new leader does not have the upload.
             self.0.tasks.with(id, |_| Location::Uploaded(records::bounded(&request.uploaded_from)))?
@@ -117,7 +118,7 @@ impl Service {
     }
 
     fn list(&self) -> Result<v1::ListBackupsResponse, Error> {
-        let (site, settings, recorded) = (self.site(), (self.0.context.settings)(), records::all(self.site())?);
+        let (site, settings, recorded) = (self.site(), self.0.context.settings()?, records::all(self.site())?);
         let mut running = self.0.tasks.running();
         running.retain(|running| recorded.iter().all(|record| record.id != running.id));
         let all = running.iter().chain(recorded.iter().map(|record| &record.value));
@@ -127,6 +128,7 @@ impl Service {
             schedule: settings.schedule.as_ref().map(ToString::to_string).unwrap_or_default(),
             next_ms: self.0.due(&settings, &recorded)?.unwrap_or_default().0,
             restore: Restore::of(site)?,
+            plan: Some(plan::show(&self.0.context)?),
         })
     }
 

@@ -1,10 +1,15 @@
-//! The section `backup` of a node's settings.
+//! The plan for backups: the section `backup` of a node's settings, or the plan that the site stores.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use fleet_archives::{Passphrase, Place};
 use fleet_core::{Error, ErrorKind, Timestamp};
 use fleet_schedule::{Recurrence, ScheduleError};
+use serde::{Deserialize, Serialize};
+
+/// Most backups to keep. The site's list must have room for them.
+pub const KEEP_MAX: u64 = 90;
 
 /// Where and when the leader stores backups.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,6 +28,22 @@ pub struct Settings {
     pub encrypt: bool,
     /// The files of the writing node that backups include.
     pub includes: Vec<crate::Folder>,
+    /// The credentials of a stored plan, if they were decrypted.
+    pub credentials: Credentials,
+}
+
+/// The confidential part of a stored plan. `Debug` shows none of it.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Credentials {
+    pub(crate) passphrase: Option<String>,
+    /// The `AWS_*` variables for S3. If it is empty, those of the process apply.
+    pub(crate) variables: BTreeMap<String, String>,
+}
+
+impl std::fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Credentials(..)")
+    }
 }
 
 impl Default for Settings {
@@ -35,16 +56,30 @@ impl Default for Settings {
             passphrase_file: None,
             encrypt: true,
             includes: Vec::new(),
+            credentials: Credentials::default(),
         }
     }
 }
 
 impl Settings {
+    /// Reads a value for `to`. A relative path would depend on how each leader was started.
+    ///
+    /// # Errors
+    /// The expected form.
+    pub fn parse_place(text: &str) -> Result<Place, String> {
+        match text.parse()? {
+            Place::Local(path) if path.is_relative() => {
+                Err("expected an absolute path or s3://BUCKET/PREFIX".to_owned())
+            }
+            place => Ok(place),
+        }
+    }
+
     /// The place `to`.
     pub(crate) fn place(&self) -> Result<&Place, Error> {
         self.to.as_ref().ok_or_else(|| {
             Error::new(ErrorKind::FailedPrecondition, "the site has no place for backups")
-                .with_next_step("Set `backup.to` in fleetd.yaml, or name a place: `fleetctl backup create --to DIR`.")
+                .with_next_step("Run `fleetctl backup plan set`, or name a place: `fleetctl backup create --to DIR`.")
         })
     }
 
@@ -55,17 +90,21 @@ impl Settings {
             return Ok(own.clone());
         }
         text.parse().ok().and_then(|place| own.enclose(place)).ok_or_else(|| {
-            Error::new(ErrorKind::InvalidInput, format!("nodes use only places below {own}, the setting `backup.to`"))
-                .with_next_step("`fleetctl backup` uses other places from the machine where it runs.")
+            Error::new(
+                ErrorKind::InvalidInput,
+                format!("nodes use only places below {own}, the place of the backup plan"),
+            )
+            .with_next_step("`fleetctl backup` uses other places from the machine where it runs.")
         })
     }
 
-    /// The passphrase `given`, else that in the file.
+    /// The passphrase `given`, else that of a stored plan, else that in the file.
     ///
     /// # Errors
     /// If the file cannot be read.
     pub fn passphrase_or(&self, given: Option<Passphrase>) -> Result<Option<Passphrase>, Error> {
-        match (given, &self.passphrase_file) {
+        let stored = || self.credentials.passphrase.as_deref().and_then(Passphrase::new);
+        match (given.or_else(stored), &self.passphrase_file) {
             (None, Some(file)) => Passphrase::read(file).map(Some),
             (given, _) => Ok(given),
         }
@@ -86,8 +125,8 @@ impl Settings {
 /// A valid cron expression with its time zone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schedule {
-    expression: String,
-    zone: String,
+    pub(crate) expression: String,
+    pub(crate) zone: String,
 }
 
 impl Schedule {

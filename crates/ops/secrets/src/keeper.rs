@@ -1,7 +1,11 @@
 //! Reads and changes the site's secrets, on the leader.
 
+use std::collections::BTreeMap;
+
 use fleet_core::{Clock, Error, ErrorKind, JobId, NodeId, SystemClock, Timestamp};
+use fleet_effects::AllowedSecrets;
 use fleet_protocol::pb::v1;
+use fleet_site_access::cipher::Cipher;
 use fleet_site_access::documents::{self, Changes, Document, Stored};
 use fleet_site_access::keeper::TrustKeeper;
 use fleet_site_access::{Site, not_found, read_failed};
@@ -9,7 +13,6 @@ use fleet_store::StateReader;
 use fleet_store::state::jobs;
 use serde::{Deserialize, Serialize};
 
-use crate::cipher::Cipher;
 use crate::rules::{self, HeldJob, SECRETS_MAX};
 
 /// Secrets that a list has in memory at once.
@@ -69,13 +72,13 @@ impl SecretKeeper {
         let v1::SetSecretRequest { name, value, namespaces } = request;
         rules::check_value(&value)?;
         let namespaces = rules::namespaces(namespaces, known.as_ref().map(|known| known.namespaces.as_slice()))?;
-        let encrypted = self.cipher(&state)?.encrypt(&name, &namespaces, &value)?;
+        let encrypted = Cipher::of_site(&self.trust, &state)?.encrypt(&name, &namespaces, &value)?;
         drop(state);
         let created_ms = known.as_ref().map_or_else(|| SystemClock.now().0, |known| known.created_ms);
         let mut changes = Changes::default();
         changes.put(&name, known.as_ref(), &Secret { namespaces, created_ms, encrypted })?;
         changes.commit(&self.site, "store a secret").await?;
-        Ok(self.info(&existing(&self.site.reader()?, &name)?))
+        Ok(self.info(&existing(&self.site.reader()?, &name)?, &self.robots()?))
     }
 
     pub(crate) async fn list(&self) -> Result<v1::ListSecretsResponse, Error> {
@@ -87,7 +90,7 @@ impl SecretKeeper {
         let mut changes = Changes::default();
         changes.delete(&known);
         changes.commit(&self.site, "delete a secret").await?;
-        Ok(self.info(&known))
+        Ok(self.info(&known, &self.robots()?))
     }
 
     /// The current value of the secret `name`, if `robot` may use it for `job`.
@@ -95,7 +98,7 @@ impl SecretKeeper {
         let state = self.site.current_reader().await?;
         let Some(secret) = documents::get::<Secret>(&state, name)? else { return Ok(None) };
         rules::check_use(robot, held(&state, job)?.as_ref(), &secret.namespaces)?;
-        self.cipher(&state)?.decrypt(name, &secret.namespaces, &secret.encrypted).map(Some)
+        self.decrypt(&state, &secret).map(Some)
     }
 
     /// The last change of the secret `name`, from this node's copy of the state.
@@ -113,7 +116,7 @@ impl SecretKeeper {
     pub fn open_for_service(&self, namespace: &str, name: &str) -> Result<String, Error> {
         let state = self.site.reader()?;
         let secret = for_service(&state, namespace, name)?;
-        self.cipher(&state)?.decrypt(name, &secret.namespaces, &secret.encrypted)
+        self.decrypt(&state, &secret)
     }
 
     /// The names of the secrets that all namespaces may use, from this node's copy of the state.
@@ -130,28 +133,39 @@ impl SecretKeeper {
         Ok(documents::get::<Secret>(&self.site.reader()?, name)?.is_some())
     }
 
-    fn cipher(&self, state: &StateReader) -> Result<Cipher, Error> {
-        Cipher::new(&self.trust.authority(state)?.key())
+    fn decrypt(&self, state: &StateReader, secret: &Stored<Secret>) -> Result<String, Error> {
+        let value = Cipher::of_site(&self.trust, state)?.decrypt(&secret.name, &secret.namespaces, &secret.encrypted);
+        value.map_err(|error| {
+            error.with_next_step(format!("Store it again with `fleetctl secret set {}`.", secret.name))
+        })
+    }
+
+    /// The nodes by name, with the secrets that their robots may use.
+    fn robots(&self) -> Result<BTreeMap<String, AllowedSecrets>, Error> {
+        let profiles = self.site.nodes()?.into_iter().map(|node| node.profile);
+        Ok(profiles.map(|profile| (profile.name, AllowedSecrets::among(&profile.capabilities))).collect())
     }
 
     fn all(&self, state: &StateReader) -> Result<Vec<v1::SecretInfo>, Error> {
-        let mut all: Vec<v1::SecretInfo> = Vec::new();
+        let (mut all, robots) = (Vec::<v1::SecretInfo>::new(), self.robots()?);
         loop {
             let page = documents::list::<Secret>(state, all.last().map(|last| last.name.as_str()), SECRETS_PER_READ)?;
-            all.extend(page.iter().map(|secret| self.info(secret)));
+            all.extend(page.iter().map(|secret| self.info(secret, &robots)));
             if page.len() < SECRETS_PER_READ {
                 return Ok(all);
             }
         }
     }
 
-    fn info(&self, secret: &Stored<Secret>) -> v1::SecretInfo {
+    fn info(&self, secret: &Stored<Secret>, robots: &BTreeMap<String, AllowedSecrets>) -> v1::SecretInfo {
+        let names = robots.iter().filter(|(_, allowed)| allowed.has(&secret.name)).map(|(name, _)| name.clone());
         v1::SecretInfo {
             name: secret.name.clone(),
             site: self.site.name().to_owned(),
             namespaces: secret.namespaces.clone(),
             created_ms: secret.created_ms,
             changed_ms: secret.changed_at.0,
+            robots: Some(v1::SecretRobots { names: names.collect() }),
         }
     }
 }

@@ -5,7 +5,6 @@
 //!
 //! Invariant: no client receives a value, and no error or log contains one.
 
-pub mod cipher;
 mod guard;
 mod keeper;
 pub mod rules;

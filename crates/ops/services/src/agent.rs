@@ -37,8 +37,8 @@ const PATIENCE: Duration = Duration::from_secs(2);
 pub struct Machine {
     /// The settings of its host. The agent fills in its address.
     pub settings: Settings,
-    /// The words of its `robot.allow`.
-    pub allowed: Vec<String>,
+    /// The current words of its `robot.allow`.
+    pub allowed: watch::Receiver<Vec<String>>,
     /// Seals the secrets of its replicas.
     pub trust: TrustKeeper,
 }
@@ -46,7 +46,7 @@ pub struct Machine {
 struct Agent<'a> {
     shared: &'a Shared,
     settings: Settings,
-    allowed: Vec<String>,
+    allowed: watch::Receiver<Vec<String>>,
     secrets: Secrets<'a>,
     /// The lease for exclusive replicas, and the revision in the leader's last reply.
     granted: Mutex<(Lease, Option<u64>)>,
@@ -139,11 +139,13 @@ impl Agent<'_> {
         contact: &mut Contact,
         snapshots: &mut watch::Receiver<Arc<Snapshot>>,
     ) -> Result<(), Error> {
+        let mut allowed = self.allowed.clone();
         let outdated = async {
             loop {
                 tokio::select! {
                     _ = snapshots.changed() => {}
                     () = self.changed.notified() => {}
+                    Ok(()) = allowed.changed() => {}
                 }
                 if self.orders()? != contact.sent {
                     return Ok(contact.generation);
@@ -199,7 +201,8 @@ impl Agent<'_> {
         let mut orders = orders(&snapshot.state, &Here { node, listen: self.settings.listen, hosts, lease_end });
         for (id, order) in &mut orders.replicas {
             // The leader places by what this node has announced. The node itself has the last word.
-            match order.spec.missing_capability(&self.allowed) {
+            let missing = order.spec.missing_capability(&self.allowed.borrow());
+            match missing {
                 Some(word) => order.obstacle = Some(format!("`robot.allow` of its node lacks `{word}`")),
                 None => self.secrets.supply(*id, order),
             }

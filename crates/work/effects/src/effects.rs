@@ -32,7 +32,7 @@ use crate::process::{OutputReceiver, Processes};
 use crate::resource::Resources;
 use crate::result_size;
 use crate::secret_guard::SecretGuard;
-use crate::secrets::{Mask, SecretProvider, SecretService, Secrets, not_served};
+use crate::secrets::{AllowedSecrets, Mask, SecretProvider, SecretService, Secrets, not_served};
 use crate::tools::{InstalledTools, Tools};
 
 /// Settings of [`Effects`].
@@ -196,6 +196,11 @@ impl Effects {
             http_timeout,
         };
         Ok(Self { inner: Arc::new(inner) })
+    }
+
+    /// Replaces the secrets that effects may use. An effect that already runs keeps its values.
+    pub fn allow_secrets(&self, allowed: AllowedSecrets) {
+        self.inner.secrets.allow(allowed);
     }
 
     /// Runs `effect` to its end. An effect whose capability is not allowed here fails. Dropping the future cancels the

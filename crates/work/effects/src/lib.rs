@@ -48,5 +48,5 @@ pub use http::tls::node_tls_settings;
 pub use platform::{Account, Limits};
 pub use process::{OutputReceiver, ProcessRun, engine_variables, supervised};
 pub use secret_guard::SecretGuard;
-pub use secrets::{SecretFiles, SecretProvider, SecretService, SecretVariables};
+pub use secrets::{AllowedSecrets, SecretFiles, SecretProvider, SecretService, SecretVariables};
 pub use tools::InstalledTools;

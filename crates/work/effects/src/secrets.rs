@@ -12,7 +12,7 @@ use std::fmt;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 
 use fleet_core::error::chain;
 use fleet_core::{Error, JobId};
@@ -105,13 +105,28 @@ impl SecretProvider for SecretVariables {
     }
 }
 
-/// Reads the secrets that effects may use.
+/// The secrets that the jobs of a robot may use: names, or `*`.
 #[derive(Clone, Debug)]
+pub struct AllowedSecrets(BTreeSet<String>);
+
+impl AllowedSecrets {
+    /// The secrets that these `capabilities` of a robot allow.
+    pub fn among<'a>(capabilities: impl IntoIterator<Item = &'a String>) -> Self {
+        Self(capabilities.into_iter().filter_map(|word| word.strip_prefix(SECRET_WORD)).map(str::to_owned).collect())
+    }
+
+    /// Whether the secret `name` is one of them.
+    pub fn has(&self, name: &str) -> bool {
+        self.0.contains(name) || self.0.contains("*")
+    }
+}
+
+/// Reads the secrets that effects may use.
+#[derive(Debug)]
 pub(crate) struct Secrets {
     providers: Vec<Arc<dyn SecretProvider>>,
     services: Vec<Arc<dyn SecretService>>,
-    /// Names of allowed secrets, or `*`.
-    allowed: BTreeSet<String>,
+    allowed: RwLock<AllowedSecrets>,
 }
 
 impl Secrets {
@@ -121,17 +136,24 @@ impl Secrets {
         services: Vec<Arc<dyn SecretService>>,
         capabilities: &BTreeSet<String>,
     ) -> Self {
-        let names = capabilities.iter().filter_map(|word| word.strip_prefix(SECRET_WORD));
-        Self { providers, services, allowed: names.map(str::to_owned).collect() }
+        Self { providers, services, allowed: RwLock::new(AllowedSecrets::among(capabilities)) }
+    }
+
+    pub(crate) fn allow(&self, allowed: AllowedSecrets) {
+        *self.allowed.write().unwrap_or_else(PoisonError::into_inner) = allowed;
+    }
+
+    fn is_allowed(&self, name: &str) -> bool {
+        self.allowed.read().unwrap_or_else(PoisonError::into_inner).has(name)
     }
 
     /// The effect with its secrets, and the mask for its result.
     pub(crate) async fn open(&self, job: JobId, sealed: &SecretEffect) -> Result<(Effect, Mask), ErrorObject> {
         let mut names = sealed.names().into_iter();
-        if let Some(name) = names.find(|name| !self.allowed.contains(*name) && !self.allowed.contains("*")) {
+        if let Some(name) = names.find(|name| !self.is_allowed(name)) {
             let detail = format!(
                 "jobs on this robot may not use the secret `{name}`: add it to `robot.allow.secrets` in the node's \
-                 fleetd.yaml and restart it"
+                 fleetd.yaml and run `fleetctl config reload`"
             );
             return Err(refused("secret not allowed", detail));
         }

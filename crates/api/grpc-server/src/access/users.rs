@@ -3,6 +3,8 @@
 //!
 //! Invariant: the log has only Argon2id digests of passwords.
 
+mod rules;
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -13,18 +15,20 @@ use fleet_protocol::api_key::Allowed;
 use fleet_protocol::pb::v1;
 use fleet_protocol::roles::Rights;
 use fleet_protocol::scope::Scope;
+use fleet_replication::command::TEAMS_VERSION;
 use fleet_site_access::keeper::TrustKeeper;
-use fleet_site_access::{Site, not_found, read_failed};
-use fleet_store::record::AccessKind;
+use fleet_site_access::{Site, check_gate, not_found, read_failed};
+use fleet_store::record::{AccessKind, AccessRow};
+use fleet_store::state::access;
 use fleet_trust::api_key::{self, Users};
 use fleet_trust::caller::PeerIdentity;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
+use self::rules::{PASSWORD_BYTES_MAX, check_new_password, is_email, is_user_name, stored_name};
 use super::provider::Person;
 use super::{put, roles, row, rows};
-use crate::fleet::is_name;
 
 /// Failed attempts before a delay.
 const ATTEMPTS_FREE: u32 = 5;
@@ -36,8 +40,6 @@ const COUNTED_MAX: usize = 10_000;
 static CHECKS: Semaphore = Semaphore::const_new(2);
 /// Longest wait for such a check.
 const TURN_WITHIN: Duration = Duration::from_secs(2);
-/// Longer texts are no passwords.
-const PASSWORD_BYTES_MAX: usize = 1_024;
 /// Characters of passwords, without those that look alike.
 const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
 /// Characters of a password: 100 bits.
@@ -84,10 +86,14 @@ impl Users for SiteUsers {
 /// `InvalidInput` for a wrong name or role, `Conflict` or `NotFound` if the user exists or not.
 pub(crate) async fn set(site: &Site, request: v1::PutUserRequest) -> Result<v1::PutUserResponse, Error> {
     let v1::PutUserRequest { name, role, disabled, create, reset, scope } = request;
+    let name = stored_name(name);
     let refused = |message: &str| Error::new(ErrorKind::InvalidInput, format!("set user `{name}`: {message}"));
     let state = site.current_reader().await?;
     if let Some(role) = &role {
         roles::rights(&state, role)?;
+    }
+    if create && is_email(&name) {
+        check_gate(&state, TEAMS_VERSION, "accepts an email address as a name", "create the user")?;
     }
     let known = row::<UserRow>(&state, AccessKind::User, &name)?;
     drop(state);
@@ -95,8 +101,8 @@ pub(crate) async fn set(site: &Site, request: v1::PutUserRequest) -> Result<v1::
         (Some(_), true) => return Err(Error::new(ErrorKind::Conflict, format!("user `{name}` already exists"))),
         (Some((_, known)), false) => known.clone(),
         (None, false) => return Err(not_found("user", &name)),
-        (None, true) if !is_name(&name) => {
-            return Err(refused("the name must have 1 to 63 of a-z, 0-9, `-`, `_` and `.`"));
+        (None, true) if !is_user_name(&name) => {
+            return Err(refused("the name must be an email address, or have 1 to 63 of a-z, 0-9, `-`, `_` and `.`"));
         }
         (None, true) => {
             let role = role.clone().ok_or_else(|| refused("a new user needs a role"))?;
@@ -134,7 +140,7 @@ pub(crate) async fn set(site: &Site, request: v1::PutUserRequest) -> Result<v1::
 /// If this node does not lead or the store failed.
 pub(crate) async fn list(site: &Site) -> Result<v1::ListUsersResponse, Error> {
     let users = rows::<UserRow>(&site.current_reader().await?, AccessKind::User)?.into_iter();
-    let view = |(name, row, user): (String, fleet_store::record::AccessRow, UserRow)| v1::User {
+    let view = |(name, row, user): (String, AccessRow, UserRow)| v1::User {
         name,
         role: user.role,
         disabled: user.is_disabled,
@@ -142,6 +148,11 @@ pub(crate) async fn list(site: &Site) -> Result<v1::ListUsersResponse, Error> {
         scope: Some(user.scope.into()),
     };
     Ok(v1::ListUsersResponse { users: users.map(view).collect() })
+}
+
+/// Whether this node's copy of the state has no user.
+pub(crate) fn are_absent(site: &Site) -> Result<bool, Error> {
+    Ok(access::rows(&site.reader()?, AccessKind::User, 1).map_err(read_failed)?.is_empty())
 }
 
 /// Creates a session for a `person` whom the provider has confirmed. The user gets the current role and scope.
@@ -227,29 +238,62 @@ impl LogIns {
         // The text is the same for all names, so that it reveals none.
         let hint = format!("; users belong to one site, and this is site {}", site.name());
         let message = format!("the name or the password is wrong{}", if has_others { hint.as_str() } else { "" });
-        let wrong = || Error::new(ErrorKind::Unauthenticated, message.clone());
-        if !is_name(&name) || password.len() > PASSWORD_BYTES_MAX {
-            return Err(wrong());
+        let (name, wrong) = (stored_name(name), || Error::new(ErrorKind::Unauthenticated, message));
+        let (_, user) = self.verify(site, &name, password).await?.ok_or_else(wrong)?;
+        session(site, keeper, &name, &user, lasts)
+    }
+
+    /// Replaces a password, and ends the sessions of its user. A wrong one counts as a failed sign-in.
+    ///
+    /// # Errors
+    /// `InvalidInput` for a wrong current or a weak new password, `ResourceExhausted` after too many failures.
+    pub(crate) async fn change_password(
+        &self,
+        site: &Site,
+        request: v1::ChangePasswordRequest,
+    ) -> Result<v1::ChangePasswordResponse, Error> {
+        let v1::ChangePasswordRequest { user: name, password, new_password } = request;
+        let name = stored_name(name);
+        check_new_password(&new_password, &password)?;
+        // `Unauthenticated` would send a browser with a valid session to the sign-in.
+        let wrong = || {
+            Error::new(ErrorKind::InvalidInput, "the name or the current password is wrong").with_next_step(
+                "An administrator can set a new one with `fleetctl user reset`. If you sign in with the account of your \
+                 organization, change the password there.",
+            )
+        };
+        let (known, mut user) = self.verify(site, &name, password).await?.ok_or_else(wrong)?;
+        fill(&mut user.salt)?;
+        user.digest = digest(new_password, user.salt, turn().await?).await?;
+        user.changes += 1;
+        put(site, (AccessKind::User, &name), &user, Some(&known)).await?;
+        Ok(v1::ChangePasswordResponse {})
+    }
+
+    /// The user `name`, if it is enabled and has this `password`.
+    async fn verify(&self, site: &Site, name: &str, password: String) -> Result<Option<(AccessRow, UserRow)>, Error> {
+        if !is_user_name(name) || password.len() > PASSWORD_BYTES_MAX {
+            return Ok(None);
         }
         let turn = turn().await?;
-        if let Some(left) = self.locked(&name) {
+        if let Some(left) = self.locked(name) {
             let message = format!("sign in as `{name}`: too many attempts have failed");
             return Err(Error::new(ErrorKind::ResourceExhausted, message).with_retry_after(left));
         }
-        let state = site.current_reader().await?;
-        let user = row::<UserRow>(&state, AccessKind::User, &name)?.map(|(_, user)| user);
+        let known = row::<UserRow>(&site.current_reader().await?, AccessKind::User, name)?;
         // An unknown user takes the same time, so that names cannot be found out.
-        let salt = user.as_ref().map_or([0; 16], |user| user.salt);
+        let salt = known.as_ref().map_or([0; 16], |(_, user)| user.salt);
         let found = digest(password, salt, turn).await?;
-        let is_right = |user: &UserRow| {
-            !user.is_disabled && aws_lc_rs::constant_time::verify_slices_are_equal(&found, &user.digest).is_ok()
-        };
-        let Some(user) = user.filter(is_right) else {
-            self.note_failure(name);
-            return Err(wrong());
-        };
-        self.failures.lock().unwrap_or_else(PoisonError::into_inner).remove(&name);
-        session(site, keeper, &name, &user, lasts)
+        let known = known.filter(|(_, user)| {
+            let is_same = aws_lc_rs::constant_time::verify_slices_are_equal(&found, &user.digest).is_ok();
+            is_same && !user.is_disabled && user.subject.is_none()
+        });
+        if known.is_some() {
+            self.failures.lock().unwrap_or_else(PoisonError::into_inner).remove(name);
+        } else {
+            self.note_failure(name.to_owned());
+        }
+        Ok(known)
     }
 
     /// The time until `name` may try again.

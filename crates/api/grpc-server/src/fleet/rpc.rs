@@ -62,6 +62,7 @@ impl Fleet for FleetService {
         list_roles(ListRolesRequest) -> ListRolesResponse = |here, _| roles::list(&here.site);
         delete_role(DeleteRoleRequest) -> DeleteRoleResponse = |here, r| roles::delete(&here.site, r.name);
         list_users(ListUsersRequest) -> ListUsersResponse = |here, _| users::list(&here.site);
+        change_password(ChangePasswordRequest) -> ChangePasswordResponse = |here, r| here.log_ins.change_password(&here.site, r);
         get_provider(GetProviderRequest) -> Provider = |here, _| here.provider_here();
         list_policies(ListPoliciesRequest) -> ListPoliciesResponse = |here, _| policies::list(&here.site);
         list_audit(ListAuditRequest) -> ListAuditResponse = |here, r| audit::list(&here.site, r);

@@ -51,9 +51,9 @@ fn check(item: &Item, output: Option<&Result<Value, Error>>, facts: &Facts) -> C
         (Test::Doctor(names, fine), _) => facts.of_doctor(names, fine),
         (Test::Setting(keys), _) => facts.of_setting(keys),
         (Test::Facts(test), _) => test(facts),
-        (Test::Lists { member, what, .. }, Some(Ok(output))) => match output[member].get(0) {
-            Some(_) => (Verdict::Ok, format!("the site has {what}")),
-            None => (Verdict::Warn, format!("the site lacks {what}")),
+        (Test::Lists { member, what, .. }, Some(Ok(output))) => match &output[member] {
+            found if found.is_string() || found.get(0).is_some() => (Verdict::Ok, format!("the site has {what}")),
+            _ => (Verdict::Warn, format!("the site lacks {what}")),
         },
         (Test::Lists { .. }, Some(Err(error))) => (Verdict::Manual, format!("not checked: {}", error.message)),
         (Test::Lists { .. } | Test::Manual, _) => (Verdict::Manual, "only you can check this".to_owned()),

@@ -32,7 +32,7 @@ pub(super) enum Test {
     Doctor(&'static [&'static str], &'static str),
     /// Every node sets one of these keys.
     Setting(&'static [&'static str]),
-    /// The list `member` in the output of an operation is not empty.
+    /// The list or text `member` in the output of an operation is not empty.
     Lists {
         operation: &'static str,
         input: fn() -> Value,
@@ -83,9 +83,17 @@ const POST_DEPLOY: &[Item] = &[
     item("logging", Test::Doctor(&["log outputs"], "all log outputs accept lines"), DOCTOR),
     item("metrics", Test::Manual, SCRAPE),
     item("documentation", Test::Manual, "Keep the output of `fleetctl config show` with your records."),
-    item("alerting", Test::Setting(&["alerts.receivers"]), "Add a receiver, then run `fleetctl alert test`."),
+    item("alerting", RECEIVERS, "Add a receiver, then run `fleetctl alert test`."),
 ];
 
+const RECEIVERS: Test = Test::Lists {
+    operation: "alert list",
+    input: || json!({}),
+    member: "receivers",
+    what: "a receiver of notifications",
+};
+const BACKUPS: Test =
+    Test::Lists { operation: "backup list", input: || json!({}), member: "schedule", what: "a schedule for backups" };
 const KEYS: Test = Test::Lists { operation: "key list", input: || json!({}), member: "keys", what: "API keys" };
 
 #[rustfmt::skip]
@@ -95,7 +103,7 @@ const PRODUCTION: &[Item] = &[
     item("API keys", KEYS, "Give each program its own key: `fleetctl key create`."),
     item("risky settings", Test::Facts(Facts::risks), "Run `fleetctl report security` for the next steps."),
     item("health monitoring", Test::Manual, "Let a system outside the fleet check `/health` of every node."),
-    item("backups", Test::Setting(&["backup.schedule"]), "Schedule backups, and test one with `fleetctl backup verify`."),
+    item("backups", BACKUPS, "Schedule backups, and test one with `fleetctl backup verify`."),
     item("log aggregation", Test::Setting(&["log.http.url", "log.otlp.endpoint"]), "Set one, unless an agent collects the log files."),
     item("metrics", Test::Manual, SCRAPE),
     item("rate limit", Test::Setting(&["node.http-rate"]), "Set it in fleetd.yaml."),

@@ -89,12 +89,68 @@ pub struct Receiver {
     pub type_name: String,
     pub waiting: u32,
     pub error: Option<String>,
+    /// Whether the site stores it. Otherwise it is in fleetd.yaml.
+    pub stored: bool,
+    pub severity: Option<String>,
+    pub kinds: Vec<String>,
+    pub escalation: u32,
+    pub tls: Option<bool>,
 }
 
 impl From<&v1::AlertReceiver> for Receiver {
     fn from(receiver: &v1::AlertReceiver) -> Self {
-        let (name, type_name) = (receiver.name.clone(), receiver.r#type.clone());
-        Self { name, type_name, waiting: receiver.waiting, error: text(&receiver.error) }
+        Self {
+            name: receiver.name.clone(),
+            type_name: receiver.r#type.clone(),
+            waiting: receiver.waiting,
+            error: text(&receiver.error),
+            stored: receiver.is_stored,
+            severity: text(&receiver.severity),
+            kinds: receiver.kinds.clone(),
+            escalation: receiver.escalation,
+            tls: receiver.tls,
+        }
+    }
+}
+
+/// A rule that notifies a receiver about the failed jobs of a workflow, queue or schedule.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct FailureRule {
+    /// `workflow`, `queue` or `schedule`.
+    pub kind: String,
+    pub name: String,
+    pub receiver: String,
+    pub by: Option<String>,
+    pub notified_at: Option<String>,
+    /// Says that its receiver or subject no longer exists.
+    pub problem: Option<String>,
+}
+
+impl From<&v1::FailureRule> for FailureRule {
+    fn from(rule: &v1::FailureRule) -> Self {
+        Self {
+            kind: rule.kind.clone(),
+            name: rule.name.clone(),
+            receiver: rule.receiver.clone(),
+            by: text(&rule.by),
+            notified_at: time(rule.notified_ms),
+            problem: text(&rule.problem),
+        }
+    }
+}
+
+/// Rules about failed jobs.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct FailureRules {
+    pub notifications: Vec<FailureRule>,
+    /// Whether the messages have links to the web UI.
+    pub links: bool,
+}
+
+impl From<&v1::ListFailureRulesResponse> for FailureRules {
+    fn from(response: &v1::ListFailureRulesResponse) -> Self {
+        Self { notifications: all(&response.rules), links: response.has_links }
     }
 }
 

@@ -63,6 +63,7 @@ pub struct Backups {
     pub schedule: Option<String>,
     pub next_at: Option<String>,
     pub restore: Option<Restore>,
+    pub plan: Option<BackupPlan>,
 }
 
 impl From<&v1::ListBackupsResponse> for Backups {
@@ -73,7 +74,63 @@ impl From<&v1::ListBackupsResponse> for Backups {
             schedule: text(&response.schedule),
             next_at: time(response.next_ms),
             restore: response.restore.as_ref().map(Restore::from),
+            plan: response.plan.as_ref().filter(|plan| !plan.source.is_empty()).map(BackupPlan::from),
         }
+    }
+}
+
+/// Where and when the leader stores backups, without passphrase and credentials.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct BackupPlan {
+    /// `site` if the site stores it, `file` if it is in the leader's fleetd.yaml, `null` if there is no plan.
+    pub source: Option<String>,
+    pub to: Option<String>,
+    pub schedule: Option<String>,
+    pub zone: Option<String>,
+    pub keep: u32,
+    pub delete_old: bool,
+    pub encrypt: bool,
+    /// Whether the site stores a plan that is not used, because fleetd.yaml has one.
+    pub hides_stored: bool,
+}
+
+impl From<&v1::BackupPlan> for BackupPlan {
+    fn from(plan: &v1::BackupPlan) -> Self {
+        Self {
+            source: text(&plan.source),
+            to: text(&plan.to),
+            schedule: text(&plan.schedule),
+            zone: text(&plan.zone),
+            keep: plan.keep,
+            delete_old: plan.delete_old,
+            encrypt: plan.encrypt,
+            hides_stored: plan.hides_stored,
+        }
+    }
+}
+
+impl BackupPlan {
+    /// Whether the site stores it.
+    pub fn is_stored(&self) -> bool {
+        self.source.as_deref() == Some("site")
+    }
+
+    /// Its labels and values for people.
+    pub fn facts(&self) -> [(&'static str, String); 5] {
+        let zone = self.zone.as_deref().unwrap_or_default();
+        let source = match (self.is_stored(), self.hides_stored) {
+            (true, _) => "the site",
+            (false, false) => "the leader's fleetd.yaml",
+            (false, true) => "the leader's fleetd.yaml, which takes precedence over the plan that the site stores",
+        };
+        [
+            ("Place", self.to.clone().unwrap_or_default()),
+            ("Schedule", self.schedule.as_ref().map_or_else(|| "none".to_owned(), |cron| format!("{cron} ({zone})"))),
+            ("Backups kept", if self.delete_old { self.keep.to_string() } else { "all".to_owned() }),
+            ("Encrypted", if self.encrypt { "yes" } else { "no, so without keys, users and secrets" }.to_owned()),
+            ("Stored in", source.to_owned()),
+        ]
     }
 }
 

@@ -215,6 +215,12 @@ impl From<&v1::Caller> for Caller {
     }
 }
 
+/// The user whose password was replaced. All sessions of that user have ended.
+#[derive(Clone, Debug, JsonSchema, Serialize)]
+pub struct ChangedPassword {
+    pub user: String,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

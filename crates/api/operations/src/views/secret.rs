@@ -15,6 +15,20 @@ pub struct Secret {
     pub namespaces: Vec<String>,
     pub created_at: Option<String>,
     pub changed_at: Option<String>,
+    /// The nodes whose robots may use it; `null` if the site runs an earlier release.
+    pub robots: Option<Vec<String>>,
+}
+
+impl Secret {
+    /// Whether it is known that no robot may use it.
+    pub fn is_unusable(&self) -> bool {
+        self.robots.as_ref().is_some_and(Vec::is_empty)
+    }
+
+    /// Its robots for people; empty if they are not known.
+    pub fn robots_text(&self) -> String {
+        if self.is_unusable() { "none".to_owned() } else { self.robots.as_deref().unwrap_or_default().join(", ") }
+    }
 }
 
 impl From<&v1::SecretInfo> for Secret {
@@ -25,6 +39,7 @@ impl From<&v1::SecretInfo> for Secret {
             namespaces: secret.namespaces.clone(),
             created_at: time(secret.created_ms),
             changed_at: time(secret.changed_ms),
+            robots: secret.robots.as_ref().map(|robots| robots.names.clone()),
         }
     }
 }

@@ -1,16 +1,15 @@
 //! The page of alerts, with silences, receivers and rules; and the notices that other pages show.
 
 use fleet_core::Error;
-use fleet_operations::views::alert::{Alert, AlertRule, Announcement, Receiver, Silence, TestedReceivers};
+use fleet_operations::views::alert::{Alert, AlertRule, Announcement, Receiver, Silence};
 use fleet_operations::views::time_ms;
 use fleet_operations::{Nothing, alerts};
 use maud::{Markup, html};
 use serde_json::{Map, json};
 
-use super::milliseconds_or_nothing;
-use crate::action::{Action, Look, Show};
+use super::{milliseconds_or_nothing, notifications, receivers};
+use crate::action::{Action, Look};
 use crate::page::Page;
-use crate::parts::form::Filled;
 use crate::parts::table::{Column, Table};
 use crate::parts::{self, notice, text, time};
 use crate::visit::{SITE, Visit};
@@ -21,13 +20,17 @@ const SHOWN_MAX: usize = 3;
 const SILENCE: Action = Action {
     fixable: &["matchers"],
     fields: &["matchers", "durationMs", "comment"],
-    keywords: || json!({ "durationMs": { "title": "Length", "description": "The default is one hour." } }),
+    keywords: || {
+        json!({
+            "matchers": { "title": "Alerts", "description": "The name of an alert, or `LABEL=VALUE`. All lines must match." },
+            "durationMs": { "title": "Length", "description": "The default is one hour." },
+            "comment": { "title": "Reason", "description": "Others see it in the list of silences." },
+        })
+    },
     ..Action::new("alert_silence", &alerts::SILENCE, ["Silence", "Silence the alerts", "The alerts are silenced"])
 };
 const UNSILENCE: Action =
     Action::new("alert_unsilence", &alerts::UNSILENCE, ["End", "End the silence", "The silence has ended"]);
-const TEST: Action =
-    Action::new("alert_test", &Show(alerts::TEST, tested), ["Send a test", "Send a test", "The test is sent"]);
 const ANNOUNCE: Action = Action {
     fields: &["text", "until"],
     ..Action::new("announce", &alerts::ANNOUNCE, ["Announce", "Announce", "The text is announced"])
@@ -38,13 +41,14 @@ const CLEAR: Action = Action::new(
     ["Remove the announcement", "Remove the announcement", "The announcement is removed"],
 );
 
-pub(super) const ACTIONS: &[Action] = &[SILENCE, UNSILENCE, TEST, ANNOUNCE, CLEAR];
+pub(super) const ACTIONS: &[Action] = &[SILENCE, UNSILENCE, ANNOUNCE, CLEAR];
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
-    let (found, rules, announcement) = tokio::join!(
+    let (found, rules, announcement, failures) = tokio::join!(
         Box::pin(visit.read(alerts::LIST, alerts::Listing { local: visit.trouble().is_some() })),
         Box::pin(visit.glance(alerts::RULES, Nothing {})),
         Box::pin(visit.glance(alerts::ANNOUNCEMENT_GET, Nothing {})),
+        Box::pin(notifications::all(&visit)),
     );
     let found = found?;
     let title = match found.alerts.iter().filter(|alert| alert.state == "firing").count() {
@@ -64,7 +68,8 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         (failing_receivers(&visit, &found.receivers))
         section.sheet { (alerts(&visit, &found.alerts)) }
         @if !found.silences.is_empty() { (parts::sheet("Silences", silences(&visit, &found.silences))) }
-        (parts::sheet("Receivers", receivers(&visit, &found.receivers)))
+        (receivers::sheet(&visit, &found.receivers))
+        (failures)
         @if let Some(found) = &rules { (parts::sheet("Rules", rule_table(&visit, &found.rules))) }
     };
     Ok(Page::new("Alerts", content).live(&["alert"]))
@@ -103,22 +108,6 @@ fn silences(visit: &Visit, silences: &[Silence]) -> Markup {
     Table::new(visit, "silences", columns).render(silences)
 }
 
-fn receivers(visit: &Visit, receivers: &[Receiver]) -> Markup {
-    let columns = vec![
-        Column::new("Receiver", "name", |row: &Receiver| json!(row.name)),
-        Column::new("Type", "type", |row: &Receiver| json!(row.type_name)).narrow().wide(),
-        Column::new("Last error", "error", |row: &Receiver| json!(row.error)),
-        Column::number("Waiting", "waiting", |row: &Receiver| json!(row.waiting)),
-    ];
-    let next_step = "Add a webhook, Slack, email or PagerDuty to `alerts.receivers` in fleetd.yaml.";
-    let table =
-        Table::new(visit, "receivers", columns).brief().empty(notice::empty("Nobody is notified", next_step, html! {}));
-    html! {
-        (table.render(receivers))
-        @if !receivers.is_empty() { div.buttons.below { (TEST.button(visit, &[], Look::Small)) } }
-    }
-}
-
 /// A warning for each receiver with an error. It cannot wait for an alert, which that receiver might not get.
 fn failing_receivers(visit: &Visit, receivers: &[Receiver]) -> Markup {
     html! {
@@ -129,11 +118,6 @@ fn failing_receivers(visit: &Visit, receivers: &[Receiver]) -> Markup {
             }
         }
     }
-}
-
-fn tested(_: &Visit, tested: &TestedReceivers, _: &Filled) -> Markup {
-    let result = |one: &Receiver| html! { (one.error.as_deref().unwrap_or("accepted the test")) };
-    parts::facts(tested.receivers.iter().map(|one| (one.name.as_str(), result(one))))
 }
 
 fn rule_table(visit: &Visit, rules: &[AlertRule]) -> Markup {

@@ -1,13 +1,13 @@
-//! The backups of a site: their age, verification and failures, and the release of a restored site.
+//! The backups of a site: their age, verification and failures, their plan, and the release of a restored site.
 
 use fleet_core::Error;
 use fleet_operations::views::{Backup, BackupReport, Backups, Restore, size, time_ms};
 use fleet_operations::{Nothing, backups};
 use maud::{Markup, html};
-use serde_json::json;
+use serde_json::{Map, Value, json};
 
-use super::answer;
-use crate::action::{Action, Look, Reversal, Show};
+use super::{answer, restore_defaults};
+use crate::action::{Action, Current, Look, Reversal, Show};
 use crate::page::Page;
 use crate::parts::form::Filled;
 use crate::parts::table::{Column, Table};
@@ -30,7 +30,56 @@ const RELEASE: Action = Action {
     reversal: Reversal::Final("Unfinished jobs continue. Their steps that ran after the backup run again."),
     ..Action::new("backup_release", &backups::RELEASE, ["Release the site", "Release the site", "The site is released"])
 };
-pub(super) const ACTIONS: &[Action] = &[CREATE, DRILL, RELEASE];
+const SET_PLAN: Action = Action {
+    fields: &["to", "schedule", "zone", "keep", "passphrase", "repeated"],
+    more_fields: &["accessKeyId", "secretAccessKey", "region", "endpointUrl", "encrypt", "deleteOld"],
+    keywords: plan_keywords,
+    current: Some(&Current(backups::PLAN, |plan, _| if plan.is_stored() { json!(plan) } else { new_plan() })),
+    prepare: complete_plan,
+    ..Action::new("backup_plan_set", &backups::PLAN_SET, ["Change", "Save the backup plan", "The backup plan is saved"])
+};
+const DELETE_PLAN: Action = Action {
+    reversal: Reversal::Final("The site forgets this plan and its passphrase. The archives stay."),
+    ..Action::new(
+        "backup_plan_delete",
+        &backups::PLAN_DELETE,
+        ["Delete the stored plan", "Delete the backup plan", "The backup plan is deleted"],
+    )
+};
+pub(super) const ACTIONS: &[Action] = &[CREATE, DRILL, RELEASE, SET_PLAN, DELETE_PLAN];
+
+/// The values that a new plan has unless they are changed.
+fn new_plan() -> Value {
+    json!({ "schedule": "0 2 * * *", "zone": "UTC", "keep": 7, "deleteOld": true, "encrypt": true })
+}
+
+fn plan_keywords() -> Value {
+    let field = |title: &str, description: &str| json!({ "title": title, "description": description });
+    let hidden = |title: &str, help: &str| json!({ "title": title, "description": help, "format": "password" });
+    json!({
+        "required": ["to"],
+        "to": field("Place", "A directory that all voting nodes share, or `s3://BUCKET/PREFIX` with the key under More settings."),
+        "schedule": { "title": "Schedule", "description": "Without one, backups start only on request.", "format": "cron" },
+        "zone": { "title": "Time zone", "description": "The time zone of the schedule.", "x-choices": "zones" },
+        "keep": field("Backups to keep", "Older ones are deleted after a new one has passed its trial restore."),
+        "passphrase": hidden("Passphrase", "At least 12 characters. Keep a copy: a restore needs it. Empty keeps the stored one."),
+        "repeated": hidden("Passphrase again", "A typing error would make the backups useless."),
+        "accessKeyId": field("S3 access key", "Empty keeps the stored key, or uses the `AWS_*` variables of the leader."),
+        "secretAccessKey": hidden("S3 secret key", "The secret of that key."),
+        "region": field("S3 region", "Enter it together with the key. The default is `us-east-1`."),
+        "endpointUrl": field("S3 server", "Enter it together with the key, for another server than AWS."),
+        "encrypt": field("Encrypt", "Without encryption, a backup has no keys, users or secrets."),
+        "deleteOld": field("Delete old backups", "Turn it off if the bucket has a rule of its own."),
+    })
+}
+
+fn complete_plan(input: &mut Map<String, Value>) {
+    restore_defaults(input, &json!({ "schedule": "off", "zone": new_plan()["zone"], "keep": new_plan()["keep"] }));
+    // An empty field is not sent, and the passphrase would pass without its repetition.
+    if input.contains_key("passphrase") {
+        input.entry("repeated").or_insert_with(|| " ".into());
+    }
+}
 
 pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let found = visit.read(backups::LIST, Nothing {}).await?;
@@ -48,14 +97,20 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
         }
     };
     let buttons = html! { @if can_act { (CREATE.button(&visit, &[], Look::Main)) } };
-    let next_step = "Set `backup.to` and `backup.schedule` in fleetd.yaml, or run `fleetctl backup create --to DIR`.";
-    let empty = notice::empty("No backups yet", next_step, html! {});
+    let empty = match &found.place {
+        None => {
+            let set_up = SET_PLAN.labelled(&visit, "Set up backups", &[], Look::Main);
+            notice::empty("No backups yet", "An administrator chooses a place, a schedule and a passphrase.", set_up)
+        }
+        Some(_) if found.next_at.is_some() => notice::empty("No backups yet", "The first one is scheduled.", html! {}),
+        Some(_) => notice::empty("No backups yet", "The plan has no schedule, so backups start on request.", html! {}),
+    };
     let content = html! {
         (parts::heading(&title, age, buttons))
         @if let Some(restore) = &found.restore { (restored(&visit, restore)) }
         div.stack {
             section.sheet { (Table::new(&visit, "backups", columns(&visit, can_act)).empty(empty).render(rows)) }
-            @if found.place.is_some() { (parts::sheet("Settings", settings(&visit, &found))) }
+            @if found.place.is_some() || !rows.is_empty() { (parts::sheet("Plan", plan(&visit, &found))) }
         }
     };
     Ok(Page::new("Backups", content).live(&[]))
@@ -91,12 +146,26 @@ fn archive(backup: &Backup) -> Markup {
     }
 }
 
-fn settings(visit: &Visit, found: &Backups) -> Markup {
-    parts::facts([
-        ("Place", text::name(found.place.as_deref().unwrap_or_default())),
-        ("Schedule", text::name(found.schedule.as_deref().unwrap_or("None"))),
-        ("Next backup", time::relative(time_ms(&found.next_at), visit.now_ms())),
-    ])
+fn plan(visit: &Visit, found: &Backups) -> Markup {
+    let next = ("Next backup", time::relative(time_ms(&found.next_at), visit.now_ms()));
+    match (&found.plan, &found.place) {
+        (Some(plan), _) => html! {
+            (parts::facts(plan.facts().map(|(label, value)| (label, text::message(&value))).into_iter().chain([next])))
+            div.buttons.below {
+                @if plan.is_stored() { (SET_PLAN.button(visit, &[], Look::Small)) }
+                @if plan.is_stored() || plan.hides_stored { (DELETE_PLAN.button(visit, &[], Look::Small)) }
+            }
+        },
+        // The leader runs an earlier release.
+        (None, Some(place)) => {
+            let schedule = found.schedule.as_deref().unwrap_or("none");
+            parts::facts([("Place", text::name(place)), ("Schedule", text::name(schedule)), next])
+        }
+        (None, None) => html! {
+            p.quiet { "The site has no plan, so it creates no backups by itself." }
+            div.buttons.below { (SET_PLAN.labelled(visit, "Set up backups", &[], Look::Main)) }
+        },
+    }
 }
 
 fn restored(visit: &Visit, restore: &Restore) -> Markup {

@@ -3,19 +3,26 @@
 use fleet_core::Error;
 use fleet_operations::views::Secret;
 use fleet_operations::{Nothing, secrets};
-use maud::html;
+use maud::{Markup, html};
 use serde_json::{Map, Value, json};
 
 use super::answer;
 use crate::action::{Action, Look, Reversal};
 use crate::page::Page;
 use crate::parts::table::{Column, Table};
-use crate::parts::{self, notice};
+use crate::parts::{self, notice, text};
 use crate::visit::Visit;
 
 const SET: Action = Action {
     fields: &["name", "value", "namespaces"],
-    keywords: || json!({ "value": { "type": "string", "format": "textarea" } }),
+    keywords: || {
+        let value = "A password, token or key. It is stored encrypted, and nobody can read it afterwards.";
+        json!({
+            "name": { "title": "Name", "description": "The name that workflows list in `use.secrets`, such as `db-password`." },
+            "value": { "title": "Value", "description": value, "type": "string", "format": "secret-lines" },
+            "namespaces": { "title": "Namespaces", "description": "Only their jobs may use it. Empty means all for a new secret." },
+        })
+    },
     prepare: trim_value,
     ..Action::new("secret_set", &secrets::SET, ["New secret", "Store the secret", "The secret is stored"])
 };
@@ -47,8 +54,9 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     };
     let columns = vec![
         Column::new("Name", "name", |secret: &Secret| json!(secret.name)),
-        Column::new("Namespaces", "usedBy", |secret: &Secret| json!(used_by(secret))),
-        Column::time("Changed", "changedAt", &visit, |secret: &Secret| json!(secret.changed_at)),
+        Column::new("Namespaces", "usedBy", |secret: &Secret| json!(used_by(secret))).wide(),
+        Column::new("Robots that may use it", "robots", |secret: &Secret| json!(secret.robots_text())),
+        Column::time("Changed", "changedAt", &visit, |secret: &Secret| json!(secret.changed_at)).wide(),
         Column::time("Created", "createdAt", &visit, |secret: &Secret| json!(secret.created_at)).wide(),
         Column::buttons(|secret: &Secret| {
             let fixed = [("name", secret.name.as_str())];
@@ -59,8 +67,26 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     let empty = notice::empty("No secrets yet", next_step, SET.button(&visit, &[], Look::Plain));
     let content = html! {
         (parts::heading(&answer(rows.len(), "secret", &[]), html! {}, SET.button(&visit, &[], Look::Main)))
+        (without_robots(&visit, &rows))
         section.sheet { (Table::new(&visit, "secrets", columns).empty(empty).render(&rows)) }
         p.quiet { "Values are encrypted and never shown. Secrets in files, variables and Vault are not listed." }
     };
     Ok(Page::new("Secrets", content).live(&[]))
+}
+
+/// The warning about the secrets that no robot may use.
+fn without_robots(visit: &Visit, secrets: &[Secret]) -> Markup {
+    let names: Vec<&str> = secrets.iter().filter(|one| one.is_unusable()).map(|one| one.name.as_str()).collect();
+    let title = match names[..] {
+        [] => return html! {},
+        [name] => format!("No robot may use the secret `{name}`"),
+        _ => format!("No robot may use {} of the secrets", names.len()),
+    };
+    let next_step = format!(
+        "Jobs that need such a secret stay queued. On a node that should run them, add `{}` to `robot.allow.secrets` in \
+         fleetd.yaml, and reload the configuration. No restart is needed.",
+        names.join(", ")
+    );
+    let reload = html! { a.button href=(visit.to("/configuration")) { "Open the configuration" } };
+    notice::warning(text::message(&title), text::message(&next_step), reload)
 }

@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde_json::json;
 
 pub(super) use self::actions::ACTIONS;
-use self::actions::{DELETE_POLICY, REVOKE_TOKEN, SET_POLICY, SIGN_OUT, SUBSCRIBE, UNSUBSCRIBE};
+use self::actions::{CHANGE_PASSWORD, DELETE_POLICY, REVOKE_TOKEN, SET_POLICY, SIGN_OUT, SUBSCRIBE, UNSUBSCRIBE};
 use super::only_here;
 use crate::action::{self, Look};
 use crate::page::Page;
@@ -60,9 +60,12 @@ pub(super) async fn page(visit: Visit) -> Result<Page, Error> {
     );
     let caller = caller?;
     let has_session = caller.kind == "user" || !visit.token().is_empty();
-    let sign_out = html! { @if has_session { (SIGN_OUT.button(&visit, &[], Look::Plain)) } };
+    let buttons = html! {
+        @if caller.kind == "user" { (CHANGE_PASSWORD.button(&visit, &[], Look::Plain)) }
+        @if has_session { (SIGN_OUT.button(&visit, &[], Look::Plain)) }
+    };
     let content = html! {
-        (top(&visit, "Settings", sign_out))
+        (top(&visit, "Settings", buttons))
         div.columns {
             div.stack { (parts::sheet("You", visitor(&visit, &caller))) (tokens) (policies) (subscriptions) }
             (parts::sheet("This node", node(&visit)))

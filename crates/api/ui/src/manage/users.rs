@@ -18,8 +18,11 @@ const CREATE: Action = Action {
     fields: &["name", "role"],
     more_fields: &["scope"],
     keywords: || {
-        let description = "`viewer`, `approver`, `developer`, `operator`, `admin`, or a role of the site.";
-        json!({ "role": { "description": description } })
+        json!({
+            "name": { "title": "Name or email address", "description": "The person signs in with it, such as `ann@example.com`." },
+            "role": { "title": "Role", "description": "It decides what the person may do.", "x-choices": "roles" },
+            "scope": { "title": "Limits", "description": "The role applies only to these. Empty means everything." },
+        })
     },
     ..Action::new("user_create", &Show(users::CREATE, password), ["New user", "Create the user", "The user is created"])
 };
@@ -54,6 +57,12 @@ const RESET: Action = Action {
 };
 const SET_ROLE: Action = Action {
     fields: &["name", "actions"],
+    keywords: || {
+        json!({
+            "name": { "title": "Name", "description": "Lower-case letters, digits, `-`, `_` and `.`." },
+            "actions": { "title": "Allowed actions", "description": "Such as `job.submit`, or `job.*` for all about jobs." },
+        })
+    },
     ..Action::new("role_set", &users::ROLE_SET, ["Set a role", "Create or replace the role", "The role is set"])
 };
 const DELETE_ROLE: Action = Action {

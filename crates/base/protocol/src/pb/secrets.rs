@@ -34,3 +34,21 @@ impl fmt::Debug for v1::DeployServicesRequest {
         f.debug_struct("DeployServicesRequest").field("service", &self.service).finish_non_exhaustive()
     }
 }
+
+impl fmt::Debug for v1::ChangePasswordRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ChangePasswordRequest").field("user", &self.user).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for v1::PutReceiverRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PutReceiverRequest").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for v1::PutBackupPlanRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PutBackupPlanRequest").finish_non_exhaustive()
+    }
+}

@@ -1,5 +1,8 @@
 //! `alert`: alerts, their rules, silences and receivers.
 
+mod notification;
+mod receiver;
+
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
@@ -87,11 +90,19 @@ enum Command {
         /// Name of one receiver [default: all]
         receiver: Option<String>,
     },
+    /// Add, change and delete receivers: webhooks, Slack, email and PagerDuty
+    #[command(subcommand, after_help = receiver::EXAMPLES)]
+    Receiver(Box<receiver::Command>),
+    /// Notify a receiver when a job of a workflow, queue or schedule fails
+    #[command(subcommand, after_help = notification::EXAMPLES)]
+    Notification(notification::Command),
 }
 
 pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> {
     let site = flags.site.as_deref();
     match flags.command {
+        Command::Receiver(command) => Box::pin(receiver::run(session, site, *command)).await?,
+        Command::Notification(command) => notification::run(session, site, command).await?,
         Command::List => {
             let found = session.run(alerts::LIST, site, alerts::Listing { local: false }).await?;
             render::data(session.format, &found, || overview(&found))?;
@@ -128,7 +139,7 @@ pub(crate) async fn run(session: &Session, flags: Flags) -> Result<(), Failure> 
                 rows.map(|one| vec![one.name, one.type_name, one.error.unwrap_or_else(|| "accepted".to_owned())]);
             render::data(session.format, &tested, || render::table(&["RECEIVER", "TYPE", "RESULT"], rows))?;
             if tested.receivers.iter().any(|receiver| receiver.error.is_some()) {
-                render::say("Check `alerts.receivers` in the node's fleetd.yaml.");
+                render::say("Correct it with `fleetctl alert receiver set`, or in `alerts.receivers` of fleetd.yaml.");
                 return Err(Failure::Printed(ErrorKind::Internal));
             }
         }
@@ -150,12 +161,15 @@ fn overview(found: &Alerts) -> String {
         vec![alert.name, alert.state, alert.severity, node, since, alert.summary]
     });
     let receivers = found.receivers.iter().cloned();
-    let receivers =
-        receivers.map(|one| vec![one.name, one.type_name, one.waiting.to_string(), one.error.unwrap_or_default()]);
+    let receivers = receivers.map(|one| {
+        let source = if one.stored { "site" } else { "fleetd.yaml" }.to_owned();
+        vec![one.name, one.type_name, source, one.waiting.to_string(), one.error.unwrap_or_default()]
+    });
     let parts = [
         Some(if found.alerts.is_empty() { "No alerts.".to_owned() } else { render::columns(&ALERT_COLUMNS, alerts) }),
         (!found.silences.is_empty()).then(|| silences(&found.silences)),
-        (!found.receivers.is_empty()).then(|| render::table(&["RECEIVER", "TYPE", "WAITING", "ERROR"], receivers)),
+        (!found.receivers.is_empty())
+            .then(|| render::table(&["RECEIVER", "TYPE", "SOURCE", "WAITING", "ERROR"], receivers)),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join("\n\n")
 }

@@ -65,7 +65,7 @@ pub(crate) async fn notify(session: &Session, flags: NotifyFlags) -> Result<(), 
     let notified = session.run(alerts::NOTIFY, flags.site.as_deref(), message).await?;
     let table = || match notified.receivers.join(", ") {
         names if names.is_empty() => {
-            "No receiver takes this message.\nSee `alerts.receivers` in fleetd.yaml.".to_owned()
+            "No receiver takes this message.\n`fleetctl alert receiver create` adds one.".to_owned()
         }
         names => format!("The message goes to {}.", render::one_line(&names)),
     };

@@ -1,5 +1,6 @@
 //! `backup`: creates, lists, verifies and restores backups. A place on the command line is used from this machine.
 
+mod plan;
 mod tables;
 mod transfer;
 
@@ -25,7 +26,8 @@ pub(crate) const AFTER_HELP: &str = "\
 Examples:
   fleetctl backup create --to backups --passphrase-file pass.txt   All sites, into a directory here
   fleetctl backup create --to s3://bucket/fleet                    With your AWS_* variables
-  fleetctl backup create                                           To `backup.to` of each site
+  fleetctl backup plan set --to /mnt/backups --passphrase-file pass.txt   Each night, by the leader
+  fleetctl backup create                                           To the place of each site's plan
   fleetctl backup verify backups --passphrase-file pass.txt
 
 After the loss of all machines, run `fleetd restore PLACE` on a new one.";
@@ -57,6 +59,9 @@ pub(crate) enum Command {
         #[arg(long, short)]
         yes: bool,
     },
+    /// Show or set where and when the site stores backups
+    #[command(subcommand)]
+    Plan(plan::Command),
     /// Let a site that `fleetd restore` has restored start jobs, schedules and triggers
     Release {
         /// Site [default: the site of the endpoint]
@@ -68,13 +73,13 @@ pub(crate) enum Command {
 /// Flags of `backup create`.
 #[derive(Args, Debug)]
 pub(crate) struct CreateFlags {
-    /// A directory on this machine, or s3://BUCKET/PREFIX [default: each site stores its archive in its `backup.to`]
+    /// A directory on this machine, or s3://BUCKET/PREFIX [default: each site stores its archive as its plan says]
     #[arg(long, value_name = "PLACE")]
     to: Option<Place>,
     /// Only this site
     #[arg(long)]
     site: Option<String>,
-    /// File with the passphrase [default: FLEET_BACKUP_PASSPHRASE, else `backup.passphrase-file` of the site]
+    /// File with the passphrase [default: FLEET_BACKUP_PASSPHRASE, else that of the site's plan]
     #[arg(long, value_name = "FILE", requires = "to")]
     passphrase_file: Option<PathBuf>,
     /// Do not encrypt; the backup then has no keys, credentials, triggers or secrets
@@ -85,13 +90,13 @@ pub(crate) struct CreateFlags {
 /// Flags of the commands that open an archive.
 #[derive(Args, Debug)]
 pub(crate) struct OpenFlags {
-    /// An archive, or a directory on this machine or s3://BUCKET/PREFIX whose newest archive is used [default: `backup.to`
-    /// of the site]
+    /// An archive, or a directory on this machine or s3://BUCKET/PREFIX whose newest archive is used [default: the
+    /// place of the site's plan]
     place: Option<Place>,
     /// Site [default: the site of the endpoint]
     #[arg(long)]
     site: Option<String>,
-    /// File with the passphrase [default: FLEET_BACKUP_PASSPHRASE, else `backup.passphrase-file` of the site]
+    /// File with the passphrase [default: FLEET_BACKUP_PASSPHRASE, else that of the site's plan]
     #[arg(long, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
 }
@@ -99,6 +104,7 @@ pub(crate) struct OpenFlags {
 pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::Create(flags) => return create(session, &flags).await,
+        Command::Plan(command) => return Box::pin(plan::run(session, command)).await,
         Command::List { place: Some(place), site } => list_archives(session, &place, site.as_deref()).await?,
         Command::List { place: None, site } => {
             let found = session.run(backups::LIST, site.as_deref(), Nothing {}).await?;

@@ -1,6 +1,6 @@
 //! `secret`: the secrets that sites store for their jobs.
 
-mod value;
+pub(super) mod value;
 
 use clap::{Args, Subcommand};
 use fleet_core::{Error, SiteName};
@@ -36,7 +36,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         sites: Sites,
     },
-    /// List the stored secrets, without their values
+    /// List the stored secrets and the robots that may use them, without their values
     List(Sites),
     /// Replace the value of an existing secret; the next call of every job uses it
     Rotate {
@@ -80,7 +80,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
                         "All namespaces of site {site} may use this secret. Limit it with `--namespace`."
                     ));
                 }
-                Ok(vec![secret])
+                Ok(warned(vec![secret]))
             };
             at_each(session, sites, set).await
         }
@@ -89,7 +89,9 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             at_each(session, sites, async |site| Ok(vec![session.run(secrets::ROTATE, site, new.clone()).await?])).await
         }
         Command::List(sites) => {
-            at_each(session, sites, async |site| Ok(session.run(secrets::LIST, site, Nothing {}).await?.secrets)).await
+            let list =
+                async |site: Option<&str>| Ok(warned(session.run(secrets::LIST, site, Nothing {}).await?.secrets));
+            at_each(session, sites, list).await
         }
         Command::Delete { name, yes, sites } => {
             confirm(yes, &format!("Delete the secret {}? Jobs that need it will fail.", render::one_line(&name)))?;
@@ -101,6 +103,17 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             at_each(session, sites, delete).await
         }
     }
+}
+
+/// Warns about each of the `secrets` that no robot may use, and returns them.
+fn warned(secrets: Vec<Secret>) -> Vec<Secret> {
+    for Secret { name, site, .. } in secrets.iter().filter(|secret| secret.is_unusable()) {
+        render::say(&format!("warning: no robot of site {site} may use `{name}`, so jobs that need it stay queued."));
+    }
+    if secrets.iter().any(Secret::is_unusable) {
+        render::say("Add the name to `robot.allow.secrets` in a node's fleetd.yaml, and run `fleetctl config reload`.");
+    }
+    secrets
 }
 
 /// Runs `call` at each site and prints the returned secrets. A site that fails does not stop the others.
@@ -147,7 +160,8 @@ fn at_site(site: &str, mut error: Error) -> Error {
 fn print(session: &Session, secrets: Vec<Secret>) -> Result<(), Error> {
     let found = Secrets { secrets };
     let rows = found.secrets.iter().cloned().map(|secret| {
-        vec![secret.name, secret.site, secret.namespaces.join(", "), render::minute(secret.changed_at.as_deref())]
+        let (changed, robots) = (render::minute(secret.changed_at.as_deref()), secret.robots_text());
+        vec![secret.name, secret.site, secret.namespaces.join(", "), changed, robots]
     });
-    render::data(session.format, &found, || render::table(&["NAME", "SITE", "NAMESPACES", "CHANGED"], rows))
+    render::data(session.format, &found, || render::table(&["NAME", "SITE", "NAMESPACES", "CHANGED", "ROBOTS"], rows))
 }

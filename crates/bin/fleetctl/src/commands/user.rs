@@ -1,13 +1,16 @@
 //! `user`: manages people who sign in with a password.
 
 use clap::Subcommand;
+use fleet_core::Error;
 use fleet_operations::Nothing;
-use fleet_operations::users::{self, Change, New, Who};
+use fleet_operations::users::{self, Change, New, NewPassword, Who};
 use fleet_operations::views::User;
 use fleet_protocol::scope::Scope;
 
 use super::scope::ScopeFlags;
-use crate::error::Failure;
+use super::secret::value::{is_typed, read_hidden};
+use crate::error::{Failure, invalid};
+use crate::input::STDIN;
 use crate::render;
 use crate::session::Session;
 
@@ -16,7 +19,7 @@ use crate::session::Session;
 pub(crate) enum Command {
     /// Create a user and print the password; it cannot be shown again
     Create {
-        /// Name of the user
+        /// Name or email address of the user
         name: String,
         /// Role of the user, from `role list`
         #[arg(long)]
@@ -44,6 +47,11 @@ pub(crate) enum Command {
         /// Name of the user
         name: String,
     },
+    /// Replace your own password; asks for the current and the new one, or reads them as two lines of standard input
+    Password {
+        /// Your name as a user
+        name: String,
+    },
     /// End all sessions of a user, who can then not sign in
     Disable {
         /// Name of the user
@@ -68,6 +76,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
             let table = || render::table(&["USER", "ROLE", "STATE", "CREATED UTC", "SCOPE"], rows);
             return Ok(render::data(session.format, &found, table)?);
         }
+        Command::Password { name } => {
+            let changed = session.run(users::PASSWORD, None, read_passwords(name)?).await?;
+            let sentence = || "The password is replaced, and all sessions of the user have ended.".to_owned();
+            return Ok(render::data(session.format, &changed, sentence)?);
+        }
         Command::Create { name, role, scope } => {
             session.run(users::CREATE, None, New { name, role, scope: scope.given() }).await?
         }
@@ -82,4 +95,16 @@ pub(crate) async fn run(session: &Session, command: Command) -> Result<(), Failu
     let User { name, role, scope, .. } = &changed.user;
     render::say(&format!("User {name} has the role {role} (scope: {scope}) and is {}.", changed.user.state()));
     Ok(())
+}
+
+fn read_passwords(name: String) -> Result<NewPassword, Error> {
+    let (username, first) = (Some(name), read_hidden(STDIN, "Current password")?);
+    if is_typed(STDIN) {
+        let (new_password, repeated) = (read_hidden(STDIN, "New password")?, read_hidden(STDIN, "New password again")?);
+        return Ok(NewPassword { username, password: first, new_password, repeated: Some(repeated) });
+    }
+    let [password, new] = first.lines().collect::<Vec<_>>()[..] else {
+        return Err(invalid("standard input must have two lines: the current password and the new one"));
+    };
+    Ok(NewPassword { username, password: password.to_owned(), new_password: new.to_owned(), repeated: None })
 }

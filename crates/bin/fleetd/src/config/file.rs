@@ -1,6 +1,6 @@
 //! The configuration file. Every key is read by name, all mistakes are collected, and remaining keys are unknown.
 
-mod alerts;
+pub(super) mod alerts;
 mod backup;
 pub(super) mod health;
 mod log;

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 
 use super::loader::{Loaded, Loader};
-use super::settings::{NodeFlags, Settings, invalid};
+use super::settings::{NodeFlags, RobotAllow, Settings, invalid};
 
 /// The configuration.
 pub struct Configuration {
@@ -125,7 +125,8 @@ impl Configuration {
         tracing::info!(changes = changes.len(), "configuration reloaded");
         if changes.iter().any(|change| change.reloadable) {
             // These two include the tool servers that the start has found.
-            settings.send_replace(Settings { tags: old.tags, allow: old.allow, ..new });
+            let (tags, allow) = (old.tags, RobotAllow { secrets: new.allow.secrets.clone(), ..old.allow });
+            settings.send_replace(Settings { tags, allow, ..new });
         }
         *running = reloaded;
         Ok(changes)

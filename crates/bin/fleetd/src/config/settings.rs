@@ -154,6 +154,11 @@ impl RobotAllow {
         self.secrets.iter().map(|name| format!("{SECRET_WORD}{name}")).collect()
     }
 
+    /// The capabilities and secrets that this node checks itself before it runs an effect or a replica.
+    pub fn checked_words(&self) -> Vec<String> {
+        [self.capabilities(), self.secret_words()].concat()
+    }
+
     /// The capabilities, secrets, host patterns and tool servers that placement and other sites see, sorted.
     pub fn words(&self) -> Vec<String> {
         let mut words = [self.capabilities(), self.secret_words(), self.host_words(), self.servers.words()].concat();

@@ -104,6 +104,8 @@ pub(crate) struct RobotArguments {
     pub(crate) boot: u64,
     pub(crate) timing: Timing,
     pub(crate) report: RobotReport,
+    /// The current capabilities, which replace those in `report`.
+    pub(crate) capabilities: watch::Receiver<Vec<String>>,
     pub(crate) deps: Arc<ExecutionDeps>,
     pub(crate) port: Arc<dyn RobotLink>,
     pub(crate) server: LinkServer,
@@ -591,6 +593,7 @@ impl RobotState {
             match command {
                 RobotCommand::SendBeat(beat) => {
                     if let Some(link) = &self.link {
+                        self.report.capabilities.clone_from(&self.arguments.capabilities.borrow());
                         link.send_heartbeat(Heartbeat { beat, report: self.report.clone() });
                     }
                 }

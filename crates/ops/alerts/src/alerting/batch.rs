@@ -16,7 +16,10 @@ pub(crate) struct Batch<'a> {
     /// The current state.
     pub(crate) state: StateReader,
     pub(crate) changes: Changes,
+    /// The notifications for all receivers that want them.
     pub(crate) notices: Vec<Notice>,
+    /// A notification for the receiver with this name, whatever that wants.
+    pub(crate) addressed: Option<(String, Notice)>,
     alerting: &'a Alerting,
     _writing: MutexGuard<'a, ()>,
 }
@@ -41,7 +44,16 @@ impl Alerting {
     pub(crate) async fn batch(&self) -> Result<Batch<'_>, Error> {
         let writing = self.writing.lock().await;
         let state = self.site.current_reader().await?;
-        Ok(Batch { state, changes: Changes::default(), notices: Vec::new(), alerting: self, _writing: writing })
+        // A new leader may not have seen the latest receivers.
+        self.refresh()?;
+        Ok(Batch {
+            state,
+            changes: Changes::default(),
+            notices: Vec::new(),
+            addressed: None,
+            alerting: self,
+            _writing: writing,
+        })
     }
 }
 
@@ -68,10 +80,11 @@ impl Batch<'_> {
 
     /// Commits everything. Returns the receivers that get a notification.
     pub(crate) async fn commit(self, operation: &str) -> Result<Vec<String>, Error> {
-        let Self { state, mut changes, notices, alerting, _writing } = self;
+        let Self { state, mut changes, notices, addressed, alerting, _writing } = self;
         let (settings, mut notified, mut dropped) = (alerting.settings(), Vec::new(), Vec::new());
         for receiver in &settings.receivers {
-            let new: Vec<&Notice> = notices.iter().filter(|notice| receiver.wants(notice)).collect();
+            let own = addressed.iter().filter(|(name, _)| *name == receiver.name).map(|(_, notice)| notice);
+            let new: Vec<&Notice> = notices.iter().filter(|notice| receiver.wants(notice)).chain(own).collect();
             if new.is_empty() {
                 continue;
             }

@@ -33,7 +33,7 @@ impl Alerting {
             report(Box::pin(self.evaluate(settings, term)).await, "evaluate the alert rules");
             report(Box::pin(self.escalate()).await, "escalate incidents");
             report(Box::pin(self.notify_approvals(settings)).await, "notify about approvals");
-            is_tidy = is_tidy || Box::pin(self.forget_removed_receivers(settings)).await.unwrap_or(false);
+            is_tidy = is_tidy || Box::pin(self.forget_removed_receivers()).await.unwrap_or(false);
         }
     }
 
@@ -121,8 +121,8 @@ impl Alerting {
     }
 
     /// Deletes the errors and some notifications of receivers that no longer exist. Returns whether none is left.
-    async fn forget_removed_receivers(&self, settings: &AlertSettings) -> Result<bool, Error> {
-        let mut batch = self.batch().await?;
+    pub(crate) async fn forget_removed_receivers(&self) -> Result<bool, Error> {
+        let (mut batch, settings) = (self.batch().await?, self.settings());
         let mut orphans = documents::list::<Notice>(&batch.state, None, DOCUMENTS_MAX as usize)?;
         orphans.retain(|notice| settings.receivers.iter().all(|one| notice.name.split('/').next() != Some(&one.name)));
         orphans.iter().take(DELETIONS_MAX).for_each(|notice| batch.changes.delete(notice));
@@ -156,7 +156,7 @@ fn is_temporary(error: &Error) -> bool {
     matches!(error.kind, ErrorKind::Unavailable | ErrorKind::NotLeader | ErrorKind::DeadlineExceeded)
 }
 
-fn report(result: Result<(), Error>, operation: &str) {
+pub(super) fn report(result: Result<(), Error>, operation: &str) {
     match result {
         Ok(()) => {}
         Err(error) if is_temporary(&error) => tracing::debug!(error = %chain(&error), "cannot {operation} now"),

@@ -4,7 +4,7 @@ use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_site_access::nodes;
 use metrics::gauge;
 
-use super::leading::log;
+use super::leading::{self, log};
 use super::{Alerting, all};
 use crate::alert::{Alert, Transition};
 use crate::limits::OUTBOX_MAX;
@@ -15,6 +15,7 @@ use crate::silence::{Silence, Silenced};
 impl Alerting {
     pub(super) async fn watch(&self, settings: &AlertSettings) {
         loop {
+            leading::report(self.refresh(), "read the stored receivers");
             let jump = self.memory().clock.observe(SystemClock.boot_now(), SystemClock.now());
             gauge!("fleet_clock_jump_seconds").set(jump);
             // A sender that pauses does not see what another leader has stored since.
@@ -52,17 +53,19 @@ impl Alerting {
         }
     }
 
-    /// Of the nodes that reach each other, the one with the lowest id reports, unless another one already has.
+    /// Of the nodes that reach each other, the one with the lowest id reports, unless another one already has. Nodes that
+    /// cannot read the stored receivers come last.
     async fn must_report(&self, alert: &Alert) -> Result<bool, Error> {
         let silences = all::<Silence>(&self.site.reader()?)?;
         if Silenced::at(&silences, SystemClock.now()).covers(&alert.labels) {
             return Ok(false);
         }
-        let own = self.site.group().node();
+        let own = (self.own_samples(&[]).lacks_receivers, self.site.group().node());
         let ids: Vec<_> = self.site.nodes()?.into_iter().map(|node| node.id).collect();
         let responses = nodes::each(ids.clone(), |node| self.samples_of(node, Vec::new())).await;
         let mut reachable = ids.into_iter().zip(responses).filter_map(|(node, response)| Some((node, response.ok()?)));
-        Ok(reachable.all(|(node, response)| own <= node && !response.reports_no_leader && !response.is_leader))
+        Ok(reachable
+            .all(|(node, other)| own <= (other.lacks_receivers, node) && !other.reports_no_leader && !other.is_leader))
     }
 
     fn report(&self, settings: &AlertSettings, transition: &Transition) {

@@ -29,7 +29,8 @@ impl Letter<'_> {
     }
 
     fn link(&self) -> Option<String> {
-        self.base.map(|base| format!("{base}{}?site={}", self.notice.page, self.site))
+        let (page, site) = (&self.notice.page, self.site);
+        self.base.map(|base| format!("{base}{page}{}site={site}", if page.contains('?') { '&' } else { '?' }))
     }
 
     pub(super) fn subject(&self) -> String {

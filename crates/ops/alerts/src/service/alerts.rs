@@ -9,9 +9,9 @@ use fleet_protocol::pb::v1;
 use fleet_site_access::{documents, not_found};
 
 use crate::alert::Alert;
-use crate::alerting::{Alerting, all, waiting_for};
+use crate::alerting::{Alerting, all};
 use crate::labels::Matcher;
-use crate::limits::{ALERTS_MAX, LABELS_MAX, NAME_BYTES_MAX, OUTBOX_MAX, SILENCES_MAX, TITLE_BYTES_MAX};
+use crate::limits::{ALERTS_MAX, LABELS_MAX, NAME_BYTES_MAX, SILENCES_MAX, TITLE_BYTES_MAX};
 use crate::silence::{Silence, Silenced};
 use crate::text::{field, invalid, required};
 
@@ -23,15 +23,7 @@ pub(super) fn list(alerting: &Alerting) -> Result<v1::ListAlertsResponse, Error>
     let (firing, silenced) = (all::<Alert>(&state)?, Silenced::at(&all::<Silence>(&state)?, now));
     let mut silences = documents::list::<Silence>(&state, None, SILENCES_MAX)?;
     silences.retain(|silence| now < silence.until);
-    let mut receivers = Vec::new();
-    for receiver in &alerting.settings().receivers {
-        receivers.push(v1::AlertReceiver {
-            name: receiver.name.clone(),
-            r#type: receiver.target.type_name().to_owned(),
-            waiting: u32::try_from(waiting_for(&state, &receiver.name, OUTBOX_MAX)?.len()).unwrap_or(u32::MAX),
-            error: alerting.error_of(&state, &receiver.name)?.unwrap_or_default(),
-        });
-    }
+    let receivers = super::receivers::list(alerting, &state)?;
     let memory = alerting.memory();
     let pending = memory.evaluator.iter().filter(|_| is_current).flat_map(|(_, evaluator)| evaluator.holding());
     let firing = firing.iter().chain(&memory.no_leader).map(|alert| (alert, "firing"));

@@ -75,10 +75,11 @@ pub(super) async fn test(
     alerting: &Alerting,
     request: v1::TestAlertReceiversRequest,
 ) -> Result<v1::TestAlertReceiversResponse, Error> {
+    alerting.refresh()?;
     let settings = alerting.settings();
     if settings.receivers.is_empty() {
         return Err(Error::new(ErrorKind::FailedPrecondition, "cannot send a test: this node has no receivers")
-            .with_next_step("Add one to `alerts.receivers` in fleetd.yaml."));
+            .with_next_step("Add one with `fleetctl alert receiver create`."));
     }
     let chosen = settings.receivers.iter().filter(|one| request.receiver.is_empty() || one.name == request.receiver);
     let tests: Vec<_> = chosen.map(|receiver| test_one(alerting, &settings, receiver)).collect();
@@ -106,10 +107,6 @@ async fn test_one(alerting: &Alerting, settings: &AlertSettings, receiver: &Rece
     };
     let sent = tokio::time::timeout(TEST_TIMEOUT, Box::pin(sending)).await;
     let failure = sent.unwrap_or_else(|_| Err(Failure::new(TIMED_OUT))).err();
-    v1::AlertReceiver {
-        name: receiver.name.clone(),
-        r#type: receiver.target.type_name().to_owned(),
-        waiting: 0,
-        error: failure.map(|failure| failure.reason).unwrap_or_default(),
-    }
+    let error = failure.map(|failure| failure.reason).unwrap_or_default();
+    v1::AlertReceiver { error, ..super::receivers::view(alerting, receiver) }
 }

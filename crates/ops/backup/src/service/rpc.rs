@@ -7,9 +7,10 @@ use fleet_protocol::pb::v1::backup_client::BackupClient;
 use fleet_protocol::pb::v1::backup_server::Backup;
 use fleet_protocol::status::status_of;
 use fleet_site_access::forward::answer;
+use fleet_trust::audit::Object;
 use tonic::{Request, Response, Status};
 
-use super::{Service, task_id};
+use super::{Service, plan, task_id};
 use crate::release::release;
 use crate::worker::Work;
 
@@ -73,5 +74,17 @@ impl Backup for Service {
 
     async fn release_restore(&self, request: Request<v1::ReleaseRestoreRequest>) -> Reply<v1::SiteRestore> {
         answer(self.site(), request, |_| release(self.site()), BackupClient::release_restore).await
+    }
+
+    async fn put_backup_plan(&self, request: Request<v1::PutBackupPlanRequest>) -> Reply<v1::BackupPlan> {
+        let put = |request| plan::put(&self.0.context, request);
+        let mut response = answer(self.site(), request, put, BackupClient::put_backup_plan).await?;
+        let place = Object(response.get_ref().to.clone());
+        response.extensions_mut().insert(place);
+        Ok(response)
+    }
+
+    async fn delete_backup_plan(&self, request: Request<v1::DeleteBackupPlanRequest>) -> Reply<v1::BackupPlan> {
+        answer(self.site(), request, |_| plan::delete(&self.0.context), BackupClient::delete_backup_plan).await
     }
 }

@@ -66,9 +66,9 @@ impl Worker {
         record: &mut Record,
         place: &Place,
     ) -> Result<(Storage, Result<(), Error>), Error> {
-        let settings = (self.context.settings)();
+        let settings = self.context.settings_with_credentials()?;
         let passphrase = record.is_encrypted.then(|| settings.passphrase_to_encrypt(None)).transpose()?;
-        let storage = Storage::open(place, &*self.context.http_client)?;
+        let storage = self.context.storage(&settings, place)?;
         self.write(id, record, passphrase.clone()).await?;
         let stored = storage.place_of(&record.name);
         // So the list has every archive, also after a crash. An earlier record would be in the archive itself.
@@ -94,7 +94,7 @@ impl Worker {
         });
         failed.sort_by_key(|record| Reverse(record.started_at));
         let old: Vec<&str> =
-            failed.iter().skip((self.context.settings)().keep).map(|record| record.name.as_str()).collect();
+            failed.iter().skip(self.context.settings()?.keep).map(|record| record.name.as_str()).collect();
         if old.is_empty() {
             return Ok(());
         }
@@ -108,7 +108,7 @@ impl Worker {
 
     /// Adds the places of deleted archives to `deleted`. A locked archive does not keep the older ones.
     async fn delete_expired(&self, storage: &Storage, newest: &Record, deleted: &mut Vec<String>) -> Result<(), Error> {
-        let settings = (self.context.settings)();
+        let settings = self.context.settings()?;
         let Some(verified) = ArchiveName::parse(&newest.name).filter(|_| settings.deletes_old) else { return Ok(()) };
         let known = records::values(&self.context.site)?;
         let is_bad =
@@ -132,7 +132,8 @@ fn fail_retention(record: &mut Record, cause: Error) -> Error {
     record.warn(&format!("old backups were not deleted: {}", chain(&cause)));
     Error::new(cause.kind, format!("delete old backups after storing and verifying {}", record.place))
         .with_next_step(
-            "The new backup is good. Allow the node to delete old archives, or set `backup.delete-old: false`.",
+            "The new backup is good. Allow the node to delete old archives, or set `backup.delete-old: false`. For a stored \
+             plan, run `fleetctl backup plan set --delete-old false`.",
         )
         .with_source(cause)
 }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use fleet_archives::{ArchiveName, Origin, Storage};
+use fleet_archives::{ArchiveName, Origin, Place, Storage};
 use fleet_core::error::chain;
 use fleet_core::{Clock, Error, ErrorKind, SystemClock};
 use fleet_protocol::pb::v1;
@@ -65,7 +65,9 @@ impl Worker {
             Location::Stored(folder) => {
                 let own = self.name_at(SystemClock.now(), Origin::Requested);
                 let is_own = move |name: &ArchiveName| name.is_of_same_site(&own);
-                let (storage, name) = Storage::find(&folder, &*self.context.http_client, is_own).await?;
+                let settings = self.context.settings_with_credentials()?;
+                let open = move |folder: &Place| self.context.storage(&settings, folder);
+                let (storage, name) = Storage::find_with(&folder, open, is_own).await?;
                 *place = storage.place_of(&name).to_string();
                 storage.fetch(&name, &directory).await?
             }

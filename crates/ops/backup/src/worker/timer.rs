@@ -48,7 +48,7 @@ impl Worker {
         if self.context.site.group().serving_term().is_none() {
             return Ok(None);
         }
-        let (site, settings, now) = (&self.context.site, (self.context.settings)(), SystemClock.now());
+        let (site, settings, now) = (&self.context.site, self.context.settings()?, SystemClock.now());
         let records = known.get(site.group().applied_index(), || records::all(site))?;
         let is_running = || self.tasks.running().iter().any(|record| record.origin() == Some(Origin::Scheduled));
         if !is_running() && self.due(&settings, &records)?.is_some_and(|due| due <= now) {

@@ -63,7 +63,7 @@ pub fn backups(metrics: &str) -> Option<Check> {
     }
     let since = Duration::try_from_secs_f64(gauge("fleet_backup_age_seconds")?).ok()?;
     let detail = format!("the age of the newest backup is {}", age(since));
-    let next_step = "Run `fleetctl backup create`, and check the schedule in the section `backup`.";
+    let next_step = "Run `fleetctl backup create`, and check the schedule with `fleetctl backup plan show`.";
     Some(Check::warn_if(since > BACKUP_AGE_MAX, "backups", detail, next_step))
 }
 

@@ -21,6 +21,7 @@ pub const RELOADABLE: &[&str] = &[
     "log.stream",
     "log.total-bytes",
     "node.http-rate",
+    "robot.allow.secrets",
 ];
 
 /// The keys that all nodes of a site need with the same value: the behavior would depend on the leader or the called node.

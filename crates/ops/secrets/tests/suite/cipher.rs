@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use fleet_secrets::cipher::Cipher;
+use fleet_site_access::cipher::Cipher;
 
 fn shop() -> Vec<String> {
     vec!["shop".to_owned()]

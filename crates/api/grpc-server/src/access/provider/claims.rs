@@ -17,7 +17,7 @@ const SHOWN_BYTES_MAX: usize = 1_000;
 /// A person whom the provider has confirmed.
 #[derive(Debug)]
 pub(crate) struct Person {
-    /// The name of the user. It has an `@`, so it is never that of a role or of a user with a password.
+    /// The name of the user. It has an `@`, so it is never that of a role.
     pub(crate) name: String,
     /// The provider's id of the person.
     pub(crate) subject: String,

@@ -2,6 +2,7 @@
 
 use fleet_operations::{events, policies, tokens, users};
 use maud::html;
+use serde_json::json;
 
 use crate::action::{Action, Reversal, Show};
 
@@ -11,6 +12,25 @@ pub(super) const SIGN_OUT: Action = Action::new(
     &Show(users::LOGOUT, |_, _, _| html! { p { "All your sessions have ended." } }),
     ["Sign out", "Sign out", "You are signed out"],
 );
+pub(super) const CHANGE_PASSWORD: Action = Action {
+    fields: &["password", "newPassword", "repeated"],
+    keywords: || {
+        let hidden = |title: &str, help: &str| json!({ "title": title, "description": help, "format": "password" });
+        json!({
+            "required": ["repeated"],
+            "password": hidden("Current password", "The one with which you signed in."),
+            "newPassword": hidden("New password", "At least 12 characters. Several unrelated words are a good choice."),
+            "repeated": hidden("New password again", "All your sessions end, and you sign in with the new password."),
+        })
+    },
+    ..Action::new(
+        "password_change",
+        &Show(users::PASSWORD, |_, _, _| {
+            html! { p { "All your sessions have ended. " a href="/auth/login" { "Sign in with the new password" } "." } }
+        }),
+        ["Change password", "Change your password", "Your password is changed"],
+    )
+};
 pub(super) const REVOKE_TOKEN: Action = Action {
     reversal: Reversal::Final("No more machines can join with this token. Those that have joined stay."),
     ..Action::new("token_revoke", &tokens::REVOKE, ["Revoke", "Revoke the token", "The token is revoked"])
@@ -42,4 +62,4 @@ pub(super) const UNSUBSCRIBE: Action = Action {
     )
 };
 pub(in crate::manage) const ACTIONS: &[Action] =
-    &[SIGN_OUT, REVOKE_TOKEN, SET_POLICY, DELETE_POLICY, SUBSCRIBE, UNSUBSCRIBE];
+    &[SIGN_OUT, CHANGE_PASSWORD, REVOKE_TOKEN, SET_POLICY, DELETE_POLICY, SUBSCRIBE, UNSUBSCRIBE];

@@ -43,8 +43,12 @@ pub(super) fn say_state(found: &Backups) {
         render::say("Release it with `fleetctl backup release`.");
     } else if found.next_at.is_some() {
         render::say(&format!("The next backup is due at {} UTC.", minute(found.next_at.as_deref())));
+    } else if found.backups.is_empty() && found.place.is_some() {
+        render::say("Create a backup with `fleetctl backup create`.");
     } else if found.backups.is_empty() {
-        render::say("Create a backup with `fleetctl backup create --to DIR`.");
+        render::say(
+            "Create a backup with `fleetctl backup create --to DIR`, or a plan with `fleetctl backup plan set`.",
+        );
     }
 }
 

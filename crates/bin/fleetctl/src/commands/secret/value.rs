@@ -39,27 +39,43 @@ impl ValueFlags {
             return Err(invalid("the value of a secret cannot be an argument, because other users could see it")
                 .with_next_step("Type it at the prompt, pipe it to standard input, or use `--from-file FILE`."));
         }
-        let bytes = match self.from_file.as_deref().unwrap_or(STDIN) {
-            STDIN if io::stdin().is_terminal() => prompt(name)?,
-            file => read_bounded(file, INPUT_BYTES_MAX, "value in")?,
-        };
-        let decoded = text::decode(&bytes).map_err(|error| {
-            invalid(format!("cannot read the value: {error}")).with_next_step("Encode binary data with base64 first.")
-        })?;
-        let value = decoded.trim_end_matches(['\r', '\n']);
+        let value = read_hidden(self.from_file.as_deref().unwrap_or(STDIN), &format!("Value of {name}"))?;
         if (1..MASKED_BYTES_MIN).contains(&value.len()) {
             render::say(&format!(
                 "Values with fewer than {MASKED_BYTES_MIN} bytes are not masked in the output of jobs."
             ));
         }
-        Ok(value.to_owned())
+        Ok(value)
+    }
+}
+
+/// Whether [`read_hidden`] asks a person for the text of `file`.
+pub(in crate::commands) fn is_typed(file: &str) -> bool {
+    file == STDIN && io::stdin().is_terminal()
+}
+
+/// The text in `file`, without the line breaks at its end. For `-` it is standard input, or a prompt with `label`.
+pub(in crate::commands) fn read_hidden(file: &str, label: &str) -> Result<String, Error> {
+    let bytes = if is_typed(file) { prompt(label)? } else { read_bounded(file, INPUT_BYTES_MAX, "value in")? };
+    let decoded = text::decode(&bytes).map_err(|error| {
+        invalid(format!("cannot read the value: {error}")).with_next_step("Encode binary data with base64 first.")
+    })?;
+    Ok(decoded.trim_end_matches(['\r', '\n']).to_owned())
+}
+
+/// The same for the file of an optional flag. Two such flags cannot share a pipe, so an empty text is refused.
+pub(in crate::commands) fn read_optional(file: Option<&str>, label: &str) -> Result<Option<String>, Error> {
+    match file.map(|file| read_hidden(file, label)).transpose()? {
+        Some(text) if text.is_empty() => Err(invalid(format!("{label}: the value is empty"))
+            .with_next_step("Check the file. Only one flag can read from a pipe.")),
+        text => Ok(text),
     }
 }
 
 /// Reads a line from the terminal without showing it.
-fn prompt(name: &str) -> Result<Vec<u8>, Error> {
+fn prompt(label: &str) -> Result<Vec<u8>, Error> {
     enable_raw_mode().map_err(|source| internal("hide the input", source))?;
-    render::say(&format!("Value of {} (not shown):\r", render::one_line(name)));
+    render::say(&format!("{} (not shown):\r", render::one_line(label)));
     let line = read_line();
     disable_raw_mode().map_err(|source| internal("restore the terminal", source))?;
     line

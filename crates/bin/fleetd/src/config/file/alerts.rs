@@ -8,7 +8,7 @@ use fleet_alerts::notice::{Kind, Severity};
 use fleet_alerts::rule::{self, Rule};
 use fleet_alerts::settings::{AlertSettings, Email, PAGERDUTY_URL, Receiver, Target, check_receivers};
 use reqwest::Url;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::Section;
 
@@ -21,12 +21,7 @@ pub(super) fn read(mut alerts: Section<'_>) -> AlertSettings {
         Some(other) => alerts.refuse("receivers", "a list of mappings", &other).unwrap_or_default(),
         None => Vec::new(),
     };
-    let read = |(index, entry)| {
-        let mut entry = Section::new(&format!("alerts.receivers[{index}]"), entry, alerts.problems);
-        let receiver = read_receiver(&mut entry)?;
-        entry.finish();
-        Some(receiver)
-    };
+    let read = |(index, entry)| read_entry(&format!("alerts.receivers[{index}]"), entry, alerts.problems);
     let receivers: Vec<Receiver> = entries.into_iter().enumerate().filter_map(read).collect();
     alerts.problems.extend(check_receivers(&receivers).iter().map(|problem| format!("alerts.receivers: {problem}")));
     let link = alerts.has("link").then(|| address(&mut alerts, "link", HTTP)).flatten();
@@ -39,6 +34,19 @@ pub(super) fn read(mut alerts: Section<'_>) -> AlertSettings {
     };
     alerts.finish();
     settings
+}
+
+/// The receiver that the site stores with these keys, or all their mistakes.
+pub(crate) fn read_stored_receiver(entry: Map<String, Value>) -> Result<Receiver, Vec<String>> {
+    let mut problems = Vec::new();
+    read_entry("", Value::Object(entry), &mut problems).filter(|_| problems.is_empty()).ok_or(problems)
+}
+
+fn read_entry(path: &str, entry: Value, problems: &mut Vec<String>) -> Option<Receiver> {
+    let mut entry = Section::new(path, entry, problems);
+    let receiver = read_receiver(&mut entry)?;
+    entry.finish();
+    Some(receiver)
 }
 
 fn read_rules(alerts: &mut Section<'_>) -> Vec<Rule> {

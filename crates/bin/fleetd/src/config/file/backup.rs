@@ -2,17 +2,13 @@
 
 use std::path::PathBuf;
 
-use fleet_archives::Place;
-use fleet_backup::{Folder, Schedule, Settings};
+use fleet_backup::{Folder, KEEP_MAX, Schedule, Settings};
 
 use super::Section;
 
-/// Most backups to keep. The site's list must have room for them.
-const KEEP_MAX: u64 = 90;
-
 pub(super) fn read(mut backup: Section<'_>) -> Settings {
     let default = Settings::default();
-    let to = backup.string("to").map(|text| place(&text));
+    let to = backup.string("to").map(|text| Settings::parse_place(&text));
     let zone = read_zone(&mut backup).unwrap_or_else(|| "UTC".to_owned());
     let schedule = backup.string("schedule").map(|expression| Schedule::new(expression, zone));
     let included = backup.strings_of("include", &Folder::ALL.map(Folder::name));
@@ -27,6 +23,7 @@ pub(super) fn read(mut backup: Section<'_>) -> Settings {
         passphrase_file: backup.string("passphrase-file").map(PathBuf::from),
         encrypt: backup.boolean("encrypt").unwrap_or(default.encrypt),
         includes: Folder::ALL.into_iter().filter(|folder| included.iter().any(|name| name == folder.name())).collect(),
+        credentials: default.credentials,
     };
     if settings.schedule.is_some() && !has_place {
         backup.problems.push("backup.schedule: it needs `backup.to`".to_owned());
@@ -43,11 +40,4 @@ pub(super) fn read_zone(section: &mut Section<'_>) -> Option<String> {
     let (zone, key) = (section.string("zone")?, section.key("zone"));
     Schedule::check_zone(&zone).map_err(|problem| section.problems.push(format!("{key}: {problem}"))).ok()?;
     Some(zone)
-}
-
-fn place(text: &str) -> Result<Place, String> {
-    match text.parse()? {
-        Place::Local(path) if path.is_relative() => Err("expected an absolute path or s3://BUCKET/PREFIX".to_owned()),
-        place => Ok(place),
-    }
 }

@@ -3,36 +3,51 @@
 use std::sync::{Arc, OnceLock};
 
 use fleet_alerts::delivery::{Network, TlsSettings};
+use fleet_alerts::settings::{AlertSettings, Receiver};
 use fleet_alerts::{Alerting, Host};
 use fleet_core::{Error, ErrorKind, NodeId};
 use fleet_http_server::FactsSource;
 use fleet_membership::Membership;
+use fleet_node::catalog::Catalog;
+use serde_json::{Map, Value};
 
 use super::{Around, Operations, Parts};
+use crate::config::{Settings, read_stored_receiver};
 use crate::daemon::health::process_status::ProcessStatus;
 use crate::daemon::start::process::Process;
 
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Arc<Alerting> {
     let mut settings = around.process.settings.subscribe();
     let (process, standing) = (around.process.clone(), parts.standing.clone());
-    let host = Box::new(ThisNode { process, standing, membership: parts.membership.clone(), tls: OnceLock::new() });
-    let alerting =
-        Alerting::new(parts.site.clone(), parts.node.clone(), host, settings.borrow_and_update().alerts.clone());
+    let (membership, catalog) = (parts.membership.clone(), parts.catalog.clone());
+    let host = Box::new(ThisNode { process, standing, membership, catalog, tls: OnceLock::new() });
+    let first = with_link(&settings.borrow_and_update());
+    let alerting = Alerting::new(parts.site.clone(), parts.node.clone(), parts.trust.clone(), host, first);
     operations.services.add_service(fleet_alerts::service(Arc::clone(&alerting)));
     operations.tasks.spawn(Arc::clone(&alerting).run());
     let configured = Arc::clone(&alerting);
     operations.tasks.spawn(async move {
         while settings.changed().await.is_ok() {
-            configured.configure(&settings.borrow_and_update().alerts);
+            let current = with_link(&settings.borrow_and_update());
+            configured.configure(&current);
         }
     });
     alerting
+}
+
+/// The section `alerts`. Without `alerts.link`, links use the public address. Only a development fleet is known to be
+/// visited at the address on which it listens.
+fn with_link(settings: &Settings) -> AlertSettings {
+    let public = settings.public_url.as_ref().map(ToString::to_string);
+    let own = (settings.dev && settings.http_tls.is_none()).then(|| format!("http://{}", settings.http));
+    AlertSettings { link: settings.alerts.link.clone().or(public).or(own), ..settings.alerts.clone() }
 }
 
 struct ThisNode {
     process: Process,
     standing: ProcessStatus,
     membership: Membership,
+    catalog: Catalog,
     /// They need the trust store, so they are created on first use.
     tls: OnceLock<Arc<TlsSettings>>,
 }
@@ -50,6 +65,14 @@ impl Host for ThisNode {
 
     fn is_alive(&self, node: NodeId) -> bool {
         self.membership.current_view().is_active(node)
+    }
+
+    fn has_workflow(&self, namespace: &str, name: &str) -> bool {
+        !self.catalog.versions(namespace, name).is_empty()
+    }
+
+    fn read_receiver(&self, entry: Map<String, Value>) -> Result<Receiver, Vec<String>> {
+        read_stored_receiver(entry)
     }
 }
 

@@ -18,9 +18,10 @@ pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations)
         trust: parts.trust.clone(),
         identity: parts.identity.clone(),
         files: parts.files.clone(),
+        data_dir: around.directory.path().to_owned(),
         scratch: around.directory.path().join(SCRATCH),
         reserve_bytes: parts.reserve_bytes,
-        settings: Box::new(move || settings.borrow().backup.clone()),
+        configured: Box::new(move || settings.borrow().backup.clone()),
         configuration: Box::new(move |is_encrypted| configuration.to_yaml(is_encrypted)),
         node_files: Box::new(move |folder| match folder {
             Folder::Rules => Ok(rules.rule_files()),

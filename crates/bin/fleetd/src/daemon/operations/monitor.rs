@@ -18,6 +18,7 @@ use futures_util::future::BoxFuture;
 
 use super::{Around, Operations, Parts};
 use crate::daemon::start::parts::admin_file;
+use crate::daemon::start::process::Process;
 
 pub(super) fn start(around: &Around, parts: &Parts, operations: &mut Operations) -> Result<(), Error> {
     let monitor = monitor(around, parts);
@@ -32,7 +33,6 @@ pub(super) fn monitor(around: &Around, parts: &Parts) -> Monitor {
     let addresses = std::iter::once(settings.http).chain(settings.health.listen);
     let unencrypted = addresses.filter(|address| settings.http_tls.is_none() && !address.ip().is_loopback());
     let risks = NodeRisks {
-        capabilities: settings.allow.words(),
         has_robot_user: settings.robot_user.is_some(),
         trusts_sites: settings.trusts_sites,
         trusts_all: parts.site_rules.trusted == SiteSet::All,
@@ -40,12 +40,14 @@ pub(super) fn monitor(around: &Around, parts: &Parts) -> Monitor {
         ..NodeRisks::default()
     };
     let unencrypted = unencrypted.map(|address| address.to_string()).collect();
-    let node = ThisNode { parts: parts.clone(), unencrypted, risks, admin_file: admin_file(&around.directory) };
+    let (process, admin_file) = (around.process.clone(), admin_file(&around.directory));
+    let node = ThisNode { parts: parts.clone(), process, unencrypted, risks, admin_file };
     Monitor::new(parts.site.clone(), Arc::new(node))
 }
 
 struct ThisNode {
     parts: Parts,
+    process: Process,
     unencrypted: Vec<String>,
     /// The risks that change only with a restart.
     risks: NodeRisks,
@@ -88,7 +90,8 @@ impl Surroundings for ThisNode {
 
     fn risks(&self) -> NodeRisks {
         let has_other_sites = !self.parts.sites.known().borrow().is_empty();
-        NodeRisks { has_other_sites, has_admin_file: self.admin_file.exists(), ..self.risks.clone() }
+        let capabilities = self.process.settings.borrow().allow.words();
+        NodeRisks { capabilities, has_other_sites, has_admin_file: self.admin_file.exists(), ..self.risks.clone() }
     }
 
     fn open_secrets(&self) -> Result<Vec<String>, Error> {

@@ -11,6 +11,7 @@ use fleet_secrets::SecretKeeper;
 use fleet_services::{Areas, IncidentEntry, Machine, Services};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use tokio::sync::watch;
 
 use super::{Around, Operations, Parts};
 use crate::daemon::start::job_rights;
@@ -36,7 +37,13 @@ pub(super) fn start(
         user: job_rights::user(settings)?,
         reserved: job_rights::reserved_folders(settings)?,
     };
-    let allowed = settings.allow.capabilities().into_iter().chain(settings.allow.secret_words()).collect();
+    let mut current = around.process.settings.subscribe();
+    let (words, allowed) = watch::channel(current.borrow_and_update().allow.checked_words());
+    operations.tasks.spawn(async move {
+        while current.changed().await.is_ok() {
+            words.send_replace(current.borrow_and_update().allow.checked_words());
+        }
+    });
     operations.services.add_service(ServicesServer::new(services.clone()));
     operations.services.add_service(ReplicasServer::new(services.clone()));
     operations.tasks.spawn(services.run(Machine { settings: host, allowed, trust: parts.trust.clone() }));

@@ -386,6 +386,8 @@ pub(crate) async fn open_group(
 #[derive(Clone)]
 pub(crate) struct OpenedEffects {
     pub(crate) port: EffectsPort,
+    /// The effects behind `port`.
+    effects: Effects,
     pub(crate) functions: Functions,
     /// Whether all guards of the previous boot have certainly ended.
     guards_gone: bool,
@@ -410,7 +412,7 @@ pub(crate) async fn open_effects(
     let functions = Functions::default();
     let effects = Effects::new(Options {
         http_timeout: HTTP_TIMEOUT,
-        allowed: settings.allow.capabilities().into_iter().chain(settings.allow.secret_words()).collect(),
+        allowed: settings.allow.checked_words().into_iter().collect(),
         allowed_hosts: settings.allow.http.clone(),
         nearby_files: settings.dev,
         // A development fleet gives every caller all rights.
@@ -443,7 +445,23 @@ pub(crate) async fn open_effects(
         effects.remove_left().await;
     }
     let keeper = FileKeeper::new(open_files(settings, directory)?, Arc::new(VoterReplicas(site.clone())));
-    Ok(OpenedEffects { port: EffectsPort::new(effects, logs, keeper, workflows), functions, guards_gone: gone.is_ok() })
+    let port = EffectsPort::new(effects.clone(), logs, keeper, workflows);
+    Ok(OpenedEffects { port, effects, functions, guards_gone: gone.is_ok() })
+}
+
+impl OpenedEffects {
+    /// Applies `robot.allow.secrets` after each reload, as long as the node runs.
+    pub(crate) async fn follow_settings(self, node: Node, mut settings: watch::Receiver<Settings>) {
+        loop {
+            let capabilities = robot_capabilities(&settings.borrow_and_update());
+            // In this order, so that the robot gets no job whose secret it still refuses.
+            self.effects.allow_secrets(fleet_effects::AllowedSecrets::among(&capabilities));
+            node.set_capabilities(capabilities);
+            if settings.changed().await.is_err() {
+                return;
+            }
+        }
+    }
 }
 
 fn open_files(settings: &Settings, directory: &DataDir) -> Result<JobFiles, Error> {

@@ -19,6 +19,8 @@ use fleet_store::record::{NodeProfile, NodeRecord, NodeStanding};
 use fleet_trust::identity::Identity;
 use tokio::sync::watch;
 
+use crate::config::Settings;
+
 /// Interval of a full check, whether or not a change was announced.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// Version of the gRPC protocol between nodes.
@@ -46,6 +48,8 @@ pub(crate) struct Observer {
     pub(crate) membership: Membership,
     pub(crate) identity: Identity,
     pub(crate) profile: NodeProfile,
+    /// A reload may change the capabilities in `profile`.
+    pub(crate) settings: watch::Receiver<Settings>,
     pub(crate) revocations: Revocations,
     pub(crate) sites: SiteLinks,
     pub(crate) state: watch::Receiver<NodeState>,
@@ -58,7 +62,12 @@ impl Observer {
         let mut view = self.membership.view();
         let mut down_since = BTreeMap::new();
         let mut learned = None;
+        // The settings may have been reloaded during the start.
+        self.settings.mark_changed();
         loop {
+            if self.settings.has_changed().unwrap_or(false) {
+                self.profile.capabilities = self.settings.borrow_and_update().allow.words();
+            }
             let current = self.membership.current_view();
             let NodeObservation { scheduler, robot } = self.node.observe().await;
             let robots = scheduler.map(|scheduler| scheduler.robots).unwrap_or_default();

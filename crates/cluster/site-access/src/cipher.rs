@@ -1,9 +1,10 @@
-//! Encrypts the values of stored secrets.
+//! Encrypts the confidential values in the site's documents: secrets, receivers, and the credentials of the backup plan.
 //!
 //! Format, in base64: version (1 byte) | random nonce (12) | AES-256-GCM ciphertext and tag (16). The key is HKDF-SHA-256 over
 //! the private key of the site's authority. That key never changes, every voter has it, and no other site does.
 //!
-//! Invariant: a value opens only with the name and the namespaces that it was encrypted with.
+//! Invariant: a value opens only with the name and the namespaces that it was encrypted with. The names of other
+//! values than secrets have a `/`, so no job can read one as a secret.
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::error::Unspecified;
@@ -11,7 +12,10 @@ use aws_lc_rs::hkdf::{HKDF_SHA256, Salt};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use fleet_core::{Error, ErrorKind};
+use fleet_store::StateReader;
 use zeroize::Zeroizing;
+
+use crate::keeper::TrustKeeper;
 
 const FORMAT_VERSION: u8 = 1;
 const PURPOSE: &[u8] = b"fleet stored secret 1";
@@ -30,7 +34,15 @@ impl Cipher {
         Ok(Self(LessSafeKey::new(UnboundKey::from(key))))
     }
 
-    /// Encrypts the `value` of the secret `name`.
+    /// The cipher of the site with this `state`.
+    ///
+    /// # Errors
+    /// `Unavailable` if this node does not have the key.
+    pub fn of_site(trust: &TrustKeeper, state: &StateReader) -> Result<Self, Error> {
+        Self::new(&trust.authority(state)?.key())
+    }
+
+    /// Encrypts the `value` called `name`.
     ///
     /// # Errors
     /// `Internal` if the library fails.
@@ -60,7 +72,6 @@ impl Cipher {
         };
         open().ok_or_else(|| {
             Error::new(ErrorKind::FailedPrecondition, "its stored value is damaged, or belongs to another site")
-                .with_next_step(format!("Store it again with `fleetctl secret set {name}`."))
         })
     }
 }

@@ -1,0 +1,135 @@
+//! Who is notified when jobs fail: the card of a workflow, queue or schedule, and the table of all.
+
+use fleet_operations::alerts;
+use fleet_operations::notifications::{self, Listing};
+use fleet_operations::views::alert::{FailureRule, FailureRules, Receiver};
+use maud::{Markup, html};
+use serde_json::json;
+
+use super::receivers;
+use crate::action::{Action, Look};
+use crate::parts::table::{Column, Table};
+use crate::parts::{self, notice, text};
+use crate::visit::Visit;
+
+const TITLE: &str = "Notifications about failures";
+const RULE: &[&str] = &["kind", "name", "receiver"];
+
+const ADD: Action = Action {
+    fixable: RULE,
+    fields: &["receiver"],
+    keywords: || {
+        let description = "It gets a message when a job fails and is not retried. Many failures are summed up.";
+        json!({ "receiver": { "title": "Receiver", "description": description, "x-choices": "receivers" } })
+    },
+    ..Action::new(
+        "notification_add",
+        &notifications::ADD,
+        ["Notify me when this fails", "Notify about failures", "The receiver is notified about failures"],
+    )
+};
+const REMOVE: Action = Action {
+    fixable: RULE,
+    ..Action::new(
+        "notification_remove",
+        &notifications::REMOVE,
+        ["Stop", "Stop notifying", "The notification is removed"],
+    )
+};
+pub(super) const ACTIONS: &[Action] = &[ADD, REMOVE];
+
+/// The card for the `workflow`, `queue` or `schedule` called `name`; nothing if the visitor may not read notifications.
+pub(crate) async fn sheet(visit: &Visit, kind: &str, name: &str) -> Markup {
+    if !visit.may(&notifications::LIST) {
+        return html! {};
+    }
+    let wanted = Listing { kind: Some(kind.to_owned()), name: Some(name.to_owned()) };
+    let (found, alerts) = tokio::join!(
+        Box::pin(visit.read(notifications::LIST, wanted)),
+        Box::pin(visit.glance(alerts::LIST, alerts::Listing { local: true })),
+    );
+    let found = match found {
+        Ok(found) => found,
+        Err(error) => return parts::sheet(TITLE, notice::error(&error, html! {})),
+    };
+    let receivers = alerts.map(|alerts| alerts.receivers);
+    let problem = |rule: &FailureRule| {
+        let receiver = receivers.iter().flatten().find(|receiver| receiver.name == rule.receiver);
+        let error = receiver.and_then(|receiver| receiver.error.as_ref());
+        rule.problem.clone().or(error.map(|error| format!("the last message did not arrive: {error}")))
+    };
+    let content = html! {
+        @if found.notifications.is_empty() { p.quiet { "Nobody is notified when a job of this " (kind) " fails." } }
+        @else {
+            ul.list {
+                @for rule in &found.notifications {
+                    li {
+                        div {
+                            a href=(visit.to("/alerts")) { (text::name(&rule.receiver)) }
+                            @if let Some(problem) = problem(rule) { div.small { (text::message(&text::capital(&problem))) } }
+                        }
+                        (remove_button(visit, rule))
+                    }
+                }
+            }
+        }
+        (without_links(&found))
+        (adding(visit, [("kind", kind), ("name", name)], &found.notifications, receivers.as_deref()))
+    };
+    parts::sheet(TITLE, content)
+}
+
+/// The way to a further rule for `subject`. `known` are the receivers of the site, if the visitor may read them.
+fn adding(visit: &Visit, subject: [(&str, &str); 2], rules: &[FailureRule], known: Option<&[Receiver]>) -> Markup {
+    let is_free = |receiver: &&Receiver| rules.iter().all(|rule| rule.receiver != receiver.name);
+    let free: Vec<&Receiver> = known.unwrap_or_default().iter().filter(is_free).collect();
+    let mut fixed = subject.to_vec();
+    if let [only] = free[..] {
+        fixed.push(("receiver", &only.name));
+    }
+    let (has_none, create) = (known.is_some_and(<[Receiver]>::is_empty), receivers::create_buttons(visit));
+    html! {
+        @if !visit.may(&notifications::ADD) {
+        } @else if has_none && create.0.is_empty() {
+            p.quiet { "The site has no receiver for messages. An administrator can add one on the page Alerts." }
+        } @else if has_none {
+            details {
+                summary.button { (ADD.label) }
+                p { "First choose where messages go. You then return here." }
+                div.buttons { (create) }
+            }
+        } @else if known.is_none() || !free.is_empty() {
+            div.buttons.below { (ADD.button(visit, &fixed, Look::Plain)) }
+        }
+    }
+}
+
+/// The card with all rules, for the page of alerts.
+pub(super) async fn all(visit: &Visit) -> Markup {
+    if !visit.may(&notifications::LIST) {
+        return html! {};
+    }
+    let found = match visit.read(notifications::LIST, Listing::default()).await {
+        Ok(found) => found,
+        Err(error) => return parts::sheet(TITLE, notice::error(&error, html! {})),
+    };
+    let columns = vec![
+        Column::new("Jobs of", "name", |rule: &FailureRule| json!(format!("{} {}", rule.kind, rule.name))),
+        Column::new("Receiver", "receiver", |rule: &FailureRule| json!(rule.receiver)),
+        Column::new("Problem", "problem", |rule: &FailureRule| json!(rule.problem)),
+        Column::time("Last message", "notifiedAt", visit, |rule: &FailureRule| json!(rule.notified_at)).wide(),
+        Column::buttons(|rule: &FailureRule| remove_button(visit, rule)),
+    ];
+    let none = html! { p.quiet { "None. The page of each workflow, queue and schedule offers “" (ADD.label) "”." } };
+    let table = Table::new(visit, "notifications", columns).empty(none).render(&found.notifications);
+    parts::sheet(TITLE, html! { (table) (without_links(&found)) })
+}
+
+fn remove_button(visit: &Visit, FailureRule { kind, name, receiver, .. }: &FailureRule) -> Markup {
+    REMOVE.button(visit, &[("kind", kind), ("name", name), ("receiver", receiver)], Look::Small)
+}
+
+fn without_links(found: &FailureRules) -> Markup {
+    let advice = "For links in the messages, set `alerts.link` in fleetd.yaml and reload the configuration.";
+    html! { @if !found.links && !found.notifications.is_empty() { p.quiet.small { (text::message(advice)) } } }
+}

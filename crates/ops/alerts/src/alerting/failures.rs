@@ -1,0 +1,187 @@
+//! Reads the site's run marks on the leader, and notifies about the failed jobs that rules watch.
+//!
+//! Invariant: a rule's position and its message change in one command, and the stored start lies before every failure that
+//! waits for a message. So the memory of a leader can be lost at any time: the next one reads these marks again.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fleet_core::error::chain;
+use fleet_core::{Clock, Error, ErrorKind, JobId, SystemClock};
+use fleet_journal::error::ErrorObject;
+use fleet_site_access::documents::{self, Document};
+use fleet_site_access::read_failed;
+use fleet_store::StateReader;
+use fleet_store::record::run::{RunMark, RunStep};
+use fleet_store::record::{Ending, JobState};
+use fleet_store::state::{jobs, queues, runs};
+use serde::{Deserialize, Serialize};
+
+use super::leading::report;
+use super::{Alerting, all};
+use crate::failures::{FailedJob, FailureRule, Failures};
+use crate::limits::FAILURE_RULES_MAX;
+use crate::settings::AlertSettings;
+
+/// The time between two looks at the marks, while the site has rules.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+const MARKS_PER_READ: usize = 500;
+/// The marks without a message after which the start is stored. This bounds the work of a new leader.
+const STORE_START_EVERY: u64 = 20_000;
+/// The name of the only [`Start`].
+const START: &str = "site";
+
+/// The position after which a new leader reads.
+#[derive(Serialize, Deserialize)]
+struct Start {
+    position: u64,
+}
+
+impl Document for Start {
+    const KIND: &'static str = "failure-start";
+}
+
+/// What this node has read in one term as leader.
+struct Reading {
+    term: u64,
+    /// The stored start, or the one with which this reading began.
+    start: u64,
+    /// The last mark that was read.
+    position: u64,
+    /// The failures by the key of their rule, with the rule as it was at the first one.
+    waiting: BTreeMap<String, (FailureRule, Failures)>,
+}
+
+impl Alerting {
+    pub(super) async fn follow_failures(&self, settings: &AlertSettings) {
+        let (mut wake, mut reading) = (self.wake.subscribe(), None);
+        loop {
+            wake.mark_unchanged();
+            if self.site.reader().and_then(|state| documents::count::<FailureRule>(&state)).is_ok_and(|n| n == 0) {
+                reading = None;
+                // The first rule wakes the leader.
+                let _elapsed = tokio::time::timeout(settings.interval, wake.changed()).await;
+                continue;
+            }
+            if let Some(term) = self.site.group().serving_term() {
+                let known = reading.take().filter(|known: &Reading| known.term == term);
+                let looked = Box::pin(self.look(term, known)).await;
+                report(looked.map(|next| reading = Some(next)), "notify about failed jobs");
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+    }
+
+    /// Reads the new marks, and commits the messages that are due. After an error, the reading begins again.
+    async fn look(&self, term: u64, known: Option<Reading>) -> Result<Reading, Error> {
+        let mut reading = match known {
+            Some(reading) => reading,
+            None => Reading::begin(term, &self.site.current_reader().await?)?,
+        };
+        while reading.read(&self.site.reader()?)? {
+            tokio::task::yield_now().await;
+        }
+        let (settings, now) = (self.settings(), SystemClock.now());
+        // Without their receiver, the failures wait until it exists again.
+        let is_due = |rule: &FailureRule| rule.may_notify(now) && settings.receiver(&rule.receiver).is_some();
+        let (due, waiting): (BTreeMap<_, _>, _) = reading.waiting.into_iter().partition(|(_, (rule, _))| is_due(rule));
+        reading.waiting = waiting;
+        for (rule, failures) in due.values() {
+            self.notify_about(rule, failures, reading.position).await?;
+        }
+        let start = reading.waiting.values().map(|(_, failures)| failures.first - 1).min().unwrap_or(reading.position);
+        if start >= reading.start + STORE_START_EVERY {
+            let mut batch = self.batch().await?;
+            batch.put(START, &Start { position: start })?;
+            batch.commit("record the position of failures").await?;
+            reading.start = start;
+        }
+        Ok(reading)
+    }
+
+    async fn notify_about(&self, rule: &FailureRule, failures: &Failures, position: u64) -> Result<(), Error> {
+        let mut errors = Vec::new();
+        for job in &failures.examples {
+            // The message must not wait for a large error that no node has at the moment.
+            errors.push(self.error_of_job(job.id).await.unwrap_or_else(|unread| chain(&unread)));
+        }
+        let (mut batch, now) = (self.batch().await?, SystemClock.now());
+        let known = documents::get::<FailureRule>(&batch.state, &rule.key())?.filter(|known| known.value == *rule);
+        let known = known.filter(|_| self.settings().receiver(&rule.receiver).is_some()).ok_or_else(changed)?;
+        batch.changes.put(&rule.key(), Some(&known), &rule.notified(failures, position, now))?;
+        batch.addressed = Some((rule.receiver.clone(), rule.notice(failures, &errors, now)));
+        batch.commit("notify about failed jobs").await.map(drop)
+    }
+
+    /// Why `job` has failed, for people.
+    async fn error_of_job(&self, job: JobId) -> Result<String, Error> {
+        let (row, ending) = {
+            let state = self.site.reader()?;
+            (jobs::job(&state, job).map_err(read_failed)?, jobs::ending(&state, job).map_err(read_failed)?)
+        };
+        let error: ErrorObject = match ending {
+            Some(Ending::Error(error)) => serde_json::from_slice(&self.site.read(error).await?)
+                .map_err(|source| Error::new(ErrorKind::Internal, "read the error of the job").with_source(source))?,
+            _ => ErrorObject::default(),
+        };
+        let reason = row.and_then(|row| row.reason).map(|reason| reason.to_string());
+        let kind = Some(error.type_uri).filter(|kind| !kind.is_empty());
+        Ok(error.detail.or(error.title).or(reason).or(kind).unwrap_or_else(|| "none was recorded".to_owned()))
+    }
+}
+
+impl Reading {
+    fn begin(term: u64, state: &StateReader) -> Result<Self, Error> {
+        let stored = documents::get::<Start>(state, START)?.map(|start| start.position);
+        let oldest = all::<FailureRule>(state)?.iter().map(|rule| rule.position).min();
+        let start = stored.max(oldest).unwrap_or_default();
+        Ok(Self { term, start, position: start, waiting: BTreeMap::new() })
+    }
+
+    /// Reads the next marks. Returns whether there may be more.
+    fn read(&mut self, state: &StateReader) -> Result<bool, Error> {
+        let marks = runs::after(state, self.position, MARKS_PER_READ).map_err(read_failed)?;
+        let mut failed = Vec::new();
+        for (position, mark) in &marks {
+            failed.extend(failed_job(state, mark).map_err(read_failed)?.map(|job| (*position, mark.at, job)));
+            self.position = *position;
+        }
+        if !failed.is_empty() || !self.waiting.is_empty() {
+            let rules = documents::list::<FailureRule>(state, None, FAILURE_RULES_MAX)?;
+            self.waiting.retain(|key, _| rules.iter().any(|rule| rule.name == *key));
+            for rule in &rules {
+                if self.waiting.get(&rule.name).is_some_and(|(known, _)| *known != rule.value) {
+                    return Err(changed());
+                }
+                for (position, at, job) in failed.iter().filter(|(position, _, job)| rule.matches(job, *position)) {
+                    let new = || (rule.value.clone(), Failures::new(*position, *at));
+                    self.waiting.entry(rule.name.clone()).or_insert_with(new).1.add(job);
+                }
+            }
+        }
+        Ok(marks.len() == MARKS_PER_READ)
+    }
+}
+
+/// The job of `mark`, if that is its failure.
+fn failed_job(state: &StateReader, mark: &RunMark) -> Result<Option<FailedJob>, fleet_store::Error> {
+    if mark.step != RunStep::Ended {
+        return Ok(None);
+    }
+    let has_failed = |state: &JobState| matches!(state, JobState::Failed | JobState::TimedOut | JobState::DeadLettered);
+    let Some(ended) = jobs::job(state, mark.job)?.map(|job| job.state).filter(has_failed) else { return Ok(None) };
+    let terms = queues::terms(state, mark.job)?.unwrap_or_default();
+    Ok(jobs::spec(state, mark.job)?.map(|spec| FailedJob {
+        id: mark.job,
+        state: ended,
+        workflow: format!("{}/{}", spec.workflow.namespace, spec.workflow.name),
+        queue: terms.queue,
+        schedule: terms.schedule.map(|by| by.schedule),
+        reference: terms.reference,
+    }))
+}
+
+/// The error that lets the reading begin again.
+fn changed() -> Error {
+    Error::new(ErrorKind::Unavailable, "a rule or its receiver has changed")
+}

@@ -1,0 +1,53 @@
+//! The robots that may use a secret, and their change by a reload.
+
+use serde_json::{Value, json};
+
+use super::{set, shout, workflow};
+use crate::harness::cluster::{Cluster, START_BOUND};
+use crate::harness::jobs::{output_of, until_job};
+use crate::harness::tool::{Operator, admin, text, words};
+use crate::harness::wait::until;
+
+async fn until_robots(operator: &Operator, wanted: Value) {
+    until(&format!("the robots {wanted}"), START_BOUND, || async {
+        let listed = operator.json(&words("secret list")).await;
+        if listed["secrets"][0]["robots"] == wanted { Ok(()) } else { Err(listed.to_string()) }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reload_allows_a_secret_and_starts_its_queued_job() {
+    let mut cluster = Cluster::new_secured("secret-reload", 2);
+    let allow = |cluster: &Cluster, secrets: &str| {
+        cluster.write_config(&format!("robot: {{allow: {{shell: true, secrets: [{secrets}]}}}}"))
+    };
+    let config = allow(&cluster, "other");
+    for _ in 0..2 {
+        cluster.add_node(&["--config", &config]).await;
+    }
+    let (operator, client) = (admin(&cluster, 0), cluster.client());
+    let warned = set(&operator, &["db"], "first value").await.stderr;
+    assert!(warned.contains("no robot of site default may use `db`") && warned.contains("config reload"), "{warned}");
+    let (file, names) = (
+        workflow("shop", &["db"], &json!([{ "shout": shout(&["db"]) }])),
+        [0, 1].map(|node| cluster.nodes[node].name.clone()),
+    );
+
+    // One node leads and the other does not.
+    for (node, name) in names.iter().enumerate() {
+        let job = operator.submit(&file).await;
+        until_job(&client, &job, "waiting for the secret", |job| job.reason.contains("`fleetctl config reload`")).await;
+        let process = cluster.nodes[node].pid();
+        allow(&cluster, "other, db");
+        operator.must(&["config", "reload", "--node", name]).await;
+        assert_eq!(text(&output_of(&client, &job).await), "FIRST VALUE");
+        until_robots(&operator, json!([name])).await;
+        assert!(!operator.run(&words("secret list")).await.stderr.contains("no robot"));
+        assert_eq!(cluster.nodes[node].pid(), process);
+
+        allow(&cluster, "other");
+        operator.must(&["config", "reload", "--node", name]).await;
+        until_robots(&operator, json!([])).await;
+    }
+}
